@@ -4,11 +4,8 @@ use std::{net::SocketAddr, path::Path, sync::Arc, time::Duration};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, unbounded};
 use ottla_config::{BrokerConfig, Endpoint};
-use ottla_metadata::{
-    Endpoint as AdvertisedEndpoint, MetadataVersion, RegisterBroker, RegisterController,
-    supported_features,
-};
-use ottla_net::{ConnectionQuota, Listener, Server, Wakers};
+use ottla_metadata::{MetadataVersion, RegisterBroker, RegisterController, supported_features};
+use ottla_net::{ConnectionQuota, Listener, Wakers};
 use ottla_node::{
     Directories, Loggers, Message, Messenger, Node, OpenedStorage, Quorum, QuorumStart,
     ReplicaFetchers, open_storage,
@@ -21,7 +18,6 @@ use ottla_types::{BrokerEpoch, BrokerId, Uuid};
 use tokio::{
     runtime::{Handle, Runtime},
     sync::watch,
-    task::JoinSet,
 };
 use tracing::{error, info, warn};
 
@@ -34,10 +30,10 @@ use crate::{
     entropy,
     error::with_causes,
     housekeeping::{TimerInbox, Timers},
+    listeners::{Servers, advertised, runtime},
     metadata::{MetadataInbox, MetadataMessage, MetadataThread},
     movers, peer_clients,
-    service::NodeService,
-    sockets::{bind, limits},
+    sockets::bind,
     threads::Threads,
 };
 
@@ -55,15 +51,6 @@ pub struct Options {
 
 /// While a start waits for an active controller, it checks this often whether it was cancelled.
 const CANCEL_CHECK_INTERVAL: Duration = Duration::from_millis(100);
-/// How long a stop waits for the tasks of the listeners, which finish the requests of their connections.
-const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
-/// The minimum of threads for connections. Those beyond the number of processors are idle unless other ones wait for
-/// a disk.
-const MIN_CONNECTION_THREADS: usize = 4;
-/// Further threads, which serve connections while other ones wait for a disk.
-const SPARE_CONNECTION_THREADS: usize = 8;
-/// How many threads may wait for disks at the same time, each for the request of one connection.
-const MAX_WAITING_THREADS: usize = 4096;
 
 /// A running node.
 #[derive(Debug)]
@@ -287,62 +274,6 @@ fn start_peer_clients(
     ])
 }
 
-/// The tasks that serve the listeners.
-#[derive(Debug)]
-struct Servers {
-    server: Server<NodeService>,
-    /// The tasks of the broker's listeners, then those of the controller's, each with the signal that stops them.
-    running: [(JoinSet<()>, watch::Sender<bool>); 2],
-}
-
-impl Servers {
-    fn new(config: &BrokerConfig, node: &Arc<Node>, clock: Clock, dispatch: &Dispatch) -> Self {
-        let service = NodeService {
-            node: Arc::clone(node),
-            clock,
-            dispatch: dispatch.clone(),
-            controller_listeners: config.listeners.controller_names.clone(),
-        };
-        let (wakers, quota) = (dispatch.wakers.clone(), dispatch.connections.clone());
-        let none = || (JoinSet::new(), watch::channel(false).0);
-        Self {
-            server: Server::new(Arc::new(service), wakers, limits(config), quota),
-            running: [none(), none()],
-        }
-    }
-
-    fn of(&mut self, controllers: bool) -> &mut (JoinSet<()>, watch::Sender<bool>) {
-        let [brokers, of_controllers] = &mut self.running;
-        if controllers { of_controllers } else { brokers }
-    }
-
-    fn serve(&mut self, listeners: Vec<Listener>, runtime: &Runtime, controllers: bool) {
-        for listener in listeners {
-            let server = self.server.clone();
-            let (running, stop) = self.of(controllers);
-            let mut stop = stop.subscribe();
-            let task = async move {
-                let stopped = async move {
-                    drop(stop.wait_for(|stop| *stop).await);
-                };
-                if let Err(fault) = server.serve(listener, stopped).await {
-                    warn!("A listener has failed: {fault}");
-                }
-            };
-            running.spawn_on(task, runtime.handle());
-        }
-    }
-
-    fn stop(&mut self, runtime: &Runtime, controllers: bool) {
-        let (running, stop) = self.of(controllers);
-        stop.send_replace(true);
-        let running = std::mem::take(running);
-        runtime.block_on(async move {
-            drop(tokio::time::timeout(DRAIN_TIMEOUT, running.join_all()).await);
-        });
-    }
-}
-
 /// The memory of a node that has stopped and has closed all files.
 ///
 /// With many partitions it takes some time to free. A process that ends anyway can skip that with
@@ -490,54 +421,6 @@ fn check_protections(config: &BrokerConfig) -> Result<(), StartError> {
     let reasons = reasons.join("; ");
     let message = format!("{reasons}. Remove {settings} to start without.");
     Err(StartError::Unsupported(message))
-}
-
-fn runtime() -> Result<Runtime, StartError> {
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(cores.max(MIN_CONNECTION_THREADS) + SPARE_CONNECTION_THREADS)
-        .max_blocking_threads(MAX_WAITING_THREADS)
-        .thread_name("connections")
-        .enable_all()
-        .build()
-        .map_err(StartError::system("start the runtime"))
-}
-
-/// The endpoints as they are registered: port 0 and an empty host are replaced by the bound port and the host name.
-fn advertised(
-    endpoints: &[&Endpoint],
-    addresses: &[(String, SocketAddr)],
-) -> Vec<AdvertisedEndpoint> {
-    endpoints
-        .iter()
-        .map(|endpoint| {
-            let bound = addresses
-                .iter()
-                .find(|(name, _)| *name == endpoint.listener);
-            let port = match (endpoint.port, bound) {
-                (0, Some((_, address))) => address.port(),
-                (port, _) => port,
-            };
-            AdvertisedEndpoint {
-                name: endpoint.listener.clone(),
-                host: match endpoint.host.as_deref() {
-                    None | Some("") => hostname(),
-                    Some(host) => host.to_owned(),
-                },
-                port,
-                security_protocol: endpoint.protocol.id(),
-            }
-        })
-        .collect()
-}
-
-/// The host that is advertised for a listener on all interfaces.
-fn hostname() -> String {
-    std::fs::read_to_string("/proc/sys/kernel/hostname")
-        .map(|name| name.trim().to_owned())
-        .ok()
-        .filter(|name| !name.is_empty())
-        .unwrap_or_else(|| "localhost".to_owned())
 }
 
 fn registration(

@@ -36,6 +36,7 @@ mod dispatch;
 mod entropy;
 mod error;
 mod housekeeping;
+mod listeners;
 mod memory;
 mod metadata;
 mod movers;

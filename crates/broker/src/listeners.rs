@@ -1,0 +1,131 @@
+//! The tasks that serve the listeners, their runtime, and the endpoints that are advertised.
+
+use std::{net::SocketAddr, sync::Arc, time::Duration};
+
+use ottla_config::{BrokerConfig, Endpoint};
+use ottla_metadata::Endpoint as AdvertisedEndpoint;
+use ottla_net::{Listener, Server};
+use ottla_node::Node;
+use tokio::{runtime::Runtime, sync::watch, task::JoinSet};
+use tracing::warn;
+
+use crate::{StartError, clock::Clock, dispatch::Dispatch, service::NodeService, sockets::limits};
+
+/// How long a stop waits for the tasks of the listeners, which finish the requests of their connections.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
+/// The minimum of threads for connections. Those beyond the number of processors are idle unless other ones wait for
+/// a disk.
+const MIN_CONNECTION_THREADS: usize = 4;
+/// Further threads, which serve connections while other ones wait for a disk.
+const SPARE_CONNECTION_THREADS: usize = 8;
+/// How many threads may wait for disks at the same time, each for the request of one connection.
+const MAX_WAITING_THREADS: usize = 4096;
+
+/// The tasks that serve the listeners.
+#[derive(Debug)]
+pub(crate) struct Servers {
+    server: Server<NodeService>,
+    /// The tasks of the broker's listeners, then those of the controller's, each with the signal that stops them.
+    running: [(JoinSet<()>, watch::Sender<bool>); 2],
+}
+
+impl Servers {
+    pub(crate) fn new(
+        config: &BrokerConfig,
+        node: &Arc<Node>,
+        clock: Clock,
+        dispatch: &Dispatch,
+    ) -> Self {
+        let service = NodeService {
+            node: Arc::clone(node),
+            clock,
+            dispatch: dispatch.clone(),
+            controller_listeners: config.listeners.controller_names.clone(),
+        };
+        let (wakers, quota) = (dispatch.wakers.clone(), dispatch.connections.clone());
+        let none = || (JoinSet::new(), watch::channel(false).0);
+        Self {
+            server: Server::new(Arc::new(service), wakers, limits(config), quota),
+            running: [none(), none()],
+        }
+    }
+
+    fn of(&mut self, controllers: bool) -> &mut (JoinSet<()>, watch::Sender<bool>) {
+        let [brokers, of_controllers] = &mut self.running;
+        if controllers { of_controllers } else { brokers }
+    }
+
+    pub(crate) fn serve(&mut self, listeners: Vec<Listener>, runtime: &Runtime, controllers: bool) {
+        for listener in listeners {
+            let server = self.server.clone();
+            let (running, stop) = self.of(controllers);
+            let mut stop = stop.subscribe();
+            let task = async move {
+                let stopped = async move {
+                    drop(stop.wait_for(|stop| *stop).await);
+                };
+                if let Err(fault) = server.serve(listener, stopped).await {
+                    warn!("A listener has failed: {fault}");
+                }
+            };
+            running.spawn_on(task, runtime.handle());
+        }
+    }
+
+    pub(crate) fn stop(&mut self, runtime: &Runtime, controllers: bool) {
+        let (running, stop) = self.of(controllers);
+        stop.send_replace(true);
+        let running = std::mem::take(running);
+        runtime.block_on(async move {
+            drop(tokio::time::timeout(DRAIN_TIMEOUT, running.join_all()).await);
+        });
+    }
+}
+
+pub(crate) fn runtime() -> Result<Runtime, StartError> {
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(cores.max(MIN_CONNECTION_THREADS) + SPARE_CONNECTION_THREADS)
+        .max_blocking_threads(MAX_WAITING_THREADS)
+        .thread_name("connections")
+        .enable_all()
+        .build()
+        .map_err(StartError::system("start the runtime"))
+}
+
+/// The endpoints as they are registered: port 0 and an empty host are replaced by the bound port and the host name.
+pub(crate) fn advertised(
+    endpoints: &[&Endpoint],
+    addresses: &[(String, SocketAddr)],
+) -> Vec<AdvertisedEndpoint> {
+    endpoints
+        .iter()
+        .map(|endpoint| {
+            let bound = addresses
+                .iter()
+                .find(|(name, _)| *name == endpoint.listener);
+            let port = match (endpoint.port, bound) {
+                (0, Some((_, address))) => address.port(),
+                (port, _) => port,
+            };
+            AdvertisedEndpoint {
+                name: endpoint.listener.clone(),
+                host: match endpoint.host.as_deref() {
+                    None | Some("") => hostname(),
+                    Some(host) => host.to_owned(),
+                },
+                port,
+                security_protocol: endpoint.protocol.id(),
+            }
+        })
+        .collect()
+}
+
+/// The host that is advertised for a listener on all interfaces.
+fn hostname() -> String {
+    std::fs::read_to_string("/proc/sys/kernel/hostname")
+        .map(|name| name.trim().to_owned())
+        .ok()
+        .filter(|name| !name.is_empty())
+        .unwrap_or_else(|| "localhost".to_owned())
+}
