@@ -4,8 +4,11 @@
 
 mod support;
 
+use std::time::Duration;
+
 use ottla_metadata::{
     AssignReplicasToDirs, CreateTopics, DirectoryAssignment, MetadataVersion, NewTopic, Partition,
+    RegisterBroker, UnregisterBroker,
 };
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, PartitionIndex, TopicId, Uuid};
 use support::{World, registration};
@@ -147,4 +150,58 @@ fn a_replica_found_in_a_failed_directory_leads_nothing() {
     assert_ne!(after.leader, Some(leader));
     assert!(!after.isr.contains(&leader));
     assert_eq!(after.directory_of(leader), Some(OTHER));
+}
+
+/// Fences both brokers, broker 2 last, and lets their sessions expire. Only broker 2 stays eligible.
+fn stop_both(world: &mut World) {
+    for id in [1, 2] {
+        let mut heartbeat = world.heartbeat_of(id);
+        heartbeat.want_fence = true;
+        world.decide(heartbeat).reply.unwrap();
+    }
+    world.advance(Duration::from_secs(60));
+    assert_eq!(partition(world).eligible_leader_replicas, [BrokerId(2)]);
+}
+
+#[test]
+fn an_unregistered_broker_returns_without_its_eligibility() {
+    let (mut world, _) = world();
+    stop_both(&mut world);
+    let broker = BrokerId(2);
+    world.decide(UnregisterBroker { broker }).reply.unwrap();
+    world.decide(registration(2, 1)).reply.unwrap();
+    assert_eq!(partition(&world).eligible_leader_replicas, []);
+}
+
+#[test]
+fn a_clean_restart_keeps_eligibility_only_with_the_replicas_directory() {
+    for (log_dirs, is_eligible) in [
+        (vec![second(2)], true),
+        (registration(2, 1).log_dirs, false),
+    ] {
+        let (mut world, topic) = world();
+        assign(&mut world, 2, &[(topic, 0, second(2))]);
+        stop_both(&mut world);
+        let request = RegisterBroker {
+            log_dirs,
+            previous_broker_epoch: world.broker(2).epoch,
+            ..registration(2, 1)
+        };
+        world.decide(request).reply.unwrap();
+        let eligible = partition(&world).eligible_leader_replicas;
+        assert_eq!(eligible.contains(&BrokerId(2)), is_eligible);
+    }
+}
+
+#[test]
+fn a_wiped_broker_is_not_elected_for_a_replica_whose_directory_was_never_reported() {
+    let (mut world, _) = world();
+    stop_both(&mut world);
+    let request = RegisterBroker {
+        log_dirs: vec![OTHER],
+        ..registration(2, 1)
+    };
+    world.decide(request).reply.unwrap();
+    assert!(!world.heartbeat(2).reply.unwrap().is_fenced);
+    assert_eq!(partition(&world).leader, None);
 }

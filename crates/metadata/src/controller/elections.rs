@@ -111,14 +111,25 @@ impl Controller {
             .partitions()
             .filter(|(_, _, p)| touches(p));
         for (topic, index, partition) in touched {
-            let mut change = PartitionChange::of(partition);
-            change.isr.retain(|id| !broker_change.excludes(*id));
-            change.unclean_shutdown = broker_change.unclean_shutdown;
-            if self.elects_unclean_leaders(&topic.name) {
-                change.election = Election::Unclean;
-            }
+            let change = self.change_for(broker_change, topic, partition);
             draft.extend(self.change_record(topic, index, change, broker_change));
         }
+    }
+
+    /// The change of one partition that the change of a broker requires.
+    pub(super) fn change_for<'a>(
+        &self,
+        broker_change: BrokerChange,
+        topic: &Topic,
+        partition: &'a Partition,
+    ) -> PartitionChange<'a> {
+        let mut change = PartitionChange::of(partition);
+        change.isr.retain(|id| !broker_change.excludes(*id));
+        change.unclean_shutdown = broker_change.unclean_shutdown;
+        if self.elects_unclean_leaders(&topic.name) {
+            change.election = Election::Unclean;
+        }
+        change
     }
 
     /// The record of a partition change, or `None` if nothing changes.

@@ -52,15 +52,7 @@ impl Command for RegisterBroker {
             draft.push(broker.to_record(version));
             return Ok(broker.epoch);
         }
-        let is_clean = existing.is_some_and(|broker| broker.epoch == self.previous_broker_epoch);
-        let is_unclean = existing.is_some() && !is_clean;
-        let keeps_elr = controller.image.features().keeps_eligible_leaders();
-        if is_unclean && keeps_elr {
-            controller.take_out_after_unclean_shutdown(self.broker, draft);
-        } else {
-            let in_sync = |p: &crate::Partition| p.isr.contains(&self.broker);
-            controller.change_partitions(BrokerChange::remove(self.broker), in_sync, draft);
-        }
+        controller.remove_from_partitions(&self, existing, draft);
         broker.epoch = BrokerEpoch(draft.next_offset().0);
         draft.push(broker.to_record(version));
         controller.sessions.forget(self.broker);
@@ -244,11 +236,42 @@ impl Controller {
         Ok(())
     }
 
-    /// Removes a broker that may have lost records from all in-sync sets and eligible leader replicas.
-    fn take_out_after_unclean_shutdown(&self, broker: BrokerId, draft: &mut Draft) {
-        let holds = |p: &crate::Partition| {
-            p.isr.contains(&broker) || p.eligible_leader_replicas.contains(&broker)
-        };
-        self.change_partitions(BrokerChange::unclean_shutdown(broker), holds, draft);
+    /// Removes a restarted broker from every ISR, and from the eligible leader replicas of the partitions whose
+    /// records it may have lost. A broker without a `previous` registration may have lost all of them.
+    fn remove_from_partitions(
+        &self,
+        request: &RegisterBroker,
+        previous: Option<&Broker>,
+        draft: &mut Draft,
+    ) {
+        let id = request.broker;
+        let is_clean = previous.is_some_and(|it| it.epoch == request.previous_broker_epoch);
+        let previous_dirs = previous.map_or(&[][..], |it| &it.log_dirs);
+        let is_gone = |dir: &Uuid| !request.log_dirs.contains(dir);
+        let is_any_gone = previous_dirs.iter().any(is_gone);
+        let are_all_gone = previous_dirs.iter().all(is_gone);
+        let wiped_dir = previous_dirs.first().filter(|_| are_all_gone);
+        for (topic, index, partition) in self.image.topics().partitions() {
+            if !partition.isr.contains(&id) && !partition.eligible_leader_replicas.contains(&id) {
+                continue;
+            }
+            let dir = partition.directory_of(id);
+            let known_dir = dir.filter(|dir| !dir.is_reserved());
+            let may_be_gone = match &known_dir {
+                Some(dir) => is_gone(dir),
+                None => is_any_gone || dir == Some(Uuid::LOST_DIR),
+            };
+            let broker_change = if is_clean && !may_be_gone {
+                BrokerChange::remove(id)
+            } else {
+                BrokerChange::unclean_shutdown(id)
+            };
+            let mut change = self.change_for(broker_change, topic, partition);
+            if let (None, Some(wiped_dir)) = (known_dir, wiped_dir) {
+                // A replica without a directory counts as online, and could be elected although it is empty.
+                change.directories.insert(id, *wiped_dir);
+            }
+            draft.extend(self.change_record(topic, index, change, broker_change));
+        }
     }
 }
