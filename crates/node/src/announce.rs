@@ -2,16 +2,13 @@
 //!
 //! A change of many partitions at once gets one line.
 
-use std::fmt::Display;
+mod isr;
 
 use ottla_metadata::{Image, Partition as PartitionRecord, Topic, TopicChanges};
 use ottla_types::PartitionIndex;
 use tracing::info;
 
-use crate::node::Node;
-
-/// Maximum number of partitions that a line names. It has the count of the others.
-const MAX_NAMED: usize = 3;
+use crate::{node::Node, summary::Summary};
 
 impl Node {
     /// Logs the changes of topics since the image `old`.
@@ -27,6 +24,7 @@ impl Node {
             of_topics.for_each(|of_topic| self.log_new_partitions(old, of_topic));
         }
         self.log_new_leaderships(old, changes);
+        self.log_isr_changes(old, changes);
     }
 
     /// Logs the new partitions of a topic, and the directories of their logs.
@@ -52,11 +50,11 @@ impl Node {
         }
         let partitions = self.partitions_cell().load();
         let hosted = new.iter().filter_map(|index| partitions.by_id(id, index.0));
-        let created = named(hosted.map(|partition| {
+        let created = Summary::from_iter(hosted.map(|partition| {
             let directory = partition.log().dir().display().to_string();
             format!("{name}-{} in {directory}", partition.index().0)
         }));
-        if let Some(created) = created {
+        if created.count().is_some() {
             info!("Created log for partition {created}");
         }
     }
@@ -73,39 +71,11 @@ impl Node {
             let is_newer = epoch_before(topic, *index) != Some(record.leader_epoch);
             is_newer.then_some((&topic.name, index.0, record.leader_epoch.0))
         });
-        let led: Vec<_> = led.collect();
-        let count = led.len();
         let text = |(name, index, epoch)| format!("{name}-{index} at leader epoch {epoch}");
-        if let Some(led) = named(led.into_iter().map(text)) {
+        let led: Summary = led.map(text).collect();
+        if let Some(count) = led.count() {
             let id = self.node_id();
             info!("[Broker id={id}] Transitioning {count} partition(s) to local leaders: {led}");
         }
-    }
-}
-
-/// The first items and the number of the others. `None` if there are no items.
-fn named<T: Display>(mut items: impl Iterator<Item = T>) -> Option<String> {
-    let first: Vec<String> = items
-        .by_ref()
-        .take(MAX_NAMED)
-        .map(|item| item.to_string())
-        .collect();
-    let text = first.join(", ");
-    match items.count() {
-        _ if first.is_empty() => None,
-        0 => Some(text),
-        others => Some(format!("{text} and {others} more")),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn many_partitions_are_counted() {
-        assert_eq!(named(0..0), None);
-        assert_eq!(named(0..3).as_deref(), Some("0, 1, 2"));
-        assert_eq!(named(0..10_000).as_deref(), Some("0, 1, 2 and 9997 more"));
     }
 }

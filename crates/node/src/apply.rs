@@ -12,13 +12,13 @@ use ottla_metadata::{
 };
 use ottla_replication::LeaderUpdate;
 use ottla_storage::LogConfig;
-use ottla_types::{BrokerId, Now, PartitionIndex, Saturate, TopicPartition};
+use ottla_types::{BrokerId, Now, PartitionIndex, Saturate, TopicPartition, Uuid};
 
 use crate::{
     coordinators::groups::{GroupEvent, own_settings},
     creations::{Creation, OpenedPartition},
     directories::DirectoryError,
-    node::{Node, active_brokers},
+    node::Node,
     output::Output,
     partition::{LeaderAndIsr, Partition, PartitionIdentity},
     partitions::Partitions,
@@ -84,15 +84,9 @@ impl Node {
         let mut partitions = Partitions::clone(&self.partitions_cell().load());
         let mut retired = BTreeSet::new();
         for topic in &changes.removed {
-            self.forget_directories(topic.id);
-            self.cancel_moves_of(topic.id, out);
             self.cancel_creations(topic.id, out);
             for partition in partitions.remove(topic.id) {
-                partition.retire(out);
-                self.coordinators().stop_coordinator(&partition, out);
-                self.share_partitions().partition_removed(&partition, out);
-                self.note_followed(&partition, out);
-                retired.extend(self.directories().retire(partition));
+                retired.extend(self.retire(partition, out));
             }
         }
         let mut missing = Vec::new();
@@ -104,18 +98,13 @@ impl Node {
             match partitions.by_id(topic.id, index.0) {
                 Some(partition) if is_replica => {
                     self.follow_record(now, image, record, partition, out);
-                    self.compare_directory(record, partition);
                 }
                 Some(_) => {
                     if let Some(partition) = partitions.remove_one(topic.id, *index) {
-                        partition.retire(out);
-                        self.coordinators().stop_coordinator(&partition, out);
-                        self.share_partitions().partition_removed(&partition, out);
-                        self.note_followed(&partition, out);
-                        retired.extend(self.directories().retire(partition));
+                        retired.extend(self.retire(partition, out));
                     }
                 }
-                None if self.must_host(record)
+                None if self.must_host(topic, *index, record)
                     && !self.pending_creations().contains(topic.id, *index) =>
                 {
                     missing.push((topic, *index, record));
@@ -128,12 +117,31 @@ impl Node {
         partitions
     }
 
-    /// Whether this node must have a log of the partition. Not if the metadata assigns it to a log directory that
-    /// is offline, since its log is there.
-    pub(crate) fn must_host(&self, record: &PartitionRecord) -> bool {
-        let directory = record.directory_of(self.node_id());
-        let is_lost = directory.is_some_and(|it| !self.directories().may_hold(it));
-        record.replicas.contains(&self.node_id()) && !is_lost
+    /// Stops serving a partition whose topic or replica was removed. Returns the id of its log directory.
+    fn retire(&self, partition: Arc<Partition>, out: &mut Vec<Output>) -> Option<Uuid> {
+        self.cancel_move_of(&partition, out);
+        partition.retire(out);
+        self.coordinators().stop_coordinator(&partition, out);
+        self.share_partitions().partition_removed(&partition, out);
+        self.note_followed(&partition, out);
+        self.directories().retire(partition)
+    }
+
+    /// Whether this node must open or create a log of the partition. It must not if the log may be in an offline
+    /// directory. A log whose directory was replaced or removed is created again.
+    pub(crate) fn must_host(
+        &self,
+        topic: &Topic,
+        index: PartitionIndex,
+        record: &PartitionRecord,
+    ) -> bool {
+        let name = TopicPartition {
+            topic: Arc::clone(&topic.name),
+            partition: index,
+        };
+        let assigned = record.directory_of(self.node_id());
+        record.replicas.contains(&self.node_id())
+            && assigned.is_none_or(|id| !self.directories().may_be_offline(&name, id))
     }
 
     /// Applies the partition's record in the metadata: leader, epochs, replicas.
@@ -149,18 +157,15 @@ impl Node {
         let is_done = partition.follow(now, self.assignment(image, record), out);
         if is_done && partition.leader_and_epoch() != before {
             self.role_changed(now, partition, out);
-        } else {
-            // The followers may have changed.
-            partition.brokers_changed(&active_brokers(image), out);
-            self.coordinators().watermark_moved(now, partition, out);
         }
+        self.update_followers(now, image, partition, out);
+        self.coordinators().watermark_moved(now, partition, out);
     }
 
     /// The role of this broker in a partition. It leads only if this process was elected, not an earlier one:
     /// since then another broker may have been the leader.
     pub(crate) fn assignment(&self, image: &Image, record: &PartitionRecord) -> LeaderAndIsr {
-        let own = image.cluster().broker(self.node_id());
-        let is_current = own.is_some_and(|own| own.epoch == self.broker_epoch());
+        let is_current = self.own_registration(image).is_some();
         let leader = record
             .leader
             .filter(|id| *id != self.node_id() || is_current);
@@ -195,10 +200,18 @@ impl Node {
             .transactions
             .settings()
             .set_version(version);
-        self.follow_brokers(now, &old, &image, out);
-        self.image_cell().store(Arc::new(image));
+        let image = Arc::new(image);
+        self.image_cell().store(Arc::clone(&image));
+        self.follow_brokers(now, &old, &image, &changes, out);
         self.log_topic_changes(&old, &changes);
-        self.send_assignments(out);
+        let changed = changes
+            .changed
+            .iter()
+            .map(|(topic, index)| (topic.id, *index));
+        if self.config().identity.roles.broker {
+            self.assignments().review(changed);
+        }
+        self.send_assignments(now.mono, out);
         if !changes.removed.is_empty() {
             let deleted = GroupEvent::PartitionsDeleted(deleted(&changes.removed).into());
             self.coordinators().groups.tell_all(&deleted, out);
@@ -243,21 +256,30 @@ impl Node {
         })
     }
 
-    pub(crate) fn host(&self, now: Now, partition: &Arc<Partition>, out: &mut Vec<Output>) {
-        self.role_changed(now, partition, out);
-    }
-
-    /// Notifies the partitions that this broker leads if the set of active brokers has changed, since only active
-    /// ones may be in sync.
-    fn follow_brokers(&self, now: Now, old: &Image, image: &Image, out: &mut Vec<Output>) {
-        let active = active_brokers(image);
-        if active != active_brokers(old) {
-            for partition in self.partitions_cell().load().iter() {
-                if partition.has_followers() {
-                    partition.brokers_changed(&active, out);
-                    self.coordinators().watermark_moved(now, partition, out);
-                }
+    /// Updates the replicas that may be in the ISRs of this broker's leaders. Runs after the image is published,
+    /// because a role that changes on another thread starts from the published image.
+    fn follow_brokers(
+        &self,
+        now: Now,
+        old: &Image,
+        image: &Image,
+        changes: &TopicChanges,
+        out: &mut Vec<Output>,
+    ) {
+        let hosted = self.partitions_cell().load();
+        let update = |partition: &Arc<Partition>| {
+            if partition.has_followers() {
+                self.update_followers(now, image, partition, out);
+                self.coordinators().watermark_moved(now, partition, out);
             }
+        };
+        if image.cluster().brokers().eq(old.cluster().brokers()) {
+            let changed = changes.changed.iter();
+            changed
+                .filter_map(|(topic, index)| hosted.by_id(topic.id, index.0))
+                .for_each(update);
+        } else {
+            hosted.iter().for_each(update);
         }
     }
 

@@ -29,6 +29,7 @@ use ottla_replication::LeaderUpdate;
 use ottla_storage::directory::PartitionDirectory;
 use ottla_types::{BrokerId, Now, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
 use parking_lot::Mutex;
+use tracing::{error, warn};
 
 use crate::{
     apply::{ApplyFault, TopicConfigs, update_of},
@@ -37,6 +38,7 @@ use crate::{
     output::Output,
     partition::Partition,
     partitions::Partitions,
+    summary::Summary,
 };
 
 type Id = (TopicId, PartitionIndex);
@@ -255,7 +257,7 @@ impl Node {
     /// Returns the errors. Creations that fail for lack of space wait for [`Self::retry_creations`].
     pub fn host_created(&self, now: Now, out: &mut Vec<Output>) -> Vec<ApplyFault> {
         let faults = self.host_finished(now, &self.image(), None, out);
-        self.send_assignments(out);
+        self.send_assignments(now.mono, out);
         faults
     }
 
@@ -272,12 +274,12 @@ impl Node {
         let lacking_space = std::mem::take(&mut creations.state.lock().lacking_space);
         let image = self.image();
         let partitions = self.partitions_cell().load();
-        let is_wanted = |record: &&PartitionRecord| self.must_host(record);
         let wanted = lacking_space.iter().filter_map(|(id, index)| {
             let topic = image.topics().by_id(*id)?;
-            let record = topic.partition(*index).filter(is_wanted)?;
-            let is_hosted = partitions.by_id(*id, index.0).is_some();
-            (!is_hosted).then_some((topic, *index, record))
+            let record = topic.partition(*index)?;
+            let is_missing =
+                partitions.by_id(*id, index.0).is_none() && !creations.contains(*id, *index);
+            (is_missing && self.must_host(topic, *index, record)).then_some((topic, *index, record))
         });
         self.create(&image, &wanted.collect::<Vec<_>>(), true);
     }
@@ -289,6 +291,7 @@ impl Node {
         missing: &[(&Arc<Topic>, PartitionIndex, &PartitionRecord)],
         is_retry: bool,
     ) {
+        let (mut recreated, mut without_copy) = (Summary::default(), Summary::default());
         // All partitions of a topic share one configuration.
         for of_topic in missing.chunk_by(|(a, ..), (b, ..)| a.id == b.id) {
             let Some((topic, _, first)) = of_topic.first() else {
@@ -312,14 +315,34 @@ impl Node {
                 };
                 let assigned = record.directory_of(self.node_id());
                 let assigned = assigned.unwrap_or(Uuid::UNASSIGNED_DIR);
+                let plan = self.directories().plan(&name, assigned);
+                if plan.is_new() && !is_retry && self.directories().is_gone(assigned) {
+                    match record.replicas.len() {
+                        1 => without_copy.add(&name),
+                        _ => recreated.add(&name),
+                    }
+                }
                 self.pending_creations().queue(Creation {
                     image: Arc::clone(&at_creation),
                     index: *index,
                     leader: self.assignment(image, record).leader,
                     record: Arc::clone(&shared),
-                    plan: self.directories().plan(&name, assigned),
+                    plan,
                 });
             }
+        }
+        if let Some(count) = recreated.count() {
+            warn!(
+                "Recreating {count} replica(s) whose log directory was replaced or removed ({recreated}). They \
+                 are copied from their leaders; wait until they are in the ISR before replacing another disk."
+            );
+        }
+        if let Some(count) = without_copy.count() {
+            error!(
+                "{count} partition(s) had their only replica in a log directory that was replaced or removed \
+                 ({without_copy}). They start empty. If the old disk still exists, stop this broker and copy \
+                 their directories from it."
+            );
         }
     }
 
@@ -356,6 +379,7 @@ impl Node {
         }
         let mut partitions =
             others.unwrap_or_else(|| Partitions::clone(&self.partitions_cell().load()));
+        let ids: Vec<Id> = finished.iter().map(|it| it.creation.id()).collect();
         let mut faults = Vec::new();
         let mut lacking_space = Vec::new();
         let hosted = finished.into_iter().filter_map(|finished| {
@@ -376,12 +400,13 @@ impl Node {
         let hosted: Vec<_> = hosted.collect();
         for (creation, opened) in &hosted {
             self.apply_newer_image(now, image, creation, &opened.partition, out);
-            self.host(now, &opened.partition, out);
+            self.role_changed(now, &opened.partition, out);
         }
         let partition = |(_, opened): &(_, OpenedPartition)| Arc::clone(&opened.partition);
         partitions.extend(hosted.iter().map(partition));
         self.partitions_cell().store(Arc::new(partitions));
         self.pending_creations().end_hosting(lacking_space);
+        self.assignments().review(ids);
         self.process_disk_failures(out);
         for (creation, opened) in hosted {
             let partition = opened.partition;
@@ -427,6 +452,5 @@ impl Node {
                 partition.reconfigure(config, log_config, out);
             }
         }
-        self.compare_directory(record, partition);
     }
 }

@@ -23,7 +23,7 @@ use std::{
     path::{Path, PathBuf},
     sync::{
         Arc, OnceLock,
-        atomic::{AtomicBool, AtomicU64, Ordering},
+        atomic::{AtomicBool, AtomicI32, AtomicU64, Ordering},
     },
 };
 
@@ -39,13 +39,14 @@ use ottla_storage::{
     journal::{Journal, JournalConfig},
 };
 use ottla_types::{
-    BrokerEpoch, ErrorCode, Now, Offset, PartitionIndex, Saturate, TopicId, TopicPartition, Uuid,
+    BrokerEpoch, Now, Offset, PartitionIndex, Saturate, TopicId, TopicPartition, Uuid,
 };
 use parking_lot::Mutex;
+use tracing::warn;
 
 use crate::{
     log_config::log_config,
-    partition::{DirectoryRequests, Partition, PartitionLog},
+    partition::{DirectoryRequests, DirectorySpace, Partition, PartitionLog},
     partitions::Partitions,
     random::Random,
 };
@@ -136,8 +137,7 @@ pub struct Directory {
     retired: Mutex<Vec<Arc<Partition>>>,
     /// Held while these directories are renamed.
     removing: Mutex<()>,
-    /// Whether an append failed for lack of space, and there has been none since.
-    is_full: AtomicBool,
+    space: Arc<DirectorySpace>,
     /// Number of partition directories found at the start.
     logs_found: usize,
     journal: Arc<Journal>,
@@ -177,8 +177,8 @@ impl Directory {
         &self.journal
     }
 
-    pub(crate) const fn is_full(&self) -> &AtomicBool {
-        &self.is_full
+    pub(crate) fn space(&self) -> &DirectorySpace {
+        &self.space
     }
 
     /// The checkpointed offsets of a partition, for opening its log, and its high watermark.
@@ -218,6 +218,7 @@ impl Directory {
             log,
             directory: self.id,
             requests: Arc::clone(&self.requests),
+            space: Arc::clone(&self.space),
         }
     }
 
@@ -228,16 +229,29 @@ impl Directory {
 
     /// Reads the contents of a log directory, and removes the clean shutdown marker (D3).
     fn read_contents(handle: &LogDirectory) -> Result<DirectoryContents, StorageDirectoryError> {
-        let clean_shutdown_epoch = handle.take_clean_shutdown()?;
+        // A checkpoint of an unknown version must stop the start before anything is changed.
+        let mut checkpoints = Checkpoints::read(handle)?;
+        let first_dirty = handle.checkpoint_or_none(OffsetCheckpoint::Cleaner)?;
+        let mut clean_shutdown_epoch = handle.take_clean_shutdown()?;
         handle.finish_deletions()?;
         let partitions = handle.scan()?.partitions;
-        let mut checkpoints = Checkpoints::read(handle)?;
-        checkpoints.keep_found(&partitions);
+        let missing = checkpoints.keep_found(&partitions);
+        if let Some(count) = missing.count()
+            // The controller must not take the recreated replicas for complete.
+            && clean_shutdown_epoch.take().is_some()
+        {
+            warn!(
+                "{count} partition(s) were removed from log directory {} while the broker was stopped \
+                 ({missing}). The shutdown counts as unclean. Replicas that are in no other log directory \
+                 are copied from their leaders.",
+                handle.path().display()
+            );
+        }
         Ok(DirectoryContents {
             clean_shutdown_epoch,
             partitions,
             checkpoints,
-            first_dirty: handle.checkpoint_or_none(OffsetCheckpoint::Cleaner)?,
+            first_dirty,
         })
     }
 
@@ -278,7 +292,7 @@ pub struct Directories {
     placing: Mutex<()>,
     unique: Random,
     previous_epoch: Option<BrokerEpoch>,
-    producer_id_expiration_ms: i64,
+    producer_id_expiration_ms: AtomicI32,
 }
 
 impl Directories {
@@ -343,7 +357,7 @@ impl Directories {
                 requests: Arc::default(),
                 retired: Mutex::default(),
                 removing: Mutex::default(),
-                is_full: AtomicBool::new(false),
+                space: Arc::new(DirectorySpace::new(handle.path().to_owned())),
                 logs_found: found_here,
                 handle,
             });
@@ -402,18 +416,27 @@ impl Directories {
         self.by_id(id).and_then(Directory::fault)
     }
 
-    /// Whether this node can serve a partition that the metadata assigns to this directory id.
-    pub(crate) fn may_hold(&self, id: Uuid) -> bool {
-        id.is_reserved() || self.online().any(|directory| directory.id == id)
+    /// Whether an id from the metadata names a directory that is not online here: it has failed, or was replaced
+    /// or removed.
+    pub(crate) fn is_gone(&self, id: Uuid) -> bool {
+        !id.is_reserved() && self.online().all(|directory| directory.id != id)
     }
 
-    /// Takes a directory offline after a disk error, but not for lack of space. The path in the error decides
-    /// which directory has failed, since a partition that is moved has logs in two; `id` is used if the path is
-    /// in none.
-    pub(crate) fn report(&self, id: Uuid, fault: &Fault) {
-        if fault.is_no_space() {
-            return;
+    /// Whether the log of a partition may be in an offline directory, so that no second log must be created.
+    /// `assigned` is its directory id in the metadata.
+    pub(crate) fn may_be_offline(&self, name: &TopicPartition, assigned: Uuid) -> bool {
+        if assigned == Uuid::LOST_DIR {
+            let has_offline = !self.unopened.is_empty() || self.failed().next().is_some();
+            return has_offline && self.unclaimed.index_of(name).is_none();
         }
+        // The ids of unopened directories are unknown.
+        self.is_gone(assigned) && (self.by_id(assigned).is_some() || !self.unopened.is_empty())
+    }
+
+    /// Takes a directory offline after an error that may have lost data. That includes a sync that fails for lack
+    /// of space. The path in the error decides which directory has failed, since a partition that is moved has
+    /// logs in two; `id` is used if the path is in none.
+    pub(crate) fn report(&self, id: Uuid, fault: &Fault) {
         let holds = |directory: &&Directory| fault.path().starts_with(directory.path());
         let depth = |directory: &&Directory| directory.path().components().count();
         let holder = self.all.iter().filter(holds).max_by_key(depth);
@@ -453,10 +476,21 @@ impl Directories {
         })
     }
 
+    /// Applies a changed broker configuration.
+    pub(crate) fn reconfigure(&self, config: &BrokerConfig) {
+        self.cordon(&config.logs.cordoned_dirs);
+        let expiration_ms = config.transactions.producer_id_expiration_ms;
+        self.producer_id_expiration_ms
+            .store(expiration_ms, Ordering::Relaxed);
+    }
+
     /// The log configuration of a topic's partitions.
     pub(crate) fn log_config(&self, topic: &TopicConfig) -> Arc<LogConfig> {
         Arc::new(LogConfig {
-            producer_id_expiration_ms: self.producer_id_expiration_ms,
+            producer_id_expiration_ms: self
+                .producer_id_expiration_ms
+                .load(Ordering::Relaxed)
+                .into(),
             ..log_config(topic)
         })
     }
@@ -518,12 +552,15 @@ impl Directories {
 
     /// Lowers the checkpointed recovery point to the new end of a truncated log. This must happen before the next
     /// append, which would be taken for synced otherwise.
-    pub(crate) fn note_cut(&self, partition: &Partition, end: Offset) -> Result<(), ErrorCode> {
+    pub(crate) fn note_cut(
+        &self,
+        partition: &Partition,
+        end: Offset,
+    ) -> Result<(), DirectoryError> {
         let directory = self.log_dir_of(partition);
-        let directory = directory.ok_or(ErrorCode::KAFKA_STORAGE_ERROR)?;
+        let directory = directory.ok_or(DirectoryError::NoneOnline)?;
         let lowered = directory.lower_recovery_point(&partition.name(), end);
         self.report_error(directory, lowered)
-            .map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)
     }
 
     /// The checkpointed first dirty offset of a partition, if there is one.
@@ -611,7 +648,14 @@ impl Directories {
 
     /// Total and free bytes of a directory's file system; `None` if they are unknown.
     pub(crate) fn space(&self, directory: &Directory) -> Option<(i64, i64)> {
-        let (total, free) = self.fs.space(directory.path()).ok().flatten()?;
+        let path = directory.path();
+        let (total, free) = self.fs.space(path).unwrap_or_else(|error| {
+            warn!(
+                "The free space of log directory {} is unknown: {error}",
+                path.display()
+            );
+            None
+        })?;
         Some((total.saturate(), free.saturate()))
     }
 }

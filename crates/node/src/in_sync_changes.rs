@@ -5,14 +5,15 @@
 //!
 //! Spec: KIP-497 (AlterPartition).
 
-use std::{collections::BTreeMap, sync::atomic::Ordering, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use ottla_metadata::{
-    AlterPartitions, IsrMember, IsrOutcome, IsrProposal as Proposal, PartitionEpoch,
+    AlterPartitions, Image, IsrMember, IsrOutcome, IsrProposal as Proposal, PartitionEpoch, Refusal,
 };
 use ottla_replication::IsrProposal;
 use ottla_types::{BrokerEpoch, ErrorCode, Mono, Now, PartitionIndex, Saturate, TopicId};
 use parking_lot::Mutex;
+use tracing::warn;
 
 use crate::{
     node::Node,
@@ -60,66 +61,89 @@ impl Node {
         out.extend(deletions.into_iter().map(Output::Wake));
     }
 
-    /// Plans the next check for followers that lag behind, if none is planned. To be called for each
-    /// partition that this node has become the leader of.
-    pub(crate) fn schedule_lag_check(
+    /// Tells the leader of a partition which replicas may be in its ISR: those in an online directory of an
+    /// active broker. Also starts the periodic check for lagging followers.
+    pub(crate) fn update_followers(
         &self,
         now: Now,
+        image: &Image,
         partition: &Partition,
         out: &mut Vec<Output>,
     ) {
-        if partition.has_followers() && self.next_lag_check().is_none() {
-            self.set_lag_check(now, out);
-        }
-    }
-
-    fn set_lag_check(&self, now: Now, out: &mut Vec<Output>) {
-        let lag_ms: u64 = self.config().replication.lag_time_max_ms.saturate();
-        let next = now.mono + Duration::from_millis((lag_ms / 2).max(1));
-        self.lag_check().store(next.0, Ordering::Release);
-        out.push(Output::Tick(next));
-    }
-
-    /// When the next check for followers that lag behind is due.
-    pub(crate) fn next_lag_check(&self) -> Option<Mono> {
-        let next = self.lag_check().load(Ordering::Acquire);
-        (next > 0).then_some(Mono(next))
-    }
-
-    /// If the check is due, proposes to remove followers that lag behind from the in-sync sets of all
-    /// partitions that this node leads.
-    pub(crate) fn check_lag(&self, now: Now, out: &mut Vec<Output>) {
-        if self.next_lag_check().is_none_or(|next| now.mono < next) {
+        if !partition.has_followers() {
             return;
         }
-        self.lag_check().store(0, Ordering::Release);
-        let mut has_any = false;
-        for partition in self.partitions_cell().load().iter() {
-            if partition.has_followers() {
-                has_any = true;
-                self.update_in_sync_set(now, partition, out);
-            }
+        let topic = image.topics().by_id(partition.topic_id());
+        let record = topic.and_then(|topic| topic.partition(partition.index()));
+        let eligible_epoch = |id| {
+            let broker = image.cluster().broker(id)?;
+            let directory = record.and_then(|record| record.directory_of(id));
+            let is_online = directory.is_none_or(|it| broker.has_online_dir(it));
+            (broker.is_active() && is_online).then_some(broker.epoch)
+        };
+        partition.brokers_changed(eligible_epoch, out);
+        self.schedule_lag_check(now, out);
+    }
+
+    fn schedule_lag_check(&self, now: Now, out: &mut Vec<Output>) {
+        let lag_ms: u64 = self.config().replication.lag_time_max_ms.saturate();
+        let next = now.mono + Duration::from_millis((lag_ms / 2).max(1));
+        self.lag_check().set(next, out);
+    }
+
+    /// When [`Self::check_lag`] is due.
+    pub(crate) fn next_lag_check(&self) -> Option<Mono> {
+        let disk_space = self.has_disk_space_changed().then_some(Mono(0));
+        let all = [
+            disk_space,
+            self.assignments().next_review.due(),
+            self.lag_check().due(),
+        ];
+        all.into_iter().flatten().min()
+    }
+
+    /// Runs the periodic checks of replicas that are due.
+    pub(crate) fn check_lag(&self, now: Now, out: &mut Vec<Output>) {
+        self.follow_disk_space(now.mono, out);
+        if self.assignments().next_review.take_if_due(now.mono) {
+            self.send_assignments(now.mono, out);
         }
-        if has_any {
-            self.set_lag_check(now, out);
+        if self.lag_check().take_if_due(now.mono) {
+            self.remove_lagging_followers(now, out);
         }
     }
 
-    /// Applies the controller's reply. `outcomes` is `None` if it has refused the whole request.
+    /// Proposes to remove the followers that lag behind from the ISRs of all partitions that this node leads.
+    pub(crate) fn remove_lagging_followers(&self, now: Now, out: &mut Vec<Output>) {
+        for partition in self.partitions_cell().load().iter() {
+            if partition.has_followers() {
+                self.update_in_sync_set(now, partition, out);
+                self.schedule_lag_check(now, out);
+            }
+        }
+    }
+
+    /// Applies the controller's reply.
     pub(crate) fn proposals_decided(
         &self,
         now: Now,
-        outcomes: Option<&[IsrOutcome]>,
+        reply: Result<&[IsrOutcome], &Refusal>,
         out: &mut Vec<Output>,
     ) {
         let in_flight = std::mem::take(&mut self.in_sync_changes().state.lock().in_flight);
         let partitions = self.partitions_cell().load();
+        let outcomes = reply.unwrap_or_else(|refusal| {
+            let (count, code) = (in_flight.len(), refusal.code);
+            warn!("The ISR changes of {count} partition(s) did not reach an active controller, or were refused: {code}. Retrying.");
+            &[]
+        });
+        let outcomes = outcomes.iter().map(|it| ((it.topic_id, it.partition), it));
+        let outcomes: BTreeMap<_, _> = outcomes.collect();
         for (id, proposal) in in_flight {
             let Some(partition) = partitions.by_id(id.0, id.1.0) else {
                 continue;
             };
-            let mut outcomes = outcomes.unwrap_or_default().iter();
-            let outcome = outcomes.find(|it| (it.topic_id, it.partition) == id);
+            let outcome = outcomes.get(&id);
             let outcome = outcome.map_or(Err(ErrorCode::UNKNOWN_SERVER_ERROR), |outcome| {
                 outcome.outcome.as_ref().map_err(|code| *code)
             });

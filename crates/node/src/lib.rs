@@ -17,6 +17,7 @@
 //!     `Call::respond`
 
 mod admission;
+mod alarm;
 mod announce;
 mod api;
 mod apply;
@@ -52,6 +53,7 @@ mod replies;
 mod share_partitions;
 mod slow;
 mod storage;
+mod summary;
 mod topics;
 mod upkeep;
 mod verification;

@@ -37,6 +37,7 @@ use ottla_types::{
     ErrorCode, LeaderEpoch, Now, Offset, PartitionIndex, TopicId, TopicPartition, Uuid,
 };
 use parking_lot::Mutex;
+use tracing::warn;
 
 use crate::{
     admission::{Admitted, TopicKey},
@@ -44,6 +45,7 @@ use crate::{
     node::Node,
     output::Output,
     partition::Partition,
+    summary::with_causes,
 };
 
 /// Most bytes copied in one step.
@@ -177,12 +179,6 @@ impl Moves {
         self.state.lock().all.get(&id).cloned()
     }
 
-    /// Whether the partition is being moved and its new directory was reported to the controller.
-    pub(crate) fn is_reported(&self, partition: &Partition) -> bool {
-        self.of(partition)
-            .is_some_and(|moving| moving.is_reported.load(Ordering::Acquire))
-    }
-
     fn add(&self, moving: Move) {
         let id = moving.id();
         self.state.lock().all.insert(id, Arc::new(moving));
@@ -237,7 +233,7 @@ impl Node {
             return ErrorCode::INVALID_REPLICA_ASSIGNMENT;
         }
         let topic = name.with(TopicKey::Name(&name.topic));
-        let partition = match self.partition(topic, name.partition.0) {
+        let partition = match self.replica(topic, name.partition.0) {
             Ok(partition) => partition,
             Err(missing) if missing.error_code == ErrorCode::KAFKA_STORAGE_ERROR => {
                 return missing.error_code;
@@ -252,7 +248,14 @@ impl Node {
         }
         match self.begin_move(&partition, dir_index, out) {
             Ok(()) => ErrorCode::NONE,
-            Err(_) => ErrorCode::KAFKA_STORAGE_ERROR,
+            Err(error) => {
+                warn!(
+                    "Partition {} cannot be moved to {path:?}: {}",
+                    partition.name(),
+                    with_causes(&error)
+                );
+                ErrorCode::KAFKA_STORAGE_ERROR
+            }
         }
     }
 
@@ -336,16 +339,24 @@ impl Node {
         Ok(Some((dir_index, directory)))
     }
 
-    /// Cancels the moves of a deleted topic, without disk access. The threads of the log directories delete the
-    /// copies.
-    pub(crate) fn cancel_moves_of(&self, topic: TopicId, out: &mut Vec<Output>) {
-        for moving in self.moves().all() {
-            if moving.partition.topic_id() == topic {
-                self.cancel_move(&moving, out);
-                let log_dir = self.directories().at(moving.dir_index).map(Directory::id);
-                self.moves().cancelled.lock().push(moving);
-                out.extend(log_dir.map(Output::RemovePartitions));
-            }
+    /// The id of the directory to which a partition is being moved, once its copy has caught up.
+    pub(crate) fn reported_destination(&self, partition: &Partition) -> Option<Uuid> {
+        let moving = self.moves().of(partition)?;
+        let destination = self.directories().all().get(moving.dir_index)?;
+        moving
+            .is_reported
+            .load(Ordering::Acquire)
+            .then(|| destination.id())
+    }
+
+    /// Cancels the move of a removed partition, without disk access. The thread of the log directory deletes the
+    /// copy.
+    pub(crate) fn cancel_move_of(&self, partition: &Partition, out: &mut Vec<Output>) {
+        if let Some(moving) = self.moves().of(partition) {
+            self.cancel_move(&moving, out);
+            let log_dir = self.directories().at(moving.dir_index).map(Directory::id);
+            self.moves().cancelled.lock().push(moving);
+            out.extend(log_dir.map(Output::RemovePartitions));
         }
     }
 
@@ -371,8 +382,7 @@ impl Node {
         }
         if moving.is_reported.load(Ordering::Acquire) && !moving.partition.is_retired() {
             // The destination was reported to the controller: report the current directory again.
-            self.report_directory(&moving.partition, moving.partition.directory());
-            self.send_assignments(out);
+            self.review_directory(&moving.partition, out);
         }
         moving.must_delete_copy.store(true, Ordering::Release);
     }
@@ -388,13 +398,21 @@ impl Node {
     /// Deletes the copy if the move was cancelled. If that fails, the next start marks it as a stray.
     fn delete_copy_if_cancelled(&self, moving: &Move) {
         if moving.must_delete_copy.swap(false, Ordering::AcqRel) {
-            if let Some(log) = moving.copy.lock().take() {
-                drop(log.abandon());
+            let closed = moving
+                .copy
+                .lock()
+                .take()
+                .map_or(Ok(()), |log| log.abandon());
+            let deleted = self
+                .directories()
+                .abandon_future(moving.dir_index, &moving.directory);
+            if let Err(error) = closed.map_err(DirectoryError::from).and(deleted) {
+                let path = moving.directory.path.display();
+                warn!(
+                    "The copy {path} of a cancelled move cannot be deleted: {}",
+                    with_causes(&error)
+                );
             }
-            drop(
-                self.directories()
-                    .abandon_future(moving.dir_index, &moving.directory),
-            );
         }
     }
 
@@ -479,9 +497,10 @@ impl Node {
         copy.flush()?;
         let destination = self.directories().at(moving.dir_index)?.id();
         moving.is_reported.store(true, Ordering::Release);
-        if self.assigned(partition) != Some(destination) {
-            self.report_directory(partition, destination);
-            self.send_assignments(out);
+        let has_directories = self.image().features().metadata_version().has_directories();
+        if has_directories && self.assigned(partition) != Some(destination) {
+            self.assignments().review([moving.id()]);
+            self.send_assignments(now.mono, out);
             return Ok(MoveStep::Waiting);
         }
         let is_moved = self.replace_log(now, moving, &copy, out)?;
@@ -526,7 +545,9 @@ impl Node {
         let config = self.directories().log_config(&partition.config());
         let is_renamed = AtomicBool::new(false);
         let outcome: Result<bool, MoveFault> = partition.replace_log(out, |current, install| {
-            if partition.is_retired() || copy.log_end_offset() < current.log_end_offset() {
+            let is_equal =
+                copy.log_end_offset() == current.log_end_offset() && !has_diverged(current, copy);
+            if partition.is_retired() || !is_equal {
                 return Ok(false);
             }
             if let Some(epoch) = current.latest_epoch() {
@@ -548,15 +569,24 @@ impl Node {
                 .promote(now, moving.dir_index, &caught_up, config, install)?;
             Ok(true)
         });
+        partition.finish_role_change(now, out);
         match outcome {
             Ok(false) => Ok(false),
             Ok(true) => {
                 self.synced(now, partition, partition.log().durable_end_offset(), out);
-                // If this fails, the next start finds two replicas and deletes the old one.
-                drop(
+                // A follower may have left a full directory.
+                self.note_followed(partition, out);
+                let removed =
                     self.directories()
-                        .remove_old_replica(partition, old, &path, first_dirty),
-                );
+                        .remove_old_replica(partition, old, &path, first_dirty);
+                if let Err(error) = removed {
+                    // The next start finds two replicas, and marks the old one as a stray.
+                    warn!(
+                        "The moved replica {} cannot be deleted: {}",
+                        path.display(),
+                        with_causes(&error)
+                    );
+                }
                 self.process_disk_failures(out);
                 Ok(true)
             }
@@ -578,7 +608,7 @@ fn catch_up(now: Now, from: &Log, to: &Log, epoch: LeaderEpoch) -> Result<u64, M
     if to.log_end_offset() > end {
         to.truncate_to(now, end)?;
     }
-    if to.log_end_offset() < start {
+    if to.log_end_offset() < start || has_diverged(from, to) {
         to.truncate_fully_and_start_at(now, start)?;
     }
     if to.log_start_offset() < start {
@@ -588,7 +618,7 @@ fn catch_up(now: Now, from: &Log, to: &Log, epoch: LeaderEpoch) -> Result<u64, M
         return Ok(0);
     }
     let slice = from.read(to.log_end_offset(), CHUNK, end, true)?;
-    if slice.data.is_empty() {
+    if slice.data.is_empty() || has_diverged(from, to) {
         return Ok(0);
     }
     let before = to.size();
@@ -608,6 +638,14 @@ fn catch_up(now: Now, from: &Log, to: &Log, epoch: LeaderEpoch) -> Result<u64, M
         Err(AppendError::Empty) => Ok(0),
         Err(error) => Err(error.into()),
     }
+}
+
+/// Whether the last record of `copy` was truncated from `log` and replaced, as happens to followers.
+fn has_diverged(log: &Log, copy: &Log) -> bool {
+    let last = copy.log_end_offset().plus(-1);
+    let epochs = log.epoch_at(last).zip(copy.epoch_at(last));
+    last >= log.log_start_offset().max(copy.log_start_offset())
+        && epochs.is_some_and(|(of_log, of_copy)| of_log != of_copy)
 }
 
 /// Longest partition name that can be moved: a file name has 255 bytes, and the `-future` directory adds `.`, 32

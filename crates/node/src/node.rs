@@ -12,7 +12,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
         Arc, OnceLock,
-        atomic::{AtomicI32, AtomicI64, AtomicU64, Ordering},
+        atomic::{AtomicBool, AtomicI32, AtomicI64, Ordering},
     },
     time::Duration,
 };
@@ -27,6 +27,7 @@ use parking_lot::Mutex;
 
 use crate::{
     admission::{Admission, Admitted, TopicKey},
+    alarm::Alarm,
     assignments::DirectoryAssignments,
     call::{Call, ConnectionFacts},
     cleaning::Cleaning,
@@ -85,8 +86,8 @@ pub struct Node {
     /// took this list.
     fetcher_updates: Mutex<Vec<Arc<Partition>>>,
     deletions: WaitingDeletions,
-    /// When the next check for followers that lag behind is due; 0 if none is planned.
-    lag_check: AtomicU64,
+    /// When the next check for followers that lag behind is due.
+    lag_check: Alarm,
     moves: Moves,
     pending_creations: PendingCreations,
     coordinators: AllCoordinators,
@@ -100,6 +101,7 @@ pub struct Node {
     loggers: Arc<Loggers>,
     broker_epoch: AtomicI64,
     active_controller: AtomicI32,
+    is_response_memory_low: AtomicBool,
     admission: OnceLock<Arc<dyn Admission>>,
     /// Incarnation ids of this broker's registrations that were seen in the metadata log.
     incarnations: Mutex<Vec<Uuid>>,
@@ -134,7 +136,7 @@ impl Node {
             leader_throttle: Mutex::new(replication_throttle(&config)),
             fetcher_updates: Mutex::default(),
             deletions: WaitingDeletions::default(),
-            lag_check: AtomicU64::new(0),
+            lag_check: Alarm::default(),
             moves: Moves::default(),
             pending_creations: PendingCreations::default(),
             share_partitions: SharePartitions::new(config.shares.max_sessions.saturate()),
@@ -157,6 +159,7 @@ impl Node {
             loggers,
             broker_epoch: AtomicI64::new(-1),
             active_controller: AtomicI32::new(-1),
+            is_response_memory_low: AtomicBool::new(false),
             admission: OnceLock::new(),
             incarnations: Mutex::default(),
             config: ArcSwap::from_pointee(config.clone()),
@@ -219,7 +222,7 @@ impl Node {
     }
 
     pub(crate) fn set_config(&self, config: BrokerConfig) {
-        self.directories.cordon(&config.logs.cordoned_dirs);
+        self.directories.reconfigure(&config);
         self.config.store(Arc::new(config));
     }
 
@@ -281,14 +284,14 @@ impl Node {
         &self.deletions
     }
 
-    pub(crate) const fn lag_check(&self) -> &AtomicU64 {
+    pub(crate) const fn lag_check(&self) -> &Alarm {
         &self.lag_check
     }
 
-    /// Ids and epochs of the brokers that may be in an in-sync set: those that are neither fenced nor in
-    /// controlled shutdown.
-    pub(crate) fn active_brokers(&self) -> BTreeMap<BrokerId, BrokerEpoch> {
-        active_brokers(&self.image.load())
+    /// The registration of this process in an image; `None` if the image is older.
+    pub(crate) fn own_registration<'a>(&self, image: &'a Image) -> Option<&'a Broker> {
+        let own = image.cluster().broker(self.node_id);
+        own.filter(|own| own.epoch == self.broker_epoch())
     }
 
     pub(crate) const fn assignments(&self) -> &DirectoryAssignments {
@@ -334,6 +337,17 @@ impl Node {
     /// Sets the id of the active controller.
     pub fn set_active_controller(&self, id: BrokerId) {
         self.active_controller.store(id.0, Ordering::Release);
+    }
+
+    /// Whether fetch responses leave records in their files wherever possible, instead of copying them.
+    #[must_use]
+    pub fn is_response_memory_low(&self) -> bool {
+        self.is_response_memory_low.load(Ordering::Relaxed)
+    }
+
+    /// Reports whether unsent responses use much of the memory that they may use.
+    pub fn set_response_memory_low(&self, is_low: bool) {
+        self.is_response_memory_low.store(is_low, Ordering::Relaxed);
     }
 
     pub(crate) fn random_positive(&self) -> i32 {
@@ -426,16 +440,19 @@ impl Node {
                 self.coordinators.groups.tell_all(&event, out);
             }
         }
-        if let MetadataReply::AssignedReplicas(outcome) = &reply {
-            let outcomes = outcome.as_deref().ok();
-            if self.assignments.answered(outcomes) {
-                self.send_assignments(out);
+        if let MetadataReply::AssignedReplicas(outcome) = &reply
+            && token.is_none()
+        {
+            if self.assignments.answered(outcome) {
+                self.send_assignments(now.mono, out);
+            } else {
+                self.review_assignments_later(now.mono, out);
             }
         }
         if let MetadataReply::AlteredPartitions(outcome) = &reply
             && token.is_none()
         {
-            self.proposals_decided(now, outcome.as_deref().ok(), out);
+            self.proposals_decided(now, outcome.as_deref(), out);
         }
         if let MetadataReply::ProducerIds(outcome) = &reply
             && token.is_none()
@@ -559,15 +576,12 @@ impl Node {
         let leader = partition.leader.filter(|leader| *leader != self.node_id);
         // If this broker has a replica without a log, and none is being created, then its log directory has
         // failed.
-        let is_lost = partition
-            .directory_of(self.node_id)
-            .is_some_and(|directory| !self.directories.may_hold(directory));
         let is_pending = || {
             let index = ottla_types::PartitionIndex(index);
             self.pending_creations.contains(topic.id, index)
         };
         let is_ours = partition.replicas.contains(&self.node_id);
-        let error_code = if is_lost || is_ours && !is_pending() {
+        let error_code = if is_ours && !is_pending() {
             ErrorCode::KAFKA_STORAGE_ERROR
         } else {
             ErrorCode::NOT_LEADER_OR_FOLLOWER
@@ -588,13 +602,6 @@ pub(crate) fn replication_throttle(config: &BrokerConfig) -> Throttle {
     let seconds: u64 = config.replication.quota_sample_seconds.saturate();
     let samples = config.replication.quota_samples.saturate();
     Throttle::new(samples, Duration::from_secs(seconds))
-}
-
-/// Ids and epochs of the brokers that may be in an in-sync set: those that are neither fenced nor in
-/// controlled shutdown.
-pub(crate) fn active_brokers(image: &Image) -> BTreeMap<BrokerId, BrokerEpoch> {
-    let active = image.cluster().brokers().filter(|it| it.is_active());
-    active.map(|broker| (broker.id, broker.epoch)).collect()
 }
 
 /// The address of this machine for itself.

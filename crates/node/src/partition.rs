@@ -21,6 +21,7 @@
 //! P6  reads take no lock: log end, high watermark and leader epoch are atomics
 
 mod directory_requests;
+mod directory_space;
 mod following;
 mod in_sync;
 mod produce;
@@ -45,18 +46,20 @@ use std::{
 use arc_swap::{ArcSwap, Guard};
 use ottla_config::TopicConfig;
 use ottla_replication::Settings;
-use ottla_storage::{Log, LogConfig, StorageError};
+use ottla_storage::{AppendError, Log, LogConfig, StorageError};
 use ottla_types::{
-    BrokerId, ErrorCode, LeaderEpoch, Now, Offset, PartitionIndex, RequestToken, Saturate, TopicId,
-    TopicPartition, Uuid,
+    BrokerId, ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, RequestToken, Saturate,
+    TopicId, TopicPartition, Uuid,
 };
 use parking_lot::Mutex;
+use tracing::warn;
 
-use crate::{fetch_wait::FetchWait, output::Output};
+use crate::{fetch_wait::FetchWait, output::Output, summary::with_causes};
 
 use directory_requests::DirectoryRequest;
 pub(crate) use directory_requests::DirectoryRequests;
-pub(crate) use following::{Fetched, Truncation};
+pub(crate) use directory_space::DirectorySpace;
+pub(crate) use following::{CopyError, Fetched, Truncation};
 pub(crate) use produce::{Acks, Append, InternalRecords, Produced, ProducerMarker, timestamp_type};
 pub(crate) use produce_refusal::{FirstBatch, ProduceRefusal, first_batch};
 pub(crate) use progress::CommitWait;
@@ -86,6 +89,7 @@ pub(crate) struct PartitionLog {
     pub(crate) directory: Uuid,
     /// Requests that use the log directory.
     pub(crate) requests: Arc<DirectoryRequests>,
+    pub(crate) space: Arc<DirectorySpace>,
 }
 
 /// The log of a partition when this value was created. A later move to another log directory replaces the
@@ -462,10 +466,42 @@ impl Partition {
         progress.wake_completed_appends(out);
     }
 
-    /// Returns [`Output::LogFailed`] if the log has failed.
+    /// Returns [`Output::LogFailed`] if the log has failed, and requests a tick if its disk has become full.
     pub(crate) fn report_log_failure(self: &Arc<Self>, out: &mut Vec<Output>) {
-        if self.log().fault().is_some() {
+        let log = self.log();
+        if log.fault().is_some() {
             out.push(Output::LogFailed(Arc::clone(self)));
+        } else if log.0.space.has_changed() {
+            out.push(Output::Tick(Mono(0)));
+        }
+    }
+
+    /// Whether the disk of its log directory is full.
+    pub(crate) fn is_disk_full(&self) -> bool {
+        self.log.load().space.is_full()
+    }
+
+    /// Records the error of an append if the disk has caused it.
+    fn note_append_error(&self, error: &AppendError) {
+        match error {
+            AppendError::NoSpace(_) => self.log.load().space.set_full(true),
+            AppendError::Storage(error) => self.note_storage_error(error),
+            _ => {}
+        }
+    }
+
+    /// Marks the directory as full, or logs a disk error that the log survives, such as too many open files. A
+    /// failed log is reported with its directory.
+    fn note_storage_error(&self, error: &StorageError) {
+        let log = self.log();
+        match error.fault().filter(|_| log.fault().is_none()) {
+            Some(fault) if fault.is_no_space() => log.0.space.set_full(true),
+            Some(fault) => warn!(
+                "The log of {} cannot be written: {}",
+                self.name(),
+                with_causes(fault)
+            ),
+            None => {}
         }
     }
 
@@ -482,6 +518,7 @@ impl Partition {
             }
             self.log()
                 .delete_records_before(before)
+                .inspect_err(|error| self.note_storage_error(error))
                 .map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)?;
             return Ok(self.log().log_start_offset());
         }

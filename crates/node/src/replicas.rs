@@ -11,6 +11,7 @@
 //!     by 100 ms at most
 
 mod fetcher;
+mod stalls;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -21,8 +22,9 @@ use ottla_protocol::messages::{
 };
 use ottla_replication::Throttle;
 use ottla_types::{BrokerId, ErrorCode, Mono, Now, Offset, PartitionIndex, Saturate, TopicId};
+use tracing::{info, warn};
 
-use self::fetcher::Fetcher;
+use self::{fetcher::Fetcher, stalls::Cause};
 use crate::{
     links::{
         LinkEvent, LinkId, LinkOrder, Links, OutgoingRequest, PeerClient, Purpose, RawResponse,
@@ -31,7 +33,8 @@ use crate::{
     messenger::Messenger,
     node::{Node, replication_throttle},
     output::Output,
-    partition::{Partition, Truncation},
+    partition::{CopyError, Partition, Truncation},
+    summary::with_causes,
     topics::TRANSACTION_TOPIC,
 };
 
@@ -128,11 +131,15 @@ impl ReplicaFetchers {
     fn assign_fetcher(&mut self, partition: &Arc<Partition>) {
         let id = (partition.topic_id(), partition.index());
         let leader = BrokerId(partition.leader_and_epoch().0);
-        let follows = !partition.is_led() && !partition.is_retired() && leader != BrokerId::NONE;
+        let can_append = !partition.is_retired()
+            && !partition.is_disk_full()
+            && partition.log().fault().is_none();
+        let follows = can_append && !partition.is_led() && leader != BrokerId::NONE;
         if let Some(before) = self.assigned.remove(&id)
             && let Some(fetcher) = self.fetchers.get_mut(&before)
         {
             fetcher.remove(id);
+            fetcher.stalls.end(id);
         }
         if follows {
             let fetcher_id = (leader, fetcher_number(id, self.per_leader));
@@ -157,7 +164,7 @@ impl ReplicaFetchers {
         }
         let (leader, number) = id;
         let Some(address) = node.address_of(leader) else {
-            fetcher.fail(now.mono + self.settings.backoff);
+            fetcher.fail(now.mono, self.settings.backoff, &Cause::NoAddress);
             return;
         };
         if let Some(rate) = throttled_rate(node)
@@ -187,7 +194,11 @@ impl ReplicaFetchers {
             return;
         };
         let RequestResult::Answered(answer) = result else {
-            fetcher.fail(now.mono + self.settings.backoff);
+            let cause = match result {
+                RequestResult::Unsupported => Cause::UnusableResponse,
+                _ => Cause::NoResponse,
+            };
+            fetcher.fail(now.mono, self.settings.backoff, &cause);
             return;
         };
         let out_of_range = fetcher.on_response(node, now, &self.settings, &answer, out);
@@ -263,8 +274,9 @@ impl ReplicaFetchers {
                 let cut = fetcher
                     .partition(id)
                     .and_then(|partition| Some((partition.out_of_range(start, end)?, partition)));
-                match cut {
-                    Some((cut, partition)) if !node.truncate_replica(now, partition, cut, out) => {
+                match cut.map(|(cut, partition)| node.truncate_replica(now, partition, cut, out)) {
+                    Some(Err(error)) => {
+                        fetcher.log_refused(now.mono, id, &error);
                         fetcher.try_later(id, now.mono, &self.settings);
                     }
                     _ => fetcher.include(id),
@@ -304,7 +316,10 @@ impl PeerClient for ReplicaFetchers {
         for fetcher in fetchers {
             self.send_fetch(node, now, fetcher);
         }
-        self.fetchers.retain(|_, fetcher| !fetcher.is_idle());
+        self.fetchers.retain(|(leader, _), fetcher| {
+            fetcher.stalls.report(now.mono, *leader);
+            !fetcher.is_idle()
+        });
         self.links.take_orders()
     }
 
@@ -314,7 +329,14 @@ impl PeerClient for ReplicaFetchers {
 
     fn next_deadline(&self) -> Option<Mono> {
         let fetchers = self.fetchers.values().filter_map(Fetcher::next_deadline);
-        fetchers.chain(self.links.next_deadline()).min()
+        let reports = self
+            .fetchers
+            .values()
+            .filter_map(|it| it.stalls.next_report());
+        fetchers
+            .chain(reports)
+            .chain(self.links.next_deadline())
+            .min()
     }
 }
 
@@ -355,8 +377,7 @@ impl Node {
             // So that the first producers need not wait for them.
             self.keep_producer_ids(out);
         }
-        self.schedule_lag_check(now, partition, out);
-        partition.brokers_changed(&self.active_brokers(), out);
+        self.update_followers(now, &self.image(), partition, out);
         let is_uncommitted = partition.high_watermark() < partition.log().log_end_offset();
         if partition.is_led() && is_uncommitted || partition.waits_for_sync() {
             partition.ask_sync(out);
@@ -374,15 +395,35 @@ impl Node {
         std::mem::take(&mut *self.fetcher_updates().lock())
     }
 
-    /// Truncates the log of a follower. Returns false if that fails.
+    /// Truncates the log of a follower.
     fn truncate_replica(
         &self,
         now: Now,
         partition: &Arc<Partition>,
         cut: Truncation,
         out: &mut Vec<Output>,
-    ) -> bool {
-        let note = |end| self.directories().note_cut(partition, end);
-        partition.truncate(now, cut, note, out).is_ok()
+    ) -> Result<(), CopyError> {
+        let note = |end| {
+            let noted = self.directories().note_cut(partition, end);
+            noted.map_err(|error| CopyError::Checkpoint(with_causes(&error)))
+        };
+        let log = partition.log();
+        let (start, end) = (log.log_start_offset(), log.log_end_offset());
+        let committed = partition.high_watermark();
+        let truncated = partition.truncate(now, cut, note, out);
+        self.process_disk_failures(out);
+        truncated?;
+        let (name, new_end) = (partition.name(), partition.log().log_end_offset());
+        if new_end.max(start) < committed {
+            warn!(
+                "Truncated {name} from offset {end} to {new_end}, below the high watermark {committed}. \
+                 Committed records are lost because the leader does not have them, as after an unclean election."
+            );
+        } else if start < end && new_end != end {
+            info!(
+                "Truncated {name} to match its leader: the log end offset changes from {end} to {new_end}."
+            );
+        }
+        Ok(())
     }
 }

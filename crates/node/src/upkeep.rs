@@ -2,8 +2,8 @@
 //! failures.
 //!
 //! If a write or sync of a log fails, its whole log directory goes offline: its partitions are neither served nor
-//! written any more, and the controller is notified. The other directories continue. Lack of space is not a
-//! failure.
+//! written any more, and the controller is notified. The other directories continue. A write that is refused for
+//! lack of space is not a failure: see `disk_space`.
 //!
 //! U1  every request to a log in a failed directory returns that failure
 //! U2  periodic tasks run for each log directory separately, so that none waits for the disk of another
@@ -145,6 +145,9 @@ impl Node {
         partition.log().take_out_of_service(cause);
         partition.wake_all(out);
         self.coordinators().log_failed(partition, out);
+        self.note_followed(partition, out);
+        // The controller may not know yet that the replica is in the failed directory.
+        self.review_directory(partition, out);
     }
 
     fn fatal_reason(&self, failed: &std::path::Path) -> Option<String> {
@@ -253,11 +256,13 @@ impl Node {
         }
         // Load the partitions again, since one may have been moved here meanwhile.
         let written = self.in_directory(directory, out, |directory| {
-            self.look_for_space(directory);
             let hosted = self.partitions_cell().load_full();
             self.directories().checkpoint_one(directory, &hosted)
         });
         let log_dir = self.directories().by_id(directory);
+        if let Some(log_dir) = log_dir.filter(|log_dir| log_dir.is_online()) {
+            self.look_for_space(now.mono, log_dir, out);
+        }
         if log_dir.is_some_and(|log_dir| log_dir.journal().is_half_full()) {
             out.push(Output::KeepJournal(directory));
         }

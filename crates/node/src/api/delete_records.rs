@@ -103,6 +103,7 @@ fn delete(call: &mut Call<'_>, topic: &str, index: i32, offset: i64) -> Outcome 
     let found = call.node.partition(topic, index);
     let partition = not_internal(found.map_err(|error| error.error_code)?)?;
     let deleted = partition.delete_records(before);
+    partition.finish_role_change(call.now, call.out);
     partition.report_log_failure(call.out);
     Ok((partition, deleted?))
 }

@@ -315,9 +315,6 @@ impl<'a> ProduceRequests<'a> {
             let appends = of_partition.iter().map(|pending| &pending.append);
             let outcomes = partition.append_each(self.now, appends, out);
             for (pending, outcome) in of_partition.iter().zip(outcomes) {
-                if let Err(refusal) = &outcome {
-                    self.node.append_refused(partition, refusal.code);
-                }
                 if let Some(request) = self.requests.get_mut(pending.request) {
                     request.state.appended(pending.position, partition, outcome);
                 }

@@ -9,7 +9,7 @@ use ottla_storage::directory::{
 use ottla_types::{Offset, TopicPartition};
 
 use super::Directory;
-use crate::{partition::Partition, partitions::Partitions};
+use crate::{partition::Partition, partitions::Partitions, summary::Summary};
 
 /// The offsets in the checkpoint files of one log directory.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -32,10 +32,37 @@ impl Checkpoints {
         })
     }
 
-    pub(super) fn write(&self, handle: &LogDirectory) -> Result<(), StorageDirectoryError> {
-        handle.write_checkpoint(OffsetCheckpoint::RecoveryPoint, &self.recovery_points)?;
-        handle.write_checkpoint(OffsetCheckpoint::LogStart, &self.log_starts)?;
-        handle.write_checkpoint(OffsetCheckpoint::HighWatermark, &self.high_watermarks)
+    /// Writes the files whose contents differ from `old`.
+    fn write_changes(
+        &self,
+        old: &Self,
+        handle: &LogDirectory,
+    ) -> Result<(), StorageDirectoryError> {
+        let files = [
+            (
+                OffsetCheckpoint::RecoveryPoint,
+                &self.recovery_points,
+                &old.recovery_points,
+            ),
+            (
+                OffsetCheckpoint::LogStart,
+                &self.log_starts,
+                &old.log_starts,
+            ),
+            (
+                OffsetCheckpoint::HighWatermark,
+                &self.high_watermarks,
+                &old.high_watermarks,
+            ),
+        ];
+        // A new directory gets all three files, even if one is empty.
+        let writes_all = old.is_stale || old.recovery_points.is_empty();
+        for (file, offsets, old_offsets) in files {
+            if writes_all || offsets != old_offsets {
+                handle.write_checkpoint(file, offsets)?;
+            }
+        }
+        Ok(())
     }
 
     /// Whether any of the files has an offset of the partition.
@@ -45,12 +72,20 @@ impl Checkpoints {
             || self.high_watermarks.contains_key(partition)
     }
 
-    /// Removes the offsets of partitions without a directory. Their topics were deleted shortly before the
-    /// process ended.
-    pub(super) fn keep_found(&mut self, found: &[PartitionDirectory]) {
+    /// Removes the offsets of partitions without a directory. Returns those that had committed records. After
+    /// a crash, they may belong to topics that had just been deleted.
+    pub(super) fn keep_found(&mut self, found: &[PartitionDirectory]) -> Summary {
         let is_current = |directory: &&PartitionDirectory| directory.role == Role::Current;
         let found = found.iter().filter(is_current);
         let found: BTreeSet<&TopicPartition> = found.map(|found| &found.partition).collect();
+        let committed = self
+            .high_watermarks
+            .iter()
+            .filter(|(_, offset)| offset.0 > 0);
+        let missing = committed
+            .map(|(name, _)| name)
+            .filter(|name| !found.contains(name))
+            .collect();
         let before =
             self.recovery_points.len() + self.log_starts.len() + self.high_watermarks.len();
         self.recovery_points.retain(|name, _| found.contains(name));
@@ -58,6 +93,7 @@ impl Checkpoints {
         self.high_watermarks.retain(|name, _| found.contains(name));
         let after = self.recovery_points.len() + self.log_starts.len() + self.high_watermarks.len();
         self.is_stale |= after < before;
+        missing
     }
 
     pub(super) fn remove(&mut self, partition: &TopicPartition) {
@@ -145,7 +181,7 @@ impl Directory {
         checkpoints: &mut Checkpoints,
         new: Checkpoints,
     ) -> Result<(), StorageDirectoryError> {
-        let written = new.write(&self.handle);
+        let written = new.write_changes(checkpoints, &self.handle);
         if written.is_ok() {
             *checkpoints = new;
             checkpoints.is_stale = false;
@@ -175,7 +211,10 @@ impl Directory {
             .write_checkpoint(OffsetCheckpoint::RecoveryPoint, lower);
         match written {
             // A log must open on a full disk too. The next checkpoint writes the file.
-            Err(error) if error.fault().is_some_and(|fault| fault.is_no_space()) => Ok(()),
+            Err(error) if error.fault().is_some_and(|fault| fault.is_no_space()) => {
+                checkpoints.is_stale = true;
+                Ok(())
+            }
             written => written,
         }
     }

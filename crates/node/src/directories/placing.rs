@@ -19,6 +19,13 @@ pub(crate) struct Plan {
     reserved: Option<usize>,
 }
 
+impl Plan {
+    /// Whether the log must be created.
+    pub(crate) const fn is_new(&self) -> bool {
+        self.reserved.is_some()
+    }
+}
+
 impl Directories {
     /// Chooses the log directory of a partition, without disk access. An existing log stays where it is. A new
     /// one goes to the directory that a client has chosen, else to the `assigned` one, else to the one with the
@@ -108,8 +115,15 @@ impl Directories {
             let all = self.all.iter().enumerate();
             all.filter(|(_, directory)| directory.is_online())
         };
-        let emptiest =
-            || online().min_by_key(|(_, directory)| (directory.is_cordoned(), count(directory)));
+        let emptiest = || {
+            online().min_by_key(|(_, directory)| {
+                (
+                    directory.is_cordoned(),
+                    directory.space.is_full(),
+                    count(directory),
+                )
+            })
+        };
         let (dir_index, directory) = online()
             .find(|(dir_index, _)| Some(*dir_index) == preferred)
             .or_else(emptiest)?;

@@ -3,7 +3,8 @@
 //!
 //! A move between two log directories ends with two renames. After a power cut between them, both directories
 //! have a current replica. The one in the directory that the metadata names is kept, since the controller learns
-//! of a move before the renames. The other one is deleted.
+//! of a move before the renames. The other one becomes a stray. It is not deleted, because it may also be
+//! the only full copy, in a log directory that was missing for a while.
 
 use std::{collections::BTreeMap, path::PathBuf};
 
@@ -11,6 +12,7 @@ use ottla_metadata::{Image, Topic};
 use ottla_storage::directory::{PartitionDirectory, Role, partition_metadata};
 use ottla_types::{BrokerId, TopicId, TopicPartition, Uuid};
 use parking_lot::Mutex;
+use tracing::warn;
 
 use super::{Directories, Directory, DirectoryError, unclaimed_index::UnclaimedIndex};
 
@@ -184,7 +186,7 @@ impl Directories {
         self.report_error(log_dir, marked)
     }
 
-    /// Keeps only the directory in the log directory that the metadata assigns, and marks the others as deleted.
+    /// Keeps only the directory in the log directory that the metadata assigns, and marks the others as strays.
     fn keep_assigned(&self, owned: &mut Candidates, assigned: Uuid) -> Result<(), DirectoryError> {
         let is_assigned = |(dir_index, _): &(usize, PartitionDirectory)| {
             self.at(*dir_index)
@@ -196,7 +198,14 @@ impl Directories {
         };
         let kept = owned.swap_remove(index);
         for (dir_index, directory) in std::mem::take(owned) {
-            self.mark_deleted(dir_index, &directory)?;
+            let stray = self.mark_stray(self.at(dir_index)?, &directory)?;
+            warn!(
+                "Partition {} is in two log directories. {} is used, as the metadata says. The other copy was \
+                 renamed to {}; delete it if it is not needed.",
+                directory.partition,
+                kept.1.path.display(),
+                stray.path.display()
+            );
         }
         owned.push(kept);
         Ok(())

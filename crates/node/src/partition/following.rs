@@ -15,6 +15,8 @@ use crate::output::Output;
 pub(crate) struct Fetched<'a> {
     /// Leader epoch of the fetch.
     pub(crate) leader_epoch: LeaderEpoch,
+    /// The offset that was requested.
+    pub(crate) offset: Offset,
     pub(crate) records: &'a [u8],
     pub(crate) high_watermark: Offset,
     pub(crate) log_start: Offset,
@@ -27,6 +29,30 @@ pub(crate) enum Truncation {
     To(Offset),
     /// Removes all records. The log then starts at this offset.
     FullyAndStartAt(Offset),
+}
+
+impl Truncation {
+    /// The offset at which the log is to end.
+    pub(crate) const fn offset(self) -> Offset {
+        let (Self::To(offset) | Self::FullyAndStartAt(offset)) = self;
+        offset
+    }
+}
+
+/// The reason why a follower could not append to or truncate its log.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum CopyError {
+    /// The log ends inside the first fetched batch. The truncation lets it end before that batch.
+    #[error("the log ends inside a batch of the leader")]
+    EndsInsideBatch(Truncation),
+    #[error("the log is out of service, or its disk hangs ({0})")]
+    Unavailable(ErrorCode),
+    #[error(transparent)]
+    Append(#[from] AppendError),
+    #[error(transparent)]
+    Storage(#[from] StorageError),
+    #[error("the recovery point cannot be lowered: {0}")]
+    Checkpoint(String),
 }
 
 impl Partition {
@@ -48,33 +74,30 @@ impl Partition {
     pub(crate) fn is_throttled_follower(&self) -> bool {
         let config = self.config.load();
         let replicas = &config.follower_throttled_replicas;
-        replicas.contains(self.identity.index, self.identity.local) && {
-            let mut progress = self.progress.lock();
-            let follower = progress.role.follower();
-            follower.is_some_and(|follower| follower.is_behind())
-        }
+        replicas.contains(self.identity.index, self.identity.local) && self.is_behind()
+    }
+
+    /// Whether this is a follower that may lack committed records.
+    pub(crate) fn is_behind(&self) -> bool {
+        let mut progress = self.progress.lock();
+        let follower = progress.role.follower();
+        follower.is_some_and(|follower| follower.is_behind())
     }
 
     /// Appends fetched records, unless the leader epoch has changed since the fetch. Waits for the disk.
-    ///
-    /// # Errors
-    /// `CORRUPT_MESSAGE` if records are damaged or do not follow the end of the log: they have to be fetched
-    /// again. `KAFKA_STORAGE_ERROR` if the disk fails or is full.
     pub(crate) fn append_fetched(
         self: &Arc<Self>,
         now: Now,
         fetched: &Fetched<'_>,
         out: &mut Vec<Output>,
-    ) -> Result<(), ErrorCode> {
+    ) -> Result<(), CopyError> {
         let log = self.log();
-        let _request = log.begin_request()?;
+        let _request = log.begin_request().map_err(CopyError::Unavailable)?;
         let appending = self.append_lock.lock();
         let outcome = self.append_fetched_locked(now, fetched, out);
         drop(appending);
-        if self.change_role(now, out) {
-            out.push(Output::RoleChanged(Arc::clone(self)));
-        }
-        if outcome == Err(ErrorCode::KAFKA_STORAGE_ERROR) {
+        self.finish_role_change(now, out);
+        if outcome.is_err() {
             self.report_log_failure(out);
         }
         if self.waits_for_sync() {
@@ -90,30 +113,21 @@ impl Partition {
         now: Now,
         fetched: &Fetched<'_>,
         out: &mut Vec<Output>,
-    ) -> Result<(), ErrorCode> {
-        self.check_in_service()?;
+    ) -> Result<(), CopyError> {
+        self.check_in_service().map_err(CopyError::Unavailable)?;
         let log = self.log();
         let epoch = fetched.leader_epoch;
         if self.is_led() || self.leader_epoch() != epoch {
             return Ok(());
         }
-        let appended = if fetched.records.is_empty() {
-            Ok(None)
-        } else {
-            match log.append_as_follower(now, fetched.records, epoch) {
-                Ok(_) => Ok(Some(fetched.records.len())),
-                Err(AppendError::Empty) => Ok(None),
-                Err(AppendError::Storage(_) | AppendError::NoSpace(_)) => {
-                    Err(ErrorCode::KAFKA_STORAGE_ERROR)
-                }
-                Err(_) => Err(ErrorCode::CORRUPT_MESSAGE),
-            }
-        }?;
-        let start = fetched.log_start.min(log.log_end_offset());
-        if start > log.log_start_offset() {
-            let deleted = log.delete_records_before(start);
-            deleted.map_err(|error| error.code())?;
+        let appended = (!fetched.records.is_empty()).then_some(fetched.records.len());
+        if appended.is_some() {
+            let outcome = log.append_as_follower(now, fetched.records, epoch);
+            outcome.map_err(|error| self.copy_error(error, fetched))?;
         }
+        let start = fetched.log_start.min(log.log_end_offset());
+        // The state machine must learn of the append even if the deletion fails.
+        let deleted = (start > log.log_start_offset()).then(|| log.delete_records_before(start));
         let mut progress = self.progress.lock();
         if let Some(bytes) = appended {
             let bytes = bytes.saturate();
@@ -127,7 +141,31 @@ impl Partition {
             follower.leader_reported(fetched.high_watermark, fetched.log_start);
         }
         self.publish(&mut progress, out);
+        drop(progress);
+        deleted
+            .transpose()
+            .inspect_err(|error| self.note_storage_error(error))?;
         Ok(())
+    }
+
+    fn copy_error(&self, error: AppendError, fetched: &Fetched<'_>) -> CopyError {
+        self.note_append_error(&error);
+        let log = self.log();
+        match error {
+            // DeleteRecords can move the leader's log start into a batch, and a new follower starts there.
+            AppendError::OffsetsOutOfOrder { first, end }
+                if (Offset(0)..end).contains(&first)
+                    && end == fetched.offset
+                    && end == log.log_end_offset() =>
+            {
+                CopyError::EndsInsideBatch(if first < log.log_start_offset() {
+                    Truncation::FullyAndStartAt(first)
+                } else {
+                    Truncation::To(first)
+                })
+            }
+            error => error.into(),
+        }
     }
 
     /// Processes an error of the leader for a fetch in leader epoch `epoch`. `None` if the leader epoch has
@@ -177,11 +215,11 @@ impl Partition {
         self: &Arc<Self>,
         now: Now,
         truncation: Truncation,
-        record_end: impl FnOnce(Offset) -> Result<(), ErrorCode>,
+        record_end: impl FnOnce(Offset) -> Result<(), CopyError>,
         out: &mut Vec<Output>,
-    ) -> Result<(), ErrorCode> {
+    ) -> Result<(), CopyError> {
         let log = self.log();
-        let _request = log.begin_request()?;
+        let _request = log.begin_request().map_err(CopyError::Unavailable)?;
         let appending = self.append_lock.lock();
         let log = self.log();
         let outcome = if self.is_led() {
@@ -193,8 +231,8 @@ impl Partition {
                     log.truncate_fully_and_start_at(now, start).map(|()| start)
                 }
             };
-            let code = |error: StorageError| error.code();
-            truncated.map_err(code).and_then(|end| {
+            let truncated = truncated.inspect_err(|error| self.note_storage_error(error));
+            truncated.map_err(CopyError::from).and_then(|end| {
                 record_end(end)?;
                 let mut progress = self.progress.lock();
                 if let Some(follower) = progress.role.follower() {
@@ -208,9 +246,7 @@ impl Partition {
             })
         };
         drop(appending);
-        if self.change_role(now, out) {
-            out.push(Output::RoleChanged(Arc::clone(self)));
-        }
+        self.finish_role_change(now, out);
         if outcome.is_err() {
             if let Some(follower) = self.progress.lock().role.follower() {
                 follower.not_truncated();

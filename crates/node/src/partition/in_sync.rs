@@ -1,7 +1,5 @@
 //! The leader's view of its followers: their fetch positions, and proposals for the in-sync set.
 
-use std::collections::BTreeMap;
-
 use ottla_metadata::AlteredPartition;
 use ottla_replication::{FollowerFetch, IsrProposal, IsrRefusal};
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Mono, Offset};
@@ -72,10 +70,11 @@ impl Partition {
         }
     }
 
-    /// Applies a change of the brokers that may be in the in-sync set. `active` has their ids and epochs.
+    /// Applies a change of the brokers that may be in the in-sync set. `eligible_epoch` returns the broker
+    /// epoch of those that may.
     pub(crate) fn brokers_changed(
         &self,
-        active: &BTreeMap<BrokerId, BrokerEpoch>,
+        eligible_epoch: impl Fn(BrokerId) -> Option<BrokerEpoch>,
         out: &mut Vec<Output>,
     ) {
         let mut progress = self.progress.lock();
@@ -85,7 +84,7 @@ impl Partition {
         let mut replicas: Vec<BrokerId> = leader.followers().map(|(id, _)| id).collect();
         replicas.push(self.identity.local);
         for id in replicas {
-            leader.eligibility_changed(id, active.get(&id).copied());
+            leader.eligibility_changed(id, eligible_epoch(id));
         }
         self.publish(&mut progress, out);
     }

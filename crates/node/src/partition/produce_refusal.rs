@@ -91,6 +91,7 @@ impl ProduceRefusal {
     }
 
     pub(super) fn of_append(error: &AppendError, partition: &Partition) -> Self {
+        partition.note_append_error(error);
         Self::by_log(error.code(), partition.log().log_start_offset())
     }
 }

@@ -180,6 +180,13 @@ impl Partition {
         is_changed
     }
 
+    /// Carries out a change of the role that has waited for the append lock. To be called after releasing it.
+    pub(crate) fn finish_role_change(self: &Arc<Self>, now: Now, out: &mut Vec<Output>) {
+        if self.change_role(now, out) {
+            out.push(Output::RoleChanged(Arc::clone(self)));
+        }
+    }
+
     fn keep_role(
         &self,
         now: Now,

@@ -18,12 +18,16 @@ use ottla_types::{
     BrokerEpoch, ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, Saturate as _, TopicId,
 };
 
-use super::{FetchSettings, Id};
+use super::{
+    FetchSettings, Id,
+    stalls::{Cause, Stalls},
+};
 use crate::{
     links::{Address, OutgoingRequest, RawResponse},
     node::Node,
     output::Output,
-    partition::{Fetched, Partition},
+    partition::{CopyError, Fetched, Partition},
+    summary::with_causes,
 };
 
 /// How long a fetcher waits for a partition whose log is being synced.
@@ -47,6 +51,7 @@ struct SessionPartition {
     partition: Arc<Partition>,
     /// Leader epoch in the last request for this partition; `None` while it is not in the fetch session.
     requested_epoch: Option<LeaderEpoch>,
+    requested_offset: Offset,
     /// Earliest time of the next request, and the pause after the last error.
     not_before: Mono,
     pause: Duration,
@@ -56,7 +61,9 @@ struct SessionPartition {
 #[derive(Debug, Default)]
 pub(super) struct Fetcher {
     members: BTreeMap<Id, SessionPartition>,
+    /// Id of the last session, 0 if there is none.
     session_id: i32,
+    /// 0 if the next request starts a new session. The leader then closes the one with `session_id`.
     session_epoch: i32,
     /// Partitions that the next request must contain, since they are new or their fetch offset has changed.
     to_include: BTreeSet<Id>,
@@ -76,6 +83,7 @@ pub(super) struct Fetcher {
     not_before: Mono,
     /// Bytes fetched for throttled partitions since the last [`Self::take_throttled_bytes`].
     throttled_bytes: u64,
+    pub(super) stalls: Stalls,
 }
 
 impl Fetcher {
@@ -83,6 +91,7 @@ impl Fetcher {
         let member = SessionPartition {
             partition,
             requested_epoch: None,
+            requested_offset: Offset::NONE,
             not_before: Mono(0),
             pause: Duration::ZERO,
         };
@@ -124,9 +133,9 @@ impl Fetcher {
         self.members.values().map(|member| &member.partition)
     }
 
-    /// Whether it has neither partitions nor an unanswered request.
+    /// Whether it has no partitions, no unanswered request, and no session to close.
     pub(super) fn is_idle(&self) -> bool {
-        self.members.is_empty() && self.sent_to.is_none()
+        self.members.is_empty() && self.sent_to.is_none() && self.session_id == 0
     }
 
     /// Includes a partition in the next request, since its fetch offset has changed.
@@ -156,16 +165,25 @@ impl Fetcher {
         self.try_later(id, now, settings);
     }
 
-    /// The request has failed. Starts a new session, at `at` at the earliest.
-    pub(super) fn fail(&mut self, at: Mono) {
+    /// The request has failed. Starts a new session after `pause`.
+    pub(super) fn fail(&mut self, now: Mono, pause: Duration, cause: &Cause) {
+        if !self.is_interrupted {
+            for member in self.members.values() {
+                self.stalls.failed(now, &member.partition, cause);
+            }
+        }
         self.sent_to = None;
-        self.not_before = if self.is_interrupted { Mono(0) } else { at };
+        self.not_before = if self.is_interrupted {
+            Mono(0)
+        } else {
+            now + pause
+        };
         self.is_interrupted = false;
         self.begin_session();
     }
 
     fn begin_session(&mut self) {
-        (self.session_id, self.session_epoch) = (0, 0);
+        self.session_epoch = 0;
         self.forgotten.clear();
         for (id, member) in &mut self.members {
             member.requested_epoch = None;
@@ -235,6 +253,7 @@ impl Fetcher {
             match next.filter(|_| member.not_before <= now) {
                 Some(position) => {
                     member.requested_epoch = Some(position.leader_epoch);
+                    member.requested_offset = position.offset;
                     self.forgotten.remove(&id);
                     positions.insert(id, position);
                 }
@@ -258,12 +277,12 @@ impl Fetcher {
             .any(|member| member.requested_epoch.is_some());
         if !has_any {
             // The session would be empty. The next request starts a new one.
-            (self.session_id, self.session_epoch) = (0, 0);
+            self.session_epoch = 0;
             self.forgotten.clear();
             return None;
         }
         let forgotten = std::mem::take(&mut self.forgotten);
-        let forgotten = if self.session_id == 0 {
+        let forgotten = if self.session_epoch == 0 {
             Vec::new()
         } else {
             by_topic(forgotten.into_iter().map(|id| (id, ())), |index, ()| {
@@ -324,16 +343,23 @@ impl Fetcher {
         answer: &RawResponse,
         out: &mut Vec<Output>,
     ) -> Vec<Id> {
-        let again = now.mono + settings.backoff;
         let Some(response) = answer.read(FetchResponse::decode) else {
-            self.fail(again);
+            self.fail(now.mono, settings.backoff, &Cause::UnusableResponse);
             return Vec::new();
         };
         (self.sent_to, self.is_interrupted) = (None, false);
         if !response.error_code.is_none() {
             // If the leader has dropped the session, a new one starts at once.
-            let was_known = self.session_id != 0;
-            self.fail(if was_known { now.mono } else { again });
+            let was_incremental = self.session_epoch != 0;
+            let pause = if was_incremental {
+                Duration::ZERO
+            } else {
+                settings.backoff
+            };
+            if response.error_code == ErrorCode::FETCH_SESSION_ID_NOT_FOUND {
+                self.session_id = 0;
+            }
+            self.fail(now.mono, pause, &Cause::Refused(response.error_code));
             return Vec::new();
         }
         self.session_id = response.session_id;
@@ -346,8 +372,11 @@ impl Fetcher {
             for data in &topic.partitions {
                 let id = (topic.topic_id, PartitionIndex(data.partition_index));
                 match self.process_partition(node, now, (id, data), out) {
-                    None | Some(Reaction::Retry) => {}
-                    Some(Reaction::RetryLater) => self.try_later(id, now.mono, settings),
+                    None => {}
+                    // Damaged records on the leader's disk must not be fetched in a tight loop.
+                    Some(Reaction::Retry | Reaction::RetryLater) => {
+                        self.try_later(id, now.mono, settings)
+                    }
                     Some(Reaction::AskBounds) => out_of_range.push(id),
                     // [`ReplicaFetchers`](super::ReplicaFetchers) adds it again when the metadata changes.
                     Some(Reaction::AwaitMetadata) => self.remove(id),
@@ -376,6 +405,8 @@ impl Fetcher {
         let partition = &member.partition;
         if !data.error_code.is_none() {
             self.to_include.insert(id);
+            self.stalls
+                .failed(now.mono, partition, &Cause::Refused(data.error_code));
             return partition.fetch_refused(leader_epoch, data.error_code);
         }
         let diverging = &data.diverging_epoch;
@@ -386,13 +417,15 @@ impl Fetcher {
                 end: Offset(diverging.end_offset),
             };
             let cut = partition.diverged(leader_epoch, theirs)?;
-            let is_cut = node.truncate_replica(now, partition, cut, out);
-            return (!is_cut).then_some(Reaction::RetryLater);
+            let error = node.truncate_replica(now, partition, cut, out).err()?;
+            self.log_refused(now.mono, id, &error);
+            return Some(Reaction::RetryLater);
         }
         let records = data.records.as_ref().and_then(|records| records.as_slice());
         let records = records.unwrap_or_default();
         let fetched = Fetched {
             leader_epoch,
+            offset: member.requested_offset,
             records,
             high_watermark: Offset(data.high_watermark),
             log_start: Offset(data.log_start_offset),
@@ -402,7 +435,14 @@ impl Fetcher {
             self.throttled_bytes += bytes;
         }
         let start = partition.log().log_start_offset();
-        let appended = partition.append_fetched(now, &fetched, out);
+        let mut appended = partition.append_fetched(now, &fetched, out);
+        if let Err(CopyError::EndsInsideBatch(cut)) = appended {
+            appended = node.truncate_replica(now, partition, cut, out);
+            // A truncation removes whole batches, so the log may now end before the fetched records.
+            if appended.is_ok() && partition.log().log_end_offset() == cut.offset() {
+                appended = partition.append_fetched(now, &fetched, out);
+            }
+        }
         let has_moved = !records.is_empty() || partition.log().log_start_offset() != start;
         if has_moved || appended.is_err() {
             self.to_include.insert(id);
@@ -412,10 +452,21 @@ impl Fetcher {
                 self.members
                     .entry(id)
                     .and_modify(|it| it.pause = Duration::ZERO);
+                self.stalls.end(id);
                 None
             }
-            Err(ErrorCode::CORRUPT_MESSAGE) => Some(Reaction::Retry),
-            Err(_) => Some(Reaction::RetryLater),
+            Err(error) => {
+                self.log_refused(now.mono, id, &error);
+                Some(Reaction::RetryLater)
+            }
+        }
+    }
+
+    /// Notes that the log of a partition could not be appended to or truncated.
+    pub(super) fn log_refused(&mut self, now: Mono, id: Id, error: &CopyError) {
+        if let Some(member) = self.members.get(&id) {
+            self.stalls
+                .failed(now, &member.partition, &Cause::Log(with_causes(error)));
         }
     }
 }

@@ -1,0 +1,63 @@
+//! The choice of the directory id to report for one replica.
+//!
+//! A controller elects a replica only if its directory id is one of the broker's online directories. A broker uses
+//! this rule, which Apache Kafka's controllers apply too, to keep a replica from leading:
+//!
+//! A1  a replica that was recreated after the loss of its directory keeps the old id as long as an election could
+//!     prefer it to replicas that have records
+//! A2  a replica that cannot write reports the `LOST` id, unless the partition has no other in-sync replica
+
+use ottla_metadata::Partition as PartitionRecord;
+use ottla_types::{BrokerId, Uuid};
+
+/// The state of a replica whose log is open.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct LocalLog {
+    /// Id of its directory, or of the destination of a move that has caught up.
+    pub(super) directory: Uuid,
+    pub(super) is_full: bool,
+    /// Whether the log has never had a record.
+    pub(super) is_empty: bool,
+    /// Whether it may lack records that its leader has committed.
+    pub(super) is_behind: bool,
+    pub(super) allows_unclean_election: bool,
+}
+
+/// The directory id that the metadata should have for a replica.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Choice {
+    Report(Uuid),
+    /// The id in the metadata stays.
+    Keep,
+    /// The id stays until the replica has caught up (A1).
+    AwaitRecords,
+    /// The id stays until another replica is elected (A1).
+    AwaitLeader,
+}
+
+/// Chooses the id for the replica on broker `local`. `is_directory_gone` says that the metadata names a directory
+/// that is not online on this broker. `log` is `None` if the log could not be created or opened.
+pub(super) fn choose(
+    local: BrokerId,
+    record: &PartitionRecord,
+    is_directory_gone: bool,
+    log: Option<LocalLog>,
+) -> Choice {
+    let has_successor = record.leader.is_some() && record.isr.iter().any(|id| *id != local);
+    let Some(log) = log.filter(|log| !(log.is_full && has_successor)) else {
+        return if has_successor && !is_directory_gone {
+            Choice::Report(Uuid::LOST_DIR)
+        } else {
+            Choice::Keep
+        };
+    };
+    if is_directory_gone && record.replicas.len() > 1 {
+        let is_eligible = record.eligible_leader_replicas.contains(&local);
+        match record.leader {
+            None if log.is_empty && !log.allows_unclean_election => return Choice::AwaitLeader,
+            Some(_) if is_eligible && log.is_behind => return Choice::AwaitRecords,
+            _ => {}
+        }
+    }
+    Choice::Report(log.directory)
+}
