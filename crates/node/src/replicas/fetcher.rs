@@ -65,6 +65,8 @@ pub(super) struct Fetcher {
     session_id: i32,
     /// 0 if the next request starts a new session. The leader then closes the one with `session_id`.
     session_epoch: i32,
+    /// Whether the leader has responded without a session, because its cache is full.
+    is_sessionless: bool,
     /// Partitions that the next request must contain, since they are new or their fetch offset has changed.
     to_include: BTreeSet<Id>,
     /// Partitions that the next request removes from the session.
@@ -110,8 +112,14 @@ impl Fetcher {
         Some(address)
     }
 
+    /// Whether the current request opens a session. Such a request does not wait for records and is not
+    /// interrupted: without the id in its response, the session could never be closed.
+    const fn opens_session(&self) -> bool {
+        self.session_epoch == 0 && !self.is_sessionless
+    }
+
     fn interrupt_at(&self) -> Option<Mono> {
-        let is_kept = self.sent_to.is_some() && !self.is_interrupted;
+        let is_kept = self.sent_to.is_some() && !self.is_interrupted && !self.opens_session();
         let others_from = self.others_from.filter(|_| is_kept)?;
         Some(others_from.max(self.sent_at + RESPONSE_DELAY))
     }
@@ -293,12 +301,17 @@ impl Fetcher {
             partition_of(index, &position, settings.partition_max_bytes)
         });
         let (session_id, session_epoch) = (self.session_id, self.session_epoch);
+        let max_wait_ms = if self.opens_session() {
+            0
+        } else {
+            settings.max_wait_ms
+        };
         let settings = settings.clone();
         self.sent_to = Some(leader.clone());
         self.sent_at = now;
         Some(OutgoingRequest::by_version(move |version| {
             let mut request = FetchRequest {
-                max_wait_ms: settings.max_wait_ms,
+                max_wait_ms,
                 min_bytes: settings.min_bytes,
                 max_bytes: settings.max_bytes,
                 session_id,
@@ -363,6 +376,7 @@ impl Fetcher {
             return Vec::new();
         }
         self.session_id = response.session_id;
+        self.is_sessionless = response.session_id == 0;
         self.session_epoch = match response.session_id {
             0 => 0,
             _ => self.session_epoch.checked_add(1).unwrap_or(1),
