@@ -61,6 +61,10 @@ impl Node {
 
     /// Logs the partitions that this node leads in a new leader epoch.
     fn log_new_leaderships(&self, old: &Image, changes: &TopicChanges) {
+        if self.own_registration(&self.image()).is_none() {
+            // The leaderships in this image are those of an earlier process.
+            return;
+        }
         let epoch_before = |topic: &Topic, index| {
             let topic = old.topics().by_id(topic.id)?;
             Some(topic.partition(index)?.leader_epoch)
