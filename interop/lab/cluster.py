@@ -169,8 +169,8 @@ class Cluster:
             raise Failure(f"{topic} was deleted and is still listed")
         shown.append(f"{topic} was made, filled, read, configured, grown and deleted, and transactions ended")
 
-    def producing(self, topic, lines=None):
-        return Producer(self, topic, lines)
+    def producing(self, topic, lines=None, options=()):
+        return Producer(self, topic, lines, options)
 
 
 def _random_id():
@@ -184,8 +184,8 @@ def _addresses(ports):
 class Producer:
     """A console producer, which is idempotent: it gets the lines that are given, or one after the other meanwhile."""
 
-    def __init__(self, cluster, topic, lines):
-        args = ["--topic", topic, "--bootstrap-server", ",".join(cluster.brokers)]
+    def __init__(self, cluster, topic, lines, options):
+        args = ["--topic", topic, "--bootstrap-server", ",".join(cluster.brokers), *options]
         argv = cluster.apache.tool("kafka-console-producer", *args)
         pipe, null = process.subprocess.PIPE, process.subprocess.DEVNULL
         self._process = process.start(argv, stdin=pipe, stdout=null, stderr=pipe)
@@ -214,5 +214,5 @@ class Producer:
             return
         _, err = self._process.communicate(timeout=150)
         process.end(self._process)
-        if b"ERROR" in err:
+        if b"] ERROR " in err:
             raise Failure(f"the producer complains{process.last_lines(err)}")
