@@ -16,12 +16,17 @@ use crate::socket::Socket;
 pub(crate) struct Answers {
     chunks: VecDeque<Chunk>,
     unsent: usize,
+    /// Bytes of the chunks that are in memory, including `front_sent`.
+    in_memory: usize,
+    /// Bytes of the first chunk that were sent. They are freed with the rest of the chunk.
+    front_sent: usize,
 }
 
 impl Answers {
     pub(crate) fn push(&mut self, frame: Frame) {
         for chunk in frame.into_chunks() {
             self.unsent += chunk.len();
+            self.in_memory += chunk.as_slice().map_or(0, <[u8]>::len);
             self.chunks.push_back(chunk);
         }
     }
@@ -38,6 +43,11 @@ impl Answers {
     /// Number of bytes that are not sent yet.
     pub(crate) fn unsent(&self) -> usize {
         self.unsent
+    }
+
+    /// Bytes of memory that the answers hold.
+    pub(crate) fn memory(&self) -> usize {
+        self.in_memory + self.chunks.len() * size_of::<Chunk>()
     }
 
     /// Sends as much as the socket accepts in one call, and returns the number of bytes.
@@ -79,6 +89,7 @@ impl Answers {
             if range.is_empty() {
                 self.chunks.pop_front();
             }
+            self.in_memory += bytes.len();
             self.chunks.push_front(Chunk::Bytes(bytes));
         }
     }
@@ -88,12 +99,18 @@ impl Answers {
         while let Some(first) = self.chunks.front_mut() {
             if first.len() > bytes {
                 match first {
-                    Chunk::Bytes(first) => first.advance(bytes),
+                    Chunk::Bytes(first) => {
+                        first.advance(bytes);
+                        self.front_sent += bytes;
+                    }
                     Chunk::Range(first) => first.advance(bytes),
                 }
                 break;
             }
             bytes -= first.len();
+            if let Chunk::Bytes(first) = first {
+                self.in_memory -= first.len() + std::mem::take(&mut self.front_sent);
+            }
             self.chunks.pop_front();
         }
         if self.chunks.is_empty() && self.chunks.capacity() > KEPT {
@@ -212,7 +229,7 @@ mod tests {
                     assert_eq!(answers.unsent(), expected.len() - socket.taken.len());
                     assert!(answers.poll_write(&mut socket, cx).is_ready());
                 }
-                assert_eq!(answers.unsent(), 0);
+                assert_eq!((answers.unsent(), answers.memory()), (0, 0));
                 assert!(socket.taken == expected, "room {room}, sends {sends}");
             }
         }

@@ -20,6 +20,7 @@ use crate::{
     pool::BufferPool,
     quota::Permit,
     request_queue::{RequestQueue, State},
+    response_memory::{MemoryShare, ResponseMemory},
     service::{ConnectionContext, Order, Peer, Reply, Resume, Service},
     timer::Timer,
     wakers::{self, Registration},
@@ -35,6 +36,7 @@ pub(crate) struct Parts<S> {
     pub(crate) permit: Permit,
     pub(crate) limits: Arc<Limits>,
     pub(crate) pool: BufferPool,
+    pub(crate) memory: ResponseMemory,
     pub(crate) workers: Workers,
 }
 
@@ -48,6 +50,10 @@ pub(crate) struct Connection<S: Service> {
     inbox: Inbox,
     queue: RequestQueue<S::Parked>,
     answers: Answers,
+    memory: MemoryShare,
+    /// Whether the response memory was used up at the last look. All decisions up to the next look use this value, so
+    /// that a request that is not started is always woken later.
+    is_memory_full: bool,
     /// Parked requests that get no answer, since an earlier request has closed the connection.
     abandoned: Vec<S::Parked>,
     /// Buffer for the tokens of woken requests, kept to save allocations.
@@ -55,7 +61,7 @@ pub(crate) struct Connection<S: Service> {
     timer: Timer,
     /// When a byte last moved or a request was resumed.
     active_at: Mono,
-    /// Whether reading waits for a buffer of the pool, not for the peer.
+    /// Whether reading waits for memory, not for the peer.
     starved: bool,
     stop_noticed: bool,
     registration: Registration,
@@ -81,6 +87,10 @@ pub(crate) enum End {
     Complete,
     /// Nothing happened for too long.
     Idle,
+    /// The broker has more connections than its limit.
+    Evicted,
+    /// The peer does not read its answers, and other connections need their memory.
+    TooSlow,
 }
 
 impl<S: Service> Connection<S> {
@@ -92,6 +102,8 @@ impl<S: Service> Connection<S> {
             stream: parts.stream,
             intake: Intake::Open,
             inbox: Inbox::new(parts.pool, id, parts.limits.request_max_bytes),
+            memory: MemoryShare::new(parts.memory, id, parts.limits.max_stall),
+            is_memory_full: false,
             limits: parts.limits,
             queue: RequestQueue::new(),
             answers: Answers::default(),
@@ -113,6 +125,18 @@ impl<S: Service> Connection<S> {
         let ended = poll_fn(|cx| self.poll(cx)).await;
         let peer = self.context.peer();
         match ended {
+            Ok(End::TooSlow) => tracing::info!(
+                "Closing the connection from {} on listener {}: it is slow to read {} bytes of responses, and other \
+                 requests wait for memory.",
+                peer.peer,
+                peer.listener,
+                self.answers.unsent()
+            ),
+            Err(error) if !is_disconnect(&error) => tracing::warn!(
+                "Closing the connection from {} on listener {}: {error}.",
+                peer.peer,
+                peer.listener
+            ),
             Ok(reason) => {
                 tracing::debug!("The connection from {} has ended: {reason:?}.", peer.peer);
             }
@@ -125,20 +149,38 @@ impl<S: Service> Connection<S> {
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<End>> {
         for _ in 0..ROUNDS {
             let now = self.service.now();
-            self.resume_woken(now, cx);
+            let mailbox = self.registration.mailbox();
+            mailbox.collect(cx.waker(), &mut self.woken);
+            if mailbox.is_evicted() {
+                return Poll::Ready(Ok(End::Evicted));
+            }
+            mailbox.set_active_at(now);
+            self.is_memory_full = self.memory.is_full();
+            let is_parked_delayed = self.is_parked_delayed();
+            if !is_parked_delayed {
+                self.resume_woken(now);
+            }
             self.notice_stop(now);
-            self.resume_expired(now);
+            if !is_parked_delayed {
+                self.resume_expired(now);
+            }
             match self.exchange(now, cx) {
                 Ok(Exchange::Waiting) => {}
                 Ok(Exchange::Complete) => return Poll::Ready(Ok(End::Complete)),
                 Ok(Exchange::TurnOver) => break,
                 Err(error) => return Poll::Ready(Err(error)),
             }
-            if !self.registration.mailbox().leave() {
+            if self.memory.is_too_slow(now) {
+                return Poll::Ready(Ok(End::TooSlow));
+            }
+            if !self.wait_for_memory(is_parked_delayed, cx) || !self.registration.mailbox().leave()
+            {
                 continue;
             }
-            let (idle_at, deadline) = (self.idle_at(), self.queue.next_deadline());
-            let Some(next) = deadline.or(idle_at) else {
+            let idle_at = self.idle_at();
+            let deadline = self.queue.next_deadline().filter(|_| !is_parked_delayed);
+            let times = [deadline, idle_at, self.memory.next_check()];
+            let Some(next) = times.into_iter().flatten().min() else {
                 return Poll::Pending;
             };
             ready!(self.timer.poll(cx, now, next));
@@ -151,15 +193,47 @@ impl<S: Service> Connection<S> {
         Poll::Pending
     }
 
+    /// Whether the parked request must not be resumed until there is memory for its answer.
+    fn is_parked_delayed(&self) -> bool {
+        let may_delay = |parked| self.service.may_delay_parked(parked);
+        self.is_memory_full && self.queue.first_parked().is_some_and(may_delay)
+    }
+
+    /// Whether a request must not start until there is memory for its answer.
+    fn is_delayed(&self, frame: &[u8]) -> bool {
+        self.is_memory_full
+            && (!self.answers.is_empty() || self.service.may_delay(&self.context, frame))
+    }
+
+    /// Has the task woken when there is memory for a delayed request. Returns false if there is some already.
+    fn wait_for_memory(&mut self, is_parked_delayed: bool, cx: &Context<'_>) -> bool {
+        let is_head_delayed = || {
+            self.inbox
+                .frames()
+                .next()
+                .is_some_and(|frame| self.is_delayed(frame))
+        };
+        // With unsent answers, the task is woken when the peer reads them.
+        if self.answers.is_empty() && (is_parked_delayed || is_head_delayed()) {
+            self.starved = true;
+            return self.memory.wait(cx.waker());
+        }
+        self.memory.stop_waiting();
+        true
+    }
+
     /// Reads, starts requests and sends answers, until it has to wait for the peer or for an answer.
     fn exchange(&mut self, now: Mono, cx: &mut Context<'_>) -> io::Result<Exchange> {
         let mut turn = Turn::default();
         self.starved = false;
         loop {
             self.start_requests(&mut turn);
-            if self.send(cx)? {
+            let has_sent = self.send(cx)?;
+            if has_sent {
                 self.active_at = now;
             }
+            self.memory.update(now, self.answers.memory(), has_sent);
+            self.is_memory_full = self.memory.is_full();
             if self.is_complete() {
                 return Ok(Exchange::Complete);
             }
@@ -212,6 +286,7 @@ impl<S: Service> Connection<S> {
             return false;
         }
         match self.inbox.head() {
+            Head::Frame(length) if self.is_delayed(self.inbox.frame(length)) => false,
             Head::Frame(length) => {
                 let frame = self.inbox.frame(length);
                 self.queue.is_empty()
@@ -346,9 +421,8 @@ impl<S: Service> Connection<S> {
         }
     }
 
-    fn resume_woken(&mut self, now: Mono, cx: &Context<'_>) {
+    fn resume_woken(&mut self, now: Mono) {
         let mut woken = std::mem::take(&mut self.woken);
-        self.registration.mailbox().collect(cx.waker(), &mut woken);
         for token in woken.drain(..) {
             if let Some((index, parked)) = self.queue.take_woken(token) {
                 self.resume(index, parked, Resume::Woken, now);
@@ -456,6 +530,22 @@ impl<S: Service> Drop for Connection<S> {
         parked.extend(self.queue.drain_parked());
         self.service.closed(&mut self.context, parked);
     }
+}
+
+/// Whether the peer or the network has ended the connection. Other errors are faults of this node, such as a file
+/// that cannot be read.
+fn is_disconnect(error: &io::Error) -> bool {
+    use io::ErrorKind as Kind;
+    matches!(
+        error.kind(),
+        Kind::BrokenPipe
+            | Kind::ConnectionAborted
+            | Kind::ConnectionReset
+            | Kind::HostUnreachable
+            | Kind::NetworkUnreachable
+            | Kind::NotConnected
+            | Kind::TimedOut
+    )
 }
 
 /// The answer in a reply that ends its request, and what the connection takes in after it.

@@ -12,6 +12,7 @@
 //! N4  there is no task, channel or timer per request
 //! N5  while a peer does not read its answers, its requests are not read
 //! N6  a service that waits for a disk delays only the connections whose requests need that disk
+//! N7  the unsent answers of all connections share one bound: see [`ResponseMemory`]
 //!
 //! ```text
 //!   readable          whole frames           Reply::Ready            gathered write
@@ -81,9 +82,11 @@ mod connection;
 mod inbox;
 mod limits;
 mod listener;
+mod outages;
 mod pool;
 mod quota;
 mod request_queue;
+mod response_memory;
 mod server;
 mod service;
 mod socket;
@@ -92,9 +95,10 @@ mod wakers;
 mod workers;
 
 pub use limits::Limits;
-pub use listener::{BindOptions, Listener};
+pub use listener::{BindOptions, Listener, ListenerRole, prepare_connection};
 pub use pool::BufferPool;
 pub use quota::{ConnectionQuota, QuotaLimits};
+pub use response_memory::ResponseMemory;
 pub use server::Server;
 pub use service::{ConnectionContext, Order, Peer, Reply, Resume, Service};
 pub use wakers::Wakers;

@@ -1,8 +1,8 @@
 //! Sockets that wait for connections.
 
-use std::{io, net::SocketAddr, sync::Arc};
+use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
-use socket2::{Domain, Protocol, SockRef, Socket, Type};
+use socket2::{Domain, Protocol, SockRef, Socket, TcpKeepalive, Type};
 use tokio::net::TcpStream;
 
 /// A bound socket and the name of its listener. The system queues connections until it is served.
@@ -12,6 +12,20 @@ pub struct Listener {
     socket: std::net::TcpListener,
     local_address: SocketAddr,
     options: BindOptions,
+    role: ListenerRole,
+}
+
+/// The peers of a listener, which decide how a [`ConnectionQuota`](crate::ConnectionQuota) counts its connections.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ListenerRole {
+    /// Clients. A connection above the limit waits.
+    #[default]
+    Client,
+    /// Other brokers. A connection above the limit replaces the least recently used one of a client (KIP-402).
+    InterBroker,
+    /// The peers of a controller. The limits apply to its connections separately.
+    Controller,
 }
 
 /// Options of a [`Listener`] and of its connections.
@@ -69,7 +83,18 @@ impl Listener {
             local_address: socket.local_addr()?,
             socket,
             options: options.clone(),
+            role: ListenerRole::default(),
         })
+    }
+
+    /// Sets the role of the listener.
+    #[must_use]
+    pub fn with_role(self, role: ListenerRole) -> Self {
+        Self { role, ..self }
+    }
+
+    pub(crate) fn role(&self) -> ListenerRole {
+        self.role
     }
 
     /// The name it was bound with.
@@ -119,14 +144,25 @@ impl Acceptor {
 
     /// Sets the options of an accepted connection.
     pub(crate) fn prepare(&self, stream: &TcpStream) -> io::Result<()> {
-        stream.set_nodelay(true)?;
-        let socket = SockRef::from(stream);
-        socket.set_keepalive(true)?;
+        prepare_connection(stream)?;
         if let Some(bytes) = self.options.send_buffer_bytes {
-            socket.set_send_buffer_size(bytes)?;
+            SockRef::from(stream).set_send_buffer_size(bytes)?;
         }
         Ok(())
     }
+}
+
+/// Sets `TCP_NODELAY`, and keepalive probes that end an idle connection about two minutes after its peer has vanished.
+///
+/// # Errors
+///
+/// The operating system has refused an option.
+pub fn prepare_connection(stream: &TcpStream) -> io::Result<()> {
+    stream.set_nodelay(true)?;
+    let probes = TcpKeepalive::new()
+        .with_time(Duration::from_secs(60))
+        .with_interval(Duration::from_secs(7));
+    SockRef::from(stream).set_tcp_keepalive(&probes)
 }
 
 #[cfg(test)]

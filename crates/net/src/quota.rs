@@ -6,10 +6,16 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tracing::{info, warn};
 
+use crate::{
+    listener::ListenerRole,
+    outages::{Ongoing, Outages},
+    wakers::{Mailbox, Registration},
+};
+
 /// Counts the connections of all listeners that share it. Clones share the count.
 ///
 /// As in Apache Kafka, a connection above the limit of the broker waits, and one above the limit of its
-/// address is closed.
+/// address is closed. Clients cannot lock out other nodes: see [`ListenerRole`].
 #[derive(Clone, Debug)]
 pub struct ConnectionQuota {
     shared: Arc<Shared>,
@@ -44,10 +50,12 @@ impl ConnectionQuota {
             shared: Arc::new(Shared {
                 counts: Mutex::new(Counts {
                     limits,
-                    open: 0,
-                    by_address: BTreeMap::new(),
+                    descriptors: usize::MAX,
+                    ..Counts::default()
                 }),
                 changed: Notify::new(),
+                waits: Outages::default(),
+                rejections: Outages::default(),
             }),
         }
     }
@@ -64,44 +72,99 @@ impl ConnectionQuota {
         self.shared.changed.notify_waiters();
     }
 
+    /// Sets the number of file descriptors for the connections of all roles. A sixteenth of them is reserved for
+    /// controller listeners, and another one for these and the inter-broker listener.
+    pub fn set_descriptors(&self, descriptors: usize) {
+        self.shared.counts.lock().descriptors = descriptors;
+        self.shared.changed.notify_waiters();
+    }
+
+    /// Closes the least recently used connections of clients until the broker is within its limit.
+    pub fn close_excess(&self) {
+        let mut counts = self.shared.counts.lock();
+        let (limit, excess) = (counts.limits.connections, counts.take_excess());
+        drop(counts);
+        if !excess.is_empty() {
+            let count = excess.len();
+            info!(
+                "Closing the {count} least recently used client connection(s) to stay within max.connections={limit}."
+            );
+            excess.iter().for_each(|mailbox| mailbox.evict());
+        }
+    }
+
     /// Connections that exist.
     #[must_use]
     pub fn open(&self) -> usize {
-        self.shared.counts.lock().open
+        self.shared.counts.lock().open()
     }
 
     /// A permit for a connection from `address`. Waits while the broker has its maximum of connections;
     /// `None` if the address has its maximum.
-    pub(crate) async fn acquire(&self, address: IpAddr) -> Option<Permit> {
-        let mut is_waiting = false;
+    pub(crate) async fn acquire(&self, address: IpAddr, role: ListenerRole) -> Option<Permit> {
+        let address = address.to_canonical();
+        let mut waiting = None;
         loop {
             // Created before the check, so that no change between the two is missed.
             let changed = self.shared.changed.notified();
-            match self.try_acquire(address) {
-                Answer::Permit(permit) => return Some(permit),
+            match self.try_acquire(address, role) {
+                Answer::Permit(permit) => {
+                    if role == ListenerRole::InterBroker {
+                        self.close_excess();
+                    }
+                    return Some(permit);
+                }
                 Answer::AddressFull { limit } => {
-                    info!(
-                        "Rejected connection from {address}, address already has the configured maximum of \
-                         {limit} connections."
-                    );
+                    self.report_rejected(address, limit);
                     return None;
                 }
-                Answer::Full { limit } => {
-                    if !std::mem::replace(&mut is_waiting, true) {
-                        warn!(
-                            "A connection from {address} waits: the broker has its maximum of {limit} connections."
-                        );
-                    }
+                Answer::Full { limit, setting } => {
+                    waiting.get_or_insert_with(|| self.report_full(address, role, limit, setting));
                     changed.await;
                 }
             }
         }
     }
 
-    fn try_acquire(&self, address: IpAddr) -> Answer {
+    fn report_rejected(&self, address: IpAddr, limit: usize) {
+        let end = format!("Connections from {address} are no longer being rejected.");
+        self.shared.rejections.report(end, || {
+            info!(
+                "Rejected connection from {address}, address already has the configured maximum of {limit} \
+                 connections. Close unused ones, or raise max.connections.per.ip or max.connections.per.ip.overrides."
+            );
+        });
+    }
+
+    fn report_full(
+        &self,
+        address: IpAddr,
+        role: ListenerRole,
+        limit: usize,
+        setting: &str,
+    ) -> Ongoing {
+        let server = match role {
+            ListenerRole::Controller => "controller",
+            ListenerRole::Client | ListenerRole::InterBroker => "broker",
+        };
+        let end = format!("Connections to the {server} no longer wait because of {setting}.");
+        self.shared.waits.report(end, || {
+            warn!(
+                "A connection from {address} waits: the {server} has its maximum of {limit} connections. Close \
+                 unused ones, or raise {setting}."
+            );
+        })
+    }
+
+    fn try_acquire(&self, address: IpAddr, role: ListenerRole) -> Answer {
         let address = address.to_canonical();
         let mut counts = self.shared.counts.lock();
-        let from_address = counts.by_address.get(&address).copied().unwrap_or(0);
+        let from_address = counts
+            .of(role)
+            .by_address
+            .get(&address)
+            .copied()
+            .unwrap_or(0);
         let limits = &counts.limits;
         let per_address = limits.overrides.get(&address);
         let limit = *per_address.unwrap_or(&limits.per_address);
@@ -109,14 +172,23 @@ impl ConnectionQuota {
             return Answer::AddressFull { limit };
         }
         let limit = limits.connections;
-        if counts.open >= limit {
-            return Answer::Full { limit };
+        if role != ListenerRole::InterBroker && counts.of(role).open >= limit {
+            let setting = "max.connections";
+            return Answer::Full { limit, setting };
         }
-        counts.open += 1;
-        counts.by_address.insert(address, from_address + 1);
+        let limit = counts.descriptors_for(role);
+        if counts.open() >= limit {
+            let setting = "the limit of open files (ulimit -n)";
+            return Answer::Full { limit, setting };
+        }
+        let count = counts.of(role);
+        count.open += 1;
+        count.by_address.insert(address, from_address + 1);
         Answer::Permit(Permit {
             quota: self.clone(),
             address,
+            role,
+            evictable_id: None,
         })
     }
 }
@@ -126,16 +198,39 @@ impl ConnectionQuota {
 pub(crate) struct Permit {
     quota: ConnectionQuota,
     address: IpAddr,
+    role: ListenerRole,
+    evictable_id: Option<u64>,
+}
+
+impl Permit {
+    /// Lets the quota close the connection, if it is one of a client.
+    pub(crate) fn attach(&mut self, connection: &Registration) {
+        if self.role == ListenerRole::Client {
+            let mut counts = self.quota.shared.counts.lock();
+            let id = counts.next_id;
+            counts.next_id += 1;
+            counts
+                .evictable
+                .insert(id, Arc::clone(connection.mailbox()));
+            self.evictable_id = Some(id);
+        }
+    }
 }
 
 impl Drop for Permit {
     fn drop(&mut self) {
         let mut counts = self.quota.shared.counts.lock();
-        counts.open -= 1;
-        if let Some(count) = counts.by_address.get_mut(&self.address) {
+        if let Some(id) = self.evictable_id
+            && counts.evictable.remove(&id).is_none()
+        {
+            counts.evicted -= 1;
+        }
+        let Count { open, by_address } = counts.of(self.role);
+        *open -= 1;
+        if let Some(count) = by_address.get_mut(&self.address) {
             *count -= 1;
             if *count == 0 {
-                counts.by_address.remove(&self.address);
+                by_address.remove(&self.address);
             }
         }
         drop(counts);
@@ -147,25 +242,88 @@ impl Drop for Permit {
 enum Answer {
     Permit(Permit),
     AddressFull { limit: usize },
-    Full { limit: usize },
+    Full { limit: usize, setting: &'static str },
 }
 
 #[derive(Debug)]
 struct Shared {
     counts: Mutex<Counts>,
     changed: Notify,
+    waits: Outages,
+    rejections: Outages,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Counts {
     limits: QuotaLimits,
+    descriptors: usize,
+    broker: Count,
+    controller: Count,
+    /// The connections of clients, except the evicted ones.
+    evictable: BTreeMap<u64, Arc<Mailbox>>,
+    next_id: u64,
+    /// Connections that were told to close, and are still counted.
+    evicted: usize,
+}
+
+#[derive(Debug, Default)]
+struct Count {
     open: usize,
     by_address: BTreeMap<IpAddr, usize>,
 }
 
+impl Counts {
+    fn open(&self) -> usize {
+        self.broker.open + self.controller.open
+    }
+
+    fn of(&mut self, role: ListenerRole) -> &mut Count {
+        match role {
+            ListenerRole::Controller => &mut self.controller,
+            ListenerRole::Client | ListenerRole::InterBroker => &mut self.broker,
+        }
+    }
+
+    /// The number of connections of all roles at which those of `role` wait.
+    fn descriptors_for(&self, role: ListenerRole) -> usize {
+        let reserve = self.descriptors / 16;
+        match role {
+            ListenerRole::Controller => self.descriptors,
+            ListenerRole::InterBroker => self.descriptors - reserve,
+            ListenerRole::Client => self.descriptors - 2 * reserve,
+        }
+    }
+
+    /// Chooses the connections to evict.
+    fn take_excess(&mut self) -> Vec<Arc<Mailbox>> {
+        let excess = (self.broker.open - self.evicted).saturating_sub(self.limits.connections);
+        if excess == 0 {
+            return Vec::new();
+        }
+        let mut by_use: Vec<_> = self
+            .evictable
+            .iter()
+            .map(|(id, mailbox)| (mailbox.active_at(), *id))
+            .collect();
+        by_use.sort_unstable();
+        by_use.truncate(excess);
+        self.evicted += by_use.len();
+        by_use
+            .iter()
+            .filter_map(|(_, id)| self.evictable.remove(id))
+            .collect()
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use ottla_types::Mono;
+
+    use super::{
+        ListenerRole::{Client, Controller, InterBroker},
+        *,
+    };
+    use crate::Wakers;
 
     fn address(last: u8) -> IpAddr {
         IpAddr::from([10, 0, 0, last])
@@ -185,30 +343,74 @@ mod tests {
             per_address: 1,
             overrides: BTreeMap::from([(address(2), 2), (address(3), 0)]),
         });
-        let first = permit(quota.try_acquire(address(1)));
+        let first = permit(quota.try_acquire(address(1), Client));
         assert!(matches!(
-            quota.try_acquire(address(1)),
+            quota.try_acquire(address(1), Client),
             Answer::AddressFull { .. }
         ));
         assert!(matches!(
-            quota.try_acquire(address(3)),
+            quota.try_acquire(address(3), Client),
             Answer::AddressFull { .. }
         ));
         let mapped = IpAddr::from(std::net::Ipv4Addr::new(10, 0, 0, 2).to_ipv6_mapped());
-        let second = permit(quota.try_acquire(mapped));
-        let third = permit(quota.try_acquire(address(2)));
+        let second = permit(quota.try_acquire(mapped, Client));
+        let third = permit(quota.try_acquire(address(2), Client));
         assert!(matches!(
-            quota.try_acquire(address(2)),
+            quota.try_acquire(address(2), Client),
             Answer::AddressFull { .. }
         ));
-        let fourth = permit(quota.try_acquire(address(4)));
-        assert!(matches!(quota.try_acquire(address(5)), Answer::Full { .. }));
+        let fourth = permit(quota.try_acquire(address(4), Client));
+        assert!(matches!(
+            quota.try_acquire(address(5), Client),
+            Answer::Full { .. }
+        ));
         assert_eq!(quota.open(), 4);
 
         drop(first);
-        assert!(matches!(quota.try_acquire(address(5)), Answer::Permit(_)));
+        assert!(matches!(
+            quota.try_acquire(address(5), Client),
+            Answer::Permit(_)
+        ));
         drop((second, third, fourth));
         assert_eq!(quota.open(), 0);
-        assert!(quota.shared.counts.lock().by_address.is_empty());
+        assert!(quota.shared.counts.lock().broker.by_address.is_empty());
+    }
+
+    #[test]
+    fn descriptors_are_reserved_for_other_nodes() {
+        let quota = ConnectionQuota::unlimited();
+        quota.set_descriptors(32);
+        let mut permits = Vec::new();
+        for (role, total) in [(Client, 28), (InterBroker, 30), (Controller, 32)] {
+            while let Answer::Permit(permit) = quota.try_acquire(address(1), role) {
+                permits.push(permit);
+            }
+            assert_eq!(permits.len(), total);
+        }
+    }
+
+    #[tokio::test]
+    async fn a_broker_replaces_the_least_recently_used_client() {
+        let quota = ConnectionQuota::new(QuotaLimits {
+            connections: 3,
+            ..QuotaLimits::default()
+        });
+        let wakers = Wakers::new();
+        let clients = [20, 10, 30].map(|active_at| {
+            let connection = wakers.register(wakers.new_group());
+            connection.mailbox().set_active_at(Mono(active_at));
+            let mut permit = permit(quota.try_acquire(address(1), Client));
+            permit.attach(&connection);
+            (connection, permit)
+        });
+        let evicted = || clients.each_ref().map(|(it, _)| it.mailbox().is_evicted());
+        let _controller = quota.acquire(address(1), Controller).await.unwrap();
+        assert_eq!(evicted(), [false; 3]);
+        let _first = quota.acquire(address(1), InterBroker).await.unwrap();
+        assert_eq!(evicted(), [false, true, false]);
+        let _second = quota.acquire(address(1), InterBroker).await.unwrap();
+        assert_eq!(evicted(), [true, true, false]);
+        drop(clients);
+        assert_eq!(quota.shared.counts.lock().evicted, 0);
     }
 }

@@ -80,6 +80,14 @@ impl<P> RequestQueue<P> {
         self.order == Order::Pipelined && !holds_others
     }
 
+    /// The first request, if it is parked.
+    pub(crate) fn first_parked(&self) -> Option<&P> {
+        match &self.requests.front()?.state {
+            State::Parked { parked, .. } => Some(parked),
+            State::Resuming | State::Answered(_) => None,
+        }
+    }
+
     /// Sequence number of the request that starts next.
     pub(crate) fn next_sequence(&self) -> u64 {
         self.first + self.requests.len() as u64

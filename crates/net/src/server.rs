@@ -16,9 +16,11 @@ use tokio::{
 use crate::{
     connection::{Connection, Parts},
     limits::Limits,
-    listener::{Acceptor, Listener},
+    listener::{Acceptor, Listener, ListenerRole},
+    outages::{Ongoing, Outages},
     pool::BufferPool,
     quota::{ConnectionQuota, Permit},
+    response_memory::ResponseMemory,
     service::{Peer, Service},
     wakers::{Group, Wakers},
     workers::Workers,
@@ -45,6 +47,8 @@ struct Shared<S> {
     limits: Arc<Limits>,
     quota: ConnectionQuota,
     pool: BufferPool,
+    memory: ResponseMemory,
+    outages: Outages,
     /// Set when the first connection is served.
     workers: OnceLock<Workers>,
 }
@@ -53,6 +57,19 @@ impl<S: Service> Server<S> {
     /// A server without listeners. `wakers` are those that the service wakes its requests with.
     #[must_use]
     pub fn new(service: Arc<S>, wakers: Wakers, limits: Limits, quota: ConnectionQuota) -> Self {
+        let memory = ResponseMemory::new(usize::MAX);
+        Self::with_response_memory(service, wakers, limits, quota, memory)
+    }
+
+    /// Like [`Self::new`], with a bound on the memory of unsent responses. Several servers may share it.
+    #[must_use]
+    pub fn with_response_memory(
+        service: Arc<S>,
+        wakers: Wakers,
+        limits: Limits,
+        quota: ConnectionQuota,
+        memory: ResponseMemory,
+    ) -> Self {
         Self {
             shared: Arc::new(Shared {
                 service,
@@ -60,6 +77,8 @@ impl<S: Service> Server<S> {
                 pool: BufferPool::new(limits.receive_bytes),
                 limits: Arc::new(limits),
                 quota,
+                memory,
+                outages: Outages::default(),
                 workers: OnceLock::new(),
             }),
         }
@@ -84,28 +103,30 @@ impl<S: Service> Server<S> {
         F: Future<Output = ()>,
     {
         let mut shutdown = pin!(shutdown);
+        let role = listener.role();
         let acceptor = listener.start()?;
         let group = self.shared.wakers.new_group();
         let mut tasks = JoinSet::new();
         let mut accepted: Option<Accepted> = None;
         loop {
+            let _full =
+                (tasks.len() >= acceptor.connections()).then(|| self.report_full(&acceptor));
             let room = accepted.is_none() && tasks.len() < acceptor.connections();
             let from = accepted.as_ref().map(Accepted::address);
             tokio::select! {
                 biased;
                 () = &mut shutdown => break,
                 Some(ended) = tasks.join_next(), if !tasks.is_empty() => report(ended),
-                permit = self.permit(from), if from.is_some() => {
+                permit = self.permit(from, role), if from.is_some() => {
                     if let (Some(permit), Some(accepted)) = (permit, accepted.take()) {
                         tasks.spawn(self.connection(accepted, permit, group));
-                        if tasks.len() == acceptor.connections() {
-                            let (listener, limit) = (acceptor.name(), tasks.len());
-                            tracing::warn!("Listener {listener} has its maximum of {limit} connections: others wait.");
-                        }
                     }
                 }
-                stream = next_stream(&acceptor), if room => {
-                    accepted = Accepted::new(stream, &acceptor);
+                stream = next_stream(&acceptor, &self.shared.outages), if room => {
+                    match Accepted::new(stream, &acceptor) {
+                        Ok(new) => accepted = Some(new),
+                        Err(error) => tracing::debug!("A new connection has failed: {error}."),
+                    }
                 }
             }
         }
@@ -113,6 +134,16 @@ impl<S: Service> Server<S> {
         self.shared.wakers.stop(group);
         self.drain(tasks).await;
         Ok(())
+    }
+
+    fn report_full(&self, acceptor: &Acceptor) -> Ongoing {
+        let (listener, limit) = (acceptor.name(), acceptor.connections());
+        let end = format!("Listener {listener} is no longer at its maximum of connections.");
+        self.shared.outages.report(end, || {
+            tracing::warn!(
+                "Listener {listener} has its maximum of {limit} connections: others wait."
+            );
+        })
     }
 
     async fn drain(&self, mut tasks: JoinSet<()>) {
@@ -134,17 +165,18 @@ impl<S: Service> Server<S> {
     }
 
     /// Waits for a permit for a connection from this address; `None` if the address has its maximum.
-    async fn permit(&self, from: Option<IpAddr>) -> Option<Permit> {
-        self.shared.quota.acquire(from?).await
+    async fn permit(&self, from: Option<IpAddr>, role: ListenerRole) -> Option<Permit> {
+        self.shared.quota.acquire(from?, role).await
     }
 
     fn connection(
         &self,
         accepted: Accepted,
-        permit: Permit,
+        mut permit: Permit,
         group: Group,
     ) -> impl Future<Output = ()> + Send + use<S> {
         let registration = self.shared.wakers.register(group);
+        permit.attach(&registration);
         let parts = Parts {
             service: Arc::clone(&self.shared.service),
             stream: accepted.stream,
@@ -156,6 +188,7 @@ impl<S: Service> Server<S> {
             permit,
             limits: Arc::clone(&self.shared.limits),
             pool: self.shared.pool.clone(),
+            memory: self.shared.memory.clone(),
             workers: self.shared.workers.get_or_init(Workers::of_runtime).clone(),
         };
         async move { Connection::open(parts).run().await }
@@ -169,16 +202,16 @@ struct Accepted {
 }
 
 impl Accepted {
-    /// `None` if the peer has closed the connection already.
-    fn new(stream: TcpStream, acceptor: &Acceptor) -> Option<Self> {
-        acceptor.prepare(&stream).ok()?;
+    /// Fails if the peer has closed the connection already.
+    fn new(stream: TcpStream, acceptor: &Acceptor) -> io::Result<Self> {
+        acceptor.prepare(&stream)?;
         let peer = Peer {
             id: 0,
             listener: Arc::clone(acceptor.name()),
-            peer: stream.peer_addr().ok()?,
-            local: stream.local_addr().ok()?,
+            peer: stream.peer_addr()?,
+            local: stream.local_addr()?,
         };
-        Some(Self { stream, peer })
+        Ok(Self { stream, peer })
     }
 
     fn address(&self) -> IpAddr {
@@ -187,7 +220,7 @@ impl Accepted {
 }
 
 /// Accepts the next connection, and tries again after errors.
-async fn next_stream(acceptor: &Acceptor) -> TcpStream {
+async fn next_stream(acceptor: &Acceptor, outages: &Outages) -> TcpStream {
     use io::ErrorKind::{ConnectionAborted, ConnectionRefused, ConnectionReset, Interrupted};
     loop {
         match acceptor.accept().await {
@@ -196,9 +229,11 @@ async fn next_stream(acceptor: &Acceptor) -> TcpStream {
                 ConnectionAborted | ConnectionRefused | ConnectionReset | Interrupted => {}
                 _ => {
                     let listener = acceptor.name();
-                    tracing::warn!(
-                        "Listener {listener} cannot accept connections at present: {error}"
-                    );
+                    let end = format!("Listener {listener} no longer fails to accept connections.");
+                    outages.report(end, || { tracing::warn!(
+                            "Listener {listener} cannot accept connections at present: {error}. Check the limit of \
+                             open files (ulimit -n) and the free memory."
+); });
                     tokio::time::sleep(ACCEPT_PAUSE).await;
                 }
             },

@@ -75,6 +75,17 @@ pub trait Service: Send + Sync + 'static {
         }
     }
 
+    /// Whether this request waits while the [`ResponseMemory`](crate::ResponseMemory) is used up. Called only then.
+    /// By default, all requests that start in turn wait.
+    fn may_delay(&self, _connection: &ConnectionContext<Self::Session>, frame: &[u8]) -> bool {
+        self.order(frame) == Order::InTurn
+    }
+
+    /// Like [`Self::may_delay`], for resuming a parked request. By default, none waits.
+    fn may_delay_parked(&self, _parked: &Self::Parked) -> bool {
+        false
+    }
+
     /// The connection has ended. `parked` has the requests that still waited. The default drops them.
     fn closed(&self, connection: &mut ConnectionContext<Self::Session>, parked: Vec<Self::Parked>) {
         drop(parked);

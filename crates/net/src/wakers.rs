@@ -10,7 +10,7 @@ use std::{
     task::Waker,
 };
 
-use ottla_types::RequestToken;
+use ottla_types::{Mono, RequestToken};
 use parking_lot::Mutex;
 
 use crate::workers::wake;
@@ -49,6 +49,8 @@ impl Wakers {
             group,
             mail: Mutex::default(),
             stopping: AtomicBool::new(false),
+            evicted: AtomicBool::new(false),
+            active_at: AtomicU64::new(u64::MAX),
         });
         let known = Arc::clone(&mailbox);
         self.registry.shard(id).lock().insert(id, known);
@@ -129,6 +131,9 @@ pub(crate) struct Mailbox {
     group: Group,
     mail: Mutex<Mail>,
     stopping: AtomicBool,
+    evicted: AtomicBool,
+    /// When the connection was last used, as [`Mono`].
+    active_at: AtomicU64,
 }
 
 #[derive(Debug, Default)]
@@ -161,6 +166,28 @@ impl Mailbox {
 
     fn stop(&self) {
         self.stopping.store(true, Ordering::Release);
+        self.wake_task();
+    }
+
+    /// Tells the connection to close at once.
+    pub(crate) fn evict(&self) {
+        self.evicted.store(true, Ordering::Release);
+        self.wake_task();
+    }
+
+    pub(crate) fn is_evicted(&self) -> bool {
+        self.evicted.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn active_at(&self) -> Mono {
+        Mono(self.active_at.load(Ordering::Relaxed))
+    }
+
+    pub(crate) fn set_active_at(&self, at: Mono) {
+        self.active_at.store(at.0, Ordering::Relaxed);
+    }
+
+    fn wake_task(&self) {
         let waker = self.mail.lock().waker.clone();
         if let Some(waker) = waker {
             wake(waker);

@@ -8,7 +8,8 @@ use std::{
 };
 
 use ottla_net::{
-    BindOptions, ConnectionQuota, Limits, Listener, QuotaLimits, Resume, Server, Wakers,
+    BindOptions, ConnectionQuota, Limits, Listener, QuotaLimits, ResponseMemory, Resume, Server,
+    Wakers,
 };
 use ottla_types::RequestToken;
 use ottla_wire::Frame;
@@ -37,6 +38,7 @@ pub(crate) struct Options {
     pub(crate) limits: Limits,
     pub(crate) quota: QuotaLimits,
     pub(crate) bind: BindOptions,
+    pub(crate) memory: Option<ResponseMemory>,
 }
 
 impl Bench {
@@ -65,7 +67,11 @@ impl Bench {
         });
         let prepared = Arc::clone(&script.prepared);
         let quota = ConnectionQuota::new(options.quota);
-        let server = Server::new(script, wakers.clone(), options.limits, quota);
+        let memory = options
+            .memory
+            .unwrap_or_else(|| ResponseMemory::new(usize::MAX));
+        let server =
+            Server::with_response_memory(script, wakers.clone(), options.limits, quota, memory);
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(2)
             .enable_all()

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, io::Write, net::IpAddr, thread, time::Duration};
 
-use ottla_net::{BindOptions, Limits, QuotaLimits};
+use ottla_net::{BindOptions, Limits, QuotaLimits, ResponseMemory};
 
 use crate::{
     bench::{Bench, Client, OTHER, Options, PRODUCE, frame},
@@ -244,4 +244,68 @@ fn an_address_with_all_its_connections_gets_no_more() {
         bench.expect_handled("served");
         client.expect_answer("served");
     }
+}
+
+/// More than the buffers of a connection hold.
+const LARGE_ANSWER: usize = 16 << 20;
+
+fn with_little_memory() -> (Bench, ResponseMemory) {
+    let memory = ResponseMemory::new(1 << 20);
+    let bench = Bench::with(Options {
+        limits: Limits {
+            max_stall: SHORT,
+            ..limits()
+        },
+        memory: Some(memory.clone()),
+        ..Options::default()
+    });
+    (bench, memory)
+}
+
+/// Returns a client whose unread answer uses up the memory.
+fn use_up(bench: &Bench, memory: &ResponseMemory) -> Client {
+    let mut slow = bench.connect_with_receive_buffer(64 * 1024);
+    slow.send(OTHER, Verb::Large, &LARGE_ANSWER.to_string());
+    bench.expect_handled(&LARGE_ANSWER.to_string());
+    while memory.used() < LARGE_ANSWER {
+        thread::yield_now();
+    }
+    slow
+}
+
+#[test]
+fn a_request_waits_for_response_memory_until_a_slow_client_is_closed() {
+    let (bench, memory) = with_little_memory();
+    let _slow = use_up(&bench, &memory);
+    let mut client = bench.connect();
+    client.send(PRODUCE, Verb::Echo, "never delayed");
+    client.expect_answer("never delayed");
+    bench.expect_handled("never delayed");
+    client.send(OTHER, Verb::Echo, "delayed");
+    bench.expect(Event::Closed(0));
+    bench.expect_handled("delayed");
+    client.expect_answer("delayed");
+    assert_eq!(memory.used(), 0);
+}
+
+#[test]
+fn a_parked_request_waits_for_response_memory() {
+    let (bench, memory) = with_little_memory();
+    let mut client = bench.connect();
+    client.send(OTHER, Verb::Park, "parked");
+    let token = bench.expect_parked("parked");
+    let _slow = use_up(&bench, &memory);
+    bench.wakers.wake(token);
+    bench.expect(Event::Closed(0));
+    bench.expect_woken("parked");
+    client.expect_answer("parked");
+}
+
+#[test]
+fn an_answer_above_the_bound_is_sent_whole() {
+    let (bench, memory) = with_little_memory();
+    let mut client = use_up(&bench, &memory);
+    client.send(OTHER, Verb::Echo, "next");
+    assert_eq!(client.answer().len(), LARGE_ANSWER);
+    client.expect_answer("next");
 }

@@ -164,6 +164,10 @@ impl Service for Script {
         }
     }
 
+    fn may_delay_parked(&self, _: &Parked) -> bool {
+        true
+    }
+
     fn closed(&self, _: &mut ConnectionContext<RequestToken>, parked: Vec<Parked>) {
         self.tell(Event::Closed(parked.len()));
     }
