@@ -1,13 +1,15 @@
 //! The partitions of which this node has replicas, by topic id and by topic name.
 //!
-//! The whole map is replaced when the metadata changes, so that lookups need no lock.
+//! The whole map is replaced when the metadata changes, so that lookups need no lock. The new map shares nearly
+//! all of its memory with the old one.
+
+mod sharded_map;
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use foldhash::fast::FixedState;
-use hashbrown::HashMap;
 use ottla_types::{PartitionIndex, TopicId, TopicPartition};
 
+use self::sharded_map::ShardedMap;
 use crate::partition::Partition;
 
 /// The partitions of one topic, by index. `None` for those without a replica on this node.
@@ -16,17 +18,16 @@ pub(crate) type Hosted = Arc<Vec<Option<Arc<Partition>>>>;
 /// An immutable map of partitions.
 #[derive(Clone, Debug)]
 pub(crate) struct Partitions {
-    by_id: HashMap<TopicId, Hosted, FixedState>,
-    by_name: HashMap<Arc<str>, Hosted, FixedState>,
+    by_id: ShardedMap<TopicId, Hosted>,
+    by_name: ShardedMap<Arc<str>, Hosted>,
 }
 
 impl Partitions {
     /// An empty map. Clients choose the topic names, so `seed` makes the hashes unpredictable for them.
     pub(crate) fn new(seed: u64) -> Self {
-        let state = FixedState::with_seed(seed);
         Self {
-            by_id: HashMap::with_hasher(state.clone()),
-            by_name: HashMap::with_hasher(state),
+            by_id: ShardedMap::new(seed),
+            by_name: ShardedMap::new(seed),
         }
     }
 
@@ -94,6 +95,9 @@ impl Partitions {
         let mut hosted = self.by_id.get(&id)?.to_vec();
         let place = hosted.get_mut(usize::try_from(index.0).ok()?)?;
         let partition = place.take()?;
+        if hosted.iter().all(Option::is_none) {
+            return self.remove(id).pop();
+        }
         let hosted = Arc::new(hosted);
         self.by_id.insert(id, Arc::clone(&hosted));
         self.by_name
