@@ -17,7 +17,8 @@ use parking_lot::Mutex;
 
 use crate::admission::TopicKey;
 
-/// A session that was idle for longer than this can be evicted for any other.
+/// A session that was idle for longer than this can be evicted for any other; one that was in use for longer, for a
+/// larger one.
 const EVICT_IDLE: Duration = Duration::from_secs(120);
 
 /// Epoch of a request that opens a session. The response has session id 0 if the cache is full.
@@ -267,6 +268,7 @@ pub(crate) struct SessionRequest<'r> {
 struct CachedSession {
     session: Arc<Mutex<Session>>,
     privileged: bool,
+    created: Mono,
     last_used: Mono,
     size: usize,
 }
@@ -356,6 +358,7 @@ impl FetchSessions {
         let entry = CachedSession {
             session: Arc::clone(&session),
             privileged: request.privileged,
+            created: now,
             last_used: now,
             size,
         };
@@ -411,7 +414,8 @@ fn continue_session(
 
 /// The session to evict for a new one: the least recently used one if it was idle for long; otherwise the
 /// smallest one of a consumer if there is any, else of a follower. `None` if that one takes precedence over
-/// the new session.
+/// the new session. A young session gives way only if it is a consumer's and the new one a follower's, so that
+/// clients do not evict each other in turn.
 fn evictable(
     cached: &BTreeMap<i32, CachedSession>,
     now: Mono,
@@ -422,8 +426,10 @@ fn evictable(
     if now.since(entry.last_used) > EVICT_IDLE {
         return Some(*oldest);
     }
+    let is_old = |entry: &CachedSession| entry.last_used.since(entry.created) > EVICT_IDLE;
     let (id, weakest) = cached
         .iter()
+        .filter(|(_, entry)| is_old(entry) || privileged && !entry.privileged)
         .min_by_key(|(_, entry)| (entry.privileged, entry.size))?;
     let better = (privileged && !weakest.privileged)
         || (privileged == weakest.privileged && size > weakest.size);
@@ -522,33 +528,43 @@ mod tests {
         drop(plan);
     }
 
+    /// Asks for the session `id` with `size` partitions. Returns whether it was created.
+    fn open(sessions: &FetchSessions, now: Mono, id: i32, size: i32, privileged: bool) -> bool {
+        let asked: Vec<_> = (0..size).map(partition).collect();
+        let request = SessionRequest {
+            privileged,
+            ..request(0, 0, &asked)
+        };
+        sessions.plan(now, &request, id).unwrap().session_id() == id
+    }
+
     #[test]
-    fn a_full_cache_gives_way_to_larger_sessions_only() {
+    fn a_full_cache_evicts_by_age_size_and_privilege() {
         let sessions = FetchSessions::new(1);
-        let two = [partition(0), partition(1)];
-        let one = [partition(0)];
-        assert_eq!(
-            sessions
-                .plan(Mono(0), &request(0, 0, &two), 7)
-                .unwrap()
-                .session_id(),
-            7
+        assert!(open(&sessions, Mono(0), 7, 2, false));
+        assert!(!open(&sessions, Mono(0), 8, 3, false), "too young");
+        let later = Mono(1) + EVICT_IDLE;
+        sessions.plan(later, &request(7, 1, &[]), 8).unwrap();
+        assert!(!open(&sessions, later, 8, 1, false), "smaller");
+        assert!(open(&sessions, later, 8, 3, false));
+        assert!(open(&sessions, later, 9, 2, true), "a follower");
+        assert!(!open(&sessions, later, 10, 5, true), "too young");
+        assert!(
+            open(&sessions, later + EVICT_IDLE * 2, 10, 1, false),
+            "idle"
         );
-        assert_eq!(
+        assert_eq!(sessions.usage(), (1, 1));
+    }
+
+    #[test]
+    fn a_full_request_closes_the_session_that_it_names() {
+        for (epoch, left) in [(INITIAL_EPOCH, (1, 1)), (FINAL_EPOCH, (0, 0))] {
+            let sessions = FetchSessions::new(5);
+            assert!(open(&sessions, Mono(0), 7, 2, true));
             sessions
-                .plan(Mono(0), &request(0, 0, &one), 8)
-                .unwrap()
-                .session_id(),
-            0
-        );
-        let three = [partition(0), partition(1), partition(2)];
-        assert_eq!(
-            sessions
-                .plan(Mono(0), &request(0, 0, &three), 9)
-                .unwrap()
-                .session_id(),
-            9
-        );
-        assert_eq!(sessions.usage(), (1, 3));
+                .plan(Mono(0), &request(7, epoch, &[partition(0)]), 8)
+                .unwrap();
+            assert_eq!(sessions.usage(), left);
+        }
     }
 }
