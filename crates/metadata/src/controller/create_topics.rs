@@ -10,7 +10,7 @@ use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, PartitionIndex, Saturate, To
 use super::{
     Command, Controller, Draft, MAX_RECORDS_PER_DECISION,
     placement::{self, UsableBroker},
-    topic_name::{can_collide, check_topic_name, collide},
+    topic_name::check_topic_name,
 };
 use crate::{
     Broker, ConfigKind, ConfigMap, ConfigResource, LeaderRecoveryState, Partition, PartitionEpoch,
@@ -188,15 +188,12 @@ impl Controller {
             let message = format!("Topic '{name}' already exists.");
             return Err(Refusal::new(ErrorCode::TOPIC_ALREADY_EXISTS, message));
         }
-        if can_collide(name) {
-            let mut topics = self.image.topics().iter();
-            if let Some(other) = topics.find(|topic| collide(&topic.name, name)) {
-                let message = format!(
-                    "Topic '{name}' collides with existing topic: {}",
-                    other.name
-                );
-                return Err(Refusal::new(ErrorCode::INVALID_TOPIC_EXCEPTION, message));
-            }
+        if let Some(other) = self.image.topics().colliding_with(name) {
+            let message = format!(
+                "Topic '{name}' collides with existing topic: {}",
+                other.name
+            );
+            return Err(Refusal::new(ErrorCode::INVALID_TOPIC_EXCEPTION, message));
         }
         Ok(())
     }

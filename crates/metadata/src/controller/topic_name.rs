@@ -33,17 +33,6 @@ pub fn check_topic_name(name: &str) -> Result<(), Refusal> {
     Err(Refusal::new(ErrorCode::INVALID_TOPIC_EXCEPTION, message))
 }
 
-/// Whether two names differ only in dots and underscores, which metrics cannot tell apart.
-pub(super) fn collide(one: &str, other: &str) -> bool {
-    let unified = |byte: u8| if byte == b'.' { b'_' } else { byte };
-    one.len() == other.len() && one.bytes().map(unified).eq(other.bytes().map(unified))
-}
-
-/// Whether a name has a character that can collide.
-pub(super) fn can_collide(name: &str) -> bool {
-    name.contains(['.', '_'])
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -56,12 +45,5 @@ mod tests {
         for name in ["a", "...", "A.b_c-9", &"x".repeat(249)] {
             assert_eq!(check_topic_name(name), Ok(()), "{name:?}");
         }
-    }
-
-    #[test]
-    fn dots_and_underscores_collide() {
-        assert!(collide("a.b_c", "a_b.c"));
-        assert!(!collide("a.b", "a-b"));
-        assert!(can_collide("a.b") && !can_collide("a-b"));
     }
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ottla_types::PartitionIndex;
 
-use super::{ConfigKind, ConfigMap, ConfigResource, Image, Topic};
+use super::{ConfigResource, Image, Topic};
 
 /// Deleted topics, and new or changed partitions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -15,7 +15,7 @@ pub struct TopicChanges {
     pub changed: Vec<(Arc<Topic>, PartitionIndex)>,
 }
 
-/// The changes of topics from `old` to `new`. Takes little time for topics that both images share.
+/// The changes of topics from `old` to `new`. Topics that both images share are not visited.
 #[must_use]
 pub fn topic_changes(old: &Image, new: &Image) -> TopicChanges {
     let mut changes = TopicChanges::default();
@@ -23,12 +23,10 @@ pub fn topic_changes(old: &Image, new: &Image) -> TopicChanges {
         return changes;
     }
     let is_gone = |topic: &&Arc<Topic>| new.topics.by_id(topic.id).is_none();
-    changes.removed = old.topics.iter().filter(is_gone).cloned().collect();
-    for topic in new.topics.iter() {
+    let replaced = old.topics.unshared(&new.topics).into_iter();
+    changes.removed = replaced.filter(is_gone).cloned().collect();
+    for topic in new.topics.unshared(&old.topics) {
         let before = old.topics.by_id(topic.id);
-        if before.is_some_and(|before| Arc::ptr_eq(before, topic)) {
-            continue;
-        }
         let differing = topic.partitions.iter().filter(|(index, partition)| {
             before.and_then(|before| before.partition(*index)) != Some(*partition)
         });
@@ -44,24 +42,8 @@ pub fn config_changes(old: &Image, new: &Image) -> Vec<ConfigResource> {
     if Arc::ptr_eq(&old.configs, &new.configs) {
         return Vec::new();
     }
-    let resource = |kind: ConfigKind, name: &Arc<str>| ConfigResource {
-        kind,
-        name: name.to_string(),
-    };
-    let differs = |from: &Image, kind, name: &Arc<str>, map: &Arc<ConfigMap>| {
-        from.configs
-            .of(kind, name)
-            .is_none_or(|other| !Arc::ptr_eq(other, map) && other != map)
-    };
-    let changed = new
-        .configs
-        .iter()
-        .filter(|(kind, name, map)| differs(old, *kind, name, map))
-        .map(|(kind, name, _)| resource(kind, name));
-    let removed = old
-        .configs
-        .iter()
-        .filter(|(kind, name, _)| new.configs.of(*kind, name).is_none())
-        .map(|(kind, name, _)| resource(kind, name));
-    changed.chain(removed).collect()
+    let mut changed = new.configs.differing_from(&old.configs);
+    let replaced = old.configs.differing_from(&new.configs).into_iter();
+    changed.extend(replaced.filter(|it| new.configs.of(it.kind, &it.name).is_none()));
+    changed
 }

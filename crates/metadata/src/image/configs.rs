@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, fmt, sync::Arc};
 use ottla_protocol::metadata::{ConfigRecord, MetadataRecord};
 use ottla_types::BrokerId;
 
+use super::shared_map::SharedMap;
 use crate::VersionedRecord;
 
 /// Kind of a resource with a configuration, as Kafka's number. Unknown numbers are allowed.
@@ -80,7 +81,7 @@ pub type ConfigMap = BTreeMap<String, String>;
 /// All dynamic configurations. A resource without keys is not in it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Configs {
-    kinds: BTreeMap<ConfigKind, BTreeMap<Arc<str>, Arc<ConfigMap>>>,
+    kinds: BTreeMap<ConfigKind, SharedMap<Arc<str>, Arc<ConfigMap>>>,
 }
 
 impl Configs {
@@ -125,7 +126,7 @@ impl Configs {
         &self,
         kind: ConfigKind,
     ) -> impl Iterator<Item = (&Arc<str>, &Arc<ConfigMap>)> {
-        self.kinds.get(&kind).into_iter().flatten()
+        self.kinds.get(&kind).into_iter().flat_map(SharedMap::iter)
     }
 
     /// Every resource that has a configuration, by kind and name.
@@ -133,6 +134,22 @@ impl Configs {
         self.kinds
             .iter()
             .flat_map(|(kind, names)| names.iter().map(move |(name, map)| (*kind, name, map)))
+    }
+
+    /// The resources whose configuration is missing or different in `other`, by kind and name.
+    pub(super) fn differing_from(&self, other: &Self) -> Vec<ConfigResource> {
+        let (none, mut resources) = (SharedMap::default(), Vec::new());
+        for (&kind, names) in &self.kinds {
+            let others = other.kinds.get(&kind).unwrap_or(&none);
+            let differing = names
+                .unshared(others)
+                .filter(|(name, map)| others.get(name) != Some(map));
+            resources.extend(differing.map(|(name, _)| ConfigResource {
+                kind,
+                name: name.to_string(),
+            }));
+        }
+        resources
     }
 
     pub(super) fn apply(&mut self, record: &ConfigRecord<'_>) {
@@ -163,8 +180,11 @@ impl Configs {
 
     fn set(&mut self, kind: ConfigKind, resource: &str, key: &str, value: &str) {
         let names = self.kinds.entry(kind).or_default();
-        let map = names.entry(Arc::from(resource)).or_default();
-        Arc::make_mut(map).insert(key.to_owned(), value.to_owned());
+        let (key, value) = (key.to_owned(), value.to_owned());
+        match names.get_mut(resource) {
+            Some(map) => _ = Arc::make_mut(map).insert(key, value),
+            None => names.insert(resource.into(), Arc::new([(key, value)].into())),
+        }
     }
 
     fn delete(&mut self, kind: ConfigKind, resource: &str, key: &str) {

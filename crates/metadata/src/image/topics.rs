@@ -1,6 +1,6 @@
 //! Topics and their partitions, by name and by id.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::sync::Arc;
 
 use ottla_protocol::metadata::{
     ClearElrRecord, MetadataRecord, PartitionChangeRecord, PartitionRecord, RemoveTopicRecord,
@@ -8,7 +8,7 @@ use ottla_protocol::metadata::{
 };
 use ottla_types::{PartitionIndex, TopicId};
 
-use super::{partition::Partition, partitions::TopicPartitions};
+use super::{partition::Partition, partitions::TopicPartitions, shared_map::SharedMap};
 use crate::{MetadataVersion, ReplayFault, VersionedRecord};
 
 /// One topic. Shared between images until it changes.
@@ -33,8 +33,8 @@ impl Topic {
 /// All topics.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Topics {
-    by_id: BTreeMap<TopicId, Arc<Topic>>,
-    ids: BTreeMap<Arc<str>, TopicId>,
+    by_id: SharedMap<TopicId, Arc<Topic>>,
+    ids: SharedMap<Arc<str>, TopicId>,
 }
 
 impl Topics {
@@ -64,14 +64,13 @@ impl Topics {
 
     /// Every topic, by name.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Topic>> {
-        self.ids.values().filter_map(|id| self.by_id.get(id))
+        self.ids.iter().filter_map(|(_, id)| self.by_id.get(id))
     }
 
     /// Topics whose name is at least `name`, by name.
     pub fn iter_from<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a Arc<Topic>> {
-        let bounds = (std::ops::Bound::Included(name), std::ops::Bound::Unbounded);
         self.ids
-            .range::<str, _>(bounds)
+            .iter_from(name)
             .filter_map(|(_, id)| self.by_id.get(id))
     }
 
@@ -101,9 +100,37 @@ impl Topics {
     #[must_use]
     pub fn partition_count(&self) -> usize {
         self.by_id
-            .values()
-            .map(|topic| topic.partitions.len())
+            .iter()
+            .map(|(_, topic)| topic.partitions.len())
             .sum()
+    }
+
+    /// The first topic whose name equals `name` if periods and underscores count as the same character.
+    pub(crate) fn colliding_with(&self, name: &str) -> Option<&Arc<Topic>> {
+        let is_in_use = |prefix: &String| {
+            let next = self.ids.iter_from(prefix.as_str()).next();
+            next.is_some_and(|(name, _)| name.starts_with(prefix))
+        };
+        let mut parts = name.split(['.', '_']);
+        let mut prefixes = vec![parts.next()?.to_owned()];
+        for part in parts {
+            let extend = |prefix| [format!("{prefix}.{part}"), format!("{prefix}_{part}")];
+            prefixes = prefixes.iter().flat_map(extend).filter(is_in_use).collect();
+        }
+        prefixes.iter().find_map(|name| self.by_name(name))
+    }
+
+    /// The topics that `other` lacks or does not share, by name. The time depends on their number only.
+    pub(super) fn unshared<'a>(&'a self, other: &'a Self) -> Vec<&'a Arc<Topic>> {
+        let is_unshared = |topic: &&Arc<Topic>| {
+            other
+                .by_id(topic.id)
+                .is_none_or(|other| !Arc::ptr_eq(topic, other))
+        };
+        let candidates = self.by_id.unshared(&other.by_id).map(|(_, topic)| topic);
+        let mut topics: Vec<_> = candidates.filter(is_unshared).collect();
+        topics.sort_unstable_by_key(|topic| &topic.name);
+        topics
     }
 
     /// The topics by id, in the order of the ids.
@@ -113,7 +140,7 @@ impl Topics {
 
     pub(super) fn create(&mut self, record: &TopicRecord<'_>) -> Result<(), ReplayFault> {
         let id = record.topic_id;
-        if self.by_id.contains_key(&id) || self.ids.contains_key(&*record.name) {
+        if self.by_id(id).is_some() || self.id_of(&record.name).is_some() {
             return Err(ReplayFault::TopicExists {
                 name: record.name.to_string(),
                 id,
@@ -172,7 +199,9 @@ impl Topics {
     /// Clears the eligible leader replicas of one topic, or of all topics if the record names none.
     pub(super) fn clear_elr(&mut self, record: &ClearElrRecord<'_>) -> Result<(), ReplayFault> {
         if record.topic_name.is_empty() {
-            self.by_id.values_mut().for_each(clear_elr);
+            for (id, _) in self.by_id.clone().iter() {
+                clear_elr(self.topic_mut(*id)?);
+            }
             return Ok(());
         }
         let unknown = || ReplayFault::UnknownTopicName(record.topic_name.to_string());
@@ -212,5 +241,30 @@ fn clear_elr(topic: &mut Arc<Topic>) {
                 ..partition.clone()
             })
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_types::Uuid;
+
+    use super::*;
+
+    #[test]
+    fn periods_and_underscores_collide() {
+        let mut topics = Topics::default();
+        for (id, name) in (1..).zip(["a.b_c", "a_b.cd", "a-b", "_."]) {
+            let record = TopicRecord {
+                name: name.into(),
+                topic_id: Uuid([id; 16]),
+                ..TopicRecord::default()
+            };
+            topics.create(&record).unwrap();
+        }
+        let colliding = |name: &str| topics.colliding_with(name).map(|topic| &*topic.name);
+        assert_eq!(colliding("a_b.c"), Some("a.b_c"));
+        assert_eq!(colliding("._"), Some("_."));
+        assert_eq!(colliding("a.b"), None);
+        assert_eq!(colliding(&"_".repeat(249)), None);
     }
 }
