@@ -126,7 +126,14 @@ impl Call<'_> {
             correlation_id,
             ..
         } = self.context;
-        let encode = |response: &R| encode_response(version, correlation_id, response);
+        let encode = |response: &R| {
+            encode_response(version, correlation_id, response).inspect_err(|error| {
+                let key = self.context.api.key;
+                self.connection.closing(format_args!(
+                    "its {key:?} response of version {version} cannot be encoded: {error}"
+                ));
+            })
+        };
         let Ok(frame) = encode(&response) else {
             return Reply::Close;
         };

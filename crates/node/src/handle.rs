@@ -1,6 +1,8 @@
 //! Takes request frames, and passes each to the handler of its API. Produce requests that follow one another
 //! are handled together.
 
+mod delay;
+
 use std::borrow::Cow;
 
 use ottla_protocol::{ApiKey, messages::ProduceRequest, parse_request};

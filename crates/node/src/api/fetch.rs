@@ -91,11 +91,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: FetchRequest<'_>) -> Reply {
         return raft::fetch(call, request);
     }
     let by_id = call.version() >= 13;
-    let replica_id = if call.version() >= 15 {
-        request.replica_state.replica_id
-    } else {
-        request.replica_id
-    };
+    let replica_id = replica_id(&request, call.version());
     let asked = requested_partitions(&request, by_id);
     let forgotten = forgotten_partitions(&request, by_id);
     let session = SessionRequest {
@@ -143,6 +139,15 @@ pub(crate) fn handle(call: &mut Call<'_>, request: FetchRequest<'_>) -> Reply {
     finish_or_park(call, state, deadline)
 }
 
+/// Id of the follower that has sent the request; negative for a consumer.
+pub(crate) const fn replica_id(request: &FetchRequest<'_>, version: i16) -> i32 {
+    if version >= 15 {
+        request.replica_state.replica_id
+    } else {
+        request.replica_id
+    }
+}
+
 /// Continues a fetch that was woken or whose deadline has passed.
 pub(crate) fn resume(call: &mut Call<'_>, mut state: FetchState, deadline: Mono) -> Reply {
     state.unsubscribe();
@@ -150,6 +155,10 @@ pub(crate) fn resume(call: &mut Call<'_>, mut state: FetchState, deadline: Mono)
 }
 
 impl FetchState {
+    pub(crate) const fn is_consumer(&self) -> bool {
+        self.replica_id < 0
+    }
+
     /// Subscribes to the partitions, so that the request is woken when `missing` more bytes are readable.
     /// Partitions that a throttle holds back are left out: they are read again when the request is woken by
     /// others or reaches its deadline.
@@ -226,6 +235,9 @@ const WITH_RACKS: i16 = 11;
 /// read.
 const MAX_READS: usize = 4;
 
+/// Bytes of records that one response copies into memory. Further ones are sent from their files.
+const COPY_BYTES: usize = 2 << 20;
+
 fn finish_or_park(call: &mut Call<'_>, mut state: FetchState, deadline: Mono) -> Reply {
     let mut reads_left = MAX_READS;
     loop {
@@ -253,6 +265,11 @@ fn finish_or_park(call: &mut Call<'_>, mut state: FetchState, deadline: Mono) ->
 fn read_all(call: &mut Call<'_>, state: &FetchState) -> (Vec<PartitionResult>, usize, bool) {
     let mut bytes = 0;
     let mut must_answer = false;
+    let mut copy_bytes = if call.node.is_response_memory_low() {
+        0
+    } else {
+        COPY_BYTES
+    };
     let rack = state.rack.as_deref();
     let reader = Reader {
         replica_id: state.replica_id,
@@ -268,6 +285,7 @@ fn read_all(call: &mut Call<'_>, state: &FetchState) -> (Vec<PartitionResult>, u
                 .saturate_bytes()
                 .min(state.max_bytes.saturating_sub(bytes)),
             min_one: bytes == 0,
+            copy_bytes,
             bound: state.bound,
             current_leader_epoch: asked.current_leader_epoch,
             last_fetched_epoch: asked.last_fetched_epoch,
@@ -286,6 +304,9 @@ fn read_all(call: &mut Call<'_>, state: &FetchState) -> (Vec<PartitionResult>, u
         let part = read_one(call, asked, request, &reader);
         if let Some(read) = &part.read {
             bytes += read.size;
+            if read.records.iter().any(|chunk| chunk.as_slice().is_some()) {
+                copy_bytes = copy_bytes.saturating_sub(read.size);
+            }
             must_answer |= read.diverging.is_some();
         }
         must_answer |= !part.error_code.is_none() || part.preferred.is_some();

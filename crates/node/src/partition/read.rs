@@ -3,12 +3,12 @@
 use std::sync::atomic::Ordering;
 
 use ottla_replication::FollowerFetch;
-use ottla_storage::{AbortedTransaction, Log, StorageError};
+use ottla_storage::{AbortedTransaction, Log, ReadError, StorageError};
 use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, Saturate, WallMs};
 use ottla_wire::Chunk;
 
 use super::Partition;
-use crate::output::Output;
+use crate::{output::Output, summary::with_causes};
 
 /// Up to which offset a client may read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,6 +28,8 @@ pub(crate) struct ReadRequest {
     pub(crate) max_bytes: usize,
     /// Whether to return the first batch even if it is larger than `max_bytes`.
     pub(crate) min_one: bool,
+    /// More bytes than this stay in their file, if possible.
+    pub(crate) copy_bytes: usize,
     pub(crate) bound: ReadBound,
     pub(crate) current_leader_epoch: i32,
     pub(crate) last_fetched_epoch: i32,
@@ -179,23 +181,47 @@ impl Partition {
             return Ok(outcome);
         }
         let chunk = log
-            .read_to_send(
+            .read_to_send_within(
                 Offset(request.offset),
                 request.max_bytes,
                 outcome.visible_end,
                 request.min_one,
+                request.copy_bytes,
             )
-            .map_err(|error| error.code())?;
+            .map_err(|error| match &error {
+                ReadError::OutOfRange { .. } => error.code(),
+                ReadError::Storage(error) => self.storage_failed(error),
+                _ => self.read_failed(&error, error.code()),
+            })?;
         outcome.size = chunk.len();
         if request.bound == ReadBound::LastStable {
             let aborted =
                 log.aborted_transactions_read(Offset(request.offset), outcome.size.saturate());
-            outcome.aborted = aborted.map_err(|error| error.code())?;
+            outcome.aborted = aborted.map_err(|error| self.storage_failed(&error))?;
         }
         if outcome.size > 0 {
             outcome.records.push(chunk);
         }
         Ok(outcome)
+    }
+
+    fn storage_failed(&self, error: &StorageError) -> ErrorCode {
+        match error {
+            // The log is out of service, which was reported when it happened.
+            StorageError::Closed | StorageError::Latched(_) => error.code(),
+            _ => self.read_failed(error, error.code()),
+        }
+    }
+
+    /// Logs the cause of a failed read, of which the client gets only `code`.
+    fn read_failed(&self, error: &(dyn std::error::Error + 'static), code: ErrorCode) -> ErrorCode {
+        tracing::error!(
+            "Cannot read partition {}-{}: {}. Check the disk, or move the leadership to another replica.",
+            self.topic(),
+            self.index().0,
+            with_causes(error)
+        );
+        code
     }
 
     /// Fails while the high watermark of a new leader is before the start of its epoch. Until then, it may be
@@ -227,7 +253,7 @@ impl Partition {
             leader_epoch,
         };
         let nothing = bare(Offset(-1), LeaderEpoch(-1));
-        let storage = |error: StorageError| error.code();
+        let storage = |error: StorageError| self.storage_failed(&error);
         let log = self.log();
         let _request = log.begin_request()?;
         match query {

@@ -106,6 +106,12 @@ impl OpenFiles {
         self.queue.lock().len()
     }
 
+    /// Whether another file can be opened without closing one.
+    #[must_use]
+    pub fn has_room(&self) -> bool {
+        self.count() < self.limit.load(Ordering::Relaxed)
+    }
+
     /// Runs `open`. If the system has no descriptor left, closes unused files and runs it again.
     ///
     /// # Errors

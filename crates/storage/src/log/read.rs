@@ -86,9 +86,30 @@ impl Log {
         upper_bound: Offset,
         at_least_one: bool,
     ) -> Result<Chunk, ReadError> {
+        self.read_to_send_within(offset, max_bytes, upper_bound, at_least_one, usize::MAX)
+    }
+
+    /// Like [`read_to_send`](Self::read_to_send), but a small part stays in its file too if it has more than
+    /// `copy_bytes` and at least 1 KiB. A range keeps its file open, so this is not done at the limit of open files.
+    ///
+    /// # Errors
+    /// The errors of [`read`](Self::read).
+    pub fn read_to_send_within(
+        &self,
+        offset: Offset,
+        max_bytes: usize,
+        upper_bound: Offset,
+        at_least_one: bool,
+        copy_bytes: usize,
+    ) -> Result<Chunk, ReadError> {
+        let copy_bytes: u64 = copy_bytes.saturate();
+        let stays_in_file = |len| {
+            len >= LEAST_RANGE
+                || len > copy_bytes && len >= LEAST_SMALL_RANGE && self.fs.open_files().has_room()
+        };
         let wanted = (offset, max_bytes, upper_bound, at_least_one);
         let chunk = self.find(wanted, |segment, extent, wanted| {
-            match segment.range(extent, wanted, &self.published.truncations)? {
+            match segment.range(extent, wanted, &self.published.truncations, stays_in_file)? {
                 Some(chunk) => Ok(chunk),
                 None => segment.read(extent, wanted).map(Chunk::from),
             }
@@ -262,18 +283,19 @@ impl Segment {
     }
 
     /// The requested part of the extent as a range of the file; `None` if reading it is possible only
-    /// in memory, or cheaper.
+    /// in memory, or `stays_in_file` refuses its length.
     fn range(
         &self,
         extent: Extent,
         wanted: &SegmentRead,
         cuts: &Arc<AtomicU64>,
+        stays_in_file: impl Fn(u64) -> bool,
     ) -> Result<Option<Chunk>, ScanError> {
         let most = match extent.first_size {
             Some(size) => wanted.bytes_with_first(size),
             None => wanted.max_bytes,
         };
-        if extent.len().min(most) < LEAST_RANGE {
+        if !stays_in_file(extent.len().min(most)) {
             return Ok(None);
         }
         let file = self.log()?;
@@ -412,3 +434,6 @@ const MOST_STEPS: usize = 128;
 
 /// Copying fewer bytes than this costs less than sending them from the file (`docs/performance.md`).
 const LEAST_RANGE: u64 = 192 << 10;
+
+/// A shorter range would save hardly any memory.
+const LEAST_SMALL_RANGE: u64 = 1 << 10;

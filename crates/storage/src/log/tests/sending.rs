@@ -71,6 +71,18 @@ fn sending_and_reading_give_the_same_bytes() {
 }
 
 #[test]
+fn a_small_part_stays_in_its_file_if_it_may_not_be_copied() {
+    let directory = tempfile::tempdir().unwrap();
+    let log = open(&directory);
+    fill_log(&log, 1);
+    let whole = log.read(Offset(0), 1, Offset(2), true).unwrap().data;
+    for (copy_bytes, in_file) in [(0, true), (whole.len() - 1, true), (whole.len(), false)] {
+        let chunk = log.read_to_send_within(Offset(0), 1 << 20, Offset(2), true, copy_bytes);
+        assert!(sent(&chunk.unwrap()) == (whole.to_vec(), in_file));
+    }
+}
+
+#[test]
 fn a_batch_larger_than_max_bytes_is_sent_whole_or_not_at_all() {
     let directory = tempfile::tempdir().unwrap();
     let log = open(&directory);
