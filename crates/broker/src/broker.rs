@@ -33,7 +33,7 @@ use crate::{
     listeners::{Servers, advertised, runtime},
     metadata::{MetadataInbox, MetadataMessage, MetadataThread},
     movers, peer_clients,
-    sockets::bind,
+    sockets::{bind, quota_limits},
     threads::Threads,
 };
 
@@ -135,7 +135,7 @@ impl Broker {
             peer_messages,
             logs_created,
             index_writes,
-            connections: ConnectionQuota::unlimited(),
+            connections: ConnectionQuota::new(quota_limits(&config.network)),
             failed: watch::channel(false).0,
         };
         let inbox = TimerInbox {

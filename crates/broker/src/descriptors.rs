@@ -12,7 +12,7 @@ pub(crate) fn raise_limit() {
         maximum,
     };
     if let Err(error) = setrlimit(Resource::Nofile, wanted) {
-        tracing::debug!(%error, "cannot raise the limit of open files");
+        tracing::info!("Cannot raise the limit of open files to its hard limit: {error}.");
     }
 }
 

@@ -4,12 +4,20 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use ottla_config::{BrokerConfig, Endpoint};
 use ottla_metadata::Endpoint as AdvertisedEndpoint;
-use ottla_net::{Listener, Server};
+use ottla_net::{Listener, ResponseMemory, Server};
 use ottla_node::Node;
 use tokio::{runtime::Runtime, sync::watch, task::JoinSet};
 use tracing::warn;
 
-use crate::{StartError, clock::Clock, dispatch::Dispatch, service::NodeService, sockets::limits};
+use crate::{
+    StartError,
+    clock::Clock,
+    descriptors,
+    dispatch::Dispatch,
+    memory::{self, MemoryBounds},
+    service::NodeService,
+    sockets::{limits, names::hostname},
+};
 
 /// How long a stop waits for the tasks of the listeners, which finish the requests of their connections.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -24,7 +32,10 @@ const MAX_WAITING_THREADS: usize = 4096;
 /// The tasks that serve the listeners.
 #[derive(Debug)]
 pub(crate) struct Servers {
-    server: Server<NodeService>,
+    broker: Server<NodeService>,
+    /// It has its own receive buffers, so that the requests of clients cannot delay the metadata quorum.
+    controller: Server<NodeService>,
+    responses: ResponseMemory,
     /// The tasks of the broker's listeners, then those of the controller's, each with the signal that stops them.
     running: [(JoinSet<()>, watch::Sender<bool>); 2],
 }
@@ -36,16 +47,32 @@ impl Servers {
         clock: Clock,
         dispatch: &Dispatch,
     ) -> Self {
-        let service = NodeService {
+        let bounds = MemoryBounds::of(config);
+        let responses = ResponseMemory::new(bounds.responses);
+        let service = Arc::new(NodeService {
             node: Arc::clone(node),
             clock,
             dispatch: dispatch.clone(),
             controller_listeners: config.listeners.controller_names.clone(),
+            responses: responses.clone(),
+        });
+        dispatch
+            .connections
+            .set_descriptors(descriptors::for_connections());
+        let server = || {
+            Server::with_response_memory(
+                Arc::clone(&service),
+                dispatch.wakers.clone(),
+                limits(config, bounds.requests),
+                dispatch.connections.clone(),
+                responses.clone(),
+            )
         };
-        let (wakers, quota) = (dispatch.wakers.clone(), dispatch.connections.clone());
         let none = || (JoinSet::new(), watch::channel(false).0);
         Self {
-            server: Server::new(Arc::new(service), wakers, limits(config), quota),
+            broker: server(),
+            controller: server(),
+            responses,
             running: [none(), none()],
         }
     }
@@ -56,8 +83,15 @@ impl Servers {
     }
 
     pub(crate) fn serve(&mut self, listeners: Vec<Listener>, runtime: &Runtime, controllers: bool) {
+        let server = if controllers {
+            self.controller.clone()
+        } else {
+            let (requests, responses) = (self.broker.buffers().clone(), self.responses.clone());
+            runtime.spawn(memory::give_back_after_peaks(requests, responses));
+            self.broker.clone()
+        };
         for listener in listeners {
-            let server = self.server.clone();
+            let server = server.clone();
             let (running, stop) = self.of(controllers);
             let mut stop = stop.subscribe();
             let task = async move {
@@ -77,7 +111,9 @@ impl Servers {
         stop.send_replace(true);
         let running = std::mem::take(running);
         runtime.block_on(async move {
-            drop(tokio::time::timeout(DRAIN_TIMEOUT, running.join_all()).await);
+            if tokio::time::timeout(DRAIN_TIMEOUT, running.join_all()).await.is_err() {
+warn!("Stopping although requests are still being handled after {DRAIN_TIMEOUT:?}. A disk may hang.");
+}
         });
     }
 }
@@ -119,13 +155,4 @@ pub(crate) fn advertised(
             }
         })
         .collect()
-}
-
-/// The host that is advertised for a listener on all interfaces.
-fn hostname() -> String {
-    std::fs::read_to_string("/proc/sys/kernel/hostname")
-        .map(|name| name.trim().to_owned())
-        .ok()
-        .filter(|name| !name.is_empty())
-        .unwrap_or_else(|| "localhost".to_owned())
 }

@@ -76,7 +76,7 @@ impl MetadataThread {
             node: Arc::clone(node),
             quorum,
             clock,
-            peers: Peers::new(runtime, send_event),
+            peers: Peers::new(runtime, &node.config(), "metadata", send_event),
             dispatch,
             publisher: publisher_handle,
             has_started: false,

@@ -41,7 +41,7 @@ pub(crate) fn start<C: PeerClient<Message: Send> + Send + 'static>(
             clock: dispatch.clock,
             dispatch: dispatch.clone(),
             client: make(),
-            peers: Peers::new(runtime.clone(), send_event),
+            peers: Peers::new(runtime.clone(), &dispatch.node.config(), name, send_event),
             events,
             messages: messages.clone(),
             stopped,

@@ -1,21 +1,46 @@
 //! Connections to other nodes, for the metadata quorum and the replica fetchers.
 //!
 //! Sends frames, and reports received frames and the state of each connection. Not responsible for the requests, nor
-//! for when to connect.
+//! for when to connect. Logs the peers that cannot be reached.
 
-use std::{collections::BTreeMap, fmt, io, sync::Arc};
+mod connect;
+mod health;
 
+use std::{collections::BTreeMap, fmt, io, sync::Arc, time::Duration};
+
+use ottla_config::BrokerConfig;
 use ottla_node::{Address, LinkEvent, LinkId, LinkOrder};
 use ottla_protocol::{Frame, FrameSplitter};
+use ottla_types::Saturate;
+use parking_lot::Mutex;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
-    net::TcpStream,
+    net::{
+        TcpStream,
+        tcp::{ReadHalf, WriteHalf},
+    },
     runtime::Handle,
-    sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel},
+    sync::{
+        mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel},
+        oneshot,
+    },
+    time::{Instant, timeout},
 };
+use tracing::{debug, info, warn};
 
-/// The largest response that another node may send.
-const RESPONSE_MAX_BYTES: usize = 100 << 20;
+use self::{
+    connect::{ConnectOptions, Lookups, first_to_connect},
+    health::{Failure, Health},
+};
+use crate::sockets::{self, names};
+
+/// The largest response to ApiVersions, the first request. Later responses may have any size that the protocol allows,
+/// since a follower must be able to copy any batch.
+const FIRST_RESPONSE_MAX_BYTES: usize = 1 << 20;
+/// A connection that the node closes after waiting this long for the peer has timed out. Before, it was not needed.
+const LEAST_TIMEOUT: Duration = Duration::from_secs(1);
+/// Above this number of known peers, those without a connection are forgotten.
+const MAX_KNOWN_PEERS: usize = 1024;
 
 /// Called with the events of the connections.
 type EventHandler = dyn Fn(LinkId, LinkEvent) + Send + Sync;
@@ -24,7 +49,16 @@ type EventHandler = dyn Fn(LinkId, LinkEvent) + Send + Sync;
 pub(crate) struct Peers {
     runtime: Handle,
     on_event: Arc<EventHandler>,
-    open: BTreeMap<LinkId, UnboundedSender<Frame>>,
+    client: &'static str,
+    options: ConnectOptions,
+    known: BTreeMap<Address, Arc<Peer>>,
+    open: BTreeMap<LinkId, OpenLink>,
+}
+
+struct OpenLink {
+    frames: UnboundedSender<Frame>,
+    /// Dropped to close the connection, even in the middle of a write.
+    _close: oneshot::Sender<()>,
 }
 
 impl fmt::Debug for Peers {
@@ -34,13 +68,23 @@ impl fmt::Debug for Peers {
 }
 
 impl Peers {
+    /// `client` is the name of the thread that uses the connections.
     pub(crate) fn new(
         runtime: Handle,
+        config: &BrokerConfig,
+        client: &'static str,
         on_event: impl Fn(LinkId, LinkEvent) + Send + Sync + 'static,
     ) -> Self {
+        let receive_buffer_bytes = match client {
+            "replica-fetcher" => sockets::replica_receive_buffer_bytes(config),
+            _ => sockets::receive_buffer_bytes(config),
+        };
         Self {
             runtime,
             on_event: Arc::new(on_event),
+            client,
+            options: ConnectOptions::new(&config.network, receive_buffer_bytes),
+            known: BTreeMap::new(),
             open: BTreeMap::new(),
         }
     }
@@ -49,21 +93,21 @@ impl Peers {
         match order {
             LinkOrder::Connect { link, address } => {
                 let (frames, frames_to_send) = unbounded_channel();
-                self.open.insert(link, frames);
-                let handler = Arc::clone(&self.on_event);
-                self.runtime.spawn(async move {
-                    let on_event = |event| handler(link, event);
-                    if let Err(error) = run_connection(&address, frames_to_send, &on_event).await {
-                        let Address { host, port } = address;
-                        tracing::debug!("The connection to {host}:{port} has ended: {error}");
-                    }
-                    on_event(LinkEvent::Closed);
-                });
+                let (_close, closed) = oneshot::channel();
+                self.open.insert(link, OpenLink { frames, _close });
+                let connection = Connection {
+                    link,
+                    peer: self.peer(address),
+                    options: self.options,
+                    on_event: Arc::clone(&self.on_event),
+                    stage: Mutex::new(Stage::Resolving),
+                };
+                self.runtime.spawn(connection.run(frames_to_send, closed));
             }
             LinkOrder::Send { link, frame } => {
                 // If the task of the connection has ended, `LinkEvent::Closed` is about to be reported.
-                if let Some(frames) = self.open.get(&link) {
-                    drop(frames.send(frame));
+                if let Some(open) = self.open.get(&link) {
+                    drop(open.frames.send(frame));
                 }
             }
             LinkOrder::Close { link } => drop(self.open.remove(&link)),
@@ -74,37 +118,240 @@ impl Peers {
     pub(crate) fn closed(&mut self, link: LinkId) {
         self.open.remove(&link);
     }
+
+    fn peer(&mut self, address: Address) -> Arc<Peer> {
+        if self.known.len() > MAX_KNOWN_PEERS {
+            self.known.retain(|_, peer| Arc::strong_count(peer) > 1);
+        }
+        let new = |address: &Address| {
+            Arc::new(Peer {
+                client: self.client,
+                address: address.clone(),
+                lookups: Lookups::default(),
+                health: Mutex::default(),
+            })
+        };
+        Arc::clone(self.known.entry(address).or_insert_with_key(new))
+    }
 }
 
-/// Connects, then sends and receives frames until either side closes the connection.
-async fn run_connection(
-    address: &Address,
-    mut frames_to_send: UnboundedReceiver<Frame>,
-    on_event: &impl Fn(LinkEvent),
-) -> io::Result<()> {
-    let stream = tokio::select! {
-        stream = TcpStream::connect((&*address.host, address.port)) => stream?,
-        // No frame is sent before `Connected`, so this is the end of the channel: the connection is no longer wanted.
-        _ = frames_to_send.recv() => return Ok(()),
-    };
-    stream.set_nodelay(true)?;
-    let (mut receiver, mut sender) = stream.into_split();
-    let mut frames = FrameSplitter::new(RESPONSE_MAX_BYTES);
-    on_event(LinkEvent::Connected);
-    loop {
+/// The state that all connections to one address share.
+struct Peer {
+    client: &'static str,
+    address: Address,
+    lookups: Lookups,
+    health: Mutex<Health>,
+}
+
+impl Peer {
+    fn failed(&self, begun: Instant, failure: &Failure) {
+        let due = self.health.lock().failed(begun, Instant::now());
+        if let Some(outage) = due {
+            warn!(
+                "{self} has been unreachable for {} s: {failure}. {}. If the address is wrong, correct that node's \
+                 advertised.listeners, or controller.quorum.voters or controller.quorum.bootstrap.servers.",
+                outage.as_secs(),
+                failure.remedy()
+            );
+        }
+    }
+
+    fn answered(&self) {
+        let ended = self.health.lock().answered(Instant::now());
+        if let Some(outage) = ended {
+            info!("{self} is reachable again after {} s.", outage.as_secs());
+        }
+    }
+}
+
+impl fmt::Display for Peer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Address { host, port } = &self.address;
+        write!(
+            f,
+            "[{}] The node at {}:{port}",
+            self.client,
+            host.escape_debug()
+        )
+    }
+}
+
+/// How far a connection has come.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Resolving,
+    Connecting,
+    /// ApiVersions is not answered yet.
+    Connected,
+    /// ApiVersions is answered, which even a listener that requires SASL does.
+    Greeted,
+    /// A further request was sent at this time.
+    Requested(Instant),
+    /// That request is answered too.
+    Working,
+}
+
+/// The task of one connection.
+struct Connection {
+    link: LinkId,
+    peer: Arc<Peer>,
+    options: ConnectOptions,
+    on_event: Arc<EventHandler>,
+    stage: Mutex<Stage>,
+}
+
+impl Connection {
+    async fn run(self, frames: UnboundedReceiver<Frame>, closed: oneshot::Receiver<()>) {
+        let begun = Instant::now();
+        let ended = tokio::select! {
+            biased;
+            ended = self.exchange(frames) => ended,
+            _ = closed => Ok(()),
+        };
+        if let Err(failure) = &ended {
+            debug!("{} is disconnected: {failure}.", self.peer);
+        }
+        let stage = *self.stage.lock();
+        match (stage, ended) {
+            (Stage::Requested(at), Err(failure)) => self.peer.failed(at, &failure),
+            // The next connection shows whether the peer is gone.
+            (Stage::Greeted | Stage::Requested(_) | Stage::Working, _) => {}
+            (_, Err(failure)) => self.peer.failed(begun, &failure),
+            _ if begun.elapsed() < LEAST_TIMEOUT => {}
+            (Stage::Resolving, _) => self.peer.failed(begun, &Failure::LookupTimeout),
+            (Stage::Connecting, _) => self.peer.failed(begun, &Failure::ConnectTimeout),
+            (Stage::Connected, _) => self.peer.failed(begun, &Failure::Silent),
+        }
+        (self.on_event)(self.link, LinkEvent::Closed);
+    }
+
+    /// Connects, then sends and receives frames until either side closes the connection.
+    async fn exchange(&self, frames: UnboundedReceiver<Frame>) -> Result<(), Failure> {
+        let mut stream = self.connect().await?;
+        *self.stage.lock() = Stage::Connected;
+        (self.on_event)(self.link, LinkEvent::Connected);
+        let (receiver, sender) = stream.split();
+        // Both run at once: a peer does not read further requests while its responses are unread.
         tokio::select! {
-            frame = frames_to_send.recv() => match frame {
-                Some(frame) => sender.write_all(&frame.to_vec()?).await?,
-                None => return Ok(()),
-            },
-            read = receiver.read_buf(frames.buffer_mut()) => {
-                if read? == 0 {
-                    return Err(io::ErrorKind::UnexpectedEof.into());
+            ended = self.send(sender, frames) => ended,
+            ended = self.receive(receiver) => ended,
+        }
+    }
+
+    async fn connect(&self) -> Result<TcpStream, Failure> {
+        let Address { host, port } = self.peer.address.clone();
+        let mut addresses = match host.parse::<std::net::IpAddr>() {
+            Ok(ip) => vec![(ip, port).into()],
+            Err(_) => {
+                let lookup = self
+                    .peer
+                    .lookups
+                    .resolve(move || names::resolve(&host, port));
+                lookup.await.map_err(Failure::Unresolved)?
+            }
+        };
+        *self.stage.lock() = Stage::Connecting;
+        let failures = self.peer.health.lock().failures();
+        // Each failure moves on by one address, since an address may accept connections and then stay silent.
+        let skipped: usize = failures.saturate();
+        let skipped = skipped % addresses.len().max(1);
+        addresses.rotate_left(skipped);
+        let attempts = first_to_connect(addresses, |address| self.options.open(address));
+        match timeout(self.options.timeout_after(failures), attempts).await {
+            Ok(stream) => stream.map_err(Failure::Connect),
+            Err(_) => Err(Failure::ConnectTimeout),
+        }
+    }
+
+    async fn send(
+        &self,
+        mut sender: WriteHalf<'_>,
+        mut frames: UnboundedReceiver<Frame>,
+    ) -> Result<(), Failure> {
+        while let Some(frame) = frames.recv().await {
+            if let stage @ Stage::Greeted = &mut *self.stage.lock() {
+                *stage = Stage::Requested(Instant::now());
+            }
+            sender.write_all(&frame.to_vec()?).await?;
+        }
+        Ok(())
+    }
+
+    async fn receive(&self, mut receiver: ReadHalf<'_>) -> Result<(), Failure> {
+        let mut frames = FrameSplitter::new(FIRST_RESPONSE_MAX_BYTES);
+        while receiver.read_buf(frames.buffer_mut()).await? > 0 {
+            while let Some(frame) = frames.next_frame()? {
+                let mut stage = self.stage.lock();
+                if *stage == Stage::Connected {
+                    *stage = Stage::Greeted;
+                    let rest = frames.buffer_mut().split();
+                    frames = FrameSplitter::new(i32::MAX.saturate());
+                    frames.push(&rest);
+                } else if *stage != Stage::Working {
+                    *stage = Stage::Working;
+                    self.peer.answered();
                 }
-                while let Some(frame) = frames.next_frame().map_err(io::Error::other)? {
-                    on_event(LinkEvent::Frame(frame.to_vec()));
-                }
+                (self.on_event)(self.link, LinkEvent::Frame(frame.to_vec()));
             }
         }
+        Err(Failure::Closed(io::ErrorKind::UnexpectedEof.into()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_config::Sources;
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    const LINK: LinkId = LinkId(1);
+
+    /// Opens [`LINK`]. Returns its events and its other end too.
+    async fn connected() -> (Peers, UnboundedReceiver<LinkEvent>, TcpStream) {
+        let sources = Sources {
+            default_log_dir: "/unused".to_owned(),
+            ..Sources::default()
+        };
+        let (sender, mut events) = unbounded_channel();
+        let on_event = move |_, event| drop(sender.send(event));
+        let mut peers = Peers::new(
+            Handle::current(),
+            &sources.load().unwrap().config,
+            "test",
+            on_event,
+        );
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = Address {
+            host: "127.0.0.1".to_owned(),
+            port: listener.local_addr().unwrap().port(),
+        };
+        peers.carry_out(LinkOrder::Connect {
+            link: LINK,
+            address,
+        });
+        assert!(matches!(events.recv().await, Some(LinkEvent::Connected)));
+        (peers, events, listener.accept().await.unwrap().0)
+    }
+
+    #[tokio::test]
+    async fn a_blocked_write_prevents_neither_reading_nor_closing() {
+        let (mut peers, mut events, mut other) = connected().await;
+        let frame = vec![0; 16 << 20].into();
+        peers.carry_out(LinkOrder::Send { link: LINK, frame });
+        other.read_u8().await.unwrap();
+        other.write_all(&[0, 0, 0, 1, 7]).await.unwrap();
+        assert!(matches!(events.recv().await, Some(LinkEvent::Frame(frame)) if frame == [7]));
+        peers.carry_out(LinkOrder::Close { link: LINK });
+        assert!(matches!(events.recv().await, Some(LinkEvent::Closed)));
+    }
+
+    #[tokio::test]
+    async fn another_protocol_counts_as_a_failure() {
+        let (peers, mut events, mut other) = connected().await;
+        other.write_all(b"HTTP/1.1 400").await.unwrap();
+        assert!(matches!(events.recv().await, Some(LinkEvent::Closed)));
+        let peer = peers.known.values().next().unwrap();
+        assert_eq!(peer.health.lock().failures(), 1);
     }
 }

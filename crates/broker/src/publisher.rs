@@ -182,6 +182,7 @@ impl PublisherThread {
         let network = &self.node.config().network;
         if self.network.as_ref() != Some(network) {
             self.dispatch.connections.set_limits(quota_limits(network));
+            self.dispatch.connections.close_excess();
             self.network = Some(network.clone());
         }
     }

@@ -3,7 +3,9 @@
 use std::sync::{Arc, OnceLock};
 
 use crate::{clock::Clock, dispatch::Dispatch};
-use ottla_net::{ConnectionContext, Peer, Reply as NetReply, Resume, Service, let_others_run};
+use ottla_net::{
+    ConnectionContext, Peer, Reply as NetReply, ResponseMemory, Resume, Service, let_others_run,
+};
 use ottla_node::{ConnectionFacts, Early, Node, Parked, Reply, SLOW_REQUEST};
 use ottla_types::{Mono, RequestToken};
 
@@ -14,9 +16,18 @@ pub(crate) struct NodeService {
     pub(crate) clock: Clock,
     pub(crate) dispatch: Dispatch,
     pub(crate) controller_listeners: Vec<String>,
+    pub(crate) responses: ResponseMemory,
 }
 
 impl NodeService {
+    /// Tells the node whether response memory is low. Writes only a change, since all threads read the flag.
+    fn report_memory(&self) {
+        let is_low = self.responses.is_low();
+        if is_low != self.node.is_response_memory_low() {
+            self.node.set_response_memory_low(is_low);
+        }
+    }
+
     fn reply(reply: Reply) -> NetReply<Parked> {
         match reply {
             Reply::Ready(frame) => NetReply::Ready(frame),
@@ -71,6 +82,7 @@ impl Service for NodeService {
         requests: impl Iterator<Item = (RequestToken, &'f [u8])>,
         replies: &mut Vec<NetReply<Parked>>,
     ) {
+        self.report_memory();
         let (mut out, mut decided) = (Vec::new(), Vec::new());
         let now = self.clock.now();
         let mut first = None;
@@ -105,6 +117,7 @@ impl Service for NodeService {
         parked: Parked,
         cause: Resume,
     ) -> NetReply<Parked> {
+        self.report_memory();
         let mut out = Vec::new();
         let stopping = cause == Resume::Stopping;
         let now = self.clock.now();
@@ -113,6 +126,14 @@ impl Service for NodeService {
             .resume(now, &connection.session, parked, stopping, &mut out);
         self.dispatch.carry_out_waiting(out);
         Self::reply(reply)
+    }
+
+    fn may_delay(&self, connection: &ConnectionContext<ConnectionFacts>, frame: &[u8]) -> bool {
+        connection.session.may_delay(frame)
+    }
+
+    fn may_delay_parked(&self, parked: &Parked) -> bool {
+        parked.may_delay()
     }
 
     fn closed(&self, connection: &mut ConnectionContext<ConnectionFacts>, parked: Vec<Parked>) {

@@ -1,27 +1,29 @@
 //! Binds the listeners, and reads the limits of connections from the configuration.
 
+pub(crate) mod names;
+
 use std::{
     io,
-    net::{Ipv4Addr, SocketAddr, ToSocketAddrs as _},
+    net::{Ipv4Addr, SocketAddr},
     time::Duration,
 };
 
-use ottla_config::{BrokerConfig, Endpoint, Network};
-use ottla_net::{BindOptions, Limits, Listener, QuotaLimits};
+use ottla_config::{BrokerConfig, Endpoint, Listeners, Network};
+use ottla_net::{BindOptions, Limits, Listener, ListenerRole, QuotaLimits};
 use ottla_types::Saturate;
 use rustix::io::Errno;
+use tracing::warn;
 
-use crate::{StartError, descriptors};
+use crate::StartError;
 
 pub(crate) fn bind(config: &BrokerConfig) -> Result<Vec<Listener>, StartError> {
-    let size = |bytes: i32, default: Option<usize>| match bytes {
-        KAFKA_BUFFER_BYTES => default,
-        bytes => usize::try_from(bytes).ok(),
-    };
     let options = BindOptions {
         backlog: config.network.listen_backlog.max(1).saturate(),
-        send_buffer_bytes: size(config.network.send_buffer_bytes, Some(SEND_BUFFER_BYTES)),
-        receive_buffer_bytes: size(config.network.receive_buffer_bytes, None),
+        send_buffer_bytes: match config.network.send_buffer_bytes {
+            KAFKA_BUFFER_BYTES => Some(SEND_BUFFER_BYTES),
+            bytes => buffer_size(bytes),
+        },
+        receive_buffer_bytes: receive_buffer_bytes(config),
         ..BindOptions::default()
     };
     let mut listeners = Vec::new();
@@ -30,14 +32,48 @@ pub(crate) fn bind(config: &BrokerConfig) -> Result<Vec<Listener>, StartError> {
         let bind = |address| Listener::bind(&endpoint.listener, address, &options);
         let listener = bind_with_any_ip(address, bind)
             .map_err(|source| StartError::Bind { address, source })?;
-        listeners.push(listener);
+        listeners.push(listener.with_role(role(&config.listeners, &endpoint.listener)));
     }
     Ok(listeners)
+}
+
+/// As in Apache Kafka, the inter-broker listener is protected only if clients have another one.
+fn role(listeners: &Listeners, name: &str) -> ListenerRole {
+    let is_other =
+        |other: &Endpoint| other.listener != name && !listeners.is_controller(&other.listener);
+    if listeners.is_controller(name) {
+        ListenerRole::Controller
+    } else if name == listeners.inter_broker && listeners.listeners.iter().any(is_other) {
+        ListenerRole::InterBroker
+    } else {
+        ListenerRole::Client
+    }
+}
+
+/// The size of a socket buffer; `None` leaves it to the operating system.
+fn buffer_size(bytes: i32) -> Option<usize> {
+    (bytes >= 0).then(|| bytes.saturate())
+}
+
+pub(crate) fn receive_buffer_bytes(config: &BrokerConfig) -> Option<usize> {
+    match config.network.receive_buffer_bytes {
+        KAFKA_BUFFER_BYTES => None,
+        bytes => buffer_size(bytes),
+    }
+}
+
+pub(crate) fn replica_receive_buffer_bytes(config: &BrokerConfig) -> Option<usize> {
+    match config.replication.socket_receive_buffer_bytes {
+        KAFKA_REPLICA_BUFFER_BYTES => None,
+        bytes => buffer_size(bytes),
+    }
 }
 
 /// The size of socket buffers in Apache Kafka's defaults and in its sample `server.properties`. It is treated as "not
 /// configured": the size of receive buffers is then left to the operating system.
 const KAFKA_BUFFER_BYTES: i32 = 102_400;
+/// The same for `replica.socket.receive.buffer.bytes`.
+const KAFKA_REPLICA_BUFFER_BYTES: i32 = 65_536;
 
 /// The size of send buffers that is used if none is configured. A response of 256 KiB fits; with Kafka's size it would
 /// take two writes with a wait between them. With much larger buffers the data has left the processor's cache when the
@@ -63,47 +99,47 @@ fn resolve(endpoint: &Endpoint) -> Result<SocketAddr, StartError> {
         None | Some("") => "::",
         Some(host) => host,
     };
-    let unknown = || StartError::UnknownHost {
-        host: host.to_owned(),
-        port: endpoint.port,
-    };
-    (host, endpoint.port)
-        .to_socket_addrs()
-        .map_err(|_| unknown())?
-        .next()
-        .ok_or_else(unknown)
+    names::resolve_first(host, endpoint.port).map_err(|error| {
+        warn!(
+            "Cannot resolve the host {host} of listener {}: {error}.",
+            endpoint.listener
+        );
+        StartError::UnknownHost {
+            host: host.to_owned(),
+            port: endpoint.port,
+        }
+    })
 }
 
-pub(crate) fn limits(config: &BrokerConfig) -> Limits {
+pub(crate) fn limits(config: &BrokerConfig, receive_bytes: usize) -> Limits {
     let network = &config.network;
     let idle = match network.connections_max_idle_ms {
         ms if ms < 0 => Duration::MAX,
         ms => Duration::from_millis(ms.saturate()),
     };
-    let mut limits = Limits {
+    Limits {
         request_max_bytes: network.request_max_bytes.saturate(),
         max_idle: idle,
+        receive_bytes,
         ..Limits::default()
-    };
-    if let Ok(bytes) = usize::try_from(network.queued_max_request_bytes) {
-        limits.receive_bytes = bytes;
     }
-    limits
 }
 
 pub(crate) fn quota_limits(network: &Network) -> QuotaLimits {
-    let configured: usize = network.max_connections.saturate();
+    let by_address = |(host, limit): &(String, i32)| match names::resolve_first(host, 0) {
+        Ok(address) => Some((address.ip().to_canonical(), (*limit).saturate())),
+        Err(error) => {
+            warn!(
+                "Ignoring {host:?} in max.connections.per.ip.overrides: {error}. Correct the name, or use its address."
+            );
+            None
+        }
+    };
+    let overrides = network.max_connections_per_ip_overrides.iter();
     QuotaLimits {
-        connections: configured.min(descriptors::for_connections()),
+        connections: network.max_connections.saturate(),
         per_address: network.max_connections_per_ip.saturate(),
-        overrides: network
-            .max_connections_per_ip_overrides
-            .iter()
-            .filter_map(|(host, limit)| {
-                let address = (host.as_str(), 0).to_socket_addrs().ok()?.next()?;
-                Some((address.ip(), (*limit).saturate()))
-            })
-            .collect(),
+        overrides: overrides.filter_map(by_address).collect(),
     }
 }
 

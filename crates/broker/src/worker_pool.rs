@@ -120,7 +120,9 @@ impl<C: Clone + Send + 'static, J: Send + 'static> WorkerPool<C, J> {
         drop(state);
         self.shared.changed.notify_all();
         for handle in handles {
-            drop(handle.join());
+            if handle.join().is_err() {
+                error!("A {} thread has panicked.", self.shared.name);
+            }
         }
     }
 }
