@@ -312,12 +312,18 @@ impl TestNode {
     /// When a log cannot be created.
     pub fn release_logs(&mut self) {
         self.holds_logs = false;
+        let faults = self.create_logs();
+        assert!(faults.is_empty(), "{faults:?}");
+    }
+
+    /// Creates the missing logs, and returns the errors.
+    pub(crate) fn create_logs(&mut self) -> Vec<ApplyFault> {
         let mut out = Vec::new();
         self.make_partitions(&mut out);
         let faults = self.node.host_created(self.now, &mut out);
-        assert!(faults.is_empty(), "{faults:?}");
         self.order(out);
         self.settle();
+        faults
     }
 
     /// Runs one step of one move between log directories. Returns `None` if there is no move.
@@ -444,7 +450,11 @@ impl TestNode {
     }
 
     fn set_mono(&mut self, mono: Mono) {
-        let passed: i64 = mono.since(self.now.mono).as_millis().saturate();
+        // Rounding each step down would stop the wall clock of a busy node.
+        let millis = |time: Mono| time.since(Mono(0)).as_millis();
+        let passed: i64 = millis(mono)
+            .saturating_sub(millis(self.now.mono))
+            .saturate();
         self.now.mono = self.now.mono.max(mono);
         self.now.wall.0 += passed;
     }

@@ -13,12 +13,16 @@
 //! V7  in the end all replicas are in sync, and equal from their first record on
 //! V8  a node without work does not wake up all the time
 
+mod cluster;
 mod groups;
+mod housekeeping;
+mod layout;
 mod network;
 mod operator;
 mod plant;
 mod records;
 mod replicas;
+mod requests;
 mod trouble;
 mod workload;
 
@@ -29,22 +33,26 @@ use std::{
 };
 
 use ottla_config::BrokerConfig;
+use ottla_metadata::Image;
+use ottla_protocol::Request;
 use ottla_storage::fs::MemoryFileSystem;
-use ottla_types::{Mono, Offset, SplitMix64};
+use ottla_types::{Mono, Offset, RequestToken, SplitMix64};
 
 use self::{
     groups::Groups,
+    layout::Layout,
     network::{Network, Parcel},
     operator::Operator,
     records::Records,
     workload::Workload,
 };
 use crate::{
-    TestNode, config,
+    TestNode,
     history::{Anomaly, History, Peace},
     test_node::number_starts_from,
 };
 
+pub use cluster::Cluster;
 pub use plant::{BUGS, Bug};
 
 /// The settings of a run.
@@ -132,6 +140,8 @@ enum Event {
     Start(usize),
     /// The next step of a rolling restart may be due.
     Restart,
+    /// The brokers run their periodic tasks, in the round of this number.
+    Housekeeping(usize),
 }
 
 /// A machine with one node.
@@ -144,10 +154,16 @@ struct Machine {
     life: u64,
     /// Whether the node was told to shut down.
     is_leaving: bool,
+    /// Whether the node is not restarted when its process ends.
+    stays_down: bool,
+    /// Whether this process has completed its start.
+    has_started: bool,
     /// Until when the process is paused.
     paused_until: Mono,
     /// Whether the disk is full, or its next sync fails.
     has_bad_disk: bool,
+    /// Whether the disk is full and the process must survive that.
+    has_full_disk: bool,
     /// How far the wall clock is ahead of the true time.
     clock_ahead_ms: i64,
     /// Time of its next [`Event::Wake`].
@@ -183,6 +199,8 @@ pub(crate) struct World {
     leaders: BTreeMap<i32, usize>,
     /// Hash of the metadata image at each offset, and the node that had it first (V2).
     images: BTreeMap<i64, (u64, usize)>,
+    /// The latest metadata that any node has had.
+    image: Image,
     trace: DefaultHasher,
     seen: Seen,
 }
@@ -218,19 +236,40 @@ pub fn run(seed: u64, scenario: &Scenario) -> Seen {
 }
 
 impl World {
+    /// A cluster with clients and random faults.
     fn new(seed: u64, scenario: &Scenario) -> Self {
+        let is_unclean = scenario.bug == Some(Bug::UncleanElections);
+        let configs = Layout::combined(scenario.nodes).configs(&[
+            ("unclean.leader.election.enable", &is_unclean.to_string()),
+            // The smallest journal, or none.
+            (
+                "ottla.journal.bytes",
+                if seed.is_multiple_of(2) { "1" } else { "0" },
+            ),
+        ]);
+        let mut world = Self::idle(seed, configs, scenario.bug);
+        world.has_trouble = true;
+        world.after(Duration::from_secs(2), Event::Work);
+        world.after(Duration::from_secs(2), Event::Records);
+        world.after(Duration::from_secs(4), Event::Fault);
+        world
+    }
+
+    /// A cluster whose nodes are about to start, without clients or faults.
+    fn idle(seed: u64, configs: Vec<BrokerConfig>, bug: Option<Bug>) -> Self {
         let mut seeds = SplitMix64::new(seed);
-        let ids = 1..=scenario.nodes;
-        let voters: Vec<String> = ids.map(|id| format!("{id}@n{id}:9093")).collect();
-        let voters = voters.join(",");
-        let machine = |place: usize| Machine {
-            config: node_config(place + 1, scenario, &voters, seed.is_multiple_of(2)),
+        let nodes = configs.len();
+        let machine = |config| Machine {
+            config,
             disk: MemoryFileSystem::new(),
             node: None,
             life: 0,
             is_leaving: false,
+            stays_down: false,
+            has_started: false,
             paused_until: Mono(0),
             has_bad_disk: false,
+            has_full_disk: false,
             clock_ahead_ms: 0,
             wakes_at: None,
             wakes: (Mono(0), 0),
@@ -241,30 +280,29 @@ impl World {
             now: Mono(0),
             events: BTreeMap::new(),
             next_event: 0,
-            machines: (0..scenario.nodes).map(machine).collect(),
-            network: Network::new(seeds.next(), scenario.bug),
+            machines: configs.into_iter().map(machine).collect(),
+            network: Network::new(seeds.next(), bug),
             workload: Workload::new(seeds.next()),
-            operator: Operator::new(scenario.nodes),
-            records: Records::new(seeds.next(), scenario.nodes, scenario.bug),
-            groups: Groups::new(seeds.next(), scenario.bug, &mut history),
+            operator: Operator::new(nodes),
+            records: Records::new(seeds.next(), nodes, bug),
+            groups: Groups::new(seeds.next(), bug, &mut history),
             history,
             faults: SplitMix64::new(seeds.next()),
-            bug: scenario.bug,
-            has_trouble: true,
+            bug,
+            has_trouble: false,
             has_work: true,
             recovers_until: Mono(0),
             restarting: None,
             leaders: BTreeMap::new(),
             images: BTreeMap::new(),
+            image: Image::default(),
             trace: DefaultHasher::new(),
             seen: Seen::default(),
         };
-        for place in 0..scenario.nodes {
+        for place in 0..nodes {
             world.after(Duration::from_millis(7) * 10, Event::Start(place));
         }
-        world.after(Duration::from_secs(2), Event::Work);
-        world.after(Duration::from_secs(2), Event::Records);
-        world.after(Duration::from_secs(4), Event::Fault);
+        world.after(Duration::ZERO, Event::Housekeeping(0));
         world
     }
 
@@ -303,6 +341,7 @@ impl World {
             Event::Fault => return self.do_mischief(),
             Event::Start(place) => return self.start(*place),
             Event::Restart => return self.go_on_restarting(),
+            Event::Housekeeping(round) => return self.run_housekeeping(*round),
         };
         let now = self.now;
         let Some(machine) = self.machines.get_mut(place) else {
@@ -373,10 +412,23 @@ impl World {
             let pause = Duration::from_millis(self.faults.below(longest));
             return self.after(pause, Event::Start(place));
         }
+        if !machine.has_started && node.quorum().is_running() {
+            machine.has_started = true;
+            let node = node.node();
+            if let Err(error) = node
+                .directories()
+                .mark_strays(&node.image(), node.node_id())
+            {
+                assert!(machine.has_bad_disk, "node {}: {error}", place + 1);
+            }
+        }
         let parcels = self.network.collect(now, place, node);
         let epoch = node.quorum().leads();
         let image = node.quorum().image();
         let offset = image.position().offset;
+        if offset > self.image.position().offset {
+            self.image = image.clone();
+        }
         // A difference does not go away, so that some images are enough, with the last one.
         if offset > machine.compared && (offset.0 % 16 == 0 || !self.has_work) {
             machine.compared = offset;
@@ -426,6 +478,14 @@ impl World {
         for (time, place, parcel) in parcels {
             self.at(time, Event::Arrive(place, parcel));
         }
+    }
+
+    /// Sends the request of a client to a node. Returns `None` if it does not serve clients now.
+    fn put<R: Request>(&mut self, place: usize, version: i16, request: &R) -> Option<RequestToken> {
+        let node = self.machines.get_mut(place)?.serving(self.now)?;
+        let token = node.put(version, request);
+        self.look_after(place);
+        Some(token)
     }
 
     fn work(&mut self) {
@@ -530,39 +590,37 @@ impl World {
 }
 
 impl Machine {
+    const fn is_broker(&self) -> bool {
+        self.config.identity.roles.broker
+    }
+
+    /// Whether the node has completed its start, and is not shutting down.
+    fn is_running(&self) -> bool {
+        let node = self.node.as_ref();
+        node.is_some_and(|node| node.quorum().is_running()) && !self.is_leaving
+    }
+
+    const fn disk_may_fail(&self) -> bool {
+        self.has_bad_disk || self.has_full_disk
+    }
+
+    /// Takes all free space of the disk away, or gives it back.
+    fn set_disk_full(&mut self, is_full: bool) {
+        self.has_full_disk = is_full;
+        self.disk
+            .limit_space(is_full.then(|| self.disk.space_used()));
+    }
+
     /// The node, if it can serve clients now.
     fn serving(&mut self, now: Mono) -> Option<&mut TestNode> {
-        let node = self.node.as_mut()?;
+        let is_broker = self.is_broker();
+        let node = self.node.as_mut().filter(|_| is_broker)?;
         if self.paused_until > now || !node.quorum().is_running() {
             return None;
         }
         node.stall(now.since(node.now().mono));
         Some(node)
     }
-}
-
-fn node_config(id: usize, scenario: &Scenario, voters: &str, has_journal: bool) -> BrokerConfig {
-    let replicas = scenario.nodes.min(3).to_string();
-    let is_unclean = scenario.bug == Some(Bug::UncleanElections);
-    config(&[
-        ("process.roles", "broker,controller"),
-        ("node.id", &id.to_string()),
-        ("controller.quorum.voters", voters),
-        ("controller.listener.names", "CONTROLLER"),
-        (
-            "listeners",
-            &format!("PLAINTEXT://n{id}:9092,CONTROLLER://n{id}:9093"),
-        ),
-        ("offsets.topic.replication.factor", &replicas),
-        ("unclean.leader.election.enable", &is_unclean.to_string()),
-        // The smallest journal.
-        ("ottla.journal.bytes", if has_journal { "1" } else { "0" }),
-        // The simulated network does not resend lost messages, so that requests have to time out.
-        ("replica.socket.timeout.ms", "5000"),
-        ("metadata.max.idle.interval.ms", "500"),
-        ("metadata.log.max.record.bytes.between.snapshots", "20000"),
-        ("metadata.max.retention.bytes", "30000"),
-    ])
 }
 
 /// Time for the last metadata records to reach all nodes.

@@ -2,7 +2,7 @@
 
 use std::panic::catch_unwind;
 
-use ottla_testkit::world::{BUGS, Scenario, run};
+use ottla_testkit::world::{BUGS, Cluster, Scenario, run};
 
 #[test]
 fn no_invariant_is_violated() {
@@ -44,3 +44,26 @@ const RARE: [(&str, u64); 2] = [
     ("failed-sync-not-reported", 39),
     ("replica-forgets-epoch", 20),
 ];
+
+#[test]
+fn a_scripted_cluster_fails_over() {
+    for mut cluster in [Cluster::combined(3, &[]), Cluster::separate(3, 1, &[])] {
+        cluster.create_topic("t", &[1, 2], &[]);
+        assert!(cluster.produce("t", &["a"]).is_none());
+        cluster.stop(1);
+        assert!(cluster.produce("t", &["b"]).is_none());
+        cluster.delete_records("t", 1);
+        cluster.unregister(1);
+        cluster.start(1);
+        cluster.wait_until("broker 1 is back", |it| it.isr("t") == [1, 2]);
+        cluster.reassign("t", &[3, 1]);
+        cluster.wait_until("the replica has moved", |it| it.isr("t") == [1, 3]);
+        assert_eq!(cluster.values(3, "t"), ["b"]);
+        cluster.fill_disk(1);
+        cluster.run_for(std::time::Duration::from_secs(10));
+        cluster.free_disk(1);
+        cluster.stall_fetchers(1);
+        cluster.produce("t", &["c"]);
+        cluster.wait_until("the follower has left the ISR", |it| it.isr("t") == [3]);
+    }
+}

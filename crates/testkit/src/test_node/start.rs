@@ -138,6 +138,7 @@ impl TestNode {
         let (front, _) = incarnation.split_at_mut(8);
         front.copy_from_slice(&start.to_be_bytes());
         let incarnation_id = Uuid(incarnation);
+        let roles = &config.identity.roles;
         let quorum = Quorum::open(
             QuorumStart {
                 fs,
@@ -145,8 +146,10 @@ impl TestNode {
                 directory_id: opened.metadata_id,
                 cluster_id: CLUSTER.to_owned(),
                 bootstrap: opened.bootstrap,
-                broker: Some(broker_registration(&config, &directories, incarnation_id)),
-                controller: Some(RegisterController {
+                broker: roles
+                    .broker
+                    .then(|| broker_registration(&config, &directories, incarnation_id)),
+                controller: roles.controller.then(|| RegisterController {
                     controller: config.identity.node_id,
                     incarnation_id,
                     listeners: vec![controller_endpoint(&config)],
@@ -316,6 +319,14 @@ fn controller_endpoint(config: &BrokerConfig) -> Endpoint {
     }
 }
 
+/// The host that a broker registers: that of its controller, or else that of its first listener.
+fn broker_host(config: &BrokerConfig) -> String {
+    let listener = config.listeners.listeners.first();
+    let host = listener.and_then(|listener| listener.host.clone());
+    host.filter(|_| !config.identity.roles.controller)
+        .unwrap_or_else(|| controller_endpoint(config).host)
+}
+
 fn broker_registration(
     config: &BrokerConfig,
     directories: &Directories,
@@ -326,7 +337,7 @@ fn broker_registration(
         broker: config.identity.node_id,
         incarnation_id,
         listeners: vec![Endpoint {
-            host: controller_endpoint(config).host,
+            host: broker_host(config),
             ..endpoint("PLAINTEXT", 9092)
         }],
         features: supported_features(),

@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_node::{LinkEvent, LinkId, LinkOrder};
+use ottla_node::{LinkEvent, LinkId, LinkOrder, ReplicaFetchers};
 use ottla_protocol::{ApiKey, parse_request};
 use ottla_types::{BrokerEpoch, BrokerId, Mono, RequestToken, SplitMix64};
 
@@ -57,6 +57,8 @@ pub(super) struct Network {
     connections: BTreeMap<ConnectionId, Connection>,
     /// Pairs of nodes of which the second receives nothing from the first.
     cut: BTreeSet<(usize, usize)>,
+    /// The node whose replica fetchers neither send nor receive anything.
+    stalled: Option<usize>,
     /// So many of a thousand requests close their connection.
     loss: u64,
     bug: Option<Bug>,
@@ -68,6 +70,7 @@ impl Network {
             random: SplitMix64::new(seed),
             connections: BTreeMap::new(),
             cut: BTreeSet::new(),
+            stalled: None,
             loss: 0,
             bug,
         }
@@ -86,12 +89,17 @@ impl Network {
         }
     }
 
+    pub(super) const fn stall_fetchers(&mut self, place: usize) {
+        self.stalled = Some(place);
+    }
+
     pub(super) const fn set_loss(&mut self, loss: u64) {
         self.loss = loss;
     }
 
     pub(super) fn heal(&mut self) {
         self.cut.clear();
+        self.stalled = None;
         self.loss = 0;
     }
 
@@ -107,7 +115,8 @@ impl Network {
         } else {
             (server, client)
         };
-        if self.cut.contains(&way) {
+        let is_stalled = self.stalled == Some(client) && ReplicaFetchers::owns(connection_id.1);
+        if is_stalled || self.cut.contains(&way) {
             return None;
         }
         let last = connection.last.get_mut(usize::from(to_server))?;

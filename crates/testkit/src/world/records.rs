@@ -299,7 +299,7 @@ impl Records {
             let data = topic.partitions.first().expect("the partition");
             let mut records = records_of(data);
             if self.bug == Some(Bug::ShowsUncommitted) {
-                records = everything(node, reader.partition);
+                records = everything(node, TOPIC, reader.partition);
             }
             for (offset, value) in records {
                 if offset < reader.position {

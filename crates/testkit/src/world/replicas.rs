@@ -56,14 +56,17 @@ pub(super) fn collect<'a>(
     differences
 }
 
-/// All records in a node's replica of a partition of the clients' topic, also those above the high watermark.
-pub(super) fn everything(node: &TestNode, index: i32) -> Vec<(i64, String)> {
+/// All records in a node's replica of a partition, also those above the high watermark.
+pub(super) fn everything(node: &TestNode, topic: &str, index: i32) -> Vec<(i64, String)> {
     let partitions = node.node().all_partitions();
     let mut partitions = partitions.iter();
-    let partition = partitions.find(|it| it.topic() == TOPIC && it.index().0 == index);
-    let records = partition.map(|partition| records(&contents(partition)));
-    let records = records.unwrap_or_default().into_iter();
-    records
+    let partition = partitions.find(|it| it.topic() == topic && it.index().0 == index);
+    let Some(partition) = partition else {
+        return Vec::new();
+    };
+    records(&contents(partition))
+        .into_iter()
+        .filter(|(offset, _)| *offset >= partition.log().log_start_offset().0)
         .map(|(offset, record)| (offset, record.value))
         .collect()
 }

@@ -12,12 +12,18 @@ use crate::{
 };
 
 impl World {
+    /// Starts a node that was kept down.
+    pub(super) fn switch_on(&mut self, place: usize) {
+        self.machines[place].stays_down = false;
+        self.start(place);
+    }
+
     pub(super) fn start(&mut self, place: usize) {
         let now = self.now;
         let Some(machine) = self.machines.get_mut(place) else {
             return;
         };
-        if machine.node.is_some() {
+        if machine.node.is_some() || machine.stays_down {
             return;
         }
         let wall: i64 = i64::try_from(now.0 / 1_000_000).unwrap_or(0);
@@ -39,6 +45,7 @@ impl World {
         node.stall(Duration::ZERO);
         machine.life += 1;
         machine.is_leaving = false;
+        machine.has_started = false;
         machine.node = Some(node);
         (machine.wakes_at, machine.compared) = (None, Offset::NONE);
         self.look_after(place);
@@ -161,17 +168,13 @@ impl World {
         let Some((place, life)) = self.restarting else {
             return;
         };
-        let serves = |machine: &Machine| {
-            let node = machine.node.as_ref();
-            node.is_some_and(|node| node.quorum().is_running()) && !machine.is_leaving
-        };
         let may_go_on = self.has_trouble
             || self
                 .machines
                 .iter()
-                .all(|it| serves(it) && sees_all_in_sync(it));
+                .all(|it| it.is_running() && sees_all_in_sync(it));
         if let Some(machine) = self.machines.get(place)
-            && serves(machine)
+            && machine.is_running()
             && may_go_on
         {
             if machine.life == life {

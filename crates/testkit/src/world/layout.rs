@@ -1,0 +1,75 @@
+//! The roles and configuration files of the simulated nodes.
+
+use std::ops::RangeInclusive;
+
+use ottla_config::BrokerConfig;
+
+use crate::config;
+
+/// The node ids of a cluster, which start at 1. A node in both ranges has both roles.
+#[derive(Clone, Debug)]
+pub(super) struct Layout {
+    pub(super) brokers: RangeInclusive<usize>,
+    pub(super) controllers: RangeInclusive<usize>,
+}
+
+impl Layout {
+    /// Every node is broker and controller.
+    pub(super) const fn combined(nodes: usize) -> Self {
+        Self {
+            brokers: 1..=nodes,
+            controllers: 1..=nodes,
+        }
+    }
+
+    /// The controllers have the ids after those of the brokers.
+    pub(super) const fn separate(brokers: usize, controllers: usize) -> Self {
+        Self {
+            brokers: 1..=brokers,
+            controllers: brokers + 1..=brokers + controllers,
+        }
+    }
+
+    /// The configurations of all nodes, each with `settings`.
+    pub(super) fn configs(&self, settings: &[(&str, &str)]) -> Vec<BrokerConfig> {
+        let last = *self.brokers.end().max(self.controllers.end());
+        (1..=last).map(|id| self.config(id, settings)).collect()
+    }
+
+    fn config(&self, id: usize, settings: &[(&str, &str)]) -> BrokerConfig {
+        let voters = self
+            .controllers
+            .clone()
+            .map(|id| format!("{id}@n{id}:9093"));
+        let voters = voters.collect::<Vec<_>>().join(",");
+        let (mut roles, mut listeners) = (Vec::new(), Vec::new());
+        if self.brokers.contains(&id) {
+            roles.push("broker");
+            listeners.push(format!("PLAINTEXT://n{id}:9092"));
+        }
+        if self.controllers.contains(&id) {
+            roles.push("controller");
+            listeners.push(format!("CONTROLLER://n{id}:9093"));
+        }
+        let replicas = self.brokers.end().min(&3).to_string();
+        let common: [(&str, &str); 10] = [
+            ("process.roles", &roles.join(",")),
+            ("node.id", &id.to_string()),
+            ("controller.quorum.voters", &voters),
+            ("controller.listener.names", "CONTROLLER"),
+            ("listeners", &listeners.join(",")),
+            ("offsets.topic.replication.factor", &replicas),
+            // The simulated network does not resend lost messages, so that requests have to time out.
+            ("replica.socket.timeout.ms", "5000"),
+            ("metadata.max.idle.interval.ms", "500"),
+            ("metadata.log.max.record.bytes.between.snapshots", "20000"),
+            ("metadata.max.retention.bytes", "30000"),
+        ];
+        config(&[&common, settings].concat())
+    }
+}
+
+/// The index of the machine of a node.
+pub(super) fn place_of(id: i32) -> usize {
+    usize::try_from(id - 1).expect("node ids start at 1")
+}
