@@ -62,6 +62,8 @@ pub(crate) struct Layers {
     /// File, environment and command line, unknown keys included.
     pub(crate) fixed: Arc<ConfigMap>,
     fixed_values: Arc<Values>,
+    /// Topic keys that govern deletion and whose dynamic broker default was skipped.
+    pub(crate) unknown_defaults: Vec<&'static str>,
 }
 
 impl BrokerConfig {
@@ -72,6 +74,7 @@ impl BrokerConfig {
             shared: Arc::default(),
             fixed: Arc::new(fixed),
             fixed_values: Arc::clone(&values),
+            unknown_defaults: Vec::new(),
         };
         Self::assemble(values, layers)
     }
@@ -100,9 +103,23 @@ impl BrokerConfig {
         let layers = Layers {
             own: Arc::new(own.clone()),
             shared: Arc::new(shared.clone()),
+            unknown_defaults: Vec::new(),
             ..self.layers.clone()
         };
         Self::assemble(Arc::new(values), layers)
+    }
+
+    /// Records the stored dynamic configuration, so that DescribeConfigs lists skipped keys too.
+    pub(crate) fn with_stored(
+        mut self,
+        shared: &ConfigMap,
+        own: &ConfigMap,
+        unknown_defaults: Vec<&'static str>,
+    ) -> Self {
+        self.layers.shared = Arc::new(shared.clone());
+        self.layers.own = Arc::new(own.clone());
+        self.layers.unknown_defaults = unknown_defaults;
+        self
     }
 
     fn assemble(values: Arc<Values>, layers: Layers) -> Result<Self, ConfigError> {

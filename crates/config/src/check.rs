@@ -193,7 +193,7 @@ fn replica_list(key: &str, items: &[String]) -> Result<(), ConfigError> {
         item.split_once(':')
             .is_some_and(|(partition, broker)| is_number(partition) && is_number(broker))
     };
-    if items.is_empty() || items == ["*"] || items.iter().all(is_replica) {
+    if items.concat() == "*" || items.iter().all(|item| item.is_empty() || is_replica(item)) {
         return Ok(());
     }
     let shown = format!("[{}]", items.join(", "));

@@ -7,6 +7,7 @@ use crate::{
     broker::BrokerConfig,
     key::{DefaultValue, Key, Scope, Type},
     listing::in_listing_order,
+    stored::resolve_group_lenient,
     table::{find, is_dynamic_only, keys},
     topic::inherited,
     validate::base_name,
@@ -31,7 +32,7 @@ pub struct Described {
     pub kind: DescribedType,
     /// One line of documentation.
     pub doc: &'static str,
-    /// What gives the value, and what would give it otherwise, the strongest first.
+    /// All sources of the value, in order of precedence.
     pub synonyms: Vec<Synonym>,
 }
 
@@ -109,14 +110,21 @@ pub fn describe_topic(
     resource(Scope::Topic, Some(node), overrides, names)
 }
 
-/// A group's keys, or those of `names`; `overrides` are its own values.
+/// A group's keys, or those of `names`, with the values in effect; `overrides` are its stored values.
 #[must_use]
 pub fn describe_group(
     node: &BrokerConfig,
     overrides: &ConfigMap,
     names: Option<&[&str]>,
 ) -> Vec<Described> {
-    resource(Scope::Group, Some(node), overrides, names)
+    let (valid, _) = resolve_group_lenient(node, overrides);
+    let mut described = resource(Scope::Group, Some(node), overrides, names);
+    for entry in &mut described {
+        if let Some(key) = find(Scope::Group, &entry.name) {
+            entry.value = resource_key(Scope::Group, Some(node), key, valid.get(key.name)).value;
+        }
+    }
+    described
 }
 
 /// The keys of a client metrics subscription, or those of `names`; `overrides` are its own values.

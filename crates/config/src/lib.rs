@@ -42,6 +42,7 @@ mod protection;
 mod quorum;
 mod rules;
 mod sections;
+mod stored;
 mod table;
 mod topic;
 mod validate;
@@ -70,6 +71,7 @@ pub use sections::{
     Groups, Identity, Logs, MetadataLog, Network, Offsets, Quorum, Replication, Roles, Shares,
     Topics, Transactions,
 };
+pub use stored::{SkippedKey, entries_to_validate, invalid_keys, resolve_group_lenient};
 pub use table::{find, keys};
 pub use topic::{CleanupPolicy, CompressionPolicy, ThrottledReplicas, TimestampType, TopicConfig};
 pub use validate::{

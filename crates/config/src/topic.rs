@@ -88,9 +88,12 @@ impl TopicConfig {
     /// # Errors
     /// When a value does not fit its key.
     pub fn resolve(node: &BrokerConfig, overrides: &ConfigMap) -> Result<Self, ConfigError> {
-        let values = Resolved::of(node, overrides)?;
+        Ok(Self::of(&Resolved::of(node, overrides)?))
+    }
+
+    pub(crate) fn of(values: &Resolved) -> Self {
         let internal: Option<i32> = values.get("internal.segment.bytes");
-        Ok(Self {
+        Self {
             segment_bytes: internal.unwrap_or_else(|| values.get("segment.bytes")),
             segment_ms: values.get("segment.ms"),
             segment_jitter_ms: values.get("segment.jitter.ms"),
@@ -99,9 +102,9 @@ impl TopicConfig {
             retention_ms: values.get("retention.ms"),
             retention_bytes: values.get("retention.bytes"),
             max_message_bytes: values.get("max.message.bytes"),
-            cleanup: CleanupPolicy::of(&values),
-            compression: CompressionPolicy::of(&values),
-            timestamp_type: TimestampType::of(&values),
+            cleanup: CleanupPolicy::of(values),
+            compression: CompressionPolicy::of(values),
+            timestamp_type: TimestampType::of(values),
             before_max_ms: values.get("message.timestamp.before.max.ms"),
             after_max_ms: values.get("message.timestamp.after.max.ms"),
             min_insync_replicas: values.get("min.insync.replicas"),
@@ -116,11 +119,11 @@ impl TopicConfig {
             unclean_leader_election: values.get("unclean.leader.election.enable"),
             acks_all_sync: values.get("ottla.acks.all.sync"),
             leader_throttled_replicas: ThrottledReplicas::of(
-                &values,
+                values,
                 "leader.replication.throttled.replicas",
             ),
             follower_throttled_replicas: ThrottledReplicas::of(
-                &values,
+                values,
                 "follower.replication.throttled.replicas",
             ),
             remote_storage_enable: values.get("remote.storage.enable"),
@@ -128,14 +131,23 @@ impl TopicConfig {
             remote_delete_on_disable: values.get("remote.log.delete.on.disable"),
             local_retention_ms: values.get("local.retention.ms"),
             local_retention_bytes: values.get("local.retention.bytes"),
-        })
+        }
     }
 }
 
 /// The effective values of all topic keys.
-struct Resolved(BTreeMap<&'static str, Value>);
+pub(crate) struct Resolved(BTreeMap<&'static str, Value>);
 
 impl Resolved {
+    pub(crate) fn with(value: impl Fn(&Key) -> Value) -> Self {
+        Self(
+            keys(Scope::Topic)
+                .iter()
+                .map(|key| (key.name, value(key)))
+                .collect(),
+        )
+    }
+
     fn of(node: &BrokerConfig, overrides: &ConfigMap) -> Result<Self, ConfigError> {
         let mut values = BTreeMap::new();
         for key in keys(Scope::Topic) {

@@ -6,6 +6,7 @@ use crate::{
     error::{ConfigError, Reason, ThreadBound},
     key::{Key, Scope, UpdateMode},
     protection,
+    stored::entries_to_validate,
     table::{find, keys},
     topic::{TopicConfig, inherited},
     value::Value,
@@ -109,20 +110,21 @@ pub fn validate_group(node: &BrokerConfig, configs: &ConfigMap) -> Result<(), Co
     Ok(())
 }
 
+/// The key and value of the node's `min` or `max` bound for a group key.
+pub(crate) fn group_bound(
+    node: &BrokerConfig,
+    name: &str,
+    side: &str,
+) -> Option<(&'static str, i64)> {
+    let (kind, rest) = name.split_once('.')?;
+    let rest = rest.strip_prefix("num.").unwrap_or(rest);
+    let key = find(Scope::Broker, &format!("group.{kind}.{side}.{rest}"))?;
+    Some((key.name, number(node.value(key.name)?)?))
+}
+
 /// A value of a group must lie between the bounds that the node sets for it.
 fn check_bounds(node: &BrokerConfig, name: &'static str, value: i64) -> Result<(), ConfigError> {
-    let Some((kind, rest)) = name.split_once('.') else {
-        return Ok(());
-    };
-    let rest = if rest == "num.standby.replicas" {
-        "standby.replicas"
-    } else {
-        rest
-    };
-    let bound = |side: &str| {
-        let key = find(Scope::Broker, &format!("group.{kind}.{side}.{rest}"))?;
-        Some((key.name, number(node.value(key.name)?)?))
-    };
+    let bound = |side| group_bound(node, name, side);
     match (bound("min"), bound("max")) {
         (Some((smaller, low)), _) if value < low => Err(ConfigError::NotLarger {
             larger: name,
@@ -237,10 +239,16 @@ fn check_dynamic(
     protection::check_dynamic(configs)?;
     check_threads(node, configs)?;
     let layers = node.layers();
-    let (shared, own) = if per_broker {
-        (&*layers.shared, configs)
+    let other = if per_broker {
+        &layers.shared
     } else {
-        (configs, &*layers.own)
+        &layers.own
+    };
+    let other = entries_to_validate(node, Scope::Broker, other, other);
+    let (shared, own) = if per_broker {
+        (&other, configs)
+    } else {
+        (configs, &other)
     };
     node.with_dynamic(shared, own).map(drop)
 }

@@ -34,7 +34,7 @@ impl Value {
     /// # Errors
     /// [`ConfigError::Invalid`] when the text is not of that type.
     pub fn parse(key: &str, kind: Type, text: &str) -> Result<Self, ConfigError> {
-        let trimmed = text.trim();
+        let trimmed = text.trim_matches(|char: char| char <= ' ' || char.is_whitespace());
         let number = |value: Option<Self>| {
             value.ok_or_else(|| ConfigError::invalid(key, text, Reason::NotANumber(kind)))
         };
@@ -42,9 +42,9 @@ impl Value {
             Type::Boolean if trimmed.eq_ignore_ascii_case("true") => Ok(Self::Boolean(true)),
             Type::Boolean if trimmed.eq_ignore_ascii_case("false") => Ok(Self::Boolean(false)),
             Type::Boolean => Err(ConfigError::invalid(key, text, Reason::NotABoolean)),
-            Type::Int => number(trimmed.parse().ok().map(Self::Int)),
-            Type::Short => number(trimmed.parse().ok().map(Self::Short)),
-            Type::Long => number(trimmed.parse().ok().map(Self::Long)),
+            Type::Int => number(ascii_digits(trimmed).parse().ok().map(Self::Int)),
+            Type::Short => number(ascii_digits(trimmed).parse().ok().map(Self::Short)),
+            Type::Long => number(ascii_digits(trimmed).parse().ok().map(Self::Long)),
             Type::Double => number(parse_double(trimmed).map(Self::Double)),
             Type::String => Ok(Self::Text(trimmed.to_owned())),
             Type::Class if known_class(trimmed) => Ok(Self::Text(trimmed.to_owned())),
@@ -174,7 +174,44 @@ pub(crate) fn known_class(name: &str) -> bool {
         .any(|package| name.starts_with(package))
 }
 
-/// Reads a floating point number as Java does, hexadecimal form excepted.
+/// Replaces the decimal digits of other scripts, which Java accepts in integers.
+fn ascii_digits(text: &str) -> String {
+    /// The zeros of Unicode's category Nd in the Basic Multilingual Plane.
+    const ZEROS: &[u32] = &[
+        0x0660, 0x06F0, 0x07C0, 0x0966, 0x09E6, 0x0A66, 0x0AE6, 0x0B66, 0x0BE6, 0x0C66, 0x0CE6,
+        0x0D66, 0x0DE6, 0x0E50, 0x0ED0, 0x0F20, 0x1040, 0x1090, 0x17E0, 0x1810, 0x1946, 0x19D0,
+        0x1A80, 0x1A90, 0x1B50, 0x1BB0, 0x1C40, 0x1C50, 0xA620, 0xA8D0, 0xA900, 0xA9D0, 0xA9F0,
+        0xAA50, 0xABF0, 0xFF10,
+    ];
+    let digit = |char: char| {
+        ZEROS
+            .iter()
+            .find_map(|zero| char::from_digit(u32::from(char).checked_sub(*zero)?, 10))
+    };
+    text.chars()
+        .map(|char| digit(char).unwrap_or(char))
+        .collect()
+}
+
+/// Reads a hexadecimal floating point number such as `0x1.8p-2`.
+fn parse_hex_double(text: &str) -> Option<f64> {
+    let (sign, rest) = text.split_once(['x', 'X'])?;
+    let sign = match sign {
+        "0" | "+0" => 1.0,
+        "-0" => -1.0,
+        _ => return None,
+    };
+    let (mantissa, exponent) = rest.split_once(['p', 'P'])?;
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    let mut value = None;
+    for digit in whole.chars().chain(fraction.chars()) {
+        value = Some(value.unwrap_or(0.0) * 16.0 + f64::from(digit.to_digit(16)?));
+    }
+    let shift = i32::try_from(fraction.len()).ok()?.checked_mul(4)?;
+    Some(sign * value? * 2_f64.powi(exponent.parse::<i32>().ok()?.checked_sub(shift)?))
+}
+
+/// Reads a floating point number as Java does.
 fn parse_double(text: &str) -> Option<f64> {
     let digits = text.trim_start_matches(['+', '-']);
     if digits == "NaN" || digits == "Infinity" {
@@ -185,7 +222,7 @@ fn parse_double(text: &str) -> Option<f64> {
         .bytes()
         .all(|byte| matches!(byte, b'0'..=b'9' | b'+' | b'-' | b'.' | b'e' | b'E'))
     {
-        return None;
+        return parse_hex_double(text);
     }
     text.parse().ok()
 }

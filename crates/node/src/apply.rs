@@ -5,9 +5,9 @@
 
 use std::{collections::BTreeSet, panic::resume_unwind, sync::Arc, time::Duration};
 
-use ottla_config::{ConfigError, ConfigMap, TopicConfig};
+use ottla_config::TopicConfig;
 use ottla_metadata::{
-    ConfigKind, Image, Partition as PartitionRecord, Topic, TopicChanges, config_changes,
+    ConfigResource, Image, Partition as PartitionRecord, Topic, TopicChanges, config_changes,
     topic_changes,
 };
 use ottla_replication::LeaderUpdate;
@@ -15,15 +15,16 @@ use ottla_storage::LogConfig;
 use ottla_types::{BrokerId, Now, PartitionIndex, Saturate, TopicPartition, Uuid};
 
 use crate::{
-    coordinators::groups::{GroupEvent, own_settings},
+    coordinators::groups::GroupEvent,
     creations::{Creation, OpenedPartition},
     directories::DirectoryError,
     node::Node,
     output::Output,
     partition::{LeaderAndIsr, Partition, PartitionIdentity},
     partitions::Partitions,
-    share_partitions::SharePartitionSettings,
 };
+
+mod configs;
 
 /// An error while a partition was created for a new image. The node continues without the partition.
 #[derive(Debug, thiserror::Error)]
@@ -52,6 +53,7 @@ impl ApplyFault {
 pub struct Publication {
     image: Image,
     changes: TopicChanges,
+    changed_configs: Vec<ConfigResource>,
     /// The hosted partitions without those of deleted topics; `None` if no partition has changed.
     partitions: Option<Partitions>,
 }
@@ -65,11 +67,15 @@ impl Node {
     /// [`Self::directories_with_creations`]. The thread waits for those whose disks do not hang (N3).
     pub fn prepare(&self, now: Now, image: Image, out: &mut Vec<Output>) -> Publication {
         let changes = topic_changes(&self.image(), &image);
+        let changed_configs = config_changes(&self.image(), &image);
+        // First, so that no new log starts with the retention of the static configuration.
+        self.apply_broker_config(&image, &changed_configs);
         let has_changes = !changes.removed.is_empty() || !changes.changed.is_empty();
         Publication {
             partitions: has_changes.then(|| self.follow_topics(now, &image, &changes, out)),
             image,
             changes,
+            changed_configs,
         }
     }
 
@@ -189,12 +195,13 @@ impl Node {
         let Publication {
             image,
             changes,
+            changed_configs,
             partitions,
         } = publication;
         let old = self.image();
         self.note_registration(&image);
         let faults = self.host_finished(now, &image, partitions, out);
-        self.follow_configs(&old, &image, out);
+        self.apply_configs(&old, &image, &changed_configs, out);
         let version = image.features().level("transaction.version");
         self.coordinators()
             .transactions
@@ -306,74 +313,6 @@ impl Node {
                 .flat_map(|results| results.unwrap_or_else(|panic| resume_unwind(panic)))
                 .collect()
         })
-    }
-
-    pub(crate) fn topic_configs(
-        &self,
-        image: &Image,
-        topic: &str,
-    ) -> Result<TopicConfigs, ConfigError> {
-        let none = ConfigMap::new();
-        let overrides = image.configs().topic(topic).map_or(&none, |map| map);
-        // If the topic has a value that Apache Kafka's controller has accepted but this node cannot parse, use
-        // the node's defaults.
-        let config = TopicConfig::resolve(&self.config(), overrides)
-            .or_else(|_| TopicConfig::resolve(&self.config(), &none))?;
-        let log_config = self.directories().log_config(&config);
-        Ok((Arc::new(config), log_config))
-    }
-
-    fn follow_configs(&self, old: &Image, image: &Image, out: &mut Vec<Output>) {
-        let changed = config_changes(old, image);
-        if changed.is_empty() {
-            return;
-        }
-        let of_brokers = changed
-            .iter()
-            .any(|resource| resource.kind == ConfigKind::BROKER);
-        if of_brokers {
-            let none = ConfigMap::new();
-            let defaults = image.configs().broker_default().map_or(&none, |map| map);
-            let own = image
-                .configs()
-                .broker(self.node_id())
-                .map_or(&none, |map| map);
-            if let Ok(config) = self.static_config().with_dynamic(defaults, own) {
-                self.set_config(config);
-                // The number of fetchers may have changed.
-                out.push(Output::Fetch);
-            }
-        }
-        for group in changed.iter().filter(|it| it.kind == ConfigKind::GROUP) {
-            self.follow_group_config(image, &group.name, out);
-        }
-        let topics = changed.iter().filter(|it| it.kind == ConfigKind::TOPIC);
-        let topics: BTreeSet<&str> = topics.map(|topic| &*topic.name).collect();
-        let partitions = self.partitions_cell().load();
-        for of_topic in partitions.topics() {
-            let name = of_topic.first().map_or("", |first| first.topic());
-            if (of_brokers || topics.contains(name))
-                && let Ok((config, log_config)) = self.topic_configs(image, name)
-            {
-                for partition in of_topic {
-                    partition.reconfigure(Arc::clone(&config), Arc::clone(&log_config), out);
-                }
-            }
-        }
-    }
-}
-
-impl Node {
-    /// Applies the settings that a group has itself.
-    fn follow_group_config(&self, image: &Image, group: &str, out: &mut Vec<Output>) {
-        let overrides = image.configs().group(group);
-        let settings = overrides.map(|overrides| own_settings(&self.config(), overrides));
-        let group: Arc<str> = group.into();
-        let of_shares = SharePartitionSettings::new(&self.config(), overrides.map(|map| &**map));
-        self.share_partitions().settings_changed(&group, &of_shares);
-        let coordinators = &self.coordinators().groups;
-        coordinators.settings().set(&group, settings);
-        coordinators.tell_all(&GroupEvent::SettingsChanged(group, settings), out);
     }
 }
 

@@ -22,7 +22,7 @@ rows! {
     String "max.connections.per.ip.overrides" = "", Unchecked, Medium ClusterWide,
         "Exceptions to the limit per address, `host:count`.";
     Int "max.connections" = "2147483647", AtLeast(0), Medium ClusterWide,
-        "Most connections in all; with a listener prefix, on that listener.";
+        "Most connections of the broker listeners, and separately of the controller listeners. A separate inter-broker listener may exceed it; the least recently used client connection is then closed.";
     Int "max.connection.creation.rate" = "2147483647", AtLeast(0), Medium ClusterWide, lacks "a limit of new connections",
         "Most new connections per second; with a listener prefix, on that listener.";
     Long "connections.max.idle.ms" = "600000", Unchecked, Medium ReadOnly,
@@ -32,7 +32,7 @@ rows! {
     Int "queued.max.requests" = "500", AtLeast(1), High ReadOnly,
         "Requests that may wait for a handler before connections are no longer read.";
     Long "queued.max.request.bytes" = "-1", Unchecked, Medium ReadOnly,
-        "Bytes of waiting requests before connections are no longer read; -1 for no limit.";
+        "Memory for requests that are being received. Above it, requests over 64 KiB are read one at a time. 0 or less: 512 MiB, or a quarter of the cgroup memory limit if that is less.";
     Int "num.network.threads" = "3", AtLeast(1), High ClusterWide,
         "Network threads per listener.";
 }

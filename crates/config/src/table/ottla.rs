@@ -13,6 +13,8 @@ rows! {
         "Most bytes a record batch may decompress to.";
     Int "ottla.broker.disconnect.grace.ms" = "500", AtLeast(-1), Medium ReadOnly hidden,
         "How long a broker whose connection to the controller has ended may take to be heard of again before it is fenced; a tenth of that if it cannot be connected to either; -1 for its whole session.";
+    Long "ottla.queued.max.response.bytes" = "-1", Unchecked, Medium ReadOnly hidden,
+        "Memory for unsent responses. Above it, requests that can have large responses wait, and clients that do not read are disconnected. 0 or less: 256 MiB, or an eighth of the cgroup memory limit if that is less.";
     Long "ottla.journal.bytes" = "-1", AtLeast(-1), Medium ReadOnly hidden,
         "Size of the journal in each log directory, which makes the writes of all its partitions durable with one sync; 0 for none; -1 for 64 KiB per partition, but between 64 and 256 MiB.";
 }

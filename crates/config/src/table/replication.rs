@@ -12,7 +12,7 @@ rows! {
     Int "replica.socket.timeout.ms" = "30000", Unchecked, High ReadOnly,
         "Socket timeout of replica fetches.";
     Int "replica.socket.receive.buffer.bytes" = "65536", Unchecked, High ReadOnly,
-        "Kernel receive buffer of replica fetch connections.";
+        "Kernel receive buffer of replica fetch connections; -1 and the default leave it to the system.";
     Int "replica.fetch.max.bytes" = "1048576", AtLeast(0), Medium ReadOnly,
         "Bytes asked per partition by a replica fetch.";
     Int "replica.fetch.wait.max.ms" = "500", Unchecked, High ReadOnly,

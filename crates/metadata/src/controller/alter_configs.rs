@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_config::{AlterOp, Alteration, Scope, apply_alterations};
+use ottla_config::{AlterOp, Alteration, Scope, apply_alterations, entries_to_validate};
 use ottla_protocol::metadata::{ClearElrRecord, MetadataRecord};
 use ottla_types::{BrokerId, ErrorCode};
 
@@ -220,7 +220,11 @@ impl Controller {
             .filter(|key| always || current.get(*key) != next.get(*key))
             .collect();
         self.check_min_isr(resource, next, &changed)?;
-        self.check_configs(resource, next)?;
+        let scope = scope_of(resource.kind)?;
+        self.check_configs(
+            resource,
+            &entries_to_validate(&self.effective, scope, current, next),
+        )?;
         self.check_exists(resource)?;
         let ConfigResource { kind, name } = resource;
         let mut records: Vec<VersionedRecord> = changed
