@@ -33,6 +33,8 @@ use ottla_types::{
 
 mod active_controller;
 pub(crate) mod command;
+mod decisions;
+mod features;
 mod forwarding;
 pub(crate) mod in_sync_sets;
 mod kraft_version;
@@ -40,6 +42,7 @@ mod lifecycle;
 pub(crate) mod log;
 mod members;
 mod peers;
+mod problems;
 pub mod quorum_state;
 pub(crate) mod raft_wire;
 mod remote;
@@ -52,6 +55,7 @@ use self::{
     lifecycle::Lifecycle,
     log::{LoggedVoters, MetadataLog},
     members::Members,
+    problems::Problems,
     quorum_state::FileVersion,
     raft_wire::RequestEncoder,
     reserve::ReservedSpace,
@@ -168,6 +172,11 @@ pub struct Quorum {
     retry_commands_at: Mono,
     /// When a node in controlled shutdown stops without the controller's consent.
     shutdown_deadline: Option<Mono>,
+    /// The latest time to which the controller's answers can extend that. Set once the node is stopping.
+    shutdown_limit: Option<Mono>,
+    problems: Problems,
+    /// When this node last led the quorum or fetched from its leader; at first, the time of the first turn.
+    leader_seen_at: Option<Mono>,
 }
 
 #[derive(Debug)]
@@ -249,6 +258,9 @@ impl Quorum {
             pending_commands: VecDeque::new(),
             retry_commands_at: Mono(0),
             shutdown_deadline: None,
+            shutdown_limit: None,
+            problems: Problems::default(),
+            leader_seen_at: None,
             replayed: Some(replayed),
             has_caught_up: false,
             register_at: Mono(0),
@@ -311,6 +323,8 @@ impl Quorum {
             self.report_snapshots(now);
         }
         self.reserve.restore(now.mono);
+        self.check_leader(now.mono);
+        self.check_voter_directory(now.mono);
         let mut outputs = std::mem::take(&mut self.outputs);
         // Publish before any reply, so that a client that gets one finds the change in the image; but after the
         // registration, so that the broker epoch is known when the image with this broker is published.
@@ -320,6 +334,7 @@ impl Quorum {
         if self.has_caught_up
             && let Some(image) = self.unpublished.take()
         {
+            features::check_image(&image)?;
             let place = outputs.iter().filter(|it| is_registration(it)).count();
             outputs.insert(place, QuorumOutput::Publish(image));
         }
@@ -398,11 +413,21 @@ impl Quorum {
     }
 
     /// Starts the controlled shutdown of this broker. It ends after a time limit if the controller does not
-    /// answer.
+    /// answer, and at once without `controlled.shutdown.enable`.
     pub fn shut_down(&mut self, now: Now) {
         if let Some(lifecycle) = &mut self.lifecycle {
-            lifecycle.shut_down();
+            if self
+                .controller_config
+                .broker
+                .identity
+                .controlled_shutdown_enable
+            {
+                lifecycle.shut_down();
+            } else {
+                lifecycle.stop();
+            }
         }
+        self.shutdown_limit = Some(now.mono + MAX_SHUTDOWN_TIME);
         self.shutdown_deadline = Some(now.mono + SHUTDOWN_TIMEOUT);
     }
 
@@ -416,7 +441,13 @@ impl Quorum {
     /// Resigns as leader of the quorum, so that the other voters elect a new one without waiting for a timeout.
     /// Call [`Self::turn`] afterwards.
     pub fn resign(&mut self, now: Now) {
-        self.shutdown_deadline = None;
+        let is_approved = self.lifecycle.as_ref().is_none_or(Lifecycle::is_shut_down);
+        if self.shutdown_deadline.take().is_some() && !is_approved {
+            tracing::warn!(
+                "No controller has approved the controlled shutdown in time. The partitions of this broker get new \
+                 leaders when a controller fences it."
+            );
+        }
         self.raft.handle(now.mono, Input::Resign);
     }
 
@@ -616,6 +647,8 @@ fn with_reserve<T>(
 
 /// How long a controlled shutdown waits for a controller that does not answer.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long it waits for a controller that answers but does not approve, as in Apache Kafka.
+const MAX_SHUTDOWN_TIME: Duration = Duration::from_secs(300);
 
 /// The facts about this node that its requests to quorum members contain.
 fn encoder(start: &QuorumStart) -> RequestEncoder {

@@ -3,7 +3,9 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use ottla_metadata::{Activate, Broker, Command, Controller, LostContact, Moment, Position};
+use ottla_metadata::{
+    Activate, Broker, Command, Controller, LostContact, Moment, Position, RegisterBroker,
+};
 use ottla_raft::Input;
 use ottla_types::{
     BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Mono, Now, Offset, Saturate, SplitMix64,
@@ -15,7 +17,11 @@ use crate::links::{Address, Purpose, RequestResult, api_versions_request};
 use super::{
     Leading, MetadataLogError, Quorum, UncommittedDecision,
     command::{MetadataCommand, MetadataReply as Reply},
+    decisions::log_decision,
+    features,
     forwarding::{Probe, RequestContext, Requester},
+    lifecycle::heartbeats_promptly,
+    problems::{Subject, explain},
     with_reserve,
 };
 
@@ -76,9 +82,7 @@ impl Quorum {
             MetadataCommand::AllocateProducerIds(it) => {
                 self.decide(now, it, requester, |reply| Some(Reply::ProducerIds(reply)))
             }
-            MetadataCommand::RegisterBroker(it) => self.decide(now, it, requester, |reply| {
-                Some(Reply::RegisteredBroker(reply))
-            }),
+            MetadataCommand::RegisterBroker(it) => self.register_broker(now, it, requester),
             MetadataCommand::Heartbeat(it) => {
                 self.decide(now, it, requester, |reply| Some(Reply::Heartbeat(reply)))
             }
@@ -98,6 +102,29 @@ impl Quorum {
             MetadataCommand::LostContact(broker, epoch) => self.lost_connection(now, broker, epoch),
             MetadataCommand::Raft(_) => Ok(()),
         }
+    }
+
+    fn register_broker(
+        &mut self,
+        now: Now,
+        registration: RegisterBroker,
+        requester: Requester,
+    ) -> Result<(), MetadataLogError> {
+        let (id, mut refusal) = (registration.broker, None);
+        self.decide(now, registration, requester, |reply| {
+            refusal = reply.clone().err();
+            Some(Reply::RegisteredBroker(reply))
+        })?;
+        match refusal {
+            Some(refusal) => self.problems.report(now.mono, Subject::Broker(id), || {
+                format!(
+                    "Refused the registration of broker {id}: {}",
+                    explain(&refusal)
+                )
+            }),
+            None => _ = self.problems.end(&Subject::Broker(id)),
+        }
+        Ok(())
     }
 
     pub(super) fn decide<C: Command>(
@@ -124,6 +151,7 @@ impl Quorum {
                 self.log.append(now, leading.epoch, batch)
             })?;
         }
+        let before = leading.controller.image().clone();
         let mut offset = decision.base_offset;
         for written in &decision.records {
             let at = Position {
@@ -149,6 +177,8 @@ impl Quorum {
         if decision.records.is_empty() {
             self.commit(now, self.high_watermark)
         } else {
+            let was_requested = !matches!(requester, Requester::Nobody);
+            log_decision(&before, leading.controller.image(), was_requested);
             let epoch = leading.epoch;
             let end = offset;
             self.raft.handle(now.mono, Input::Appended { end, epoch });
@@ -161,6 +191,7 @@ impl Quorum {
         let mut image = self.committed.clone();
         let end = self.log.log().log_end_offset();
         self.log.replay(&mut image, end)?;
+        features::check_image(&image)?;
         // The records of this leadership are not in it.
         self.replayed = None;
         let id = self.controller_config.node_id();
@@ -190,14 +221,18 @@ impl Quorum {
     }
 
     /// Shortens the session of a broker whose connection was closed, to `ottla.broker.disconnect.grace.ms`, unless
-    /// it sends a heartbeat. Probes it too: if its process has ended, there is no reason to wait that long.
+    /// it sends a heartbeat. Probes it too: if its process has ended, there is no reason to wait that long. Apache Kafka's
+    /// brokers keep their whole session.
     fn lost_connection(
         &mut self,
         now: Now,
         broker: BrokerId,
         epoch: BrokerEpoch,
     ) -> Result<(), MetadataLogError> {
-        if self.leading.is_none() {
+        let registered = self.committed.cluster().broker(broker);
+        if self.leading.is_none()
+            || !registered.is_some_and(|it| heartbeats_promptly(it.incarnation_id))
+        {
             return Ok(());
         }
         let since = now.mono;
@@ -227,14 +262,17 @@ impl Quorum {
         self.decide(now, lost, Requester::Nobody, |()| None)
     }
 
-    /// Probes the unfenced brokers if that is due. A broker that ended together with the former controller had no
-    /// connection to this one, whose end would be noticed.
+    /// Probes the brokers that are voters too, if that is due. One that ended together with the former controller had no
+    /// connection to this one, whose end would be noticed. Other brokers may need seconds to find the new controller.
     pub(super) fn probe_all(&mut self, now: Now) -> bool {
         let due = self.probes_due_at().is_some_and(|at| now.mono >= at);
         let Some(since) = self.unprobed_since.take_if(|_| due) else {
             return false;
         };
-        self.probe(now, |_| true, since);
+        let voters: Vec<_> = self.voters().collect();
+        let is_prompt_voter =
+            |it: &Broker| voters.contains(&it.id) && heartbeats_promptly(it.incarnation_id);
+        self.probe(now, is_prompt_voter, since);
         true
     }
 
@@ -250,12 +288,15 @@ impl Quorum {
         let brokers = self.committed.cluster().brokers();
         let unfenced = brokers.filter(|broker| !broker.fenced && broker.id != own);
         for broker in unfenced.filter(|broker| which(broker)) {
-            let Some(listener) = broker.listeners.first() else {
-                continue;
-            };
-            let address = Address {
+            // Controllers can always reach each other, whereas a firewall may block the listeners of a broker.
+            let is_voter = self.voters().any(|id| id == broker.id);
+            let of_voter = self.members.address_of(broker.id).filter(|_| is_voter);
+            let of_broker = broker.listeners.first().map(|listener| Address {
                 host: listener.host.clone(),
                 port: listener.port,
+            });
+            let Some(address) = of_voter.cloned().or(of_broker) else {
+                continue;
             };
             let probe = RequestContext::Probe(Probe {
                 broker: (broker.id, broker.epoch),
@@ -286,7 +327,13 @@ impl Quorum {
 
     /// Ends the leadership. Uncommitted decisions are answered with `NOT_CONTROLLER`, since they may be lost.
     pub(super) fn step_down(&mut self, now: Now) {
-        self.leading = None;
+        if let Some(Leading { epoch, .. }) = self.leading.take() {
+            let id = self.controller_config.node_id();
+            info!(
+                "[QuorumController id={id}] No longer the active controller of epoch {}.",
+                epoch.0
+            );
+        }
         for decision in std::mem::take(&mut self.uncommitted) {
             let reply = match decision.requester {
                 Requester::Client(_) => decision.reply,
@@ -310,6 +357,7 @@ impl Quorum {
             && image.position().offset > self.committed.position().offset
         {
             image.set_kraft_version(self.kraft_version());
+            self.check_fencing(now.mono, &image);
             self.committed = image.clone();
             self.unpublished = Some(image);
         }

@@ -7,11 +7,13 @@ use std::time::Duration;
 
 use ottla_raft::{Request, RequestId};
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Mono, Now, RequestToken};
+use tracing::info;
 
 use super::{
     MetadataLogError, Quorum, QuorumOutput, SHUTDOWN_TIMEOUT,
     command::{MetadataCommand, MetadataReply, MetadataRequest},
     lifecycle::BrokerRequest,
+    problems::{Subject, explain},
     remote,
     voters::VoterChange,
 };
@@ -31,7 +33,7 @@ pub(super) enum Requester {
 /// The reason for a request to another node, kept until its response arrives.
 #[derive(Debug)]
 pub(super) enum RequestContext {
-    Raft(RequestId, Request),
+    Raft(RequestId, Request, Address),
     Command(PendingCommand),
     /// ApiVersions, sent to a new voter: does it support `kraft.version` 1?
     NewVoter(VoterChange, Requester),
@@ -246,7 +248,9 @@ impl Quorum {
         result: RequestResult,
     ) -> Result<(), MetadataLogError> {
         match context {
-            RequestContext::Raft(id, request) => self.on_answered(now, id, &request, &result),
+            RequestContext::Raft(id, request, from) => {
+                self.on_answered(now, id, &request, &from, &result)
+            }
             RequestContext::Command(pending) => self.on_command_answered(now, pending, result),
             RequestContext::NewVoter(change, requester) => {
                 return self.add_voter(now, &change, requester, &result);
@@ -267,6 +271,24 @@ impl Quorum {
         let reply = reply.filter(|reply| !reply.is_not_controller());
         if let (MetadataCommand::ChangeVoters(change), Some(_)) = (&pending.command, &reply) {
             self.reported_in_epoch = self.reported_in_epoch.max(change.epoch);
+        }
+        if let (MetadataCommand::RegisterController(_), Some(MetadataReply::Done(outcome))) =
+            (&pending.command, &reply)
+        {
+            match outcome {
+                Err(refusal) => {
+                    self.problems
+                        .report(now.mono, Subject::ControllerRegistration, || {
+                            let why = explain(refusal);
+                            format!("The registration of this controller is refused: {why}")
+                        })
+                }
+                Ok(()) => {
+                    if self.problems.end(&Subject::ControllerRegistration) {
+                        info!("This controller is now registered.");
+                    }
+                }
+            }
         }
         match (pending.requester, reply) {
             (requester, Some(reply)) => self.answer(now, requester, Some(reply)),
@@ -295,6 +317,17 @@ impl Quorum {
         };
         match reply {
             Some(MetadataReply::RegisteredBroker(outcome)) => {
+                let id = self.controller_config.node_id();
+                match &outcome {
+                    Ok(epoch) => {
+                        self.problems.end(&Subject::Registration);
+                        info!("Successfully registered broker {id} with broker epoch {epoch}");
+                    }
+                    Err(refusal) => self.problems.report(now.mono, Subject::Registration, || {
+                        let why = explain(refusal);
+                        format!("The controller refuses to register broker {id}: {why}")
+                    }),
+                }
                 let epoch = outcome.ok();
                 lifecycle.registration_answered(now.mono, epoch);
                 self.outputs.extend(epoch.map(QuorumOutput::Registered));
@@ -302,11 +335,20 @@ impl Quorum {
             Some(MetadataReply::Heartbeat(Ok(reply))) => {
                 lifecycle.heartbeat_answered(now.mono, Some(reply));
                 // The controller answers, so it will end the controlled shutdown: extend the time limit.
-                self.shutdown_deadline =
-                    self.shutdown_deadline.map(|_| now.mono + SHUTDOWN_TIMEOUT);
+                self.shutdown_deadline = self
+                    .shutdown_deadline
+                    .and(self.shutdown_limit)
+                    .map(|limit| limit.min(now.mono + SHUTDOWN_TIMEOUT));
+                if self.problems.end(&Subject::Heartbeat) {
+                    info!("The controller accepts the heartbeats of this broker again.");
+                }
             }
             Some(MetadataReply::Heartbeat(Err(refusal))) => {
                 use ErrorCode as Code;
+                self.problems.report(now.mono, Subject::Heartbeat, || {
+                    let why = explain(&refusal);
+                    format!("The controller refuses the heartbeats of this broker: {why}")
+                });
                 if matches!(
                     refusal.code,
                     Code::STALE_BROKER_EPOCH | Code::BROKER_ID_NOT_REGISTERED

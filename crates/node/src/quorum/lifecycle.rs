@@ -12,6 +12,15 @@ use std::{collections::BTreeMap, time::Duration};
 use ottla_metadata::{BrokerHeartbeat, HeartbeatReply, RegisterBroker};
 use ottla_types::{BrokerEpoch, Mono, Offset, Uuid};
 
+/// The end of the incarnation ids of brokers that send a heartbeat as soon as they have lost a connection or found a new
+/// controller. Only their sessions may be shortened: Apache Kafka's brokers, whose ids are random, keep their interval.
+const PROMPT_MARK: [u8; 4] = *b"ottl";
+
+/// Whether the broker with this incarnation id has the [`PROMPT_MARK`].
+pub(super) fn heartbeats_promptly(incarnation_id: Uuid) -> bool {
+    incarnation_id.0.ends_with(&PROMPT_MARK)
+}
+
 /// A request to the active controller.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum BrokerRequest {
@@ -57,11 +66,14 @@ enum Report {
 }
 
 impl Lifecycle {
-    pub(crate) const fn new(
-        registration: RegisterBroker,
+    pub(crate) fn new(
+        mut registration: RegisterBroker,
         interval: Duration,
         report_limit: Duration,
     ) -> Self {
+        if let Some(end) = registration.incarnation_id.0.last_chunk_mut() {
+            *end = PROMPT_MARK;
+        }
         Self {
             registration,
             interval,
@@ -226,6 +238,11 @@ impl Lifecycle {
         };
         self.next_at = None;
         self.awaits_response = false;
+    }
+
+    /// Stops the heartbeats without a controlled shutdown.
+    pub(crate) fn stop(&mut self) {
+        self.phase = Phase::ShutDown;
     }
 
     /// Whether the controlled shutdown has ended.

@@ -13,9 +13,14 @@ use std::{
 };
 
 use ottla_config::MetadataLog as MetadataLogConfig;
-use ottla_metadata::{Image, Position, ReplayFault, VersionedRecord};
+use ottla_metadata::{
+    Image, KRAFT_VERSION, MetadataVersion, Position, ReplayFault, VersionedRecord,
+};
 use ottla_protocol::{
-    RecordError, messages::VotersRecord, metadata::MetadataRecord, quorum_state::QuorumStateError,
+    RecordError,
+    messages::{KRaftVersionRecord, VotersRecord},
+    metadata::MetadataRecord,
+    quorum_state::QuorumStateError,
 };
 use ottla_raft::{EpochStart, LogState};
 use ottla_records::{
@@ -29,7 +34,9 @@ use ottla_storage::{
 };
 use ottla_types::{LeaderEpoch, Now, Offset, Saturate, WallMs};
 use ottla_wire::{EncodeError, Reader};
+use tracing::warn;
 
+use super::features;
 use crate::LogCut;
 
 /// Name of the directory of the metadata log's partition.
@@ -44,6 +51,9 @@ const LEAST_AHEAD: u64 = 4 << 20;
 
 /// Disk space that one reservation adds.
 const MOST_AHEAD: u64 = 2 * LEAST_AHEAD;
+
+/// How often the retention of snapshots is applied, in milliseconds.
+const RETENTION_CHECK_MS: u64 = 60_000;
 
 /// Why the metadata log cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -90,6 +100,17 @@ pub enum MetadataLogError {
         "the record at offset {offset} of the metadata log contradicts those before it: {source}"
     )]
     Replay { offset: i64, source: ReplayFault },
+    #[error(
+        "the cluster uses {} level {level}, but this release supports only levels {min} to {max}. Run a release \
+         that supports it",
+        name.escape_debug()
+    )]
+    UnsupportedFeature {
+        name: String,
+        level: i16,
+        min: i16,
+        max: i16,
+    },
 }
 
 impl MetadataLogError {
@@ -121,6 +142,9 @@ pub(crate) struct MetadataLog {
     snapshots: Vec<SnapshotId>,
     bytes_since_snapshot: i64,
     snapshot_due_from: WallMs,
+    retention_checked_at: WallMs,
+    /// The snapshot that expires next, and the time of its last record if it is readable.
+    expiring: Option<(SnapshotId, Option<WallMs>)>,
     /// Voter sets in the newest snapshot and in the log after it, by ascending offset.
     voters: Vec<LoggedVoters>,
     /// Base offset of the segment for which disk space is reserved, and the file size up to which it is.
@@ -190,6 +214,8 @@ impl MetadataLog {
             snapshots,
             bytes_since_snapshot: 0,
             snapshot_due_from: now.wall,
+            retention_checked_at: now.wall,
+            expiring: None,
             voters: Vec::new(),
             allocated: (Offset::NONE, 0),
             cut: recovered.cut,
@@ -234,7 +260,7 @@ impl MetadataLog {
         let bytes = self.fs.read(&self.directory.join(id.file_name()))?;
         let content = snapshot::decode(&bytes)?;
         for (kind, value) in &content.controls {
-            note_voters(&mut self.voters, *kind, value, Offset::NONE);
+            note_control(&mut self.voters, *kind, value, Offset::NONE)?;
         }
         if *id == SnapshotId::BOOTSTRAP {
             return Ok(image); // It has voters only.
@@ -301,7 +327,7 @@ impl MetadataLog {
             let record = record.map_err(framing)?;
             let kind = record.key.and_then(ControlType::parse);
             if let (Some(kind), Some(value)) = (kind, record.value) {
-                note_voters(&mut self.voters, kind, value, record.offset);
+                note_control(&mut self.voters, kind, value, record.offset)?;
             }
         }
         Ok(())
@@ -475,8 +501,8 @@ impl MetadataLog {
         Ok(self.log.flush()?)
     }
 
-    /// Writes a snapshot of `image` if one is due, and deletes old snapshots and segments. Returns whether one
-    /// was due.
+    /// Writes a snapshot of `image` if one is due, and deletes old snapshots and segments. Returns whether the
+    /// snapshots may have changed.
     pub(crate) fn snapshot_if_due(
         &mut self,
         now: Now,
@@ -487,15 +513,23 @@ impl MetadataLog {
             || (self.limits.max_snapshot_interval_ms > 0
                 && self.bytes_since_snapshot > 0
                 && age >= self.limits.max_snapshot_interval_ms);
-        if is_due && !image.in_transaction() {
-            match self.snapshot(now, image) {
-                // The disk is full. The log still has all records, so the next snapshot can wait until it is due.
-                Err(error) if error.is_no_space() => {}
-                outcome => outcome?,
-            }
-            return Ok(true);
+        let outcome = if is_due && !image.in_transaction() {
+            self.snapshot(now, image)
+        } else if now.wall.0.abs_diff(self.retention_checked_at.0) >= RETENTION_CHECK_MS {
+            self.drop_old_snapshots(now)
+        } else {
+            return Ok(false);
+        };
+        match outcome {
+            // The log still has all records, so the next snapshot can wait until it is due.
+            Err(error) if error.is_no_space() => warn!(
+                "Cannot update the metadata snapshots in {}: {error}. Free some space: the node stops when the \
+                 metadata log cannot grow.",
+                self.directory.display()
+            ),
+            outcome => outcome?,
         }
-        Ok(false)
+        Ok(true)
     }
 
     fn snapshot(&mut self, now: Now, image: &Image) -> Result<(), MetadataLogError> {
@@ -530,18 +564,13 @@ impl MetadataLog {
     }
 
     /// Deletes the oldest snapshots, but never the last one, until log and snapshots are within
-    /// `metadata.max.retention.bytes`. The log then starts at the oldest snapshot that is left.
+    /// `metadata.max.retention.bytes` and `metadata.max.retention.ms`. The log then starts at the oldest snapshot that
+    /// is left.
     fn drop_old_snapshots(&mut self, now: Now) -> Result<(), MetadataLogError> {
-        let limit: u64 = self.limits.retention_bytes.max(0).saturate();
-        while self.snapshots.len() > 1 && self.limits.retention_bytes >= 0 {
-            let mut size = self.log.size();
-            for id in &self.snapshots {
-                size = size
-                    .saturating_add(self.fs.metadata(&self.directory.join(id.file_name()))?.len);
-            }
-            if size <= limit {
-                break;
-            }
+        self.retention_checked_at = now.wall;
+        while self.snapshots.len() > 1
+            && (self.is_too_large()? || self.has_expired_snapshot(now.wall))
+        {
             let oldest = self.snapshots.remove(0);
             self.fs
                 .remove_file(&self.directory.join(oldest.file_name()))?;
@@ -552,6 +581,41 @@ impl MetadataLog {
         }
         self.log.delete_pending(now)?;
         Ok(())
+    }
+
+    fn is_too_large(&self) -> Result<bool, MetadataLogError> {
+        let Ok(limit) = u64::try_from(self.limits.retention_bytes) else {
+            return Ok(false);
+        };
+        let mut size = self.log.size();
+        for id in &self.snapshots {
+            size = size.saturating_add(self.fs.metadata(&self.directory.join(id.file_name()))?.len);
+        }
+        Ok(size > limit)
+    }
+
+    /// Whether the oldest snapshot with records is older than `metadata.max.retention.ms`.
+    fn has_expired_snapshot(&mut self, now: WallMs) -> bool {
+        let oldest = self
+            .snapshots
+            .iter()
+            .find(|id| **id != SnapshotId::BOOTSTRAP);
+        let Some(&id) = oldest.filter(|_| self.limits.retention_ms >= 0) else {
+            return false;
+        };
+        if self.expiring.is_none_or(|(known, _)| known != id) {
+            let path = self.directory.join(id.file_name());
+            let read = || -> Result<_, MetadataLogError> {
+                Ok(snapshot::decode(&self.fs.read(&path)?)?.last_contained_timestamp)
+            };
+            let time = read().inspect_err(|error| {
+let path = path.display();
+warn!("Cannot read {path}: {error}. It is kept until metadata.max.retention.bytes is exceeded.");
+});
+            self.expiring = Some((id, time.ok()));
+        }
+        let time = self.expiring.and_then(|(_, time)| time);
+        time.is_some_and(|time| now.0.saturating_sub(time.0) > self.limits.retention_ms)
     }
 }
 
@@ -572,20 +636,42 @@ fn note(known: &mut Vec<LoggedVoters>, voters: LoggedVoters) {
     }
 }
 
-fn note_voters(voters: &mut Vec<LoggedVoters>, kind: ControlType, value: &[u8], offset: Offset) {
-    if kind == ControlType::KraftVoters
-        && let Ok(record) = VotersRecord::decode(&mut Reader::trusted(value), 0)
-    {
-        let record = record.into_owned();
+/// Notes a voter set, and checks a level of `kraft.version`.
+fn note_control(
+    voters: &mut Vec<LoggedVoters>,
+    kind: ControlType,
+    value: &[u8],
+    offset: Offset,
+) -> Result<(), MetadataLogError> {
+    let reader = &mut Reader::trusted(value);
+    let unreadable = |_| MetadataLogError::Framing { offset: offset.0 };
+    if kind == ControlType::KraftVoters {
+        let record = VotersRecord::decode(reader, 0)
+            .map_err(unreadable)?
+            .into_owned();
         note(voters, LoggedVoters { offset, record });
+    } else if kind == ControlType::KraftVersion {
+        let record = KRaftVersionRecord::decode(reader, 0).map_err(unreadable)?;
+        features::check_level(KRAFT_VERSION, record.k_raft_version)?;
     }
+    Ok(())
 }
 
 fn apply(image: &mut Image, at: Position, bytes: &[u8]) -> Result<(), MetadataLogError> {
     let offset = at.offset.0;
     let (record, _) = MetadataRecord::decode(bytes)
         .map_err(|source| MetadataLogError::Record { offset, source })?;
+    // The records that follow a newer metadata version may be unreadable, or have another meaning.
+    if let MetadataRecord::FeatureLevelRecord(feature) = &record
+        && feature.name == MetadataVersion::FEATURE
+        && feature.feature_level > MetadataVersion::LATEST.0
+    {
+        features::check_level(&feature.name, feature.feature_level)?;
+    }
     image
         .apply(at, &record)
         .map_err(|source| MetadataLogError::Replay { offset, source })
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,6 +1,6 @@
 //! Addresses of the quorum members.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::BrokerConfig;
 use ottla_protocol::messages::VotersRecord;
@@ -73,6 +73,13 @@ impl Members {
             host: host.clone(),
             port: *port,
         })
+    }
+
+    /// All known addresses, for a log line.
+    pub(super) fn describe(&self) -> String {
+        let all: BTreeSet<_> = self.known.values().chain(&self.bootstrap).collect();
+        let text = |it: &Address| format!("{}:{}", it.host.escape_debug(), it.port);
+        all.into_iter().map(text).collect::<Vec<_>>().join(", ")
     }
 
     pub(super) fn address_of(&self, id: BrokerId) -> Option<&Address> {

@@ -14,10 +14,11 @@ use super::{
     MetadataLogError, Quorum, QuorumOutput,
     command::{MetadataReply, RaftCall},
     forwarding::RequestContext,
+    problems::Subject,
     raft_wire::{self, RaftAnswer},
     voter_keys, with_reserve,
 };
-use crate::links::{Purpose, RequestResult};
+use crate::links::{Address, Purpose, RequestResult};
 
 impl Quorum {
     /// Passes a request of another member to `Raft`.
@@ -96,7 +97,7 @@ impl Quorum {
         let limit = u64::try_from(self.controller_config.broker.quorum.request_timeout_ms);
         let limit = Duration::from_millis(limit.unwrap_or(0));
         let outgoing = self.encoder.write(&request);
-        let context = RequestContext::Raft(id, request);
+        let context = RequestContext::Raft(id, request, address.clone());
         let to = (Purpose::Raft, &address);
         self.links.send(now.mono, to, outgoing, context, limit);
     }
@@ -107,6 +108,7 @@ impl Quorum {
         now: Now,
         id: RequestId,
         request: &Request,
+        from: &Address,
         result: &RequestResult,
     ) {
         let input = match result {
@@ -117,9 +119,13 @@ impl Quorum {
                     }
                     self.received = Some((id, received.records));
                     let response = received.response;
+                    self.check_response(now.mono, from, Some(&response));
                     Input::Response { id, response }
                 }
-                None => Input::RequestFailed { id },
+                None => {
+                    self.check_response(now.mono, from, None);
+                    Input::RequestFailed { id }
+                }
             },
             // The voter is too old for pre-votes.
             RequestResult::Unsupported if matches!(request, Request::Vote(_)) => Input::Response {
@@ -133,7 +139,11 @@ impl Quorum {
                     granted: false,
                 },
             },
-            RequestResult::Unsupported | RequestResult::Failed => Input::RequestFailed { id },
+            RequestResult::Unsupported => {
+                self.check_response(now.mono, from, None);
+                Input::RequestFailed { id }
+            }
+            RequestResult::Failed => Input::RequestFailed { id },
         };
         self.raft.handle(now.mono, input);
     }
@@ -173,6 +183,12 @@ impl Quorum {
         }
         if !has_any {
             self.raft.handle(now.mono, Input::AppendRefused { id });
+            self.problems.report(now.mono, Subject::FetchedRecords, || format!(
+                    "The metadata records fetched at offset {} are corrupt or out of order. If this lasts, check \
+                     the disk of the active controller, and stop it so that another one takes over.",
+self.log.log().log_end_offset()));
+        } else if self.problems.end(&Subject::FetchedRecords) {
+            tracing::info!("Fetched metadata records are appended again.");
         }
         Ok(())
     }

@@ -1,0 +1,98 @@
+//! Log lines of the active controller about its decisions: fenced brokers, offline partitions, unclean elections.
+
+use ottla_metadata::{Image, topic_changes};
+use ottla_types::BrokerId;
+use tracing::{info, warn};
+
+use crate::summary::Summary;
+
+/// Logs the effects of one decision. `was_requested` is false if a timer of the controller has caused it.
+pub(super) fn log_decision(old: &Image, new: &Image, was_requested: bool) {
+    log_brokers(old, new, was_requested);
+    log_partitions(old, new);
+}
+
+fn log_brokers(old: &Image, new: &Image, was_requested: bool) {
+    for broker in new.cluster().brokers() {
+        let (id, epoch) = (broker.id, broker.epoch);
+        let before = old.cluster().broker(id).filter(|it| it.epoch == epoch);
+        match (before.map(|it| it.fenced), broker.fenced) {
+            (None, _) => info!("Registered broker {id} with epoch {epoch}."),
+            (Some(true), false) => {
+                info!("Unfenced broker {id}: it sends heartbeats and has the current metadata.")
+            }
+            (Some(false), true) if was_requested => info!("Fenced broker {id} at its own request."),
+            (Some(false), true) => warn!(
+                "Fencing broker {id} because its session has timed out or its connection was lost. A fenced broker \
+                 leads no partitions. Check that it is running and can reach this controller."
+            ),
+            (Some(_), _) => {}
+        }
+    }
+    for broker in old.cluster().brokers() {
+        if new.cluster().broker(broker.id).is_none() {
+            info!("Unregistered broker {}.", broker.id);
+        }
+    }
+}
+
+fn log_partitions(old: &Image, new: &Image) {
+    let is_restarting = |id: BrokerId| {
+        let both = old.cluster().broker(id).zip(new.cluster().broker(id));
+        both.is_some_and(|(old, new)| new.in_controlled_shutdown || new.epoch != old.epoch)
+    };
+    let [mut stopped, mut offline, mut online, mut unclean]: [Summary; 4] = Default::default();
+    for (topic, index) in topic_changes(old, new).changed {
+        let (Some(before), Some(after)) = (
+            old.topics().partition(topic.id, index),
+            topic.partition(index),
+        ) else {
+            continue;
+        };
+        let may_lack_records = |id| {
+            before.replicas.len() > 1
+                && !before.isr.contains(&id)
+                && !before.eligible_leader_replicas.contains(&id)
+        };
+        let name = &topic.name;
+        match (before.leader, after.leader) {
+            (Some(id), None) => {
+                let summary = if is_restarting(id) {
+                    &mut stopped
+                } else {
+                    &mut offline
+                };
+                summary.add(format_args!("{name}-{index} last led by broker {id}"));
+            }
+            // A reassignment can add a replica to the ISR and elect it in one step, but then the leader was alive.
+            (former, Some(id))
+                if may_lack_records(id)
+                    && former.is_none_or(|former| {
+                        after.replicas.contains(&former) && !after.isr.contains(&former)
+                    }) =>
+            {
+                unclean.add(format_args!("{name}-{index} now led by broker {id}"));
+            }
+            (None, Some(_)) => online.add(format_args!("{name}-{index}")),
+            _ => {}
+        }
+    }
+    if let Some(count) = stopped.count() {
+        info!("{count} partition(s) are offline until their broker has restarted ({stopped}).");
+    }
+    if let Some(count) = offline.count() {
+        warn!(
+            "{count} partition(s) are offline ({offline}): no in-sync replica is available. Bring the last leader \
+             back, or accept a loss of records with kafka-leader-election.sh --election-type unclean."
+        );
+    }
+    if let Some(count) = unclean.count() {
+        warn!(
+            "Unclean leader election in {count} partition(s) ({unclean}): no in-sync replica was available. They are \
+             online, but committed records may be lost."
+        );
+    }
+    if let Some(count) = online.count() {
+        info!("{count} partition(s) are online again ({online}).");
+    }
+}

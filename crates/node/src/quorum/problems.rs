@@ -1,0 +1,232 @@
+//! Log lines about lasting problems between this node and the metadata quorum.
+//!
+//! A problem is logged when it begins, once a minute while it lasts, and when it ends.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use ottla_metadata::{Image, Refusal};
+use ottla_raft::Response;
+use ottla_types::{BrokerId, ErrorCode, Mono};
+use tracing::{info, warn};
+
+use super::{Quorum, timing};
+use crate::links::Address;
+
+const REPEAT: Duration = Duration::from_secs(60);
+/// The most problems that are remembered. Other nodes choose their ids and addresses.
+const MAX_PROBLEMS: usize = 1024;
+
+/// The subject of a problem. Those that best explain a failed start come first.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Subject {
+    Registration,
+    Member(Address),
+    Leader,
+    FetchedRecords,
+    Heartbeat,
+    Fenced,
+    VoterDirectory,
+    ControllerRegistration,
+    /// The registration of another broker with this controller.
+    Broker(BrokerId),
+}
+
+/// The current problems, each with its last line and the time of that.
+#[derive(Debug, Default)]
+pub(super) struct Problems(BTreeMap<Subject, (String, Mono)>);
+
+impl Problems {
+    pub(super) fn report(&mut self, now: Mono, subject: Subject, line: impl FnOnce() -> String) {
+        if self
+            .0
+            .get(&subject)
+            .is_none_or(|(_, at)| now >= *at + REPEAT)
+        {
+            let line = line();
+            warn!("{line}");
+            self.0.insert(subject, (line, now));
+            if self.0.len() > MAX_PROBLEMS {
+                self.0.pop_last();
+            }
+        }
+    }
+
+    /// Ends a problem. Returns whether it was reported.
+    pub(super) fn end(&mut self, subject: &Subject) -> bool {
+        self.0.remove(subject).is_some()
+    }
+}
+
+impl Quorum {
+    /// The most fundamental of the current problems with the quorum, as it was logged.
+    #[must_use]
+    pub fn problem(&self) -> Option<&str> {
+        self.problems.0.values().next().map(|(line, _)| &**line)
+    }
+
+    /// Reports that there is no leader, once that lasts longer than a failover.
+    pub(super) fn check_leader(&mut self, now: Mono) {
+        if self.raft.is_leader() {
+            self.leader_seen(now);
+        }
+        let timing = timing(&self.controller_config.broker);
+        let silence = now.since(*self.leader_seen_at.get_or_insert(now));
+        if silence > timing.fetch_timeout + timing.election_timeout * 2
+            && self.shutdown_limit.is_none()
+        {
+            self.problems.report(now, Subject::Leader, || {
+                format!(
+                    "No leader of the metadata quorum has been reachable for {} s: without an active controller, \
+                     brokers cannot register, and leaders and topics cannot change. A majority of the voters must \
+                     run and reach each other; check the controllers at {}.",
+                    silence.as_secs(),
+                    self.members.describe()
+                )
+            });
+        }
+    }
+
+    fn leader_seen(&mut self, now: Mono) {
+        self.leader_seen_at = Some(now);
+        if self.problems.end(&Subject::Leader) {
+            info!("The metadata quorum has a reachable leader again.");
+        }
+    }
+
+    /// Reports that the voters have this node with another directory id, as after the replacement of its disk.
+    pub(super) fn check_voter_directory(&mut self, now: Mono) {
+        let local = self.raft.local();
+        if self.raft.is_voter() {
+            if self.problems.end(&Subject::VoterDirectory) {
+                info!("This node is a voter of the metadata quorum again.");
+            }
+        } else if self.has_caught_up
+            && let Some(old) = self.raft.voters().iter().find(|voter| voter.id == local.id)
+        {
+            self.problems.report(now, Subject::VoterDirectory, || {
+                format!(
+                    "This node cannot vote: voter {} has the directory id {}, but the metadata log directory now has \
+                     {}. Run kafka-metadata-quorum.sh remove-controller for the old id, then add-controller.",
+                    local.id, old.directory, local.directory
+                )
+            });
+        }
+    }
+
+    /// Notes the response of a quorum member; `None` if it does not support the request, or has sent a malformed one.
+    pub(super) fn check_response(
+        &mut self,
+        now: Mono,
+        from: &Address,
+        response: Option<&Response>,
+    ) {
+        let error = response.map_or(ErrorCode::UNSUPPORTED_VERSION, |it| it.outcome().error);
+        if error.is_none()
+            && matches!(
+                response,
+                Some(Response::Fetch(_) | Response::FetchSnapshot(_))
+            )
+        {
+            self.leader_seen(now);
+        }
+        let (subject, host, port) = (
+            Subject::Member(from.clone()),
+            from.host.escape_debug(),
+            from.port,
+        );
+        let remedy = match error {
+            ErrorCode::INCONSISTENT_CLUSTER_ID => OTHER_CLUSTER,
+            ErrorCode::INVALID_VOTER_KEY => {
+                "It has another node id or directory id than the voter at this address. If its disk was replaced, run \
+                 kafka-metadata-quorum.sh remove-controller, then add-controller."
+            }
+            ErrorCode::CLUSTER_AUTHORIZATION_FAILED => NOT_AUTHORIZED,
+            ErrorCode::UNSUPPORTED_VERSION
+            | ErrorCode::UNKNOWN_TOPIC_ID
+            | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => {
+                "Check that this is the address of a controller listener."
+            }
+            // The other errors are a normal part of elections.
+            _ => {
+                if self.problems.end(&subject) {
+                    info!("The node at {host}:{port} accepts quorum requests again.");
+                }
+                return;
+            }
+        };
+        let cluster = &self.controller_config.cluster_id;
+        self.problems.report(now, subject, || {
+            format!("The node at {host}:{port} refuses quorum requests of cluster {cluster} with {error:?}. {remedy}")
+        });
+    }
+
+    /// Reports that `image`, the next committed one, fences this running broker, or unfences it again.
+    pub(super) fn check_fencing(&mut self, now: Mono, image: &Image) {
+        let id = self.controller_config.node_id();
+        let (Some(old), Some(new)) = (
+            self.committed.cluster().broker(id),
+            image.cluster().broker(id),
+        ) else {
+            return;
+        };
+        let is_running = self.lifecycle.is_some() && self.is_running();
+        if new.fenced && !old.fenced && is_running {
+            self.problems.report(now, Subject::Fenced, || {
+                "The controller has fenced this broker, whose heartbeats did not arrive in time: it leads no \
+                 partitions. Check the network to the controller, and whether this process was paused."
+                    .to_owned()
+            });
+        } else if !new.fenced && self.problems.end(&Subject::Fenced) {
+            info!("This broker is no longer fenced.");
+        }
+    }
+}
+
+const OTHER_CLUSTER: &str = "The nodes have different cluster ids: correct the controller addresses, or format the \
+                             new node with the cluster id of the others.";
+const NOT_AUTHORIZED: &str = "Grant this node ClusterAction on the cluster.";
+
+/// The error, its message if there is one, and the remedy.
+pub(super) fn explain(refusal: &Refusal) -> String {
+    let remedy = match refusal.code {
+        ErrorCode::DUPLICATE_BROKER_REGISTRATION => {
+            "Another process uses this node.id: give each node its own. After a crash, this ends within \
+             broker.session.timeout.ms."
+        }
+        ErrorCode::INCONSISTENT_CLUSTER_ID => OTHER_CLUSTER,
+        ErrorCode::CLUSTER_AUTHORIZATION_FAILED => NOT_AUTHORIZED,
+        ErrorCode::UNSUPPORTED_VERSION => {
+            "Run a release that supports the feature levels of the cluster."
+        }
+        ErrorCode::INVALID_REGISTRATION => {
+            "Check that no log directory is a copy of another broker's."
+        }
+        ErrorCode::STALE_BROKER_EPOCH | ErrorCode::BROKER_ID_NOT_REGISTERED => {
+            "The broker was unregistered, or another process uses its node.id. It registers again."
+        }
+        _ => "See the log of the active controller.",
+    };
+    match &refusal.message {
+        Some(message) => format!("{:?} ({message:?}). {remedy}", refusal.code),
+        None => format!("{:?}. {remedy}", refusal.code),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_problem_is_logged_once_a_minute_and_ends_once() {
+        let (mut problems, mut logged) = (Problems::default(), Vec::new());
+        for second in 0..130 {
+            problems.report(Mono::from_ms(second * 1000), Subject::Leader, || {
+                logged.push(second);
+                String::new()
+            });
+        }
+        assert_eq!(logged, [0, 60, 120]);
+        assert!(problems.end(&Subject::Leader));
+        assert!(!problems.end(&Subject::Leader));
+    }
+}
