@@ -241,7 +241,7 @@ impl Image {
             R::RemoveUserScramCredentialRecord(r) => Arc::make_mut(&mut self.scram).remove(r)?,
             R::DelegationTokenRecord(r) => Arc::make_mut(&mut self.delegation_tokens).put(r),
             R::RemoveDelegationTokenRecord(r) => {
-                Arc::make_mut(&mut self.delegation_tokens).remove(r)?;
+                Arc::make_mut(&mut self.delegation_tokens).remove(r);
             }
             // The first three are handled before; the migration from ZooKeeper is over.
             R::BeginTransactionRecord(_)

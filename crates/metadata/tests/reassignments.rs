@@ -146,3 +146,22 @@ fn a_partition_is_moved_to_known_brokers_only() {
         assert_eq!(reassign(&mut world, Some(wrong)), refused, "{wrong:?}");
     }
 }
+
+#[test]
+fn a_refused_change_of_the_replication_factor_names_both() {
+    let mut world = world();
+    assert_eq!(reassign(&mut world, Some(&[1, 2, 3])), Ok(()));
+    let command = ReassignPartitions {
+        topics: vec![(
+            "t".to_owned(),
+            vec![(PartitionIndex(0), Some(ids(&[1, 2])))],
+        )],
+        allows_other_factor: false,
+    };
+    let (_, mut outcomes) = world.decide(command).reply.pop().unwrap();
+    let refusal = outcomes.pop().unwrap().1.unwrap_err();
+    assert_eq!(
+        refusal.message.unwrap(),
+        "The replication factor is changed from 3 to 2"
+    );
+}

@@ -101,22 +101,27 @@ impl Controller {
         }
         draft.extend(bootstrap.records().iter().cloned());
         if bootstrap.level(ELR_VERSION) >= 1 {
-            // Eligible leader replicas depend on it, so it must be the same on every controller.
-            let min_isr = self
-                .config
-                .broker
-                .text(MIN_ISR)
-                .unwrap_or_else(|| "1".to_owned());
-            draft.push(config_record(
-                ConfigKind::BROKER,
-                "",
-                MIN_ISR,
-                Some(&min_isr),
-            ));
+            self.unify_min_isr(draft);
         }
         if in_transaction {
             let record = EndTransactionRecord::default();
             draft.push(plain(MetadataRecord::EndTransactionRecord(record)));
+        }
+    }
+
+    /// Sets `min.insync.replicas` for the cluster, and removes the values of single brokers. Eligible leader replicas are
+    /// safe only if all controllers and brokers use the same value.
+    pub(super) fn unify_min_isr(&self, draft: &mut Draft) {
+        let configs = self.image.configs();
+        if configs.value(ConfigKind::BROKER, "", MIN_ISR).is_none() {
+            let min_isr = self.config.broker.text(MIN_ISR);
+            let min_isr = min_isr.as_deref().or(Some("1"));
+            draft.push(config_record(ConfigKind::BROKER, "", MIN_ISR, min_isr));
+        }
+        for (broker, config) in configs.resources(ConfigKind::BROKER) {
+            if !broker.is_empty() && config.contains_key(MIN_ISR) {
+                draft.push(config_record(ConfigKind::BROKER, broker, MIN_ISR, None));
+            }
         }
     }
 

@@ -64,8 +64,14 @@ impl Controller {
             None => revert(partition, original)?,
             Some(target) => {
                 self.check_assignment(target, None)?;
-                if !allows_other_factor && target.len() != original.len() {
-                    let message = "The replication factor is changed.";
+                // During a reassignment, the replication factor is that of its target.
+                let is_kept = |id: &&BrokerId| !partition.removing_replicas.contains(id);
+                let (from, to) = (
+                    partition.replicas.iter().filter(is_kept).count(),
+                    target.len(),
+                );
+                if !allows_other_factor && from != to {
+                    let message = format!("The replication factor is changed from {from} to {to}");
                     return Err(Refusal::new(ErrorCode::INVALID_REPLICATION_FACTOR, message));
                 }
                 move_to(partition, &original, target)

@@ -6,8 +6,8 @@ use ottla_types::ErrorCode;
 
 use super::{Command, Controller, Draft};
 use crate::{
-    Feature, KRAFT_VERSION, LevelRange, MetadataVersion, Refusal, bootstrap::feature_level,
-    supported_features,
+    ELR_VERSION, Feature, KRAFT_VERSION, LevelRange, MetadataVersion, Refusal,
+    bootstrap::feature_level, supported_features,
 };
 
 /// Finalizes new levels of features. If one update is refused, none is made.
@@ -81,6 +81,10 @@ impl Command for UpdateFeatures {
             update.name != KRAFT_VERSION && update.level != finalized.level(&update.name)
         });
         if !self.validate_only {
+            let enables_elr = |it: &FeatureUpdate| it.name == ELR_VERSION && it.level > 0;
+            if self.updates.iter().any(enables_elr) {
+                controller.unify_min_isr(draft);
+            }
             draft.extend(changed.map(|update| feature_level((update.name.clone(), update.level))));
         }
         Ok(())

@@ -229,13 +229,9 @@ impl DelegationTokens {
         self.tokens.insert(record.token_id.to_string(), token);
     }
 
-    pub(super) fn remove(
-        &mut self,
-        record: &RemoveDelegationTokenRecord<'_>,
-    ) -> Result<(), ReplayFault> {
-        let removed = self.tokens.remove(&*record.token_id);
-        let unknown = || ReplayFault::UnknownDelegationToken(record.token_id.to_string());
-        removed.map(drop).ok_or_else(unknown)
+    /// The token may be gone already: Apache Kafka's controller can write a removal twice.
+    pub(super) fn remove(&mut self, record: &RemoveDelegationTokenRecord<'_>) {
+        self.tokens.remove(&*record.token_id);
     }
 
     pub(super) fn write_snapshot(&self, out: &mut Vec<VersionedRecord>) {
