@@ -10,9 +10,8 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use ottla_types::{ErrorCode, Now, Offset, RequestToken, Saturate};
-use regex::Regex;
 
-use super::{Change, change::ConsumerChange, edit::Edit, state::MatchedTopics};
+use super::{Change, change::ConsumerChange, edit::Edit, re2::compile, state::MatchedTopics};
 use crate::{
     coordinator::Coordinator,
     journal::Continuation,
@@ -52,7 +51,10 @@ impl RegexJob {
         let matches = self.regexes.iter().map(|regex| {
             let compiled = compile(regex).ok();
             let names = self.topics.names().filter(|name| {
-                compiled.as_ref().is_some_and(|regex| regex.is_match(name)) && may_describe(name)
+                compiled
+                    .as_ref()
+                    .is_some_and(|regex| regex.is_match(name.as_bytes()))
+                    && may_describe(name)
             });
             (Arc::clone(regex), names.map(Arc::clone).collect())
         });
@@ -156,63 +158,5 @@ pub(super) fn check(regex: &str) -> Result<(), Refusal> {
     })
 }
 
-/// Compiles an expression that has to match the whole name of a topic. Its syntax is that of RE2, which the
-/// `regex` crate shares, but for quoted text.
-fn compile(regex: &str) -> Result<Regex, regex::Error> {
-    let regex = unquote(regex);
-    // On its own first: `a)(b` would be valid between the parentheses.
-    Regex::new(&regex)?;
-    Regex::new(&format!(r"\A(?:{regex})\z"))
-}
-
-/// Writes `\Q...\E`, which stands for the text in between, with escapes instead.
-fn unquote(regex: &str) -> String {
-    let mut plain = String::new();
-    let mut rest = regex;
-    while let Some(at) = rest.find('\\') {
-        plain.push_str(&rest[..at]);
-        let escaped = &rest[at + 1..];
-        if let Some(quoted) = escaped.strip_prefix('Q') {
-            let (text, after) = quoted.split_once(r"\E").unwrap_or((quoted, ""));
-            plain.push_str(&regex::escape(text));
-            rest = after;
-        } else {
-            let length = escaped.chars().next().map_or(0, char::len_utf8);
-            plain.push_str(&rest[at..=at + length]);
-            rest = &escaped[length..];
-        }
-    }
-    plain + rest
-}
-
 /// Least time between two jobs of a group, as in Apache Kafka.
 const RUNS_APART: Duration = Duration::from_secs(10);
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn matches(regex: &str, name: &str) -> bool {
-        compile(regex).unwrap().is_match(name)
-    }
-
-    #[test]
-    fn the_whole_name_must_match() {
-        assert!(matches("a|bc", "a") && matches("a|bc", "bc"));
-        assert!(!matches("a|bc", "abc") && !matches("a|bc", "ac"));
-    }
-
-    #[test]
-    fn quoted_text_stands_for_itself() {
-        assert!(matches(r"\Qa.b\E-.*", "a.b-1") && !matches(r"\Qa.b\E-.*", "axb-1"));
-        assert!(matches(r"x\Q.\", r"x.\") && matches(r"\\Q", r"\Q"));
-        assert_eq!(unquote("\\"), "\\");
-    }
-
-    #[test]
-    fn look_ahead_and_unbalanced_parentheses_are_refused() {
-        for regex in ["(?=t)t.*", "a)(b", "[", "\\"] {
-            assert!(check(regex).is_err(), "{regex}");
-        }
-    }
-}
