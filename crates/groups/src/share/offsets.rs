@@ -36,6 +36,7 @@ use crate::{
 
 /// Printed by Apache Kafka's tools.
 const NOTHING_STORED: &str = "There is no offset information to delete.";
+const UNKNOWN_TOPIC: &str = "This server does not host this topic-partition.";
 
 impl Coordinator {
     /// Says which partitions to describe. Unknown groups and topics are no error, as in Apache Kafka.
@@ -161,7 +162,7 @@ impl Coordinator {
     fn check_idle(&self, id: &str) -> Result<(), Refusal> {
         let group = self.share_groups.get(id);
         let Some(group) = group.filter(|_| self.kind(id) == GroupKind::Share) else {
-            let message = format!("there is no share group {id}");
+            let message = format!("Group {id} not found.");
             return Err(Refusal::new(ErrorCode::GROUP_ID_NOT_FOUND, message));
         };
         if !group.latest().members.is_empty() {
@@ -218,6 +219,8 @@ impl Coordinator {
             deleted.extend(partitions.copied());
             let (error_code, error_message) = if deleted.len() > count {
                 (ErrorCode::NONE, None)
+            } else if known.is_none() {
+                (ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, Some(UNKNOWN_TOPIC))
             } else {
                 (ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, Some(NOTHING_STORED))
             };
