@@ -154,7 +154,7 @@ impl PeerClient for Messenger {
     fn receive(&mut self, now: Now, message: Message) {
         match message.0 {
             Content::Question(question) => self.questions.add(now.mono, question),
-            Content::Markers(order) => self.markers.add(order),
+            Content::Markers(order) => self.markers.add(now.mono, order),
             Content::ShareState(request) => self.share_states.add(now.mono, request),
             Content::EndOffset(question) => self.end_offsets.0.push(question),
         }
@@ -218,7 +218,7 @@ impl PeerClient for Messenger {
 
     fn next_deadline(&self) -> Option<Mono> {
         let queued = self.questions.deadlines().chain(self.markers.deadlines());
-        let queued = queued.chain(self.share_states.deadlines());
+        let queued = queued.chain(self.share_states.next_deadline());
         // Those in the past wait for a response.
         let queued = queued.filter(|at| *at > self.checked_at);
         queued.chain(self.links.next_deadline()).min()

@@ -7,6 +7,7 @@
 //! Q2  a fetch registers with the share partition before it looks for records, so that it misses no change
 //! Q3  the lock of a share partition is never held while the log is read, since the disk may be slow
 
+mod index;
 mod settings;
 
 use std::{
@@ -34,12 +35,13 @@ use crate::{
     partition::{OffsetQuery, Partition, ReadBound, SharedRead},
 };
 
+use index::ShareIndex;
 pub(crate) use settings::SharePartitionSettings;
 
 /// The share partitions of this node.
 #[derive(Debug)]
 pub(crate) struct SharePartitions {
-    partitions: Mutex<BTreeMap<SharePartitionKey, Arc<SharedPartition>>>,
+    partitions: Mutex<ShareIndex>,
     sessions: Mutex<ShareSessions>,
     acknowledgements: Mutex<Acknowledgements>,
     /// When the first lock of a record lapses, as [`Mono`]; [`NO_DEADLINE`] for never.
@@ -110,17 +112,15 @@ impl SharePartitions {
     }
 
     fn get(&self, key: &SharePartitionKey) -> Option<Arc<SharedPartition>> {
-        self.partitions.lock().get(key).cloned()
+        self.partitions.lock().get(key)
     }
 
     fn all(&self) -> Vec<Arc<SharedPartition>> {
-        self.partitions.lock().values().cloned().collect()
+        self.partitions.lock().all()
     }
 
     fn of_group(&self, group: &Arc<str>) -> Vec<Arc<SharedPartition>> {
-        let mut all = self.all();
-        all.retain(|shared| shared.key.group == *group);
-        all
+        self.partitions.lock().of_group(group)
     }
 
     /// The outcome of an acknowledgement, once it is known.
@@ -144,7 +144,7 @@ impl SharePartitions {
 
     /// Takes a share partition out of service, since its state must be read again.
     fn remove(&self, shared: &Arc<SharedPartition>) {
-        remove_from(&mut self.partitions.lock(), shared);
+        self.partitions.lock().remove(shared);
     }
 
     /// Carries out what a state machine orders. Called with the lock of the share partition.
@@ -213,17 +213,18 @@ impl SharePartitions {
 
     /// To be called when a partition was removed from this node.
     pub(crate) fn partition_removed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
-        let all = self.all().into_iter();
-        for shared in all.filter(|shared| Arc::ptr_eq(&shared.partition, partition)) {
+        let of_partition = self.partitions.lock().of_partition(partition);
+        for shared in of_partition {
             self.close(&shared, out);
         }
     }
 
     /// To be called when the leader or the leader epoch of a partition has changed (Q1).
     pub(crate) fn role_changed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
-        for shared in self.all() {
+        let of_partition = self.partitions.lock().of_partition(partition);
+        for shared in of_partition {
             let is_served = partition.is_led() && partition.leader_epoch() == shared.leader_epoch;
-            if Arc::ptr_eq(&shared.partition, partition) && !is_served {
+            if !is_served {
                 self.close(&shared, out);
             }
         }
@@ -249,7 +250,7 @@ impl SharePartitions {
         // A session that begins now looks for the share partition afterwards, and does not find it.
         let mut partitions = self.partitions.lock();
         if !self.sessions.lock().has_sessions(&shared.key.group) {
-            remove_from(&mut partitions, shared);
+            partitions.remove(shared);
         }
     }
 
@@ -348,11 +349,7 @@ impl Node {
                 waiting: Vec::new(),
             }),
         });
-        let other = {
-            let mut partitions = shares.partitions.lock();
-            let place = partitions.entry(key.clone());
-            Arc::clone(place.or_insert_with(|| Arc::clone(&shared)))
-        };
+        let other = shares.partitions.lock().get_or_insert(&shared);
         if !Arc::ptr_eq(&other, &shared) {
             // Another request was faster.
             return other;
@@ -545,20 +542,15 @@ impl Acquired {
         let mut places = read.batches.iter().filter(|(batch, _)| belongs(batch));
         let begin = places.next().map_or(0..0, |(_, place)| place.clone());
         let end = places.next_back().map_or(begin.end, |(_, place)| place.end);
+        let mut records = read.data.slice(begin.start..end);
+        if records.len() < read.data.len() / 2 {
+            // The response would keep the whole read in memory, but count only this part.
+            records = records.to_vec().into();
+        }
         Self {
-            records: read.data.slice(begin.start..end).into(),
+            records: records.into(),
             ranges,
         }
-    }
-}
-
-fn remove_from(
-    partitions: &mut BTreeMap<SharePartitionKey, Arc<SharedPartition>>,
-    shared: &Arc<SharedPartition>,
-) {
-    let is_same = |known: &Arc<SharedPartition>| Arc::ptr_eq(known, shared);
-    if partitions.get(&shared.key).is_some_and(is_same) {
-        partitions.remove(&shared.key);
     }
 }
 

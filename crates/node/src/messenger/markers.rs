@@ -13,7 +13,7 @@ use ottla_protocol::messages::{
 };
 use ottla_transactions::{Markers, Producer};
 use ottla_types::{BrokerId, ErrorCode, Mono, PartitionIndex, TopicPartition};
-use tracing::warn;
+use tracing::{info, warn};
 
 use super::questions::by_topic;
 use crate::{
@@ -21,10 +21,14 @@ use crate::{
     links::{OutgoingRequest, RequestResult},
     node::Node,
     output::Output,
+    summary::Summary,
 };
 
 /// Pause before a marker is sent again.
 const PAUSE: Duration = Duration::from_millis(100);
+
+/// Time after which a transaction without all its markers is reported.
+const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The order of a transaction coordinator to write the markers of a transaction.
 #[derive(Clone, Debug)]
@@ -53,6 +57,9 @@ struct Ending {
     order: MarkerOrder,
     /// The partitions without a marker, and when it can be sent; `None` while it is in an unanswered request.
     missing: BTreeMap<TopicPartition, Option<Mono>>,
+    /// When the missing markers are reported; `None` once they were.
+    report_at: Option<Mono>,
+    last_error: ErrorCode,
 }
 
 /// The transactions that are being ended.
@@ -69,12 +76,20 @@ enum Destination {
 }
 
 impl MarkerQueue {
-    pub(super) fn add(&mut self, order: MarkerOrder) {
+    pub(super) fn add(&mut self, now: Mono, order: MarkerOrder) {
         let partitions = order.markers.partitions.iter();
         let missing = partitions.map(|partition| (partition.clone(), Some(Mono(0))));
         let missing = missing.collect();
         let key = (order.coordinator.index, Arc::clone(&order.transactional_id));
-        self.0.insert(key, Ending { order, missing });
+        self.0.insert(
+            key,
+            Ending {
+                order,
+                missing,
+                report_at: Some(now + PATIENCE),
+                last_error: ErrorCode::REQUEST_TIMED_OUT,
+            },
+        );
     }
 
     pub(super) fn deadlines(&self) -> impl Iterator<Item = Mono> {
@@ -100,6 +115,7 @@ impl MarkerQueue {
             .retain(|_, ending| coordinators.has(ending.order.coordinator));
         let mut producers = BTreeSet::new();
         for (key, ending) in &mut self.0 {
+            ending.report_if_late(now);
             let mut of_leaders: BTreeMap<BrokerId, Vec<TopicPartition>> = BTreeMap::new();
             let mut deleted = Vec::new();
             for (partition, not_before) in &mut ending.missing {
@@ -115,7 +131,10 @@ impl MarkerQueue {
                             .or_default()
                             .push(partition.clone());
                     }
-                    Destination::Nobody => *not_before = Some(now + PAUSE),
+                    Destination::Nobody => {
+                        *not_before = Some(now + PAUSE);
+                        ending.last_error = ErrorCode::LEADER_NOT_AVAILABLE;
+                    }
                     Destination::Deleted => deleted.push(partition.clone()),
                 }
             }
@@ -191,7 +210,10 @@ impl MarkerQueue {
                         );
                         is_refused = true;
                     }
-                    _ => failed.push(partition),
+                    code => {
+                        ending.last_error = code;
+                        failed.push(partition);
+                    }
                 }
             }
             ending.send_later(&failed, now + PAUSE);
@@ -205,6 +227,18 @@ impl MarkerQueue {
 }
 
 impl Ending {
+    fn report_if_late(&mut self, now: Mono) {
+        if self.report_at.take_if(|at| *at <= now).is_some() {
+            warn!(
+                "The transaction of {:?} cannot end: its markers are not written to {} ({}). read_committed \
+                 consumers wait meanwhile. Check that these partitions have leaders and enough in-sync replicas.",
+                self.order.transactional_id,
+                Summary::from_iter(self.missing.keys()),
+                self.last_error
+            );
+        }
+    }
+
     fn send_later(&mut self, partitions: &[TopicPartition], at: Mono) {
         for partition in partitions {
             if let Some(not_before) = self.missing.get_mut(partition) {
@@ -220,6 +254,12 @@ impl Ending {
         }
         for partition in &partitions {
             self.missing.remove(partition);
+        }
+        if self.missing.is_empty() && self.report_at.is_none() {
+            info!(
+                "The transaction of {:?} has all its markers now.",
+                self.order.transactional_id
+            );
         }
         let event = MarkersWritten {
             transactional_id: Arc::clone(&self.order.transactional_id),

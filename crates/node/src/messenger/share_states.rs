@@ -3,12 +3,13 @@
 //! Spec: KIP-932.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
-    mem::{Discriminant, discriminant},
+    collections::{BTreeMap, VecDeque, btree_map::Entry},
+    mem::discriminant,
     sync::Arc,
     time::Duration,
 };
 
+use ottla_metadata::Topic;
 use ottla_protocol::messages::{
     DeleteShareGroupStateRequest, DeleteShareGroupStateResponse, InitializeShareGroupStateRequest,
     InitializeShareGroupStateResponse, ReadShareGroupStateRequest, ReadShareGroupStateResponse,
@@ -23,6 +24,7 @@ use ottla_shares::{
     StoredState,
 };
 use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Mono, Offset, TopicId};
+use tracing::warn;
 
 use super::gathered::Gathered;
 use crate::{
@@ -91,83 +93,94 @@ type Place = (BrokerId, Arc<str>);
 /// Each group has one request at a time on its way to a broker, so that a slow coordinator delays no other group.
 #[derive(Debug, Default)]
 pub(super) struct StateQueue {
-    /// Those that are not sent yet, or have to be sent again.
-    queued: Vec<Queued>,
-    busy: BTreeSet<Place>,
-    /// The share partitions of the requests on their way.
-    sent: BTreeSet<SharePartitionKey>,
+    /// Requests to route, by the time of their next attempt.
+    scheduled: BTreeMap<Mono, Vec<Queued>>,
+    /// The places with an unanswered request, and the requests that wait for its answer.
+    busy: BTreeMap<Place, Vec<Queued>>,
+    /// The share partitions with a request under way, and their later requests in order.
+    successors: BTreeMap<SharePartitionKey, VecDeque<Queued>>,
+    /// The state of `__share_group_state` by which the waiting requests were routed.
+    routed_by: Option<Arc<Topic>>,
+    next_warning: Mono,
 }
 
 impl StateQueue {
     pub(super) fn add(&mut self, now: Mono, asked: StateRequest) {
-        self.queued.push(Queued {
+        let key = asked.request.key().clone();
+        let queued = Queued {
             asked,
             since: now,
             not_before: now,
             pause: FIRST_PAUSE,
-        });
+        };
+        match self.successors.entry(key) {
+            Entry::Occupied(entry) => entry.into_mut().push_back(queued),
+            Entry::Vacant(entry) => {
+                entry.insert(VecDeque::new());
+                self.schedule([queued]);
+            }
+        }
     }
 
-    pub(super) fn deadlines(&self) -> impl Iterator<Item = Mono> {
-        self.queued.iter().map(|queued| queued.not_before)
+    fn schedule(&mut self, requests: impl IntoIterator<Item = Queued>) {
+        for queued in requests {
+            self.scheduled
+                .entry(queued.not_before)
+                .or_default()
+                .push(queued);
+        }
     }
 
-    /// Takes the requests that can be sent now, by the broker of their coordinator. Those that go together are of one kind
-    /// and one group, and each is about another share partition, so that they fit into one Kafka request.
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        self.scheduled.keys().next().copied()
+    }
+
+    /// Takes the requests that can be sent now, by the broker of their coordinator. Each list has requests of one
+    /// kind and group, and becomes one Kafka request.
     pub(super) fn take_due(
         &mut self,
         node: &Node,
         now: Mono,
         out: &mut Vec<Output>,
     ) -> Vec<(BrokerId, Vec<Queued>)> {
-        if self.queued.is_empty() {
+        if self.successors.is_empty() {
             return Vec::new();
         }
         let image = node.image();
-        let mut due: BTreeMap<Place, (Discriminant<Request>, Vec<Queued>)> = BTreeMap::new();
-        // Requests for one share partition keep their order.
-        let mut named = self.sent.clone();
-        for queued in std::mem::take(&mut self.queued) {
-            let request = &queued.asked.request;
-            let key = request.key();
-            if queued.not_before > now || named.contains(key) {
-                named.insert(key.clone());
-                self.queued.push(queued);
-                continue;
-            }
-            let leader = partition_of(&image, key).and_then(|index| {
-                let topic = image.topics().by_name(SHARE_STATE_TOPIC);
-                topic?.partition(index)?.leader
-            });
-            let Some(broker) = leader else {
-                if image.topics().by_name(SHARE_STATE_TOPIC).is_none() {
-                    node.auto_create_topic(SHARE_STATE_TOPIC, out);
+        let topic = image.topics().by_name(SHARE_STATE_TOPIC);
+        if topic.map(Arc::as_ptr) != self.routed_by.as_ref().map(Arc::as_ptr) {
+            self.routed_by = topic.cloned();
+            let waiting: Vec<_> = self.busy.values_mut().flat_map(std::mem::take).collect();
+            self.schedule(waiting);
+        }
+        let mut due: BTreeMap<Place, Vec<Queued>> = BTreeMap::new();
+        while let Some(entry) = self.scheduled.first_entry().filter(|it| *it.key() <= now) {
+            for queued in entry.remove() {
+                let key = queued.asked.request.key();
+                let leader =
+                    partition_of(&image, key).and_then(|index| topic?.partition(index)?.leader);
+                let Some(broker) = leader else {
+                    if topic.is_none() {
+                        node.auto_create_topic(SHARE_STATE_TOPIC, out);
+                    }
+                    self.try_again(node, now, queued, ErrorCode::COORDINATOR_NOT_AVAILABLE, out);
+                    continue;
+                };
+                let place = (broker, Arc::clone(&key.group));
+                match self.busy.get_mut(&place) {
+                    Some(waiting) => waiting.push(queued),
+                    None => due.entry(place).or_default().push(queued),
                 }
-                self.try_again(node, now, queued, UNAVAILABLE, out);
-                continue;
-            };
-            named.insert(key.clone());
-            let place = (broker, Arc::clone(&key.group));
-            let kind = discriminant(request);
-            if self.busy.contains(&place) {
-                self.queued.push(queued);
-                continue;
-            }
-            let (of_due, together) = due.entry(place).or_insert_with(|| (kind, Vec::new()));
-            if *of_due == kind {
-                together.push(queued);
-            } else {
-                self.queued.push(queued);
             }
         }
-        for (place, (_, together)) in &due {
-            self.busy.insert(place.clone());
-            let keys = together.iter().map(|it| it.asked.request.key().clone());
-            self.sent.extend(keys);
-        }
-        let due = due.into_iter();
-        due.map(|((broker, _), (_, together))| (broker, together))
-            .collect()
+        let batch = |(place, requests): (Place, Vec<Queued>)| {
+            let kind = |queued: &Queued| discriminant(&queued.asked.request);
+            let first = requests.first().map(kind);
+            let (sent, waiting) = requests.into_iter().partition(|it| Some(kind(it)) == first);
+            self.busy.insert(place.clone(), waiting);
+            (place.0, sent)
+        };
+        due.into_iter().map(batch).collect()
     }
 
     pub(super) fn on_answer(
@@ -184,44 +197,59 @@ impl StateQueue {
             _ => None,
         };
         if let Some(first) = first {
-            self.busy.remove(&(broker, Arc::clone(&first.key().group)));
+            let waiting = self.busy.remove(&(broker, Arc::clone(&first.key().group)));
+            self.schedule(waiting.into_iter().flatten());
         }
         for queued in sent {
             let key = queued.asked.request.key();
-            self.sent.remove(key);
             let place = (key.topic_id, key.partition.0);
             let reply = replies.as_mut().and_then(|replies| replies.remove(&place));
             match reply.unwrap_or(Reply::Refused(ErrorCode::NETWORK_EXCEPTION)) {
-                reply @ Reply::Refused(
-                    ErrorCode::NETWORK_EXCEPTION
+                Reply::Refused(
+                    code @ (ErrorCode::NETWORK_EXCEPTION
                     | ErrorCode::NOT_COORDINATOR
                     | ErrorCode::COORDINATOR_NOT_AVAILABLE
                     | ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
-                    | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
-                ) => self.try_again(node, now, queued, reply, out),
-                reply => queued.asked.answer(node, reply, out),
+                    | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
+                ) => self.try_again(node, now, queued, code, out),
+                reply => self.finish(node, queued, reply, out),
             }
         }
     }
 
-    /// Queues a request again. If it was tried for long enough, `reply` is the answer.
+    /// Queues a request again. If it was tried for long enough, it fails with `code`.
     fn try_again(
         &mut self,
         node: &Node,
         now: Mono,
         mut queued: Queued,
-        reply: Reply,
+        code: ErrorCode,
         out: &mut Vec<Output>,
     ) {
         if queued.try_later(now) {
-            self.queued.push(queued);
-        } else {
-            queued.asked.answer(node, reply, out);
+            return self.schedule([queued]);
         }
+        if now >= self.next_warning {
+            self.next_warning = now + PATIENCE;
+            warn!(
+                "The state of share group {:?} could not be read or stored for {PATIENCE:?}: {code}. Check that \
+                 {SHARE_STATE_TOPIC} has leaders and enough in-sync replicas.",
+                queued.asked.request.key().group
+            );
+        }
+        self.finish(node, queued, Reply::Refused(code), out);
+    }
+
+    /// Answers a request, and schedules the next one of its share partition.
+    fn finish(&mut self, node: &Node, queued: Queued, reply: Reply, out: &mut Vec<Output>) {
+        let key = queued.asked.request.key();
+        match self.successors.get_mut(key).and_then(VecDeque::pop_front) {
+            Some(next) => self.schedule([next]),
+            None => drop(self.successors.remove(key)),
+        }
+        queued.asked.answer(node, reply, out);
     }
 }
-
-const UNAVAILABLE: Reply = Reply::Refused(ErrorCode::COORDINATOR_NOT_AVAILABLE);
 
 impl Queued {
     /// Sets the time of the next attempt. `false` if there were enough.
