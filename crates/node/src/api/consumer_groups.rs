@@ -13,7 +13,7 @@ use crate::{
     admission::Resource,
     api::{
         groups::ask_one,
-        newer_groups::{admit_member, describe_groups},
+        newer_groups::{Protocol, admit_member, describe_groups},
     },
     call::Call,
     output::Reply,
@@ -21,13 +21,13 @@ use crate::{
 
 pub(crate) fn heartbeat(call: &mut Call<'_>, request: ConsumerGroupHeartbeatRequest<'_>) -> Reply {
     let names = request.subscribed_topic_names.iter().flatten();
-    let group = admit_member(call, "group.version", &request.group_id, names);
+    let group = admit_member(call, Protocol::Consumer, &request.group_id, names);
     let request = GroupRequest::ConsumerGroupHeartbeat(request.into_owned());
     ask_one(call, group, request)
 }
 
 describe_groups! {
-    ConsumerGroupDescribeRequest => ConsumerGroupDescribeResponse, ConsumerGroupDescribe, |group| {
+    Consumer: ConsumerGroupDescribeRequest => ConsumerGroupDescribeResponse, ConsumerGroupDescribe, |group| {
         let topics = group.members.iter().flat_map(|member| {
             let assigned = member.assignment.topic_partitions.iter();
             assigned.chain(&member.target_assignment.topic_partitions)

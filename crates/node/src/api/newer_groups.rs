@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use ottla_config::Value;
 use ottla_types::ErrorCode;
 
 use crate::{
@@ -9,17 +10,44 @@ use crate::{
     call::Call,
 };
 
-/// Checks that the cluster has groups of a kind, by the feature that brings them, and that the client may be a member of
-/// this one and subscribe to these topics.
+/// A group protocol that can be switched off.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Protocol {
+    Consumer,
+    Share,
+    Streams,
+}
+
+impl Protocol {
+    /// Checks the protocol's feature level, and `group.coordinator.rebalance.protocols`. As in Apache Kafka, that
+    /// setting does not apply to share groups.
+    pub(crate) fn check_enabled(self, call: &Call<'_>) -> Result<(), ErrorCode> {
+        let listed = call
+            .node
+            .static_config()
+            .value("group.coordinator.rebalance.protocols");
+        let is_listed = |name| matches!(listed, Some(Value::List(all)) if all.iter().any(|it| it.eq_ignore_ascii_case(name)));
+        let (feature, is_listed) = match self {
+            Self::Consumer => ("group.version", is_listed("consumer")),
+            Self::Share => ("share.version", true),
+            Self::Streams => ("streams.version", is_listed("streams")),
+        };
+        if is_listed && call.node.image().features().level(feature) >= 1 {
+            Ok(())
+        } else {
+            Err(ErrorCode::UNSUPPORTED_VERSION)
+        }
+    }
+}
+
+/// Checks that the protocol is enabled, and that the client may be a member of the group and subscribe to these topics.
 pub(crate) fn admit_member<'t>(
     call: &Call<'_>,
-    feature: &str,
+    protocol: Protocol,
     group: &str,
     topics: impl IntoIterator<Item = &'t Cow<'t, str>>,
 ) -> Result<Admitted<String>, ErrorCode> {
-    if call.node.image().features().level(feature) < 1 {
-        return Err(ErrorCode::UNSUPPORTED_VERSION);
-    }
+    protocol.check_enabled(call)?;
     let group = call.access().group(group.to_owned())?;
     if may_describe_all(call, topics) {
         Ok(group)
@@ -43,7 +71,7 @@ pub(crate) const HIDDEN: &str =
 /// Defines the handler of an API that describes groups of one kind. `$topics` are the topics in the description of
 /// `$group`: a client that may not describe one of them does not see the group.
 macro_rules! describe_groups {
-    ($request:ident => $response:ident, $kind:ident, |$group:ident| $topics:expr) => {
+    ($protocol:ident: $request:ident => $response:ident, $kind:ident, |$group:ident| $topics:expr) => {
         pub(crate) fn describe(call: &mut Call<'_>, request: $request<'_>) -> Reply {
             let operations = request.include_authorized_operations;
             let requests = $crate::api::groups::once_each(&request.group_ids).map(|group| {
@@ -51,7 +79,8 @@ macro_rules! describe_groups {
                     group_ids: vec![group.to_string().into()],
                     ..$request::default()
                 };
-                let group = call.access().group(group.to_string());
+                let enabled = Protocol::$protocol.check_enabled(call);
+                let group = enabled.and_then(|()| call.access().group(group.to_string()));
                 (group, GroupRequest::$kind(part))
             });
             let requests = requests.collect();

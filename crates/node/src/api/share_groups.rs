@@ -12,7 +12,7 @@ use crate::{
     admission::Resource,
     api::{
         groups::ask_one,
-        newer_groups::{admit_member, describe_groups},
+        newer_groups::{Protocol, admit_member, describe_groups},
     },
     call::Call,
     output::Reply,
@@ -20,13 +20,13 @@ use crate::{
 
 pub(crate) fn heartbeat(call: &mut Call<'_>, request: ShareGroupHeartbeatRequest<'_>) -> Reply {
     let names = request.subscribed_topic_names.iter().flatten();
-    let group = admit_member(call, "share.version", &request.group_id, names);
+    let group = admit_member(call, Protocol::Share, &request.group_id, names);
     let request = GroupRequest::ShareGroupHeartbeat(request.into_owned());
     ask_one(call, group, request)
 }
 
 describe_groups! {
-    ShareGroupDescribeRequest => ShareGroupDescribeResponse, ShareGroupDescribe, |group| {
+    Share: ShareGroupDescribeRequest => ShareGroupDescribeResponse, ShareGroupDescribe, |group| {
         let members = group.members.iter();
         let topics = members.flat_map(|member| &member.assignment.topic_partitions);
         topics.map(|topic| &topic.topic_name)

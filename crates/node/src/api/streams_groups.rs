@@ -12,7 +12,7 @@ use crate::{
     admission::Resource,
     api::{
         groups::ask_one,
-        newer_groups::{admit_member, describe_groups},
+        newer_groups::{Protocol, admit_member, describe_groups},
     },
     call::Call,
     output::Reply,
@@ -29,13 +29,13 @@ pub(crate) fn heartbeat(call: &mut Call<'_>, request: StreamsGroupHeartbeatReque
             .chain(&part.repartition_sink_topics);
         named.chain(created.map(|topic| &topic.name))
     });
-    let group = admit_member(call, "streams.version", &request.group_id, topics);
+    let group = admit_member(call, Protocol::Streams, &request.group_id, topics);
     let request = GroupRequest::StreamsGroupHeartbeat(request.into_owned());
     ask_one(call, group, request)
 }
 
 describe_groups! {
-    StreamsGroupDescribeRequest => StreamsGroupDescribeResponse, StreamsGroupDescribe, |group| {
+    Streams: StreamsGroupDescribeRequest => StreamsGroupDescribeResponse, StreamsGroupDescribe, |group| {
         let parts = group.topology.iter().flat_map(|it| &it.subtopologies);
         parts.flatten().flat_map(|part| {
             let changelogs = part.state_changelog_topics.iter();
