@@ -148,6 +148,11 @@ impl Coordinator {
         }
     }
 
+    /// Replaces the settings of the groups that have none of their own.
+    pub fn default_settings_changed(&mut self, settings: OwnSettings) {
+        self.config.defaults = settings;
+    }
+
     /// The high watermark has passed the marker that ends a transaction of `producer`. Its offsets become
     /// valid, or are dropped if it was aborted. Also called for markers that are read while loading.
     pub fn transaction_completed(&mut self, producer: ProducerId, is_commit: bool) {

@@ -48,6 +48,7 @@ impl Node {
             None => info!("Created topic {name} with topic id {id} and {count} partition(s)."),
             Some(_) => info!("Added {count} partition(s) to topic {name} with topic id {id}."),
         }
+        self.auto_creations().created(name);
         let partitions = self.partitions_cell().load();
         let hosted = new.iter().filter_map(|index| partitions.by_id(id, index.0));
         let created = Summary::from_iter(hosted.map(|partition| {

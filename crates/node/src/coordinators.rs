@@ -15,6 +15,7 @@
 mod calls;
 pub(crate) mod groups;
 mod load;
+mod log_settings;
 pub(crate) mod shares;
 mod task;
 pub(crate) mod transactions;
@@ -26,23 +27,28 @@ use std::{
         Arc,
         atomic::{AtomicU64, AtomicUsize, Ordering},
     },
+    time::Duration,
 };
 
 use ottla_types::{
     ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, RequestToken, Saturate, SplitMix64,
 };
 use parking_lot::{Mutex, RwLock};
-use tracing::info;
+use tracing::{info, warn};
 
-use self::{groups::Groups, shares::Shares, task::TaskKind, transactions::Transactions};
+use self::{
+    groups::Groups, load::Load, shares::Shares, task::TaskKind, transactions::Transactions,
+};
 use crate::{
+    alarm::Alarm,
     node::Node,
     output::Output,
-    partition::{CommitWait, InternalRecords, Partition, ProducerMarker},
+    partition::{BatchFormat, CommitWait, InternalRecords, Partition, ProducerMarker},
 };
 
 pub(crate) use calls::{PendingCall, answer_when_complete};
-pub(crate) use load::Loaded;
+pub(crate) use load::{Loaded, Unreadable};
+pub(crate) use log_settings::LogSettings;
 pub use task::CoordinatorTask;
 
 /// A state machine that keeps its state in one partition of an internal topic.
@@ -53,7 +59,7 @@ pub(crate) trait Machine: fmt::Debug + Send + Sized + 'static {
     const NAME: &'static str;
 
     type Settings: Send + Sync;
-    type Request: fmt::Debug + Send;
+    type Request: fmt::Debug + Clone + Send;
     type Reply: fmt::Debug + Send;
     /// Something that has happened elsewhere and concerns the coordinator. Events wait for the end of the load.
     type Event: fmt::Debug + Clone + Send;
@@ -63,7 +69,11 @@ pub(crate) trait Machine: fmt::Debug + Send + Sized + 'static {
     fn new(settings: &Self::Settings, place: CoordinatorPlace, seed: u64) -> Self;
 
     /// Replays one record of the partition.
-    fn load(&mut self, loaded: &Loaded<'_>);
+    fn load(&mut self, loaded: &Loaded<'_>) -> Result<(), Unreadable>;
+    /// Whether a key belongs to a record type that this release does not know.
+    fn is_unknown_type(key: &[u8]) -> bool;
+    /// Whether a request changes nothing, and may be answered from the committed records alone.
+    fn is_read(request: &Self::Request) -> bool;
     /// Ends the replay: requests are served from now on.
     fn loaded(&mut self, now: Now);
     fn handle(&mut self, now: Now, token: RequestToken, request: Self::Request);
@@ -135,6 +145,7 @@ pub(crate) struct Coordinators<M: Machine> {
     /// Number of coordinators that are being loaded.
     loading: AtomicUsize,
     settings: M::Settings,
+    log_settings: LogSettings,
     /// Each coordinator gets its own seed, since some generate ids, which must differ.
     seeds: Mutex<SplitMix64>,
 }
@@ -156,6 +167,9 @@ pub(crate) struct PartitionCoordinator<M: Machine> {
     leader_epoch: LeaderEpoch,
     /// When the state machine has to be ticked, as [`Mono`]; [`NO_DEADLINE`] for never.
     deadline: AtomicU64,
+    /// When a failed load is repeated, or the committed view is loaded.
+    next_load: Alarm,
+    format: BatchFormat,
     state: Mutex<CoordinatorState<M>>,
     pending: Mutex<PendingReplies<M>>,
 }
@@ -177,13 +191,13 @@ impl<M: Machine> fmt::Debug for PartitionCoordinator<M> {
 }
 
 struct CoordinatorState<M: Machine> {
+    /// Until the log is replayed, an empty state machine that refuses requests.
     machine: M,
-    /// Set by the first load. A second one is possible: a load is ordered for each leader epoch, but has only
-    /// the partition, so one that was ordered for an earlier epoch may find this coordinator.
-    load_has_begun: bool,
-    is_loaded: bool,
-    /// The offset up to which the log was loaded. `None` before the end of the load.
-    loaded_up_to: Option<Offset>,
+    load: Load<M>,
+    /// The pause after the last failed load; zero if none has failed.
+    retry_pause: Duration,
+    /// The reply of the committed view to the request that is being handled.
+    view_reply: Option<MachineOutput<M>>,
     /// Set when the leader epoch has ended or the partition was deleted.
     is_stopped: bool,
     /// Events during the load, which the state machine gets after it.
@@ -236,11 +250,11 @@ impl AllCoordinators {
         }
     }
 
-    fn tick(&self, now: Mono, out: &mut Vec<Output>) {
+    pub(crate) fn tick(&self, now: Mono, out: &mut Vec<Output>) {
         self.each().iter().for_each(|host| host.tick(now, out));
     }
 
-    fn next_deadline(&self) -> Option<Mono> {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let deadlines = self.each().into_iter();
         deadlines.filter_map(|host| host.next_deadline()).min()
     }
@@ -265,12 +279,13 @@ trait Host {
 }
 
 impl<M: Machine> Coordinators<M> {
-    pub(crate) fn new(settings: M::Settings, seed: u64) -> Self {
+    pub(crate) fn new(settings: M::Settings, log_settings: LogSettings, seed: u64) -> Self {
         Self {
             coordinators: RwLock::new(BTreeMap::new()),
             next_call_id: AtomicU64::new(0),
             loading: AtomicUsize::new(0),
             settings,
+            log_settings,
             seeds: Mutex::new(SplitMix64::new(seed)),
         }
     }
@@ -308,7 +323,7 @@ impl<M: Machine> Coordinators<M> {
         let call_id = CallId(self.next_call_id.fetch_add(1, Ordering::Relaxed));
         coordinator.pending.lock().waiting.insert(call_id, token);
         if let Some(mut state) = coordinator.state.try_lock() {
-            state.machine.handle(now, RequestToken(call_id.0), request);
+            state.handle(now, call_id, request);
             coordinator.process_outputs(now, &mut state, Some(call_id), out);
         } else {
             let kind = TaskKind::Call(call_id, request);
@@ -348,11 +363,13 @@ impl<M: Machine> Coordinators<M> {
             partition: Arc::clone(partition),
             leader_epoch: place.leader_epoch,
             deadline: AtomicU64::new(NO_DEADLINE),
+            next_load: Alarm::default(),
+            format: self.log_settings.format,
             state: Mutex::new(CoordinatorState {
                 machine: M::new(&self.settings, place, seed),
-                load_has_begun: false,
-                is_loaded: false,
-                loaded_up_to: None,
+                load: Load::Due,
+                retry_pause: Duration::ZERO,
+                view_reply: None,
                 is_stopped: false,
                 events: Vec::new(),
                 writes: VecDeque::new(),
@@ -370,8 +387,8 @@ impl<M: Machine> Coordinators<M> {
     }
 
     /// To be called after each load. Logs the number of coordinators when none is being loaded any more.
-    fn load_ended(&self) {
-        if self.loading.fetch_sub(1, Ordering::Relaxed) == 1 {
+    fn load_ended(&self, has_succeeded: bool) {
+        if self.loading.fetch_sub(1, Ordering::Relaxed) == 1 && has_succeeded {
             let count = self.coordinators.read().len();
             info!(
                 "Finished loading the {} of {count} partition(s) of {}.",
@@ -438,12 +455,16 @@ impl<M: Machine> Host for Coordinators<M> {
         out: &mut Vec<Output>,
     ) -> Result<(), ErrorCode> {
         let outcome = self.load_partition(now, partition, out);
-        self.load_ended();
+        self.load_ended(outcome.is_ok());
         outcome
     }
 
     fn tick(&self, now: Mono, out: &mut Vec<Output>) {
         for coordinator in self.all() {
+            if coordinator.next_load.take_if_due(now) {
+                self.loading.fetch_add(1, Ordering::Relaxed);
+                out.push(Output::LoadCoordinator(Arc::clone(&coordinator.partition)));
+            }
             if Mono(coordinator.deadline.load(Ordering::Acquire)) <= now {
                 // The task sets the next deadline.
                 coordinator.deadline.store(NO_DEADLINE, Ordering::Release);
@@ -458,7 +479,8 @@ impl<M: Machine> Host for Coordinators<M> {
             .values()
             .map(|coordinator| coordinator.deadline.load(Ordering::Acquire));
         let next = deadlines.min().filter(|deadline| *deadline != NO_DEADLINE);
-        next.map(Mono)
+        let loads = coordinators.values().filter_map(|it| it.next_load.due());
+        loads.chain(next.map(Mono)).min()
     }
 }
 
@@ -488,16 +510,19 @@ impl<M: Machine> PartitionCoordinator<M> {
         own: Option<CallId>,
         out: &mut Vec<Output>,
     ) {
-        self.serve_if_committed(now, state);
+        self.serve_if_committed(now, state, out);
         loop {
             self.report_committed(now, state);
-            let Some(output) = state.machine.poll_output() else {
+            let output = state.view_reply.take();
+            let Some(output) = output.or_else(|| state.machine.poll_output()) else {
                 break;
             };
             let (write, appended) = match output {
                 MachineOutput::Append(write, records) => {
                     let epoch = self.leader_epoch;
-                    let appended = self.partition.append_internal(now, epoch, &records, out);
+                    let appended =
+                        self.partition
+                            .append_internal(now, epoch, &records, self.format, out);
                     if let Ok(commit) = &appended {
                         let count: i64 = records.records.len().saturate();
                         state.machine.appended(&write, commit.offset.plus(-count));
@@ -524,8 +549,14 @@ impl<M: Machine> PartitionCoordinator<M> {
                     continue;
                 }
                 MachineOutput::DeleteRecords(before) => {
-                    // If it fails, the next try deletes more.
-                    let _deleted = self.partition.delete_records(Some(before));
+                    if let Err(code) = self.partition.delete_records(Some(before)) {
+                        let name = self.partition.name();
+                        warn!(
+                            "Obsolete records of {name} cannot be deleted: {code}. Check the disk, and that cleanup.policy includes delete."
+                        );
+                    }
+                    self.partition.finish_role_change(now, out);
+                    self.partition.report_log_failure(out);
                     continue;
                 }
                 MachineOutput::Order(order) => {
@@ -539,7 +570,19 @@ impl<M: Machine> PartitionCoordinator<M> {
             };
             match appended {
                 Ok(commit) => state.writes.push_back((commit, write)),
-                Err(code) => state.machine.failed(now, write, code),
+                Err(code) => {
+                    if matches!(
+                        code,
+                        ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE
+                    ) {
+                        let name = self.partition.name();
+                        warn!(
+                            "A batch of the {} is too large for {name}. Raise max.message.bytes of that topic.",
+                            M::NAME
+                        );
+                    }
+                    state.machine.failed(now, write, code);
+                }
             }
         }
         let deadline = state.machine.next_deadline();
@@ -571,7 +614,8 @@ impl Node {
     /// Loads the coordinator for a partition from the whole log. Waits for the disk.
     ///
     /// # Errors
-    /// When the log cannot be read. The coordinator then keeps answering `COORDINATOR_LOAD_IN_PROGRESS`.
+    /// When the log cannot be read. The coordinator then answers `COORDINATOR_LOAD_IN_PROGRESS`, and
+    /// [`Self::tick`] orders another load.
     pub fn load_coordinator(
         &self,
         now: Now,
@@ -582,22 +626,5 @@ impl Node {
             Some(host) => host.load(now, partition, out),
             None => Ok(()),
         }
-    }
-
-    /// Runs the periodic work that is due: timeouts of coordinators, and the check for followers that lag
-    /// behind. Never blocks.
-    pub fn tick(&self, now: Now, out: &mut Vec<Output>) {
-        self.coordinators().tick(now.mono, out);
-        self.share_partitions().tick(now.mono, out);
-        self.check_lag(now, out);
-    }
-
-    /// When [`Self::tick`] is due.
-    #[must_use]
-    pub fn next_deadline(&self) -> Option<Mono> {
-        let coordinators = self.coordinators().next_deadline();
-        let others = self.share_partitions().next_deadline().into_iter();
-        let others = others.chain(self.next_lag_check());
-        coordinators.into_iter().chain(others).min()
     }
 }

@@ -11,7 +11,7 @@ use ottla_metadata::{
     AlterPartitions, Image, IsrMember, IsrOutcome, IsrProposal as Proposal, PartitionEpoch, Refusal,
 };
 use ottla_replication::IsrProposal;
-use ottla_types::{BrokerEpoch, ErrorCode, Mono, Now, PartitionIndex, Saturate, TopicId};
+use ottla_types::{BrokerEpoch, ErrorCode, Now, PartitionIndex, Saturate, TopicId};
 use parking_lot::Mutex;
 use tracing::warn;
 
@@ -89,28 +89,6 @@ impl Node {
         let lag_ms: u64 = self.config().replication.lag_time_max_ms.saturate();
         let next = now.mono + Duration::from_millis((lag_ms / 2).max(1));
         self.lag_check().set(next, out);
-    }
-
-    /// When [`Self::check_lag`] is due.
-    pub(crate) fn next_lag_check(&self) -> Option<Mono> {
-        let disk_space = self.has_disk_space_changed().then_some(Mono(0));
-        let all = [
-            disk_space,
-            self.assignments().next_review.due(),
-            self.lag_check().due(),
-        ];
-        all.into_iter().flatten().min()
-    }
-
-    /// Runs the periodic checks of replicas that are due.
-    pub(crate) fn check_lag(&self, now: Now, out: &mut Vec<Output>) {
-        self.follow_disk_space(now.mono, out);
-        if self.assignments().next_review.take_if_due(now.mono) {
-            self.send_assignments(now.mono, out);
-        }
-        if self.lag_check().take_if_due(now.mono) {
-            self.remove_lagging_followers(now, out);
-        }
     }
 
     /// Proposes to remove the followers that lag behind from the ISRs of all partitions that this node leads.

@@ -54,6 +54,7 @@ mod share_partitions;
 mod slow;
 mod storage;
 mod summary;
+mod tick;
 mod topics;
 mod upkeep;
 mod verification;

@@ -9,7 +9,7 @@
 //! N4  every map that clients choose the keys of is bounded or seeded
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     sync::{
         Arc, OnceLock,
         atomic::{AtomicBool, AtomicI32, AtomicI64, Ordering},
@@ -32,7 +32,7 @@ use crate::{
     call::{Call, ConnectionFacts},
     cleaning::Cleaning,
     coordinators::{
-        AllCoordinators, Coordinators,
+        AllCoordinators, Coordinators, LogSettings,
         groups::{GroupEvent, GroupSettings},
         shares::ShareSettings,
         transactions::TransactionSettings,
@@ -54,6 +54,7 @@ use crate::{
     random::Random,
     replies::Replies,
     share_partitions::SharePartitions,
+    topics::AutoCreations,
 };
 
 /// Why this node cannot serve a partition, and which broker can.
@@ -96,7 +97,7 @@ pub struct Node {
     controller_replies: Replies<MetadataReply>,
     /// Verdicts of transaction coordinators for requests that wait for them.
     verdicts: Replies<Verdict>,
-    auto_creations: Mutex<BTreeSet<String>>,
+    auto_creations: AutoCreations,
     random: Random,
     loggers: Arc<Loggers>,
     broker_epoch: AtomicI64,
@@ -143,18 +144,24 @@ impl Node {
             coordinators: AllCoordinators {
                 groups: Coordinators::new(
                     Arc::new(GroupSettings::new(&config, Arc::clone(&image))),
+                    LogSettings::of_groups(&config),
                     seed,
                 ),
                 transactions: Coordinators::new(
                     TransactionSettings::new(&config, producer_ids),
+                    LogSettings::of_transactions(&config),
                     seed,
                 ),
-                shares: Coordinators::new(ShareSettings::new(&config, Arc::clone(&image)), seed),
+                shares: Coordinators::new(
+                    ShareSettings::new(&config, Arc::clone(&image)),
+                    LogSettings::of_shares(&config),
+                    seed,
+                ),
             },
             cleaning: Cleaning::default(),
             controller_replies: Replies::default(),
             verdicts: Replies::default(),
-            auto_creations: Mutex::new(BTreeSet::new()),
+            auto_creations: AutoCreations::default(),
             random: Random::new(seed),
             loggers,
             broker_epoch: AtomicI64::new(-1),
@@ -223,6 +230,7 @@ impl Node {
 
     pub(crate) fn set_config(&self, config: BrokerConfig) {
         self.directories.reconfigure(&config);
+        self.coordinators.groups.settings().reconfigure(&config);
         self.config.store(Arc::new(config));
     }
 
@@ -410,10 +418,8 @@ impl Node {
         })
     }
 
-    /// Marks a topic as being created automatically. `false` if it is marked already, or too many are.
-    pub(crate) fn begin_auto_creation(&self, name: &str) -> bool {
-        let mut names = self.auto_creations.lock();
-        names.len() < MAX_AUTO_CREATIONS && names.insert(name.to_owned())
+    pub(crate) const fn auto_creations(&self) -> &AutoCreations {
+        &self.auto_creations
     }
 
     /// Processes the controller's reply to a command. If a client's request waits for it under `token`, keeps
@@ -425,20 +431,20 @@ impl Node {
         reply: MetadataReply,
         out: &mut Vec<Output>,
     ) {
-        if let MetadataReply::CreateTopics(outcomes) = &reply {
-            let mut names = self.auto_creations.lock();
-            for outcome in outcomes {
-                names.remove(&outcome.name);
+        if let MetadataReply::CreateTopics(outcomes) = &reply
+            && token.is_none()
+        {
+            for topic in outcomes {
+                self.auto_creations
+                    .decided(now.mono, &topic.name, topic.outcome.as_ref().err());
             }
-            if token.is_none() {
-                let outcomes = outcomes.iter().map(|topic| {
-                    let refusal = topic.outcome.as_ref().err();
-                    let reason = refusal.map(|it| it.message.clone().unwrap_or_default());
-                    (topic.name.clone(), reason)
-                });
-                let event = GroupEvent::TopicsDecided(outcomes.collect());
-                self.coordinators.groups.tell_all(&event, out);
-            }
+            let outcomes = outcomes.iter().map(|topic| {
+                let refusal = topic.outcome.as_ref().err();
+                let reason = refusal.map(|it| it.message.clone().unwrap_or_default());
+                (topic.name.clone(), reason)
+            });
+            let event = GroupEvent::TopicsDecided(outcomes.collect());
+            self.coordinators.groups.tell_all(&event, out);
         }
         if let MetadataReply::AssignedReplicas(outcome) = &reply
             && token.is_none()
@@ -457,7 +463,7 @@ impl Node {
         if let MetadataReply::ProducerIds(outcome) = &reply
             && token.is_none()
         {
-            self.producer_ids.received(outcome.as_ref().ok());
+            self.producer_ids.received(outcome.as_ref());
         }
         if let Some(token) = token
             && self.controller_replies.give(token, reply)
@@ -606,9 +612,6 @@ pub(crate) fn replication_throttle(config: &BrokerConfig) -> Throttle {
 
 /// The address of this machine for itself.
 const LOOPBACK: &str = "127.0.0.1";
-
-/// Maximum number of topics that are being created automatically.
-const MAX_AUTO_CREATIONS: usize = 10_000;
 
 /// The `NodeEndpoints` of a response, with the `NodeEndpoint` of its module: the brokers of `$ids`.
 macro_rules! node_endpoints {

@@ -60,7 +60,9 @@ use directory_requests::DirectoryRequest;
 pub(crate) use directory_requests::DirectoryRequests;
 pub(crate) use directory_space::DirectorySpace;
 pub(crate) use following::{CopyError, Fetched, Truncation};
-pub(crate) use produce::{Acks, Append, InternalRecords, Produced, ProducerMarker, timestamp_type};
+pub(crate) use produce::{
+    Acks, Append, BatchFormat, InternalRecords, Produced, ProducerMarker, timestamp_type,
+};
 pub(crate) use produce_refusal::{FirstBatch, ProduceRefusal, first_batch};
 pub(crate) use progress::CommitWait;
 use progress::Progress;

@@ -7,9 +7,10 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
 };
 
-use ottla_metadata::ProducerIdBlock;
+use ottla_metadata::{ProducerIdBlock, Refusal};
 use ottla_types::ProducerId;
 use parking_lot::Mutex;
+use tracing::{info, warn};
 
 /// The next block is requested when fewer ids are left.
 const FEW: i64 = 100;
@@ -20,6 +21,8 @@ pub(crate) struct ProducerIds {
     blocks: Mutex<VecDeque<(i64, i64)>>,
     /// Whether a block was requested that has not arrived.
     is_requested: AtomicBool,
+    /// Whether the last request for a block has failed.
+    has_failed: AtomicBool,
 }
 
 impl ProducerIds {
@@ -46,10 +49,32 @@ impl ProducerIds {
         left < FEW && !self.is_requested.swap(true, Ordering::AcqRel)
     }
 
-    /// The block has arrived that was requested after [`Self::must_request`]; `None` if the request has failed.
-    pub(crate) fn received(&self, block: Option<&ProducerIdBlock>) {
-        if let Some(block) = block {
-            add(&mut self.blocks.lock(), *block);
+    /// Whether the last request for a block has failed.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.has_failed.load(Ordering::Acquire)
+    }
+
+    /// Notes a failed request for a block.
+    pub(crate) fn failed(&self, refusal: &Refusal) {
+        if !self.has_failed.swap(true, Ordering::AcqRel) {
+            warn!(
+                "The controller did not allocate producer ids: {}. New idempotent and transactional producers \
+                 wait when none are left. Check the controller quorum.",
+                refusal.code
+            );
+        }
+    }
+
+    /// Processes the outcome of the request that followed [`Self::must_request`].
+    pub(crate) fn received(&self, outcome: Result<&ProducerIdBlock, &Refusal>) {
+        match outcome {
+            Ok(block) => {
+                add(&mut self.blocks.lock(), *block);
+                if self.has_failed.swap(false, Ordering::AcqRel) {
+                    info!("The controller allocates producer ids again.");
+                }
+            }
+            Err(refusal) => self.failed(refusal),
         }
         self.is_requested.store(false, Ordering::Release);
     }
@@ -96,9 +121,9 @@ mod tests {
         let ids = ProducerIds::default();
         assert!(ids.must_request());
         assert!(!ids.must_request());
-        ids.received(None);
+        ids.received(Err(&Refusal::bare(ottla_types::ErrorCode::NOT_CONTROLLER)));
         assert!(ids.must_request());
-        ids.received(Some(&ProducerIdBlock {
+        ids.received(Ok(&ProducerIdBlock {
             first: ProducerId(0),
             len: 1000,
         }));

@@ -1,5 +1,8 @@
 //! Internal topics, and topics that are created without a request for it.
 
+mod auto_creations;
+
+use ottla_config::{ConfigSource, describe_broker};
 use ottla_metadata::{CreateTopics, NewTopic};
 
 use crate::{
@@ -7,6 +10,8 @@ use crate::{
     output::Output,
     quorum::command::{MetadataCommand, MetadataRequest},
 };
+
+pub(crate) use auto_creations::AutoCreations;
 
 /// Topics with state of the cluster. Clients may not write to them.
 const INTERNAL_TOPICS: [&str; 3] = [OFFSETS_TOPIC, TRANSACTION_TOPIC, SHARE_STATE_TOPIC];
@@ -27,16 +32,12 @@ pub fn is_internal_topic(name: &str) -> bool {
 impl Node {
     /// Asks the controller to create a topic that somebody needs, unless it is being created. Does not wait.
     pub(crate) fn auto_create_topic(&self, name: &str, out: &mut Vec<Output>) {
-        if !self.begin_auto_creation(name) {
+        if !self.auto_creations().begin(name) {
             return;
         }
-        let topic = self.internal_topic(name).unwrap_or_else(|| NewTopic {
-            name: name.to_owned(),
-            num_partitions: -1,
-            replication_factor: -1,
-            assignments: Vec::new(),
-            configs: Vec::new(),
-        });
+        let topic = self
+            .internal_topic(name)
+            .unwrap_or_else(|| self.default_topic(name));
         let command = MetadataCommand::CreateTopics(CreateTopics {
             topics: vec![topic],
             validate_only: false,
@@ -46,6 +47,33 @@ impl Node {
             command,
             may_forward: true,
         }));
+    }
+
+    /// A topic with this broker's `num.partitions` and `default.replication.factor` where they are set, and with
+    /// the controller's otherwise.
+    fn default_topic(&self, name: &str) -> NewTopic {
+        let config = self.config();
+        let if_set = |key: &str, value: i32| {
+            let described = describe_broker(&config, Some(&[key]));
+            if described
+                .iter()
+                .any(|it| it.source != ConfigSource::Default)
+            {
+                value
+            } else {
+                -1
+            }
+        };
+        let factor = if_set(
+            "default.replication.factor",
+            config.topics.default_replication_factor,
+        );
+        NewTopic {
+            name: name.to_owned(),
+            num_partitions: if_set("num.partitions", config.topics.num_partitions),
+            replication_factor: i16::try_from(factor).unwrap_or(i16::MAX),
+            ..NewTopic::default()
+        }
     }
 
     /// Partitions, replication factor and configuration with which an internal topic is created. `None` for other

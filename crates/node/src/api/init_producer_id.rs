@@ -18,8 +18,8 @@ use crate::{
 /// First version that knows `PRODUCER_FENCED`.
 const KNOWS_FENCED: i16 = 4;
 
-/// Timeout for the controller's reply.
-const TIMEOUT_MS: i32 = 30_000;
+/// Longest wait for a broker's first block of ids. The wait saves the first producer a retry.
+const TIMEOUT_MS: i32 = 500;
 
 pub(crate) fn handle(call: &mut Call<'_>, request: InitProducerIdRequest<'_>) -> Reply {
     let access = call.access();
@@ -56,7 +56,12 @@ pub(crate) fn handle(call: &mut Call<'_>, request: InitProducerIdRequest<'_>) ->
         });
     }
     if let Some(id) = call.node.producer_ids().take() {
+        call.node.keep_producer_ids(call.out);
         return call.respond(granted(new(id)));
+    }
+    if call.node.producer_ids().has_failed() {
+        call.node.keep_producer_ids(call.out);
+        return call.respond(refused(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS));
     }
     let command = AllocateProducerIds {
         broker: call.node.node_id(),
@@ -73,7 +78,11 @@ pub(crate) fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
     };
     let response = match outcome {
         Ok(block) => granted(new(call.node.producer_ids().add_and_take(block))),
-        Err(refusal) => refused(refusal.code),
+        Err(refusal) => {
+            call.node.producer_ids().failed(&refusal);
+            // Older clients treat the controller's errors, such as a timeout, as fatal.
+            refused(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)
+        }
     };
     call.respond(response)
 }

@@ -108,13 +108,7 @@ fn verify_and_commit(
     confirmed: Option<VerificationGuard>,
 ) -> Reply {
     let adds = call.version() >= ADDS_OFFSETS;
-    if !adds
-        && !call
-            .node
-            .static_config()
-            .transactions
-            .partition_verification
-    {
+    if !adds && !call.node.config().transactions.partition_verification {
         return commit(call, request, &coordinator, Verification::Off, refused);
     }
     let producer = Producer {

@@ -16,13 +16,15 @@ use ottla_groups::{
     ShareCallId, ShareStateCall, ShareStateRequest, ShareStateResult, Topics, Transaction, WriteId,
 };
 use ottla_metadata::CreateTopics;
-use ottla_protocol::messages::create_topics_request::CreatableTopic;
+use ottla_protocol::{
+    RecordError, group::GroupKey, messages::create_topics_request::CreatableTopic,
+};
 use ottla_shares::{Request, SharePartitionKey};
 use ottla_storage::Verification;
 use ottla_transactions::Producer;
 use ottla_types::{ErrorCode, Mono, Now, Offset, PartitionIndex, RequestToken, TopicPartition};
 
-use super::{CoordinatorPlace, Job, Loaded, Machine, MachineOutput};
+use super::{CoordinatorPlace, Job, Loaded, Machine, MachineOutput, Unreadable};
 use crate::{
     admission::Operation,
     api::create_topics::new_topic,
@@ -229,9 +231,8 @@ impl Machine for Groups {
         }
     }
 
-    fn load(&mut self, loaded: &Loaded<'_>) {
-        // Unparsable records are skipped. Apache Kafka logs a warning for them.
-        let _unreadable = match *loaded {
+    fn load(&mut self, loaded: &Loaded<'_>) -> Result<(), Unreadable> {
+        let outcome = match *loaded {
             Loaded::Marker(producer, is_commit) => {
                 self.coordinator.transaction_completed(producer, is_commit);
                 Ok(())
@@ -248,6 +249,25 @@ impl Machine for Groups {
                 key, value, offset, ..
             } => self.coordinator.load(key, value, offset),
         };
+        Ok(outcome?)
+    }
+
+    fn is_unknown_type(key: &[u8]) -> bool {
+        matches!(GroupKey::decode(key), Err(RecordError::UnknownType(_)))
+    }
+
+    fn is_read(call: &GroupCall) -> bool {
+        // A stable offset must also reflect the records above the high watermark.
+        matches!(call, GroupCall::Request(client) if matches!(
+            client.request,
+            GroupRequest::OffsetFetch { require_stable: false, .. }
+                | GroupRequest::ListGroups(_)
+                | GroupRequest::DescribeGroups(_)
+                | GroupRequest::ConsumerGroupDescribe(_)
+                | GroupRequest::ShareGroupDescribe(_)
+                | GroupRequest::StreamsGroupDescribe(_)
+                | GroupRequest::DescribeShareGroupOffsets(_)
+        ))
     }
 
     fn loaded(&mut self, now: Now) {
@@ -266,6 +286,8 @@ impl Machine for Groups {
                     client_host: &client.client_host,
                 };
                 self.follow_topics(client.request.needs_topics());
+                self.coordinator
+                    .default_settings_changed(self.settings.defaults());
                 self.coordinator.handle(now, call, &client.request);
                 while let Some(output) = self.coordinator.poll_output() {
                     self.take(output, client.verification, &client.rights);

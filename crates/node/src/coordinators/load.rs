@@ -1,17 +1,28 @@
 //! Loads a coordinator: replays its partition of the internal topic.
+//!
+//! A record that cannot be read fails the load, because an older state would apply without it. A failed load is
+//! repeated. Records of unknown types, which an aborted upgrade may leave, are skipped with a warning.
+//!
+//! The coordinator serves once all loaded records are committed. That cannot happen while too few replicas are in
+//! sync; a second state machine with only the committed records answers reads meanwhile.
 
-use std::sync::Arc;
+use std::{error::Error, sync::Arc, time::Duration};
 
-use ottla_records::{BatchView, Decompressor, batches, control::EndTxnMarker};
-use ottla_types::{ErrorCode, Now, Offset, ProducerId};
+use ottla_records::{AnyBatch, Decompressor, any_batches, control::EndTxnMarker};
+use ottla_types::{ErrorCode, Now, Offset, ProducerId, RequestToken};
+use tracing::{error, info, warn};
 
-use super::{CoordinatorState, Coordinators, Machine, PartitionCoordinator};
-use crate::{output::Output, partition::Partition};
+use super::{
+    CallId, CoordinatorPlace, CoordinatorState, Coordinators, Machine, MachineOutput,
+    PartitionCoordinator,
+};
+use crate::{output::Output, partition::Partition, summary::with_causes};
 
-/// Bytes per read.
-const LOAD_BYTES: usize = 1 << 20;
+/// Pause after the first failed load. It doubles with each further one.
+const FIRST_PAUSE: Duration = Duration::from_secs(1);
+const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 
-/// What a partition of an internal topic has at one offset.
+/// A record or marker in a partition of an internal topic.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Loaded<'a> {
     /// A record.
@@ -27,7 +38,37 @@ pub(crate) enum Loaded<'a> {
     Marker(ProducerId, bool),
 }
 
+/// The reason why a record cannot be replayed.
+pub(crate) type Unreadable = Box<dyn Error>;
+
+/// The progress of a coordinator's load.
+#[derive(Debug)]
+pub(super) enum Load<M> {
+    Due,
+    Replaying,
+    /// The log was replayed up to this offset, which is not committed yet.
+    Uncommitted(Offset, CommittedView<M>),
+    Done,
+}
+
+/// The state machine that answers reads while too few replicas are in sync.
+#[derive(Debug)]
+pub(super) enum CommittedView<M> {
+    Unneeded,
+    Due,
+    Ready(Box<M>),
+}
+
+#[derive(Debug)]
+struct LoadError {
+    code: ErrorCode,
+    offset: Offset,
+    cause: Unreadable,
+}
+
 impl<M: Machine> Coordinators<M> {
+    /// Runs the load that is due for the coordinator of a partition, if there is one. A load that was ordered for
+    /// an earlier leader epoch may find a newer coordinator.
     pub(super) fn load_partition(
         &self,
         now: Now,
@@ -37,14 +78,68 @@ impl<M: Machine> Coordinators<M> {
         let Some(coordinator) = self.coordinator_of(partition) else {
             return Ok(());
         };
-        let Some(end) = coordinator.load()? else {
-            return Ok(());
-        };
         let mut state = coordinator.state.lock();
-        if !state.is_stopped {
-            state.loaded_up_to = Some(end);
-            coordinator.process_outputs(now, &mut state, None, out);
+        let is_view = match state.load {
+            Load::Due => false,
+            Load::Uncommitted(_, CommittedView::Due) => true,
+            _ => return Ok(()),
+        };
+        if !is_view {
+            state.load = Load::Replaying;
         }
+        drop(state);
+        let end = if is_view {
+            partition.high_watermark()
+        } else {
+            partition.log_end_after_appends()
+        };
+        partition.finish_role_change(now, out);
+        let place = CoordinatorPlace {
+            index: partition.index(),
+            leader_epoch: coordinator.leader_epoch,
+        };
+        let mut machine = M::new(&self.settings, place, self.seeds.lock().next());
+        let replayed = coordinator.replay(&mut machine, end, self.log_settings.read_bytes);
+        let mut state = coordinator.state.lock();
+        if state.is_stopped {
+            return Ok(());
+        }
+        let (kind, name) = (M::NAME, partition.name());
+        if let Err(LoadError {
+            code,
+            offset,
+            cause,
+        }) = replayed
+        {
+            if !is_view {
+                state.load = Load::Due;
+            }
+            state.retry_pause = (state.retry_pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE);
+            coordinator.next_load.set(now.mono + state.retry_pause, out);
+            error!(
+                "The {kind} cannot load {name} at offset {offset}: {}. Its clients get \
+                 COORDINATOR_LOAD_IN_PROGRESS; the next attempt is in {:?}. Inspect the segment with `ottla \
+                 dump-log`, and move the leadership if another replica is intact.",
+                with_causes(&*cause),
+                state.retry_pause
+            );
+            return Err(code);
+        }
+        if !std::mem::take(&mut state.retry_pause).is_zero() {
+            info!("The {kind} have loaded {name} after earlier failures.");
+        }
+        match &mut state.load {
+            Load::Replaying => {
+                state.machine = machine;
+                state.load = Load::Uncommitted(end, CommittedView::Unneeded);
+            }
+            Load::Uncommitted(_, view) => {
+                machine.loaded(now);
+                *view = CommittedView::Ready(Box::new(machine));
+            }
+            Load::Due | Load::Done => {}
+        }
+        coordinator.process_outputs(now, &mut state, None, out);
         Ok(())
     }
 }
@@ -52,79 +147,121 @@ impl<M: Machine> Coordinators<M> {
 impl<M: Machine> PartitionCoordinator<M> {
     /// Ends the loading state of the coordinator when all loaded records are committed. Uncommitted ones
     /// could still be lost in a change of the leader.
-    pub(super) fn serve_if_committed(&self, now: Now, state: &mut CoordinatorState<M>) {
-        let watermark = self.partition.high_watermark();
-        let is_committed = state.loaded_up_to.is_some_and(|end| watermark >= end);
-        if state.is_loaded || state.is_stopped || !is_committed {
+    pub(super) fn serve_if_committed(
+        &self,
+        now: Now,
+        state: &mut CoordinatorState<M>,
+        out: &mut Vec<Output>,
+    ) {
+        let (Load::Uncommitted(end, view), false) = (&mut state.load, state.is_stopped) else {
             return;
-        }
-        state.is_loaded = true;
-        state.machine.loaded(now);
-        for event in std::mem::take(&mut state.events) {
-            state.machine.on_event(now, event);
+        };
+        if self.partition.high_watermark() >= *end {
+            state.load = Load::Done;
+            state.machine.loaded(now);
+            for event in std::mem::take(&mut state.events) {
+                state.machine.on_event(now, event);
+            }
+        } else if !self.partition.is_under_min_isr() {
+            *view = CommittedView::Unneeded;
+        } else if matches!(view, CommittedView::Unneeded) {
+            *view = CommittedView::Due;
+            self.next_load.set(now.mono, out);
         }
     }
 
-    /// Replays the log into the state machine, which refuses requests meanwhile. Its lock is not held during
-    /// reads. Returns the offset up to which the log was read; `None` if the coordinator was stopped, or
-    /// another load has begun before.
-    fn load(&self) -> Result<Option<Offset>, ErrorCode> {
-        if std::mem::replace(&mut self.state.lock().load_has_begun, true) {
-            return Ok(None);
-        }
-        let end = self.partition.log_end_after_appends();
+    /// Replays the log up to `end`, or until the coordinator is stopped.
+    fn replay(&self, machine: &mut M, end: Offset, read_bytes: usize) -> Result<(), LoadError> {
         let log = self.partition.log();
         let mut next = log.log_start_offset();
         let mut decompressor = Decompressor::new();
-        while next < end {
+        let mut skipped = 0;
+        while next < end && !self.state.lock().is_stopped {
             let slice = log
-                .read(next, LOAD_BYTES, end, true)
-                .map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)?;
+                .read(next, read_bytes, end, true)
+                .map_err(|error| LoadError {
+                    code: ErrorCode::KAFKA_STORAGE_ERROR,
+                    offset: next,
+                    cause: error.into(),
+                })?;
             if slice.data.is_empty() {
                 break;
             }
-            let mut state = self.state.lock();
-            if state.is_stopped {
-                return Ok(None);
-            }
-            for batch in batches(&slice.data) {
-                let batch = batch.map_err(|_| ErrorCode::CORRUPT_MESSAGE)?;
-                load_batch(&mut state.machine, &batch, &mut decompressor)?;
+            for batch in any_batches(&slice.data) {
+                let corrupt = |cause| LoadError {
+                    code: ErrorCode::CORRUPT_MESSAGE,
+                    offset: next,
+                    cause,
+                };
+                let batch = batch.map_err(|error| corrupt(error.into()))?;
+                skipped += replay_batch(machine, &batch, &mut decompressor).map_err(corrupt)?;
                 next = batch.header().last_offset().plus(1);
             }
         }
-        Ok(Some(end))
+        if skipped > 0 {
+            let name = self.partition.name();
+            warn!(
+                "Skipped {skipped} record(s) of unknown types in {name}. A newer release may have written them."
+            );
+        }
+        Ok(())
     }
 }
 
-fn load_batch(
-    machine: &mut impl Machine,
-    batch: &BatchView<'_>,
-    decompressor: &mut Decompressor,
-) -> Result<(), ErrorCode> {
-    let header = batch.header();
-    let producer = header.producer_id();
-    let records = batch
-        .records(decompressor)
-        .map_err(|_| ErrorCode::CORRUPT_MESSAGE)?;
-    for record in records {
-        let record = record.map_err(|_| ErrorCode::CORRUPT_MESSAGE)?;
-        let (Some(key), value) = (record.key, record.value) else {
-            continue;
-        };
-        if header.is_control() {
-            let marker = value.and_then(|value| EndTxnMarker::parse(key, value));
-            if let Some(marker) = marker {
-                machine.load(&Loaded::Marker(producer, marker.committed));
+impl<M: Machine> CoordinatorState<M> {
+    /// Passes a request to the state machine, or answers it from the committed view.
+    pub(super) fn handle(&mut self, now: Now, call_id: CallId, request: M::Request) {
+        let token = RequestToken(call_id.0);
+        if let Load::Uncommitted(_, CommittedView::Ready(view)) = &mut self.load
+            && !self.is_stopped
+            && M::is_read(&request)
+        {
+            view.handle(now, token, request.clone());
+            // The view must change nothing, so its other outputs are not carried out.
+            let mut outputs = std::iter::from_fn(|| view.poll_output());
+            self.view_reply =
+                outputs.find(|it| matches!(it, MachineOutput::Reply(of, _) if *of == token));
+            if self.view_reply.is_some() {
+                return;
             }
-            continue;
         }
-        machine.load(&Loaded::Record {
-            key,
-            value,
-            offset: record.offset,
-            transaction: header.is_transactional().then_some(producer),
-        });
+        self.machine.handle(now, token, request);
     }
-    Ok(())
+}
+
+/// Replays a batch of any format. Returns the number of records of unknown types.
+fn replay_batch<M: Machine>(
+    machine: &mut M,
+    batch: &AnyBatch<'_>,
+    decompressor: &mut Decompressor,
+) -> Result<usize, Unreadable> {
+    batch.check_crc()?;
+    let header = match batch {
+        AnyBatch::V2(batch) => Some(batch.header()),
+        AnyBatch::Legacy(_) => None,
+    };
+    let mut skipped = 0;
+    for record in batch.records(decompressor)? {
+        let record = record?;
+        let (key, value) = (record.key.ok_or("a record has no key")?, record.value);
+        let loaded = match header {
+            Some(header) if header.is_control() => {
+                let marker = value.and_then(|value| EndTxnMarker::parse(key, value));
+                marker.map(|marker| Loaded::Marker(header.producer_id(), marker.committed))
+            }
+            _ => (!M::is_unknown_type(key)).then(|| Loaded::Record {
+                key,
+                value,
+                offset: record.offset,
+                transaction: header
+                    .filter(|it| it.is_transactional())
+                    .map(|it| it.producer_id()),
+            }),
+        };
+        match loaded {
+            Some(loaded) => machine.load(&loaded)?,
+            None => skipped += 1,
+        }
+    }
+    Ok(skipped)
 }

@@ -5,10 +5,11 @@ use std::{sync::Arc, time::Duration};
 use arc_swap::ArcSwap;
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
+use ottla_protocol::{RecordError, share::ShareKey};
 use ottla_shares::{Call, Coordinator, CoordinatorConfig, Output, Reply, Request, WriteId};
 use ottla_types::{ErrorCode, Mono, Now, Offset, RequestToken, Saturate, TopicId};
 
-use super::{CoordinatorPlace, Loaded, Machine, MachineOutput};
+use super::{CoordinatorPlace, Loaded, Machine, MachineOutput, Unreadable};
 use crate::{partition::InternalRecords, topics::SHARE_STATE_TOPIC};
 
 /// The share coordinator for one partition of `__share_group_state`.
@@ -60,14 +61,22 @@ impl Machine for Shares {
         }
     }
 
-    fn load(&mut self, loaded: &Loaded<'_>) {
+    fn load(&mut self, loaded: &Loaded<'_>) -> Result<(), Unreadable> {
         if let Loaded::Record {
             key, value, offset, ..
         } = *loaded
         {
-            // Unparsable records are skipped. Apache Kafka logs a warning for them.
-            let _unreadable = self.coordinator.load(offset, key, value);
+            self.coordinator.load(offset, key, value)?;
         }
+        Ok(())
+    }
+
+    fn is_unknown_type(key: &[u8]) -> bool {
+        matches!(ShareKey::decode(key), Err(RecordError::UnknownType(_)))
+    }
+
+    fn is_read(request: &Request) -> bool {
+        matches!(request, Request::Summary { .. })
     }
 
     fn loaded(&mut self, now: Now) {

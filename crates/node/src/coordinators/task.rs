@@ -2,9 +2,9 @@
 
 use std::{fmt, sync::Arc};
 
-use ottla_types::{ErrorCode, Now, RequestToken};
+use ottla_types::{ErrorCode, Now};
 
-use super::{CallId, Job, Machine, PartitionCoordinator};
+use super::{CallId, Job, Load, Machine, PartitionCoordinator};
 use crate::{output::Output, partition::Partition};
 
 /// A task of a coordinator, which may have to wait for the disk of its partition: see
@@ -74,11 +74,13 @@ impl<M: Machine> Task for MachineTask<M> {
         let mut state = self.coordinator.state.lock();
         match kind {
             TaskKind::Call(call_id, request) => {
-                state.machine.handle(now, RequestToken(call_id.0), request);
+                state.handle(now, call_id, request);
             }
             TaskKind::WatermarkMoved | TaskKind::Job(_) => {}
             TaskKind::Tick => state.machine.tick(now),
-            TaskKind::Event(event) if state.is_loaded => state.machine.on_event(now, event),
+            TaskKind::Event(event) if matches!(state.load, Load::Done) => {
+                state.machine.on_event(now, event)
+            }
             TaskKind::Event(event) => state.events.push(event),
             TaskKind::FailWrites => state.fail_writes(now, ErrorCode::KAFKA_STORAGE_ERROR),
             TaskKind::Unload => {

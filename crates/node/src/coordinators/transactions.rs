@@ -10,13 +10,15 @@ use std::{
 };
 
 use ottla_config::BrokerConfig;
+use ottla_protocol::{RecordError, transaction::TransactionKey};
 use ottla_transactions::{
     Call, Coordinator, Output, Producer, Reply, Request, TransactionConfig, TransactionVersion,
     WriteId,
 };
 use ottla_types::{ErrorCode, Mono, Now, RequestToken, Saturate, TopicPartition};
+use tracing::warn;
 
-use super::{CoordinatorPlace, Loaded, Machine, MachineOutput};
+use super::{CoordinatorPlace, Loaded, Machine, MachineOutput, Unreadable};
 use crate::{
     messenger::{MarkerOrder, Message},
     output::Output as NodeOutput,
@@ -96,11 +98,33 @@ impl Machine for Transactions {
         }
     }
 
-    fn load(&mut self, loaded: &Loaded<'_>) {
-        if let Loaded::Record { key, value, .. } = *loaded {
-            // Unparsable records are skipped. Apache Kafka logs a warning for them.
-            let _unreadable = self.coordinator.load(key, value);
+    fn load(&mut self, loaded: &Loaded<'_>) -> Result<(), Unreadable> {
+        if let Loaded::Record {
+            key, value, offset, ..
+        } = *loaded
+        {
+            match self.coordinator.load(key, value) {
+                // Apache Kafka's transaction coordinator skips these too.
+                Err(RecordError::UnknownVersion(version)) => warn!(
+                    "Skipped a record of unknown version {version} at offset {offset} of {TRANSACTION_TOPIC}-{}. \
+                     A newer release may have written it.",
+                    self.place.index
+                ),
+                outcome => outcome?,
+            }
         }
+        Ok(())
+    }
+
+    fn is_unknown_type(key: &[u8]) -> bool {
+        matches!(
+            TransactionKey::decode(key),
+            Err(RecordError::UnknownType(_))
+        )
+    }
+
+    fn is_read(request: &Request) -> bool {
+        matches!(request, Request::Describe { .. } | Request::List)
     }
 
     fn loaded(&mut self, now: Now) {

@@ -61,6 +61,15 @@ impl Partition {
         Ok(leader.low_watermark(start))
     }
 
+    /// Whether this broker leads the partition with fewer in-sync replicas than `min.insync.replicas`.
+    pub(crate) fn is_under_min_isr(&self) -> bool {
+        let mut progress = self.progress.lock();
+        progress
+            .role
+            .leader()
+            .is_some_and(|leader| leader.is_under_min_isr())
+    }
+
     /// Whether the partition has other replicas, and this broker leads it.
     pub(crate) fn has_followers(&self) -> bool {
         self.is_led() && {

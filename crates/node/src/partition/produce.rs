@@ -115,6 +115,14 @@ pub(crate) struct Produced {
     pub(crate) wait_for: Option<CommitWait>,
 }
 
+/// The form of a coordinator's batches.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct BatchFormat {
+    pub(crate) compression: Compression,
+    /// Apache Kafka writes 0 for groups and share state, even without a producer id, and -1 for transactions.
+    pub(crate) base_sequence: i32,
+}
+
 /// The records of one append by a coordinator.
 #[derive(Debug)]
 pub(crate) struct InternalRecords {
@@ -145,21 +153,24 @@ impl Partition {
         now: Now,
         leader_epoch: LeaderEpoch,
         appended: &InternalRecords,
+        format: BatchFormat,
         out: &mut Vec<Output>,
     ) -> Result<CommitWait, ErrorCode> {
         let InternalRecords {
             records,
             transaction,
         } = appended;
-        // As in Apache Kafka's files, these batches have a base sequence even without a producer id.
-        let builder = BatchBuilder::new();
+        let builder = BatchBuilder::new().compression(format.compression);
         let (mut builder, verification) = match transaction {
             Some((Producer { id, epoch }, verification)) => {
-                let builder = builder.producer(*id, *epoch, 0).transactional();
+                let builder = builder
+                    .producer(*id, *epoch, format.base_sequence)
+                    .transactional();
                 (builder, *verification)
             }
             None => {
-                let builder = builder.producer(ProducerId::NONE, ProducerEpoch::NONE, 0);
+                let builder =
+                    builder.producer(ProducerId::NONE, ProducerEpoch::NONE, format.base_sequence);
                 (builder, Verification::Off)
             }
         };
@@ -259,6 +270,8 @@ impl Partition {
         let terms = match terms {
             Ok(terms) if is_expected(&terms) => terms,
             _ => {
+                drop(appending);
+                self.finish_role_change(now, out);
                 let refusal = ProduceRefusal::bare(ErrorCode::NOT_LEADER_OR_FOLLOWER);
                 return appends.map(|_| Err(refusal.clone())).collect();
             }
@@ -267,9 +280,7 @@ impl Partition {
         let written = write(terms);
         let (outcomes, wants_sync) = self.record_each(terms, appends, written, out);
         drop(appending);
-        if self.change_role(now, out) {
-            out.push(Output::RoleChanged(Arc::clone(self)));
-        }
+        self.finish_role_change(now, out);
         if was_good {
             self.report_log_failure(out);
         }

@@ -3,9 +3,12 @@
 use std::{collections::BTreeSet, ops::Range};
 
 use bytes::Bytes;
-use ottla_records::{BatchView, batches, control::EndTxnMarker};
+use ottla_records::{
+    AnyBatch, BatchError, BatchView, Decompressor, any_batches, control::EndTxnMarker,
+};
 use ottla_shares::LogBatch;
 use ottla_types::{ErrorCode, Offset, ProducerId, Saturate};
+use tracing::warn;
 
 use super::{Partition, ReadBound};
 
@@ -41,21 +44,33 @@ impl Partition {
         let mut aborted = aborted.into_iter().peekable();
         let mut open: BTreeSet<ProducerId> = BTreeSet::new();
         let (mut found, mut position) = (Vec::new(), 0);
-        for batch in batches(&data) {
-            let batch = batch.map_err(|_| ErrorCode::CORRUPT_MESSAGE)?;
-            let header = batch.header();
-            let last_offset = header.last_offset();
+        let mut decompressor = Decompressor::new();
+        let corrupt = |error: BatchError| {
+            warn!(
+                "A share group cannot read {} at offset {offset}: {error}",
+                self.name()
+            );
+            ErrorCode::CORRUPT_MESSAGE
+        };
+        for batch in any_batches(&data) {
+            let batch = batch.map_err(corrupt)?;
+            let last_offset = batch.header().last_offset();
             while let Some(begun) = aborted.next_if(|it| it.first_offset <= last_offset) {
                 open.insert(begun.producer_id);
             }
-            if header.is_control() && is_abort(&batch) {
-                open.remove(&header.producer_id());
+            let mut is_aborted = false;
+            if let AnyBatch::V2(batch) = &batch {
+                let header = batch.header();
+                if header.is_control() && is_abort(batch) {
+                    open.remove(&header.producer_id());
+                }
+                is_aborted = header.is_transactional() && open.contains(&header.producer_id());
             }
             let next = position + batch.bytes().len();
             let batch = LogBatch {
-                first_offset: header.base_offset(),
+                first_offset: batch.base_offset(&mut decompressor).map_err(corrupt)?,
                 last_offset,
-                is_aborted: header.is_transactional() && open.contains(&header.producer_id()),
+                is_aborted,
             };
             found.push((batch, position..next));
             position = next;
@@ -68,7 +83,7 @@ impl Partition {
 }
 
 fn is_abort(batch: &BatchView<'_>) -> bool {
-    let mut decompressor = ottla_records::Decompressor::new();
+    let mut decompressor = Decompressor::new();
     let Ok(mut records) = batch.records(&mut decompressor) else {
         return false;
     };

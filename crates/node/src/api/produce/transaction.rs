@@ -85,7 +85,7 @@ impl<'v> VerifiedBatches<'v> {
             .replace(producer)
             .is_some_and(|it| it != producer);
         let adds = version >= ADDS_PARTITIONS;
-        if !adds && !node.static_config().transactions.partition_verification {
+        if !adds && !node.config().transactions.partition_verification {
             return Ok(Verification::Off);
         }
         let name = partition.name();

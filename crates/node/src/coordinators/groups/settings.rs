@@ -18,6 +18,8 @@ use parking_lot::Mutex;
 pub(crate) struct GroupSettings {
     /// With the current settings of single groups.
     config: Mutex<GroupConfig>,
+    /// The settings of groups without their own. Some are dynamic broker settings.
+    defaults: ArcSwap<OwnSettings>,
     /// The published metadata image.
     image: Arc<ArcSwap<Image>>,
     topics: Mutex<KnownTopics>,
@@ -34,6 +36,7 @@ impl GroupSettings {
     pub(crate) fn new(config: &BrokerConfig, image: Arc<ArcSwap<Image>>) -> Self {
         Self {
             config: Mutex::new(group_config(config)),
+            defaults: ArcSwap::from_pointee(own_settings(config, &ConfigMap::new())),
             image,
             topics: Mutex::default(),
         }
@@ -41,6 +44,16 @@ impl GroupSettings {
 
     pub(super) fn config(&self) -> GroupConfig {
         self.config.lock().clone()
+    }
+
+    pub(super) fn defaults(&self) -> OwnSettings {
+        **self.defaults.load()
+    }
+
+    /// Applies a changed broker configuration.
+    pub(crate) fn reconfigure(&self, config: &BrokerConfig) {
+        self.defaults
+            .store(Arc::new(own_settings(config, &ConfigMap::new())));
     }
 
     /// Keeps the settings of a group for coordinators that are created later.
@@ -145,8 +158,12 @@ fn group_config(config: &BrokerConfig) -> GroupConfig {
     let groups = &config.groups;
     let assignors = groups.consumer_assignors.iter();
     let assignors = assignors.filter_map(|name| {
+        let class = name.strip_prefix("org.apache.kafka.coordinator.group.assignor.");
+        let name = class
+            .and_then(|class| class.strip_suffix("Assignor"))
+            .unwrap_or(name);
         let mut known = [Assignor::Uniform, Assignor::Range].into_iter();
-        known.find(|assignor| assignor.name() == name)
+        known.find(|assignor| assignor.name().eq_ignore_ascii_case(name))
     });
     let migration = match &*groups.consumer_migration_policy.to_ascii_lowercase() {
         "upgrade" => MigrationPolicy::Upgrade,
