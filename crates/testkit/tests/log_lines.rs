@@ -1,10 +1,8 @@
 //! The log messages of a node.
 
-use std::{
-    fmt,
-    sync::{Arc, Mutex},
-    time::Duration,
-};
+mod lines;
+
+use std::{sync::Arc, time::Duration};
 
 use ottla_protocol::messages::{
     CreatePartitionsRequest, create_partitions_request::CreatePartitionsTopic,
@@ -12,64 +10,8 @@ use ottla_protocol::messages::{
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_testkit::{Hold, TestNode, batch, config, produce_request};
 use ottla_types::ErrorCode;
-use tracing::{
-    Event, Metadata, Subscriber,
-    field::{Field, Visit},
-    span,
-};
 
-/// Collects the messages of level INFO and above of this thread.
-#[derive(Clone, Default)]
-struct Lines(Arc<Mutex<Vec<String>>>);
-
-impl Lines {
-    /// Takes the messages since the last call.
-    fn take(&self) -> Vec<String> {
-        std::mem::take(&mut *self.0.lock().expect("no panic"))
-    }
-
-    /// Checks that the messages since the last call contain each of `texts`, in this order.
-    fn check(&self, texts: &[&str]) {
-        let lines = self.take();
-        let mut rest = lines.iter();
-        for text in texts {
-            let found = rest.any(|line| line.contains(text));
-            assert!(found, "no {text:?} in its place in {lines:#?}");
-        }
-    }
-}
-
-struct Text(String);
-
-impl Visit for Text {
-    fn record_debug(&mut self, _: &Field, value: &dyn fmt::Debug) {
-        self.0.push_str(&format!("{value:?}"));
-    }
-}
-
-impl Subscriber for Lines {
-    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        *metadata.level() <= tracing::Level::INFO
-    }
-
-    fn event(&self, event: &Event<'_>) {
-        let mut text = Text(format!("{} ", event.metadata().level()));
-        event.record(&mut text);
-        self.0.lock().expect("no panic").push(text.0);
-    }
-
-    fn new_span(&self, _: &span::Attributes<'_>) -> span::Id {
-        span::Id::from_u64(1)
-    }
-
-    fn record(&self, _: &span::Id, _: &span::Record<'_>) {}
-
-    fn record_follows_from(&self, _: &span::Id, _: &span::Id) {}
-
-    fn enter(&self, _: &span::Id) {}
-
-    fn exit(&self, _: &span::Id) {}
-}
+use lines::Lines;
 
 /// Runs a test with a node and its log messages.
 fn with_node(test: impl FnOnce(&Arc<MemoryFileSystem>, &mut TestNode, &Lines)) {

@@ -253,6 +253,8 @@ struct Leader {
     fetchers: ReplicaFetchers,
     /// Connection and correlation id of the last Fetch request.
     unanswered: Option<(LinkId, i32)>,
+    /// Its session id, session epoch and `max_wait_ms`.
+    session: (i32, i32, i32),
 }
 
 const FETCH_VERSION: i16 = 17;
@@ -277,7 +279,13 @@ impl Leader {
                         let (header, mut body) = parse_request(&bytes[4..]).expect("a request");
                         if header.request_api_key == ApiKey::FETCH.0 {
                             let request = FetchRequest::decode(&mut body, FETCH_VERSION);
-                            let topics = request.expect("a fetch").topics.into_iter();
+                            let request = request.expect("a fetch");
+                            self.session = (
+                                request.session_id,
+                                request.session_epoch,
+                                request.max_wait_ms,
+                            );
+                            let topics = request.topics.into_iter();
                             let partitions = topics.flat_map(|topic| topic.partitions);
                             fetched = Some(partitions.map(|it| it.partition).collect());
                             self.unanswered = Some((link, header.correlation_id));
@@ -356,6 +364,7 @@ fn follower_of_two() -> (TestNode, Leader) {
     let mut leader = Leader {
         fetchers: ReplicaFetchers::new(&node.node().config()),
         unanswered: None,
+        session: (0, 0, 0),
     };
     assert_eq!(leader.next_fetch(&node), Some(vec![0, 1]));
     (node, leader)
@@ -391,4 +400,27 @@ fn a_partition_that_waits_for_the_offsets_of_its_leader_does_not_interrupt_fetch
     assert_eq!(leader.next_fetch(&node), Some(vec![]));
     node.advance(Duration::from_millis(100));
     assert_eq!(leader.next_fetch(&node), None);
+}
+
+#[test]
+fn an_interrupted_fetch_leaves_no_session_behind() {
+    let (mut node, mut leader) = follower_of_two();
+    let mut add_partition = |leader: &mut Leader, index| {
+        publish(
+            &node,
+            vec![replicas(&node, index, &[1, FOLLOWER], FOLLOWER)],
+        );
+        node.stall(Duration::from_millis(25));
+        let fetched = leader.next_fetch(&node).map(|_| leader.session);
+        leader.answer(&node, &[]);
+        leader.next_fetch(&node);
+        fetched
+    };
+    assert_eq!(
+        add_partition(&mut leader, 2),
+        None,
+        "the session id is not known yet"
+    );
+    assert_eq!(leader.session, (7, 1, 500));
+    assert_eq!(add_partition(&mut leader, 3), Some((7, 0, 0)));
 }

@@ -1,0 +1,239 @@
+//! Coordinators with unusual logs, too few replicas, or no controller, and their settings.
+
+use std::{sync::Arc, time::Duration};
+
+use ottla_node::{OFFSETS_TOPIC, Partition};
+use ottla_protocol::messages as m;
+use ottla_records::{BatchBuilder, BatchView, Compression, RecordDraft};
+use ottla_storage::fs::MemoryFileSystem;
+use ottla_testkit::{Hold, TestNode, config, world::Cluster};
+use ottla_types::{ErrorCode, LeaderEpoch, Offset};
+
+use crate::{OK, capture};
+
+const LOADING: ErrorCode = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
+
+fn start(disk: &MemoryFileSystem, settings: &[(&str, &str)]) -> TestNode {
+    let settings = [&[("offsets.topic.num.partitions", "1")], settings].concat();
+    let mut node = TestNode::start(Arc::new(disk.clone()), config(&settings)).expect("a start");
+    node.create_topic("t", 1, &[]);
+    node.find_coordinator("g");
+    node
+}
+
+fn offsets_partition(node: &TestNode) -> Arc<Partition> {
+    let mut all = node.node().all_partitions().into_iter();
+    all.find(|it| it.topic() == OFFSETS_TOPIC)
+        .expect("a partition")
+}
+
+fn committed(node: &mut TestNode) -> Result<i64, ErrorCode> {
+    node.committed("g", "t", 0).map(|it| it.committed_offset)
+}
+
+/// A node that has started with this batch in its offsets topic.
+fn start_with(batch: &[u8]) -> TestNode {
+    let disk = MemoryFileSystem::new();
+    let node = start(&disk, &[]);
+    let appended =
+        offsets_partition(&node)
+            .log()
+            .append_as_follower(node.now(), batch, LeaderEpoch(0));
+    appended.expect("a valid batch");
+    node.stop().expect("a clean stop");
+    start(&disk, &[])
+}
+
+/// The key of the offset of group `g` in `t-0`.
+const KEY: &[u8] = b"\0\x01\0\x01g\0\x01t\0\0\0\0";
+
+#[test]
+fn offsets_in_message_format_1_are_loaded() {
+    let _capture = capture();
+    let value = [&[0, 1][..], &42_i64.to_be_bytes(), &[0, 0], &[1; 16]].concat();
+    let (size, crc) = (62_i32.to_be_bytes(), 2477720971_u32.to_be_bytes());
+    let header = [&[0; 8][..], &size, &crc, &[1, 0], &[0; 8]].concat();
+    let message = [&header, &[0, 0, 0, 12][..], KEY, &[0, 0, 0, 28], &value].concat();
+    assert_eq!(committed(&mut start_with(&message)), Ok(42));
+}
+
+#[test]
+fn only_records_of_unknown_types_are_skipped() {
+    let (lines, _guard) = capture();
+    for (key, expected, line) in [
+        (
+            KEY,
+            Err(LOADING),
+            "ERROR The group coordinators cannot load __consumer_offsets-0 at offset 0",
+        ),
+        (
+            b"\x7f\x00",
+            Ok(-1),
+            "WARN Skipped 1 record(s) of unknown types",
+        ),
+    ] {
+        let mut batch = BatchBuilder::new();
+        batch.append(&RecordDraft {
+            key: Some(key),
+            value: Some(&[0, 1, 2]),
+            ..RecordDraft::default()
+        });
+        assert_eq!(
+            committed(&mut start_with(&batch.build().expect("a batch"))),
+            expected
+        );
+        lines.check(&[line]);
+    }
+}
+
+#[test]
+fn a_failed_load_is_repeated() {
+    let (lines, _guard) = capture();
+    let disk = MemoryFileSystem::new();
+    let mut node = start(&disk, &[]);
+    assert_eq!(node.commit("g", "t", 0, 7), OK);
+    offsets_partition(&node).log().release_files();
+    disk.limit_open_files(Some(0));
+    node.begin_leader_epoch(OFFSETS_TOPIC, 0);
+    assert_eq!(committed(&mut node), Err(LOADING));
+    disk.limit_open_files(None);
+    node.advance(Duration::from_secs(1));
+    assert_eq!(committed(&mut node), Ok(7));
+    lines.check(&["cannot load", "after earlier failures"]);
+}
+
+#[test]
+fn committed_offsets_are_served_with_too_few_replicas() {
+    let _capture = capture();
+    let mut cluster = Cluster::separate(2, 1, &[]);
+    cluster.create_topic("t", &[1], &[]);
+    cluster.create_topic(OFFSETS_TOPIC, &[1, 2], &[("min.insync.replicas", "2")]);
+    let commit = |cluster: &mut Cluster, committed_offset| {
+        let request = m::OffsetCommitRequest {
+            group_id: "g".into(),
+            topics: vec![m::offset_commit_request::OffsetCommitRequestTopic {
+                name: "t".into(),
+                partitions: vec![m::offset_commit_request::OffsetCommitRequestPartition {
+                    committed_offset,
+                    ..Default::default()
+                }],
+                ..Default::default()
+            }],
+            ..Default::default()
+        };
+        cluster.ask(1, 9, &request);
+    };
+    let fetch = |cluster: &mut Cluster, require_stable| {
+        cluster.run_for(Duration::from_secs(15));
+        let request = m::OffsetFetchRequest {
+            group_id: "g".into(),
+            topics: None,
+            require_stable,
+            ..Default::default()
+        };
+        let response = cluster.ask(1, 7, &request);
+        let response = response.read(m::OffsetFetchResponse::decode);
+        response
+            .topics
+            .first()
+            .map(|it| it.partitions[0].committed_offset)
+            .ok_or(response.error_code)
+    };
+    commit(&mut cluster, 1);
+    cluster.stall_fetchers(2);
+    commit(&mut cluster, 2);
+    cluster.stop(2);
+    cluster.stop(1);
+    cluster.heal();
+    cluster.start(1);
+    assert_eq!(fetch(&mut cluster, false), Ok(1));
+    assert_eq!(fetch(&mut cluster, true), Err(LOADING));
+    cluster.start(2);
+    assert_eq!(fetch(&mut cluster, true), Ok(2));
+}
+
+#[test]
+fn producers_retry_while_the_controller_is_away() {
+    let _capture = capture();
+    let mut node = start(&MemoryFileSystem::new(), &[]);
+    node.hold(Hold::Metadata);
+    let request = m::InitProducerIdRequest {
+        transactional_id: None,
+        ..Default::default()
+    };
+    let first = node.put(5, &request);
+    node.advance(Duration::from_millis(500));
+    for response in [node.response(first), node.ask(5, &request)] {
+        assert_eq!(
+            response.read(m::InitProducerIdResponse::decode).error_code,
+            LOADING
+        );
+    }
+    node.release(Hold::Metadata);
+    let ids: Vec<i64> = (0..950).map(|_| node.init_producer().id).collect();
+    node.hold(Hold::Metadata);
+    // The next block was requested before this one ran out.
+    assert!((0..100).all(|_| !ids.contains(&node.init_producer().id)));
+}
+
+#[test]
+fn an_internal_topic_that_cannot_be_created_is_reported_once() {
+    let (lines, _guard) = capture();
+    let mut node = start(
+        &MemoryFileSystem::new(),
+        &[("offsets.topic.replication.factor", "3")],
+    );
+    lines.check(&["Start more brokers, or lower offsets.topic.replication.factor"]);
+    node.find_coordinator("g");
+    assert_eq!(lines.take(), [""; 0]);
+    node.create_topic(OFFSETS_TOPIC, 1, &[]);
+    lines.check(&["exists now"]);
+}
+
+#[test]
+fn offsets_are_compressed_with_the_configured_codec() {
+    let _capture = capture();
+    let mut node = start(
+        &MemoryFileSystem::new(),
+        &[("offsets.topic.compression.codec", "4")],
+    );
+    assert_eq!(node.commit("g", "t", 0, 7), OK);
+    let read = offsets_partition(&node)
+        .log()
+        .read(Offset(0), 1, Offset(1), true)
+        .expect("a read");
+    let (batch, _) = BatchView::parse(&read.data).expect("a batch");
+    assert_eq!(batch.header().compression(), Ok(Compression::Zstd));
+    node.begin_leader_epoch(OFFSETS_TOPIC, 0);
+    assert_eq!(committed(&mut node), Ok(7));
+}
+
+#[test]
+fn members_get_the_configured_protocols_and_assignors() {
+    let _capture = capture();
+    let range = "org.apache.kafka.coordinator.group.assignor.RangeAssignor";
+    for (setting, expected) in [
+        (("group.consumer.assignors", range), OK),
+        (
+            ("group.coordinator.rebalance.protocols", "classic"),
+            ErrorCode::UNSUPPORTED_VERSION,
+        ),
+    ] {
+        let request = m::ConsumerGroupHeartbeatRequest {
+            group_id: "g".into(),
+            member_id: "m".into(),
+            rebalance_timeout_ms: 1000,
+            subscribed_topic_names: Some(vec!["t".into()]),
+            server_assignor: Some("range".into()),
+            topic_partitions: Some(Vec::new()),
+            ..Default::default()
+        };
+        let response = start(&MemoryFileSystem::new(), &[setting]).ask(1, &request);
+        assert_eq!(
+            response
+                .read(m::ConsumerGroupHeartbeatResponse::decode)
+                .error_code,
+            expected
+        );
+    }
+}

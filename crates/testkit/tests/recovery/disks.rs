@@ -1,0 +1,167 @@
+//! Replaced, removed and full disks.
+
+use std::{path::Path, sync::Arc, time::Duration};
+
+use ottla_protocol::messages::ElectLeadersRequest;
+use ottla_storage::fs::FileSystem as _;
+use ottla_testkit::{TestNode, Volumes, batch, config, world::Cluster};
+use ottla_types::ErrorCode;
+
+use crate::{OK, capture};
+
+const PREFERRED: i8 = 0;
+const UNCLEAN: i8 = 1;
+
+fn elect(cluster: &mut Cluster, broker: i32, election_type: i8) {
+    let request = ElectLeadersRequest {
+        election_type,
+        topic_partitions: None,
+        ..Default::default()
+    };
+    cluster.ask(broker, 2, &request);
+}
+
+#[test]
+fn all_disks_are_replaced_in_turn() {
+    let (lines, _guard) = capture();
+    let mut cluster = Cluster::combined(3, &[]);
+    cluster.create_topic("t", &[1, 2, 3], &[]);
+    assert_eq!(cluster.produce("t", &["a", "b"]), OK);
+    for id in 1..=3 {
+        cluster.replace_disk(id);
+        cluster.wait_until("it has left", |it| it.isr("t").len() == 2);
+        cluster.start(id);
+        cluster.wait_until("it is back", |it| it.isr("t").len() == 3);
+        cluster.run_for(Duration::from_secs(1));
+        assert_eq!(cluster.values(id, "t"), ["a", "b"]);
+        lines.check(&[
+            "WARN Recreating 1 replica(s)",
+            "INFO Expanding ISR of 1 partition(s) (t-0)",
+        ]);
+    }
+}
+
+#[test]
+fn a_wiped_last_leader_is_not_elected_even_after_a_restart() {
+    let (lines, _guard) = capture();
+    let mut cluster = Cluster::separate(2, 1, &[]);
+    cluster.create_topic("t", &[1, 2], &[]);
+    assert_eq!(cluster.produce("t", &["a"]), OK);
+    cluster.stop(2);
+    cluster.replace_disk(1);
+    cluster.start(1);
+    cluster.run_for(Duration::from_secs(15));
+    cluster.stop(1);
+    cluster.start(1);
+    cluster.start(2);
+    cluster.run_for(Duration::from_secs(15));
+    assert_eq!(cluster.leader("t"), None);
+    lines.check(&["ERROR 1 partition(s) have no leader, and this broker has lost its copy"]);
+
+    elect(&mut cluster, 2, UNCLEAN);
+    cluster.wait_until("both are in sync", |it| it.isr("t") == [1, 2]);
+    assert_eq!(cluster.values(1, "t"), ["a"]);
+}
+
+#[test]
+fn a_full_leader_hands_over_until_it_has_space() {
+    let (lines, _guard) = capture();
+    let mut cluster = Cluster::separate(2, 1, &[]);
+    cluster.create_topic("t", &[1, 2], &[]);
+    cluster.create_topic("idle", &[1, 2], &[]);
+    cluster.create_topic("alone", &[1], &[]);
+    assert_eq!(cluster.produce("alone", &["a"]), OK);
+    cluster.fill_disk(1);
+    assert_eq!(cluster.produce("t", &["a"]), ErrorCode::KAFKA_STORAGE_ERROR);
+    cluster.create_topic("new", &[1, 2], &[]);
+    cluster.run_for(Duration::from_secs(1));
+    assert_eq!(cluster.produce("t", &["b"]), OK);
+    cluster.run_for(Duration::from_secs(20));
+    elect(&mut cluster, 2, PREFERRED);
+    let leaders = |it: &Cluster| ["t", "idle", "new", "alone"].map(|topic| it.leader(topic));
+    assert_eq!(leaders(&cluster), [2, 2, 2, 1].map(Some));
+
+    cluster.free_disk(1);
+    cluster.wait_until("it is back", |it| {
+        ["t", "idle", "new"]
+            .iter()
+            .all(|topic| it.isr(topic) == [1, 2])
+    });
+    elect(&mut cluster, 2, PREFERRED);
+    assert_eq!(leaders(&cluster), [Some(1); 4]);
+    assert_eq!(cluster.values(1, "t"), ["b"]);
+    lines.check(&[
+        "is full",
+        "broker 1 left because its log directory is full",
+        "has space again",
+    ]);
+}
+
+#[test]
+fn a_partition_keeps_a_leader_when_all_disks_are_full() {
+    let _capture = capture();
+    let mut cluster = Cluster::separate(2, 1, &[]);
+    cluster.create_topic("t", &[1, 2], &[]);
+    assert_eq!(cluster.produce("t", &["a"]), OK);
+    cluster.fill_disk(1);
+    cluster.fill_disk(2);
+    for _ in 0..3 {
+        assert_eq!(cluster.produce("t", &["b"]), ErrorCode::KAFKA_STORAGE_ERROR);
+        cluster.run_for(Duration::from_secs(6));
+        assert_eq!(cluster.leader("t"), Some(2));
+    }
+}
+
+fn start(disks: &Volumes, log_dirs: &str) -> TestNode {
+    let config = config(&[("log.dirs", log_dirs), ("metadata.log.dir", "/meta")]);
+    TestNode::start(Arc::new(disks.clone()), config).expect("a start")
+}
+
+/// The disks of a stopped node with one record each in `/a/t-0` and `/b/t-1`.
+fn two_directories() -> Volumes {
+    let disks = Volumes::new(&["/meta", "/a", "/b"]);
+    let mut node = start(&disks, "/a,/b");
+    node.create_topic("t", 2, &[]);
+    for index in 0..2 {
+        node.produce("t", index, batch(node.now().wall, &["old"], None));
+    }
+    node.stop().expect("a clean stop");
+    disks
+}
+
+#[test]
+fn the_records_of_a_directory_that_was_removed_by_mistake_are_kept() {
+    let (lines, _guard) = capture();
+    let disks = two_directories();
+    let mut node = start(&disks, "/a");
+    let produced = node.produce("t", 1, batch(node.now().wall, &["new"], None));
+    assert_eq!((produced.error_code, produced.base_offset), (OK, 0));
+    node.stop().expect("a clean stop");
+
+    start(&disks, "/a,/b")
+        .remove_deleted()
+        .expect("healthy disks");
+    let entries = disks.read_dir(Path::new("/b")).expect("a directory");
+    assert!(
+        entries
+            .iter()
+            .any(|it| it.name.to_string_lossy().ends_with("-stray")),
+        "{entries:?}"
+    );
+    lines.check(&[
+        "ERROR 1 partition(s) had their only replica",
+        "t-1 is in two log directories",
+    ]);
+}
+
+#[test]
+fn a_partition_that_was_deleted_by_hand_makes_the_shutdown_unclean() {
+    let (lines, _guard) = capture();
+    let disks = two_directories();
+    disks
+        .remove_dir_all(Path::new("/b/t-1"))
+        .expect("a partition");
+    let node = start(&disks, "/a,/b");
+    assert_eq!(node.node().directories().previous_epoch(), None);
+    lines.check(&["1 partition(s) were removed from log directory /b"]);
+}

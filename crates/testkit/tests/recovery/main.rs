@@ -1,0 +1,20 @@
+//! Recovery from everyday failures, and the log lines that explain them.
+
+mod coordinators;
+mod disks;
+mod followers;
+#[path = "../lines/mod.rs"]
+mod lines;
+
+use lines::Lines;
+use ottla_types::ErrorCode;
+use tracing::subscriber::{DefaultGuard, set_default};
+
+const OK: ErrorCode = ErrorCode::NONE;
+
+/// Captures the log until the guard is dropped. Every test calls this first: `tracing` may disable a message for all
+/// threads if one without a subscriber reaches it first.
+fn capture() -> (Lines, DefaultGuard) {
+    let lines = Lines::default();
+    (lines.clone(), set_default(lines))
+}
