@@ -3,18 +3,19 @@
 //! All files of a cluster are in one directory: configuration, output, process id and data of each node. A
 //! node is a process of `ottla server-start` with that configuration.
 
+mod create;
+
 use std::{
     ffi::OsString,
-    fmt::Write as _,
-    fs, io,
-    net::TcpListener,
+    fs,
     path::{Path, PathBuf},
     process::ExitCode,
+    sync::mpsc,
     thread,
     time::Duration,
 };
 
-use ottla_cli::{Io, active_controller, tool_for};
+use ottla_cli::{Io, active_controller, is_serving};
 use ottla_config::Properties;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 
@@ -25,28 +26,27 @@ use crate::{
 
 const USAGE: &str = "\
 usage: ottla cluster up [--nodes 3] [--port 9092] [--dir DIR]    start a cluster, or the one that is in DIR
-       ottla cluster status [--dir DIR]                          tell about its nodes
+       ottla cluster status [--dir DIR]                          show which nodes run and serve
        ottla cluster kill N [--dir DIR]                          end a node at once, as a crash does
        ottla cluster restart N [--dir DIR]                       start a node again
        ottla cluster down [--dir DIR]                            stop all nodes; their data stays
+A cluster has 1 to 9 nodes. Without --port, a new one takes the first free ports from 9092 on.
 ";
 
 /// Most nodes of a cluster.
 const MAX_NODES: u16 = 9;
-/// Difference between the controller port and the broker port of a node.
-const CONTROLLER_PORT_DISTANCE: u16 = 100;
 /// Interval between checks whether a process has ended, and the number of checks: half a minute in all.
 const PAUSE: Duration = Duration::from_millis(20);
 const MAX_PAUSES: u32 = 1500;
-/// Timeout for asking the cluster for its active controller.
-const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(2);
+/// Timeout of each request of `status`.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The parsed command line.
 struct Options {
     command: String,
     node: Option<u16>,
-    nodes: u16,
-    port: u16,
+    nodes: Option<u16>,
+    port: Option<u16>,
     directory: PathBuf,
 }
 
@@ -92,19 +92,17 @@ fn parse(words: &[String], environment: &Environment) -> Option<Options> {
     let mut options = Options {
         command: words.next()?.clone(),
         node: None,
-        nodes: 3,
-        port: 9092,
+        nodes: None,
+        port: None,
         directory: default_directory(environment),
     };
     while let Some(word) = words.next() {
         match word.as_str() {
             "--nodes" => {
-                options.nodes = words.next()?.parse().ok()?;
-                if options.nodes == 0 || options.nodes > MAX_NODES {
-                    return None;
-                }
+                let nodes = words.next()?.parse().ok();
+                options.nodes = Some(nodes.filter(|it| (1..=MAX_NODES).contains(it))?);
             }
-            "--port" => options.port = words.next()?.parse().ok()?,
+            "--port" => options.port = Some(words.next()?.parse().ok()?),
             "--dir" => options.directory = words.next()?.into(),
             number if options.node.is_none() => options.node = Some(number.parse().ok()?),
             _ => return None,
@@ -128,6 +126,10 @@ struct Node {
 
 impl Node {
     fn of(directory: &Path, id: u16) -> Self {
+        // A node's process is recognized by this path, however the directory was spelled.
+        let directory = directory
+            .canonicalize()
+            .unwrap_or_else(|_| directory.to_owned());
         let config = directory.join(format!("node-{id}.properties"));
         Self { id, config }
     }
@@ -221,22 +223,12 @@ fn node(options: &Options, id: u16) -> Result<Node, String> {
 
 fn up(options: &Options, io: &Io) -> Result<(), String> {
     if nodes(&options.directory).is_empty() {
-        let made = make(options);
-        made.map_err(|error| format!("{}: {error}", options.directory.display()))?;
+        create::create(options)?;
     }
     let nodes = existing_nodes(options)?;
-    let mut servers = Vec::new();
-    for node in &nodes {
-        if node.process().is_none() {
-            servers.push((node, node.launch()?));
-        }
-    }
-    for (node, mut server) in servers {
-        if let Started::Failed(reason) = wait_for_start(&mut server) {
-            let log = node.file("log");
-            return Err(format!("Node {}: {reason}; see {}", node.id, log.display()));
-        }
-    }
+    report_ignored_options(options, &nodes, io);
+    let stopped: Vec<&Node> = nodes.iter().filter(|it| it.process().is_none()).collect();
+    start_all_or_none(&stopped)?;
     for node in &nodes {
         io.out
             .line(format_args!("Node {} runs at {}", node.id, node.address()));
@@ -247,87 +239,84 @@ fn up(options: &Options, io: &Io) -> Result<(), String> {
     Ok(())
 }
 
-/// Creates a cluster: writes the configurations of its nodes, and formats their log directories.
-fn make(options: &Options) -> io::Result<()> {
-    fs::create_dir_all(&options.directory)?;
-    let directory = options.directory.canonicalize()?;
-    let mut ports = Vec::new();
-    let mut taken = Vec::new();
-    for place in 0..options.nodes {
-        if options.port == 0 {
-            let pair = [
-                TcpListener::bind("localhost:0")?,
-                TcpListener::bind("localhost:0")?,
-            ];
-            let [broker, controller] = &pair;
-            ports.push((broker.local_addr()?.port(), controller.local_addr()?.port()));
-            taken.push(pair);
-        } else {
-            let port = options.port.saturating_add(place);
-            ports.push((port, port.saturating_add(CONTROLLER_PORT_DISTANCE)));
+/// Says so if `--nodes` or `--port` differ from the existing cluster, whose voters are fixed.
+fn report_ignored_options(options: &Options, nodes: &[Node], io: &Io) {
+    let first = nodes.first().map(Node::address).unwrap_or_default();
+    let other_count = options.nodes.filter(|it| usize::from(*it) != nodes.len());
+    let other_port = options
+        .port
+        .filter(|it| *it != 0 && !first.ends_with(&format!(":{it}")));
+    for (option, value) in [("--nodes", other_count), ("--port", other_port)] {
+        if let Some(value) = value {
+            io.err.line(format_args!(
+                "{option} {value} is not applied: the cluster in {} already has {} node(s), from {first} on. \
+                 For a new cluster use another --dir, or stop this one and delete its directory.",
+                options.directory.display(), nodes.len()
+            ));
         }
     }
-    drop(taken);
-    let voters = ports.iter().zip(1..);
-    let voters: Vec<String> = voters
-        .map(|((_, controller), id)| format!("{id}@localhost:{controller}"))
-        .collect();
-    let cluster_id = storage(&["random-uuid"])?;
-    for ((broker, controller), id) in ports.iter().zip(1..) {
-        let node = Node::of(&directory, id);
-        let mut text = String::new();
-        let settings = [
-            ("process.roles", "broker,controller".to_owned()),
-            ("node.id", id.to_string()),
-            ("controller.quorum.voters", voters.join(",")),
-            ("controller.listener.names", "CONTROLLER".to_owned()),
-            (
-                "listeners",
-                format!("PLAINTEXT://localhost:{broker},CONTROLLER://localhost:{controller}"),
-            ),
-            (
-                "log.dirs",
-                directory.join(format!("data-{id}")).display().to_string(),
-            ),
-            ("offsets.topic.replication.factor", "1".to_owned()),
-            ("group.initial.rebalance.delay.ms", "0".to_owned()),
-            // A node that was killed can come back once its session has ended.
-            ("broker.session.timeout.ms", "2000".to_owned()),
-            ("broker.heartbeat.interval.ms", "500".to_owned()),
-        ];
-        for (key, value) in settings {
-            writeln!(text, "{key}={value}").map_err(io::Error::other)?;
-        }
-        fs::write(&node.config, text)?;
-        let config = node.config.display().to_string();
-        storage(&["format", "-t", cluster_id.trim(), "-c", &config])?;
-    }
-    Ok(())
 }
 
-/// Runs `kafka-storage`, and returns its output.
-fn storage(arguments: &[&str]) -> io::Result<String> {
-    let (io, captured) = Io::captured(b"");
-    let tool = tool_for("storage").ok_or(io::ErrorKind::Unsupported)?;
-    let arguments = arguments.iter().map(OsString::from).collect();
-    match (tool.run)(arguments, io) {
-        0 => Ok(captured.out()),
-        _ => Err(io::Error::other(captured.err())),
+/// Starts the nodes, and waits until all serve. If one fails, stops the others again.
+fn start_all_or_none(nodes: &[&Node]) -> Result<(), String> {
+    let (outcomes, received) = mpsc::channel();
+    let launched = nodes.iter().try_for_each(|node| {
+        let (mut server, outcomes) = (node.launch()?, outcomes.clone());
+        let (id, log) = (node.id, node.file("log"));
+        // Nodes wait for a quorum, so the failure of any node must be seen while others are still starting.
+        thread::spawn(move || {
+            let outcome = match wait_for_start(&mut server) {
+                Started::Running => Ok(()),
+                Started::NotYet => Err("it does not serve in time".to_owned()),
+                Started::Failed(reason) => Err(reason),
+            };
+            outcomes.send(outcome.map_err(|reason| {
+                format!(
+                    "Node {id}: {}; see {}",
+                    reason.trim_end_matches('.'),
+                    log.display()
+                )
+            }))
+        });
+        Ok(())
+    });
+    drop(outcomes);
+    let started: Result<(), String> = launched.and_then(|()| received.iter().collect());
+    started.map_err(|reason| match stop(nodes) {
+        Ok(()) => format!("{reason}\nThe nodes that this command started were stopped again."),
+        Err(other) => format!("{reason}\n{other}"),
+    })
+}
+
+/// Stops those of the nodes that run, and waits for them.
+fn stop(nodes: &[&Node]) -> Result<(), String> {
+    for node in nodes {
+        match node.signal(Signal::TERM) {
+            Err(reason) if node.process().is_some() => return Err(reason),
+            Ok(()) | Err(_) => {}
+        }
     }
+    nodes.iter().try_for_each(|node| node.wait())
 }
 
 fn status(options: &Options, io: &Io) -> Result<(), String> {
     let nodes = existing_nodes(options)?;
-    let running = nodes.iter().filter(|node| node.process().is_some());
-    let addresses: Vec<String> = running.map(Node::address).collect();
+    let serving = nodes.iter().filter(|node| {
+        node.process().is_some() && is_serving(&node.address(), node.id.into(), STATUS_TIMEOUT)
+    });
+    let addresses: Vec<String> = serving.map(Node::address).collect();
     let leader = match addresses.is_empty() {
         true => None,
-        false => active_controller(&addresses.join(","), CONTROLLER_TIMEOUT),
+        false => active_controller(&addresses.join(","), STATUS_TIMEOUT),
     };
     io.out.line("node  address          process  state");
     for node in &nodes {
         let process = node.process();
         let state = match process {
+            Some(_) if !addresses.contains(&node.address()) => {
+                "not serving (starting, fenced or hanging)"
+            }
+            Some(_) if leader.is_none_or(|id| id < 0) => "runs, no controller quorum",
             Some(_) if leader == Some(node.id.into()) => "runs, active controller",
             Some(_) => "runs",
             None => "stopped",
@@ -356,29 +345,23 @@ fn restart(options: &Options, id: u16, io: &Io) -> Result<(), String> {
         node.wait()?;
     }
     let mut server = node.launch()?;
-    if let Started::Failed(reason) = wait_for_start(&mut server) {
-        return Err(format!(
-            "Node {id}: {reason}; see {}",
-            node.file("log").display()
-        ));
-    }
-    io.out
-        .line(format_args!("Node {id} runs at {}", node.address()));
+    let log = node.file("log");
+    io.out.line(match wait_for_start(&mut server) {
+        Started::Running => format!("Node {id} runs at {}", node.address()),
+        Started::NotYet => format!(
+            "Node {id} was started, but does not serve yet; see {}",
+            log.display()
+        ),
+        Started::Failed(reason) => {
+            return Err(format!("Node {id}: {reason}; see {}", log.display()));
+        }
+    });
     Ok(())
 }
 
 fn down(options: &Options, io: &Io) -> Result<(), String> {
     let nodes = existing_nodes(options)?;
-    let running: Vec<&Node> = nodes
-        .iter()
-        .filter(|node| node.process().is_some())
-        .collect();
-    for node in &running {
-        node.signal(Signal::TERM)?;
-    }
-    for node in &running {
-        node.wait()?;
-    }
+    stop(&nodes.iter().collect::<Vec<_>>())?;
     let directory = options.directory.display();
     io.out.line(format_args!(
         "All nodes are stopped. Their data is in {directory}."

@@ -1,8 +1,9 @@
 //! Three nodes as processes of their own, one of which dies again and again.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use std::{path::Path, process::Command};
+use std::{fs, net::TcpListener, path::Path, process::Command};
 
+use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 fn ottla(arguments: &[&str]) -> String {
@@ -93,4 +94,49 @@ fn topics_are_known_to_every_node_whichever_is_killed() {
         let listed = ottla(&["topics", "--bootstrap-server", address, "--list"]);
         assert_eq!(listed.lines().collect::<Vec<_>>(), made, "{address}");
     }
+}
+
+#[test]
+fn up_starts_all_nodes_or_none() {
+    let cluster = Cluster::start();
+    let config = fs::read_to_string(cluster.directory.path().join("node-1.properties")).unwrap();
+    assert!(config.contains("offsets.topic.replication.factor=3"));
+    cluster.run(&["down"]);
+
+    let _taken = TcpListener::bind(cluster.addresses[2].replace("localhost", "127.0.0.1")).unwrap();
+    let mut up = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let output = up
+        .args([
+            "cluster",
+            "up",
+            "--nodes",
+            "4",
+            "--dir",
+            path(&cluster.directory),
+        ])
+        .output()
+        .unwrap();
+    let said = String::from_utf8(output.stderr).unwrap();
+    assert!(!output.status.success(), "{said}");
+    assert!(said.contains("--nodes 4 is not applied"), "{said}");
+    assert!(
+        said.contains("Node 3: Socket server failed to bind"),
+        "{said}"
+    );
+    let status = cluster.run(&["status"]);
+    assert_eq!(status.matches("stopped").count(), 3, "{said}{status}");
+}
+
+#[test]
+fn status_shows_a_process_that_does_not_serve() {
+    let cluster = Cluster::start();
+    let pid = fs::read_to_string(cluster.directory.path().join("node-2.pid")).unwrap();
+    let pid = Pid::from_raw(pid.parse().unwrap()).unwrap();
+    kill_process(pid, Signal::STOP).unwrap();
+    let status = cluster.run(&["status"]);
+    cluster.run(&["kill", "2"]);
+    assert!(
+        status.lines().nth(2).unwrap().contains("not serving"),
+        "{status}"
+    );
 }

@@ -29,6 +29,6 @@ pub mod storage;
 mod tools;
 pub mod topics;
 
-pub use controller::active_controller;
+pub use controller::{active_controller, is_serving};
 pub use io::{Captured, Io, Sink};
 pub use tools::{KAFKA_VERSION, TOOLS, Tool, tool_for};

@@ -1,0 +1,133 @@
+//! Creates the files of a new cluster: chooses ports, writes configurations, and formats log directories.
+
+use std::{
+    ffi::OsString,
+    fs, io,
+    net::{Ipv4Addr, TcpListener},
+    path::Path,
+};
+
+use ottla_cli::{Io, tool_for};
+
+use super::{Node, Options};
+
+const DEFAULT_NODES: u16 = 3;
+/// Without `--port`, the first node gets the first of these ports that leaves room for the cluster.
+const DEFAULT_PORTS: std::ops::Range<u16> = 9092..9180;
+/// Difference between the controller port and the broker port of a node.
+const CONTROLLER_PORT_DISTANCE: u16 = 100;
+
+/// The broker port and the controller port of each node.
+type Ports = Vec<(u16, u16)>;
+
+/// Creates a cluster. After an error there is none.
+pub(super) fn create(options: &Options) -> Result<(), String> {
+    let nodes = options.nodes.unwrap_or(DEFAULT_NODES);
+    let ports = match options.port {
+        Some(first) => free_ports(first, nodes),
+        None => {
+            let mut attempts = DEFAULT_PORTS.map(|first| free_ports(first, nodes));
+            attempts
+                .find(Result::is_ok)
+                .unwrap_or_else(|| free_ports(0, nodes))
+        }
+    };
+    let ports =
+        ports.map_err(|reason| format!("{reason}. No node was started; choose another --port."))?;
+    let directory = &options.directory;
+    write_nodes(directory, &ports).map_err(|error| {
+        let mut reason = format!("{}: {error}", directory.display());
+        for node in super::nodes(directory) {
+            if let Err(error) = fs::remove_file(&node.config) {
+                reason = format!("{reason}\n{}: {error}", node.config.display());
+            }
+        }
+        reason
+    })
+}
+
+/// The ports from `first` on, if all are free. With 0, any free ports.
+fn free_ports(first: u16, nodes: u16) -> Result<Ports, String> {
+    let mut held = Vec::new();
+    let mut take = |distance: u16| {
+        let port = if first == 0 {
+            Some(0)
+        } else {
+            first.checked_add(distance)
+        };
+        let port =
+            port.ok_or_else(|| format!("Port {first} leaves no room for the other ports"))?;
+        let unavailable = |error| format!("Port {port} cannot be used: {error}");
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map_err(unavailable)?;
+        let bound = listener.local_addr().map_err(unavailable);
+        held.push(listener);
+        bound.map(|address| address.port())
+    };
+    (0..nodes)
+        .map(|index| Ok((take(index)?, take(index + CONTROLLER_PORT_DISTANCE)?)))
+        .collect()
+}
+
+fn write_nodes(directory: &Path, ports: &Ports) -> io::Result<()> {
+    fs::create_dir_all(directory)?;
+    let directory = directory.canonicalize()?;
+    let Some(path) = directory
+        .to_str()
+        .filter(|it| !it.contains([',', '\n', '\r']))
+    else {
+        return Err(io::Error::other(
+            "log.dirs needs a UTF-8 path without commas and line breaks",
+        ));
+    };
+    let path = path.replace('\\', r"\\");
+    let voters = ports.iter().zip(1..);
+    let voters: Vec<String> = voters
+        .map(|((_, controller), id)| format!("{id}@localhost:{controller}"))
+        .collect();
+    let voters = voters.join(",");
+    let replicas = ports.len().min(3);
+    let min_isr = replicas.div_ceil(2);
+    let cluster_id = storage(&["random-uuid"])?;
+    for ((broker, controller), id) in ports.iter().zip(1..) {
+        let text = format!(
+            "\
+process.roles=broker,controller
+node.id={id}
+controller.quorum.voters={voters}
+controller.listener.names=CONTROLLER
+listeners=PLAINTEXT://localhost:{broker},CONTROLLER://localhost:{controller}
+log.dirs={path}/data-{id}
+offsets.topic.replication.factor={replicas}
+transaction.state.log.replication.factor={replicas}
+transaction.state.log.min.isr={min_isr}
+share.coordinator.state.topic.replication.factor={replicas}
+share.coordinator.state.topic.min.isr={min_isr}
+group.initial.rebalance.delay.ms=0
+# A node that was killed can return once its session has ended.
+broker.session.timeout.ms=2000
+broker.heartbeat.interval.ms=500
+"
+        );
+        let config = Node::of(&directory, id).config;
+        fs::write(&config, text)?;
+        storage(&[
+            "format",
+            "-t",
+            cluster_id.trim(),
+            "-c",
+            &config.to_string_lossy(),
+        ])?;
+    }
+    Ok(())
+}
+
+/// Runs `kafka-storage`, and returns its output.
+fn storage(arguments: &[&str]) -> io::Result<String> {
+    let (io, captured) = Io::captured(b"");
+    let tool = tool_for("storage").ok_or(io::ErrorKind::Unsupported)?;
+    let arguments = arguments.iter().map(OsString::from).collect();
+    match (tool.run)(arguments, io) {
+        0 => Ok(captured.out()),
+        _ => Err(io::Error::other(captured.err())),
+    }
+}
