@@ -3,6 +3,7 @@
 
 mod arguments;
 mod cluster;
+mod container;
 mod daemon;
 mod environment;
 mod log;

@@ -9,7 +9,7 @@ use tracing::{error, info, warn};
 
 use crate::{
     arguments::{Arguments, Parsed, Place, parse},
-    daemon,
+    container, daemon,
     environment::Environment,
     log,
     signals::Signals,
@@ -155,13 +155,18 @@ fn load(arguments: Arguments, environment: Environment) -> Result<Loaded, String
     for text in &arguments.overrides {
         overrides.push(parse_override(text).map_err(|error| error.to_string())?);
     }
+    let is_container = container::is_configured_by(&environment);
     let sources = Sources {
         file,
         overrides,
         default_log_dir: default_log_dir(&environment),
         environment: environment.into_variables(),
     };
-    sources.load().map_err(|error| error.to_string())
+    let mut loaded = sources.load().map_err(|error| error.to_string())?;
+    if is_container && loaded.cluster_id.is_none() {
+        loaded.cluster_id = container::default_cluster_id(&loaded.config);
+    }
+    Ok(loaded)
 }
 
 /// `$XDG_DATA_HOME/ottla`, where the variable has its usual default.

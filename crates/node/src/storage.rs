@@ -4,6 +4,7 @@
 //!     Otherwise a voter whose disk is not mounted would start without its vote
 //! S2  a first start that finds partitions which the bootstrap records do not name fails without changing
 //!     anything
+//! S3  a node writes itself as the only voter only if its configuration names no other controller
 
 mod unknown_partitions;
 
@@ -25,6 +26,7 @@ use ottla_storage::{
     snapshot::{self, BOOTSTRAP_FILE, SnapshotError},
 };
 use ottla_types::{Uuid, WallMs};
+use tracing::warn;
 
 use crate::{directories::paths, random::Random};
 
@@ -46,6 +48,21 @@ pub enum FormatError {
         /// The error.
         source: StorageDirectoryError,
     },
+    /// No directory is formatted, and the cluster id is unknown.
+    #[error(
+        "No readable meta.properties files found. If the disk is not mounted, mount it. If it is new, run 'ottla \
+         storage format --cluster-id ID --config FILE' with the cluster.id from another node's meta.properties, \
+         or with one id from 'ottla storage random-uuid' for all nodes of a new cluster."
+    )]
+    Unformatted,
+    /// An unformatted controller cannot know whether it creates a quorum or joins one.
+    #[error(
+        "This controller is not formatted, and controller.quorum.bootstrap.servers names other nodes, so the first \
+         voters are unknown. For a new cluster, set controller.quorum.voters on all nodes, or run 'ottla storage \
+         format' with --initial-controllers (--standalone for a single controller). To join an existing cluster, \
+         format with --no-initial-controllers."
+    )]
+    UnknownVoters,
     /// A `meta.properties` without a node id, since it was not written completely.
     #[error("Error: node ID not found in {}", .0.display())]
     NoNodeId(PathBuf),
@@ -146,11 +163,13 @@ pub fn open_storage(
     }
     unknown_partitions::check(&**fs, config, &handles)?;
     let ids = Random::new(seed);
-    let is_new = handles
-        .iter()
-        .all(|handle| handle.meta_properties().is_none())
-        && unusable.is_empty()
-        && (cluster_id.is_some() || is_sole_voter(config));
+    let is_new = unusable.is_empty()
+        && handles
+            .iter()
+            .all(|handle| handle.meta_properties().is_none());
+    if is_new {
+        check_may_format(config, cluster_id)?;
+    }
     let expected = Expected {
         cluster_id: cluster_id.map(str::to_owned),
         node_id: Some(config.identity.node_id),
@@ -176,6 +195,13 @@ pub fn open_storage(
     for mut handle in handles {
         let is_metadata = handle.path() == metadata_path;
         let new_id = if is_metadata { metadata_id } else { ids.uuid() };
+        if !is_new && handle.meta_properties().is_none() {
+            warn!(
+                "Formatting {} as a new log directory, because it has no meta.properties. If its disk is only \
+                 not mounted, stop this node and mount it.",
+                handle.path().display()
+            );
+        }
         match handle.complete(&identity, new_id) {
             Ok(id) if is_metadata => metadata_id = id,
             Ok(_) => {}
@@ -187,7 +213,6 @@ pub fn open_storage(
         }
         usable.push(handle);
     }
-    let mut handles = usable;
     let bootstrap = read_bootstrap(&**fs, metadata_path)?;
     let is_data = |handle: &LogDirectory| {
         config
@@ -196,8 +221,11 @@ pub fn open_storage(
             .iter()
             .any(|path| Path::new(path) == handle.path())
     };
-    handles.retain(is_data);
-    let (directories, journals) = write_journals_back(fs, config, handles, &mut unusable)?;
+    let (handles, mut separate_metadata): (Vec<_>, Vec<_>) = usable.into_iter().partition(is_data);
+    let (mut directories, journals) = write_journals_back(fs, config, handles, &mut unusable)?;
+    if let Some((first, metadata)) = directories.first_mut().zip(separate_metadata.pop()) {
+        first.hold_lock_of(metadata);
+    }
     Ok(OpenedStorage {
         is_new,
         metadata_id,
@@ -207,6 +235,36 @@ pub fn open_storage(
         bootstrap,
         journals,
     })
+}
+
+/// Checks that a node whose directories are all empty may format them (S1, S3).
+fn check_may_format(config: &BrokerConfig, cluster_id: Option<&str>) -> Result<(), FormatError> {
+    let has_dynamic_quorum = config.identity.roles.controller && config.quorum.voters.is_empty();
+    if cluster_id.is_none() && !is_sole_voter(config) {
+        Err(FormatError::Unformatted)
+    } else if has_dynamic_quorum && !names_only_itself(config) {
+        Err(FormatError::UnknownVoters)
+    } else {
+        Ok(())
+    }
+}
+
+/// Whether this is the only controller that its configuration names, by a loopback address or by the host of one of
+/// its listeners.
+fn names_only_itself(config: &BrokerConfig) -> bool {
+    let listeners = &config.listeners;
+    let endpoints = || listeners.listeners.iter().chain(&listeners.advertised);
+    let is_own = |(host, port): &(String, u16)| {
+        endpoints().any(|it| it.host.as_ref() == Some(host))
+            && listeners
+                .advertised_controllers()
+                .any(|it| it.port == *port)
+    };
+    let quorum = &config.quorum;
+    is_sole_voter(config)
+        || config.identity.roles.controller
+            && quorum.voters.is_empty()
+            && quorum.bootstrap_servers.iter().all(is_own)
 }
 
 /// The usable directories, and what was recovered from their journals.
@@ -262,6 +320,13 @@ pub fn is_sole_voter(config: &BrokerConfig) -> bool {
                 .listeners
                 .iter()
                 .filter(|endpoint| config.listeners.is_controller(&endpoint.listener))
+                // Several nodes of one machine can use the same port on 127.0.0.1, 127.0.0.2 and so on.
+                .filter(|endpoint| {
+                    endpoint
+                        .host
+                        .as_deref()
+                        .is_none_or(|host| host == "127.0.0.1" || !host.starts_with("127."))
+                })
                 .map(|endpoint| endpoint.port)
                 .collect();
             let is_own = |(host, port): &(String, u16)| {
@@ -298,7 +363,7 @@ fn write_first_files(
         source,
     };
     snapshot::write_bootstrap(fs, directory, records, now).map_err(failed)?;
-    if config.quorum.voters.is_empty() {
+    if config.quorum.voters.is_empty() && config.identity.roles.controller {
         let voters = first_voters(config, directory_id);
         let log = directory.join(METADATA_LOG);
         snapshot::write_first_voters(fs, &log, &voters, now)

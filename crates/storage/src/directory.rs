@@ -87,7 +87,7 @@ pub struct LogDirectory {
     fs: Arc<dyn FileSystem>,
     path: PathBuf,
     properties: Option<MetaProperties>,
-    _lock: Box<dyn Lock>,
+    locks: Vec<Box<dyn Lock>>,
 }
 
 /// A partition's directory.
@@ -136,7 +136,7 @@ impl LogDirectory {
             fs,
             path: path.to_owned(),
             properties,
-            _lock: lock,
+            locks: vec![lock],
         })
     }
 
@@ -183,6 +183,11 @@ impl LogDirectory {
             self.write_meta_properties(completed)?;
         }
         Ok(id.unwrap_or(new_id))
+    }
+
+    /// Keeps `other` locked for as long as this directory is open.
+    pub fn hold_lock_of(&mut self, other: Self) {
+        self.locks.extend(other.locks);
     }
 
     /// Whether the directory was left cleanly, and in which broker epoch (`NONE` if the mark does not

@@ -14,7 +14,7 @@ use ottla_storage::{
     fs::FileSystem,
 };
 
-use super::{FormatError, is_sole_voter, read_bootstrap};
+use super::{FormatError, names_only_itself, read_bootstrap};
 use crate::directories::is_replica;
 
 /// Fails if this is a first start and one of `directories` has partitions that the bootstrap records do not name.
@@ -29,7 +29,7 @@ pub(super) fn check(
     let metadata_path = Path::new(&config.metadata_log.dir);
     let metadata = directories.iter().find(|dir| dir.path() == metadata_path);
     let had_start = metadata.map_or(Ok(false), LogDirectory::has_metadata_records)?;
-    if had_start || !is_sole_voter(config) {
+    if had_start || !names_only_itself(config) {
         return Ok(());
     }
     let image = first_image(&read_bootstrap(fs, metadata_path)?);

@@ -2,6 +2,7 @@
 
 mod coordinators;
 mod disks;
+mod first_start;
 mod followers;
 #[path = "../lines/mod.rs"]
 mod lines;

@@ -1,0 +1,73 @@
+//! The first start on empty directories.
+
+use std::{path::Path, sync::Arc};
+
+use ottla_node::{FormatError, OpenedStorage, open_storage};
+use ottla_storage::fs::{FileSystem, MemoryFileSystem};
+use ottla_testkit::config;
+use ottla_types::WallMs;
+
+use crate::capture;
+
+fn open(disk: &MemoryFileSystem, settings: &[(&str, &str)]) -> Result<OpenedStorage, FormatError> {
+    let fs: Arc<dyn FileSystem> = Arc::new(disk.clone());
+    open_storage(
+        &fs,
+        &config(settings),
+        Some("MkU3OEVBNTcwNTJENDM2Qg"),
+        WallMs(0),
+        1,
+    )
+}
+
+#[test]
+fn only_a_controller_that_names_no_other_creates_a_quorum() {
+    let _capture = capture();
+    for (roles, listeners, servers, starts, creates_quorum) in [
+        ("controller", "CONTROLLER://a:1", "a:1", true, true),
+        ("controller", "CONTROLLER://a:1", "a:1,b:1", false, false),
+        ("controller", "CONTROLLER://b:1", "a:1", false, false),
+        (
+            "controller",
+            "CONTROLLER://127.0.0.2:1",
+            "127.0.0.1:1",
+            false,
+            false,
+        ),
+        ("broker", "PLAINTEXT://b:2", "a:1", true, false),
+    ] {
+        let disk = MemoryFileSystem::new();
+        let settings = [
+            ("process.roles", roles),
+            ("node.id", "1"),
+            ("controller.listener.names", "CONTROLLER"),
+            ("listeners", listeners),
+            ("controller.quorum.bootstrap.servers", servers),
+            ("log.dirs", "/data"),
+        ];
+        let opened = open(&disk, &settings);
+        let has_voters = disk
+            .read_dir(Path::new("/data/__cluster_metadata-0"))
+            .is_ok();
+        assert_eq!(
+            (opened.is_ok(), has_voters),
+            (starts, creates_quorum),
+            "{settings:?}: {opened:?}"
+        );
+    }
+}
+
+#[test]
+fn a_separate_metadata_directory_stays_locked() {
+    let _capture = capture();
+    let disk = MemoryFileSystem::new();
+    let _first =
+        open(&disk, &[("log.dirs", "/a"), ("metadata.log.dir", "/meta")]).expect("a start");
+    let second = open(&disk, &[("log.dirs", "/b"), ("metadata.log.dir", "/meta")]);
+    assert!(
+        second
+            .expect_err("a lock")
+            .to_string()
+            .contains("Failed to acquire lock")
+    );
+}
