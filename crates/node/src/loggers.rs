@@ -6,12 +6,15 @@
 //!
 //! A logger has the name of the module that logs, such as `ottla_net::connection`. As in log4j, a logger
 //! without its own level inherits that of its parent (`ottla_net`), and finally that of the root logger.
+//! Common logger names of Apache Kafka set the levels of the modules that do the same work.
 
 use std::collections::BTreeMap;
 
 use ottla_metadata::{ConfigChange, ConfigOperation, Refusal};
 use ottla_types::ErrorCode;
 use parking_lot::RwLock;
+
+mod kafka_names;
 
 /// The level of a log line, or the lowest level that a logger writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -83,11 +86,14 @@ struct Levels {
 
 impl Default for Loggers {
     fn default() -> Self {
-        let own = CRATES.map(|name| (name.to_owned(), None));
+        let names = CRATES
+            .into_iter()
+            .chain(kafka_names::all().flat_map(with_parents));
+        let own = names.map(|name| (name.to_owned(), None));
         Self {
             levels: RwLock::new(Levels {
                 root: LogLevel::Info,
-                own: own.into(),
+                own: own.collect(),
             }),
         }
     }
@@ -144,9 +150,17 @@ impl Loggers {
 
 impl Levels {
     fn level_of(&self, name: &str) -> LogLevel {
-        let mut names = std::iter::successors(Some(name), |name| parent(name));
-        names
-            .find_map(|name| self.own.get(name).copied().flatten())
+        let own = |name: &str| self.own.get(name).copied().flatten();
+        // Of several Kafka loggers for one module, the most verbose applies.
+        let direct = |module| own(module).or_else(|| kafka_names::of(module).filter_map(own).max());
+        let of_package = |module| {
+            kafka_names::of(module)
+                .filter_map(|name| with_parents(name).find_map(own))
+                .max()
+        };
+        with_parents(name)
+            .find_map(direct)
+            .or_else(|| with_parents(name).find_map(of_package))
             .unwrap_or(self.root)
     }
 
@@ -187,6 +201,11 @@ impl Levels {
     }
 }
 
+/// A logger and its ancestors, without the root logger.
+fn with_parents(name: &str) -> impl Iterator<Item = &str> {
+    std::iter::successors(Some(name), |name| parent(name))
+}
+
 /// The parent of a logger; `None` if it is the root logger.
 fn parent(name: &str) -> Option<&str> {
     let end = name.rfind([':', '.'])?;
@@ -209,6 +228,27 @@ fn unsupported(name: &str, value: &str) -> Refusal {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn kafka_names_set_the_levels_of_their_modules() {
+        let loggers = Loggers::default();
+        let change = |name: &str, operation, level: &str| {
+            let change = ConfigChange {
+                name: name.to_owned(),
+                operation,
+                value: Some(level.to_owned()),
+            };
+            loggers.change(&[change], false).unwrap();
+            loggers.level_of("ottla_node::partition::read")
+        };
+        let (manager, set) = ("kafka.server.ReplicaManager", ConfigOperation::Set);
+        assert_eq!(change(manager, set, "ERROR"), LogLevel::Error);
+        assert_eq!(loggers.level_of("ottla_net"), LogLevel::Info);
+        assert_eq!(change("kafka", set, "WARN"), LogLevel::Error);
+        assert_eq!(change(manager, ConfigOperation::Delete, ""), LogLevel::Warn);
+        assert_eq!(change("ottla_node", set, "TRACE"), LogLevel::Trace);
+        assert_eq!(change(manager, set, "DEBUG"), LogLevel::Debug);
+    }
 
     #[test]
     fn a_logger_without_a_level_has_that_of_its_parent() {
