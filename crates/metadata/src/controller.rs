@@ -281,19 +281,17 @@ impl Controller {
         let own = configs
             .broker(self.config.node_id())
             .map_or(&none, |map| map);
-        // Another release may have accepted a value that is invalid here. Then only the static configuration
-        // holds.
-        self.effective = self
-            .config
-            .broker
-            .with_dynamic(shared, own)
-            .unwrap_or_else(|_| self.config.broker.clone());
+        // The node logs the skipped keys when it applies the same image.
+        (self.effective, _) = self.config.broker.with_dynamic_lenient(shared, own);
     }
 
     /// The value of a key for a topic: that of the topic, else that of the brokers.
     fn topic_value(&self, topic: &str, key: &str) -> Option<String> {
         let own = self.image.configs().value(ConfigKind::TOPIC, topic, key);
-        own.map(str::to_owned).or_else(|| self.effective.text(key))
+        // An invalid value is skipped, as on the brokers.
+        let definition = ottla_config::find(ottla_config::Scope::Topic, key)?;
+        own.and_then(|text| definition.parse(text).ok()?.to_text())
+            .or_else(|| self.effective.text(key))
     }
 
     fn elects_unclean_leaders(&self, topic: &str) -> bool {

@@ -236,7 +236,7 @@ impl Node {
     ) -> Result<OpenedPartition, DirectoryError> {
         let (topic, index) = (&creation.image.topic, creation.index);
         let record = &creation.record;
-        let (config, log_config) = creation.image.configs.clone()?;
+        let (config, log_config) = creation.image.configs.clone();
         let directories = self.directories();
         let opened = directories.open_log(now, topic, index, log_config, creation.plan)?;
         let log = &opened.log.log;

@@ -23,7 +23,6 @@ use std::{
     },
 };
 
-use ottla_config::ConfigError;
 use ottla_metadata::{Image, Partition as PartitionRecord, Topic};
 use ottla_replication::LeaderUpdate;
 use ottla_storage::directory::PartitionDirectory;
@@ -99,7 +98,7 @@ pub(crate) struct Creation {
 #[derive(Debug)]
 pub(crate) struct TopicAtCreation {
     pub(crate) topic: Arc<Topic>,
-    pub(crate) configs: Result<TopicConfigs, ConfigError>,
+    pub(crate) configs: TopicConfigs,
     /// Offset of the image.
     offset: Offset,
     /// Whether an earlier attempt has failed for lack of space.
@@ -448,9 +447,8 @@ impl Node {
         };
         if creation.image.offset < image.position().offset {
             self.follow_record(now, image, record, partition, out);
-            if let Ok((config, log_config)) = self.topic_configs(image, name) {
-                partition.reconfigure(config, log_config, out);
-            }
+            let (config, log_config) = self.topic_configs(image, name);
+            partition.reconfigure(config, log_config, out);
         }
     }
 }

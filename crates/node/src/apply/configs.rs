@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_config::{
-    ConfigError, ConfigMap, Scope, SkippedKey, TopicConfig, invalid_keys, resolve_group_lenient,
+    ConfigMap, Scope, SkippedKey, TopicConfig, invalid_keys, resolve_group_lenient,
 };
 use ottla_metadata::{ConfigKind, ConfigResource, Image};
 
@@ -18,16 +18,8 @@ use crate::{
 };
 
 impl Node {
-    pub(crate) fn topic_configs(
-        &self,
-        image: &Image,
-        topic: &str,
-    ) -> Result<TopicConfigs, ConfigError> {
-        Ok(self.resolve_topic(image, topic))
-    }
-
     /// The configuration of a topic. Skipped keys are logged when the configuration changes.
-    pub(crate) fn resolve_topic(&self, image: &Image, topic: &str) -> TopicConfigs {
+    pub(crate) fn topic_configs(&self, image: &Image, topic: &str) -> TopicConfigs {
         let (config, _) =
             TopicConfig::resolve_lenient(&self.config(), stored(image, ConfigKind::TOPIC, topic));
         let log_config = self.directories().log_config(&config);
@@ -75,6 +67,10 @@ impl Node {
         if changed.iter().any(|it| self.is_own_config(it)) {
             // The number of fetchers may have changed.
             out.push(Output::Fetch);
+            // Groups inherit the keys that they do not override.
+            for (group, _) in image.configs().resources(ConfigKind::GROUP) {
+                self.apply_group_config(image, group, out);
+            }
             for partitions in hosted.topics() {
                 self.reconfigure_topic(image, &partitions, out);
             }
@@ -98,7 +94,7 @@ impl Node {
         let Some(first) = partitions.first() else {
             return;
         };
-        let (config, log_config) = self.resolve_topic(image, first.topic());
+        let (config, log_config) = self.topic_configs(image, first.topic());
         for partition in partitions {
             partition.reconfigure(Arc::clone(&config), Arc::clone(&log_config), out);
         }
