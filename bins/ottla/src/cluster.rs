@@ -141,7 +141,7 @@ impl Node {
     /// Its address for clients.
     fn address(&self) -> String {
         let properties = fs::read(&self.config).ok();
-        let properties = properties.and_then(|bytes| Properties::parse(&bytes).ok());
+        let properties = properties.and_then(|bytes| Properties::decode(&bytes).ok());
         let listeners = properties.as_ref().and_then(|it| it.get("listeners"));
         let first = listeners.and_then(|listeners| listeners.split(',').next());
         let address = first.and_then(|first| first.strip_prefix("PLAINTEXT://"));

@@ -146,7 +146,7 @@ fn load(arguments: Arguments, environment: Environment) -> Result<Loaded, String
         Some(path) => {
             let bytes = fs::read(&path).map_err(|error| format!("{}: {error}", path.display()))?;
             Some(
-                Properties::parse(&bytes)
+                Properties::decode(&bytes)
                     .map_err(|error| format!("{}: {error}", path.display()))?,
             )
         }

@@ -8,12 +8,19 @@ use ottla_types::Saturate;
 
 use crate::exception::Exception;
 
-/// Reads a file of properties.
+/// Reads the properties of a client or server, with `config.providers` resolved and values trimmed.
 pub(crate) fn load(path: &str) -> Result<Properties, Exception> {
+    let variables = std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
+    Ok(load_verbatim(path)?.resolve(&variables.collect::<Vec<_>>())?)
+}
+
+/// Reads properties whose trailing blanks matter, such as the separators of a formatter.
+pub(crate) fn load_verbatim(path: &str) -> Result<Properties, Exception> {
     // As in Java, an empty path means the working directory.
     let place = if path.is_empty() { "." } else { path };
     let bytes = fs::read(place).map_err(|error| Exception::of_file(path, &error))?;
-    Properties::parse(&bytes).map_err(|error| Exception::illegal_argument(error.to_string()))
+    Properties::decode(&bytes).map_err(|error| Exception::illegal_argument(error.to_string()))
 }
 
 /// `key=value` arguments; one without `=` has an empty value if that is allowed.

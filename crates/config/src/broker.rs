@@ -7,6 +7,7 @@ use crate::{
     error::ConfigError,
     key::Scope,
     listeners::Listeners,
+    providers::is_provider_key,
     rules,
     sections::{
         Groups, Identity, Logs, MetadataLog, Network, Offsets, Quorum, Replication, Shares, Topics,
@@ -165,6 +166,7 @@ impl BrokerConfig {
     /// Unknown keys of file, environment and command line.
     pub fn unknown_keys(&self) -> impl Iterator<Item = &str> {
         let names = self.layers.fixed.keys().map(String::as_str);
+        let names = names.filter(|name| !is_provider_key(&self.layers.fixed, name));
         names.filter(|name| find(Scope::Broker, base_name(name)).is_none() || is_dynamic_only(name))
     }
 

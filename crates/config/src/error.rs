@@ -259,7 +259,35 @@ pub enum ConfigError {
         /// The argument.
         text: String,
     },
+    /// A properties file is not text in a supported encoding.
+    #[error(
+        "The file is not text in UTF-8, UTF-16 or ISO-8859-1, or mixes them. Save it as UTF-8."
+    )]
+    Encoding,
+    /// A provider cannot be created, or cannot supply a valid value.
+    #[error("config.providers failed for {key}: {reason}")]
+    Provider {
+        /// The provider, or the key with the reference.
+        key: String,
+        /// The cause, without provided values.
+        reason: String,
+    },
+    /// A new node has a configuration from before KRaft that needs several brokers.
+    #[error(
+        "process.roles is not set and ZooKeeper is not used, so this node would form a cluster of its own, but {key} asks for several brokers. For a single node, set it to 1. {}",
+        MULTI_NODE_ADVICE
+    )]
+    ZooKeeperCluster {
+        /// The key whose value is above 1.
+        key: &'static str,
+    },
 }
+
+/// Instructions for turning the files of a ZooKeeper-based cluster into those of a KRaft cluster.
+pub(crate) const MULTI_NODE_ADVICE: &str = "For a multi-node cluster, give each node \
+    process.roles=broker,controller, a unique node.id, controller.listener.names=CONTROLLER, CONTROLLER://:9093 in \
+    listeners, and the same controller.quorum.voters=1@host1:9093,2@host2:9093,3@host3:9093; then run \
+    `ottla storage format` on each with the same cluster id. See config/cluster-node.properties";
 
 impl ConfigError {
     pub(crate) fn invalid(key: &str, value: &str, reason: Reason) -> Self {

@@ -7,7 +7,8 @@
 //! siblings) and the reference page ([`documentation()`]).
 //!
 //! Not responsible for what a setting does, nor for input: the caller reads the file, the environment and the
-//! command line into [`Sources`].
+//! command line into [`Sources`]. Loading accesses the file system only for `config.providers` and to find
+//! existing data directories.
 //!
 //! ```
 //! use ottla_config::{Properties, Sources, TopicConfig};
@@ -39,6 +40,7 @@ mod listing;
 mod load;
 mod properties;
 mod protection;
+mod providers;
 mod quorum;
 mod rules;
 mod sections;

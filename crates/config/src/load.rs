@@ -1,8 +1,15 @@
 //! From file, environment and command line to the configuration of a node.
 
-use crate::{ConfigMap, broker::BrokerConfig, error::ConfigError, properties::Properties};
+use crate::{
+    ConfigMap,
+    broker::BrokerConfig,
+    error::ConfigError,
+    properties::Properties,
+    providers::{Providers, next_reference, redact},
+};
 
 mod environment;
+mod paths;
 mod removed;
 mod standalone;
 mod warning;
@@ -17,7 +24,7 @@ pub struct Sources {
     /// interface.
     pub file: Option<Properties>,
     /// Names and values of environment variables. Only `CLUSTER_ID` and those that begin with `KAFKA_` have
-    /// an effect.
+    /// an effect, and those that the environment provider is asked for.
     pub environment: Vec<(String, String)>,
     /// Keys and values of the command line, which take precedence over all others.
     pub overrides: Vec<(String, String)>,
@@ -48,18 +55,29 @@ impl Sources {
             cluster_id,
             mut warnings,
         } = environment::read(&self.environment);
-        let file = self.file.as_ref().map(Properties::iter);
-        let mut given = file.map(owned).unwrap_or_default();
+        let none = Properties::default();
+        let file = self.file.as_ref().unwrap_or(&none);
+        let mut given = file.to_map();
         warnings.extend(Warning::overridden_file(&given, &keys, &variables));
         let is_old_container = standalone::is_before_kraft(&keys);
         // Variables that name the roles must be complete, as in Apache Kafka's image.
         let may_lack_keys = self.file.is_none() && !keys.contains_key("process.roles");
         let advertises = self.file.is_none() || keys.contains_key("advertised.listeners");
-        given.extend(keys);
-        for (key, value) in self.overrides {
-            variables.remove(&key);
+        for (key, _) in &self.overrides {
+            variables.remove(key);
+        }
+        let (mut literal, mut references) = (file.to_literal_map(), file.references.clone());
+        for (key, value) in keys.into_iter().chain(self.overrides) {
+            references.remove(&key);
+            literal.insert(key.clone(), value.clone());
             given.insert(key, value);
         }
+        warnings.extend(resolve_references(
+            &mut given,
+            &mut references,
+            &self.environment,
+        )?);
+        warnings.extend(paths::resolve(&mut given, &literal, file.is_latin_1));
         let names_dirs = given.contains_key("log.dirs") || given.contains_key("log.dir");
         if self.file.is_none() && !names_dirs && !self.default_log_dir.is_empty() {
             given.insert("log.dirs".to_owned(), self.default_log_dir);
@@ -73,8 +91,10 @@ impl Sources {
             standalone::complete(&mut given, if is_local { "127.0.0.1" } else { "" });
         }
         same_ids(&mut given)?;
-        let config = BrokerConfig::of(given)?;
+        let config =
+            BrokerConfig::of(given.clone()).map_err(|error| redact(error, &given, &references))?;
         if is_before_kraft {
+            standalone::check_single_node(&config)?;
             let node_id = config.identity.node_id;
             warnings.push(Warning::BeforeKRaft { node_id });
         }
@@ -118,10 +138,25 @@ fn same_ids(given: &mut ConfigMap) -> Result<(), ConfigError> {
     Ok(())
 }
 
-fn owned<'a>(pairs: impl Iterator<Item = (&'a str, &'a str)>) -> ConfigMap {
-    pairs
-        .map(|(key, value)| (key.to_owned(), value.to_owned()))
-        .collect()
+/// Replaces references to providers, except in the keys of `references`, to which it adds the replaced texts.
+fn resolve_references(
+    given: &mut ConfigMap,
+    references: &mut ConfigMap,
+    environment: &[(String, String)],
+) -> Result<Vec<Warning>, ConfigError> {
+    let providers = Providers::new(given, environment)?;
+    let mut warnings = Vec::new();
+    for (key, text) in given {
+        if references.contains_key(key) {
+            continue;
+        }
+        if let Some(value) = providers.resolve(key, text)? {
+            references.insert(key.clone(), std::mem::replace(text, value));
+        } else if next_reference(text).is_some() {
+            warnings.push(Warning::NoProvider { key: key.clone() });
+        }
+    }
+    Ok(warnings)
 }
 
 /// Advertised listeners alone make a broker listen on their ports, on every interface, as in Apache Kafka's
@@ -129,7 +164,7 @@ fn owned<'a>(pairs: impl Iterator<Item = (&'a str, &'a str)>) -> ConfigMap {
 fn listen_where_advertised(given: &mut ConfigMap) {
     let is_controller = given
         .get("process.roles")
-        .is_some_and(|roles| roles == "controller");
+        .is_some_and(|roles| roles.trim() == "controller");
     let advertised = given.get("advertised.listeners");
     let Some(advertised) = advertised.filter(|text| !text.is_empty() && !is_controller) else {
         return;

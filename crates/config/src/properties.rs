@@ -1,13 +1,23 @@
 //! The `.properties` format of Java.
 
-use std::fmt::Write as _;
+use std::{collections::BTreeMap, fmt::Write as _};
 
-use crate::error::ConfigError;
+use crate::{ConfigMap, error::ConfigError, providers::Providers};
+
+mod encoding;
 
 /// Keys and values of a `.properties` file, in file order.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Properties {
     entries: Vec<Entry>,
+    /// The position of each key in `entries`.
+    positions: BTreeMap<String, usize>,
+    /// The file as Java reads it, if it was read with [`Self::decode`].
+    literal: Option<ConfigMap>,
+    /// The original text of the values that came from providers.
+    pub(crate) references: ConfigMap,
+    /// Whether the file is neither UTF-8 nor UTF-16.
+    pub(crate) is_latin_1: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,9 +34,57 @@ impl Properties {
     /// [`ConfigError::MalformedEscape`] for a `\u` without four hexadecimal digits, the only thing
     /// Java refuses.
     pub fn parse(bytes: &[u8]) -> Result<Self, ConfigError> {
+        Self::of_text(&encoding::latin_1(bytes), Syntax::Java)
+    }
+
+    /// Reads a file that a person has edited: UTF-8 or UTF-16 with or without a byte order mark, else
+    /// ISO-8859-1. Invisible characters around keys count as blanks.
+    ///
+    /// # Errors
+    /// [`ConfigError::Encoding`] for other encodings, and the errors of [`Self::parse`].
+    pub fn decode(bytes: &[u8]) -> Result<Self, ConfigError> {
+        let mut properties = Self::of_text(&encoding::decode(bytes)?, Syntax::Edited)?;
+        if encoding::utf_16_order(bytes).is_none() {
+            // No node has run with a file that has no literal reading.
+            properties.literal = Self::parse(bytes).ok().map(|literal| literal.to_map());
+            properties.is_latin_1 = str::from_utf8(bytes).is_err();
+        }
+        Ok(properties)
+    }
+
+    /// Replaces references to `config.providers` with their values, which may read files, and trims all values.
+    ///
+    /// # Errors
+    /// [`ConfigError::Provider`] if a provider or a reference is invalid.
+    pub fn resolve(mut self, environment: &[(String, String)]) -> Result<Self, ConfigError> {
+        let providers = Providers::new(&self.to_map(), environment)?;
+        for Entry { key, value, .. } in &mut self.entries {
+            if !self.references.contains_key(key)
+                && let Some(resolved) = providers.resolve(key, value)?
+            {
+                self.references
+                    .insert(key.clone(), std::mem::replace(value, resolved));
+            }
+            *value = value.trim_matches(is_invisible).to_owned();
+        }
+        Ok(self)
+    }
+
+    pub(crate) fn to_map(&self) -> ConfigMap {
+        self.iter()
+            .map(|(key, value)| (key.to_owned(), value.to_owned()))
+            .collect()
+    }
+
+    /// Keys and values as Java reads them.
+    pub(crate) fn to_literal_map(&self) -> ConfigMap {
+        self.literal.clone().unwrap_or_else(|| self.to_map())
+    }
+
+    fn of_text(text: &str, syntax: Syntax) -> Result<Self, ConfigError> {
         let mut properties = Self::default();
-        for (line, text) in logical_lines(bytes) {
-            let (key, value) = split(&text);
+        for (line, text) in logical_lines(text, syntax) {
+            let (key, value) = split(&text, syntax);
             properties.put(unescape(key, line)?, unescape(value, line)?, line);
         }
         Ok(properties)
@@ -90,12 +148,20 @@ impl Properties {
     }
 
     fn entry(&self, key: &str) -> Option<&Entry> {
-        self.entries.iter().find(|entry| entry.key == key)
+        self.entries.get(*self.positions.get(key)?)
     }
 
     fn put(&mut self, key: String, value: String, line: usize) {
+        self.references.remove(&key);
+        if let Some(literal) = &mut self.literal {
+            literal.insert(key.clone(), value.clone());
+        }
+        let position = *self
+            .positions
+            .entry(key.clone())
+            .or_insert(self.entries.len());
         let entry = Entry { key, value, line };
-        match self.entries.iter_mut().find(|old| old.key == entry.key) {
+        match self.entries.get_mut(position) {
             Some(old) => *old = entry,
             None => self.entries.push(entry),
         }
@@ -103,14 +169,26 @@ impl Properties {
 }
 
 /// Lines without comments and blank ones, continuations joined, each with the number of its first.
-fn logical_lines(bytes: &[u8]) -> Vec<(usize, String)> {
-    let text: String = bytes.iter().copied().map(char::from).collect();
+fn logical_lines(text: &str, syntax: Syntax) -> Vec<(usize, String)> {
+    let is_blank = |char| syntax.is_blank(char);
     let mut lines = Vec::new();
     let mut open: Option<(usize, String)> = None;
     let natural = text.replace("\r\n", "\n");
     let mut natural = natural.split(['\n', '\r']).enumerate().peekable();
     while let Some((index, line)) = natural.next() {
-        let trimmed = line.trim_start_matches(BLANKS);
+        let mut trimmed = line.trim_start_matches(is_blank);
+        // Stray blanks after the backslash of a list that continues on an indented line.
+        if syntax == Syntax::Edited
+            && trimmed
+                .trim_end()
+                .strip_suffix('\\')
+                .is_some_and(|it| it.trim_end().ends_with(','))
+            && natural
+                .peek()
+                .is_some_and(|(_, next)| next.starts_with(is_blank))
+        {
+            trimmed = trimmed.trim_end();
+        }
         if open.is_none() && (trimmed.is_empty() || trimmed.starts_with(['#', '!'])) {
             continue;
         }
@@ -129,10 +207,11 @@ fn logical_lines(bytes: &[u8]) -> Vec<(usize, String)> {
 }
 
 /// Splits a line at the first `=`, `:` or blank that is not escaped; blanks around it go.
-fn split(line: &str) -> (&str, &str) {
+fn split(line: &str, syntax: Syntax) -> (&str, &str) {
+    let is_blank = |char| syntax.is_blank(char);
     let mut escaped = false;
     let end = line.char_indices().find(|(_, char)| {
-        let ends = !escaped && (matches!(char, '=' | ':') || BLANKS.contains(char));
+        let ends = !escaped && (matches!(char, '=' | ':') || is_blank(*char));
         escaped = !escaped && *char == '\\';
         ends
     });
@@ -140,9 +219,9 @@ fn split(line: &str) -> (&str, &str) {
         return (line, "");
     };
     let (key, rest) = line.split_at(end);
-    let rest = rest.trim_start_matches(BLANKS);
+    let rest = rest.trim_start_matches(is_blank);
     let value = rest.strip_prefix(['=', ':']).unwrap_or(rest);
-    (key, value.trim_start_matches(BLANKS))
+    (key, value.trim_start_matches(is_blank))
 }
 
 /// Resolves escapes. `\uXXXX` is a UTF-16 unit, so a character beyond the first plane takes two.
@@ -206,7 +285,27 @@ fn escape(text: &mut String, plain: &str, is_key: bool) {
     }
 }
 
-const BLANKS: [char; 3] = [' ', '\t', '\u{c}'];
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Syntax {
+    Java,
+    /// Tolerates the invisible characters that editors and web pages leave.
+    Edited,
+}
+
+impl Syntax {
+    fn is_blank(self, char: char) -> bool {
+        match self {
+            Self::Java => matches!(char, ' ' | '\t' | '\u{c}'),
+            Self::Edited => is_invisible(char),
+        }
+    }
+}
+
+/// Whether a character is white space, has no width, or is a byte order mark.
+pub(crate) fn is_invisible(char: char) -> bool {
+    char.is_whitespace()
+        || matches!(char, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}' | '\u{feff}')
+}
 
 #[cfg(test)]
 mod tests {
@@ -248,6 +347,36 @@ mod tests {
             );
         }
         assert_eq!(parse("# a=b\n!c\n\n  \\\n"), []);
+    }
+
+    #[test]
+    fn edited_files_give_the_result_of_the_clean_one() {
+        let text = "a=데이터\r\nb=2\r\n";
+        let mut files = vec![
+            "\u{a0}a\u{a0}=\u{3000}데이터 \n\u{feff}b\u{200b}=2\t\n\u{1a}".into(),
+            [b"#\xe9\n", text.as_bytes()].concat(),
+        ];
+        for text in [text.to_owned(), format!("\u{feff}{text}")] {
+            files.push(text.encode_utf16().flat_map(u16::to_le_bytes).collect());
+            files.push(text.encode_utf16().flat_map(u16::to_be_bytes).collect());
+            files.push(text.into_bytes());
+        }
+        for file in files {
+            let read = Properties::decode(&file).unwrap().resolve(&[]).unwrap();
+            assert!(read.iter().eq([("a", "데이터"), ("b", "2")]), "{file:?}");
+        }
+    }
+
+    #[test]
+    fn other_and_mixed_encodings_are_refused() {
+        for file in [
+            &b"\xff\xfe\0\0a\0\0\0"[..],
+            b"\xff\xfea",
+            b"a=1\nb\0=\0",
+            b"\xff\xfea\0\n\0node.id=1\n",
+        ] {
+            assert_eq!(Properties::decode(file), Err(ConfigError::Encoding));
+        }
     }
 
     #[test]

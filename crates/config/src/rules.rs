@@ -7,7 +7,6 @@ use crate::{
     error::ConfigError,
     listeners::{Endpoint, ListenerError},
     sections::RACK_AWARE_SELECTOR,
-    value::known_class,
     values::Values,
 };
 
@@ -476,7 +475,15 @@ fn groups(values: &Values) -> Result<(), ConfigError> {
 /// How many assignors there are; all must be built in, under their name or their class.
 fn assignors(values: &Values, key: &str, names: &[&str]) -> Result<usize, ConfigError> {
     let assignors: Vec<String> = values.get(key);
-    let is_known = |class: &String| names.contains(&class.as_str()) || known_class(class);
+    let is_known = |class: &String| {
+        let name = match class.strip_prefix("org.apache.kafka.coordinator.group.assignor.") {
+            Some("UniformAssignor") => "uniform",
+            Some("RangeAssignor") => "range",
+            Some("SimpleAssignor") => "simple",
+            _ => class,
+        };
+        names.contains(&name)
+    };
     match assignors.iter().find(|class| !is_known(class)) {
         Some(class) => Err(ConfigError::UnknownAssignor {
             class: class.clone(),

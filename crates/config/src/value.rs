@@ -4,6 +4,7 @@ use std::fmt;
 
 use crate::error::{ConfigError, Reason};
 use crate::key::Type;
+use crate::properties::is_invisible;
 
 /// A parsed value.
 #[derive(Debug, Clone, PartialEq)]
@@ -34,7 +35,7 @@ impl Value {
     /// # Errors
     /// [`ConfigError::Invalid`] when the text is not of that type.
     pub fn parse(key: &str, kind: Type, text: &str) -> Result<Self, ConfigError> {
-        let trimmed = text.trim_matches(|char: char| char <= ' ' || char.is_whitespace());
+        let trimmed = text.trim_matches(|char: char| char <= ' ' || is_invisible(char));
         let number = |value: Option<Self>| {
             value.ok_or_else(|| ConfigError::invalid(key, text, Reason::NotANumber(kind)))
         };
@@ -168,7 +169,7 @@ pub(crate) fn split_list(text: &str) -> Vec<String> {
 
 /// Whether a class comes with Apache Kafka or Java. With any other class, a node refuses to start, as Apache
 /// Kafka does if it does not find the class, rather than run without a plugin on which the operator relies.
-pub(crate) fn known_class(name: &str) -> bool {
+fn known_class(name: &str) -> bool {
     ["org.apache.kafka.", "kafka.", "java."]
         .iter()
         .any(|package| name.starts_with(package))

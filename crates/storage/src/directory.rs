@@ -46,7 +46,6 @@
 pub mod checkpoint;
 mod clean_shutdown;
 mod error;
-mod java_properties;
 pub mod meta_properties;
 pub mod partition_metadata;
 mod partition_name;

@@ -16,7 +16,7 @@ use crate::{
     exception::Exception,
     log::{Level, log},
     options::Parsed,
-    properties::{load, pairs},
+    properties::{load_verbatim, pairs},
 };
 
 const PACKAGE: &str = "org.apache.kafka.tools.consumer.";
@@ -41,7 +41,7 @@ impl Formatter {
         };
         let class = value("formatter")?.unwrap_or_default();
         let mut properties = match value("formatter-config")? {
-            Some(path) => load(path)?,
+            Some(path) => load_verbatim(path)?,
             None => Properties::default(),
         };
         let mut given = parsed.values("property");

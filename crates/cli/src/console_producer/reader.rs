@@ -8,7 +8,7 @@ use super::Mistake;
 use crate::{
     exception::Exception,
     options::Parsed,
-    properties::{load, pairs},
+    properties::{load_verbatim, pairs},
 };
 
 /// The only class that `--line-reader` may name.
@@ -50,7 +50,7 @@ impl LineReader {
     pub(super) fn configured(parsed: &Parsed) -> Result<Self, Mistake> {
         let class = parsed.value("line-reader")?.unwrap_or(DEFAULT_READER);
         let mut properties = match parsed.value("reader-config")? {
-            Some(path) => load(path)?,
+            Some(path) => load_verbatim(path)?,
             None => Properties::default(),
         };
         for option in ["property", "reader-property"] {

@@ -2,18 +2,38 @@
 //!
 //! There are two kinds: a start without a configuration file, and files and variables from before KRaft.
 
+use super::paths::is_formatted;
 use crate::{
-    ConfigMap,
+    BrokerConfig, ConfigError, ConfigMap,
     key::Scope,
     listeners::{PROTOCOL_MAP, split_endpoint},
     table::find,
     value::split_list,
+    values::number,
 };
 
 /// Whether a configuration is from before KRaft, when `broker.id` and `zookeeper.connect` made a node.
 pub(super) fn is_before_kraft(given: &ConfigMap) -> bool {
     let has = |key: &str| given.contains_key(key);
     !has("process.roles") && !has("node.id") && (has("broker.id") || has("zookeeper.connect"))
+}
+
+/// Refuses to create a cluster of one node from the file of a broker that had peers. A node with data still starts.
+pub(super) fn check_single_node(config: &BrokerConfig) -> Result<(), ConfigError> {
+    let keys = [
+        "default.replication.factor",
+        "offsets.topic.replication.factor",
+        "min.insync.replicas",
+    ];
+    match keys
+        .into_iter()
+        .find(|key| config.value(key).and_then(number) > Some(1))
+    {
+        Some(key) if !config.logs.dirs.iter().any(|dir| is_formatted(dir)) => {
+            Err(ConfigError::ZooKeeperCluster { key })
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Adds the keys that `given` lacks. Without listeners in it, the node listens on port 9092 of `host`; an
@@ -50,7 +70,12 @@ fn default(given: &mut ConfigMap, key: &str, value: &str) {
 /// Turns `host.name`, `port` and their advertised siblings into `listeners` and `advertised.listeners`,
 /// which replaced them.
 fn translate_addresses(given: &mut ConfigMap, default_host: &str) {
-    let mut take = |key: &str| given.remove(key).filter(|value| !value.trim().is_empty());
+    let mut take = |key: &str| {
+        given
+            .remove(key)
+            .map(|value| value.trim().to_owned())
+            .filter(|value| !value.is_empty())
+    };
     let (host, port) = (take("host.name"), take("port"));
     let advertised = (take("advertised.host.name"), take("advertised.port"));
     let host = match (host, &advertised) {

@@ -419,3 +419,71 @@ fn overrides_are_split_at_the_first_equals_sign() {
         text
     );
 }
+
+#[test]
+fn a_file_of_a_zookeeper_cluster_creates_no_cluster_of_one() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = format!(
+        "broker.id=2\nzookeeper.connect=zk:2181\ndefault.replication.factor=3\nlog.dirs={}",
+        dir.path().display()
+    );
+    assert!(
+        from_file(&file)
+            .unwrap_err()
+            .to_string()
+            .contains("controller.quorum.voters=")
+    );
+    std::fs::write(dir.path().join("meta.properties"), "").unwrap();
+    assert!(
+        from_file(&file).unwrap().warnings[0]
+            .to_string()
+            .contains("controller.quorum.voters=")
+    );
+}
+
+#[test]
+fn compose_variables_load_for_every_role() {
+    let common = "NODE_ID=1 CONTROLLER_LISTENER_NAMES=CONTROLLER INTER_BROKER_LISTENER_NAME=PLAINTEXT \
+        CONTROLLER_QUORUM_VOTERS=1@a:9093,2@b:9093,3@c:9093 GROUP_INITIAL_REBALANCE_DELAY_MS=0 \
+        OFFSETS_TOPIC_REPLICATION_FACTOR=1 TRANSACTION_STATE_LOG_MIN_ISR=1 LOG_DIRS=/data \
+        TRANSACTION_STATE_LOG_REPLICATION_FACTOR=1 SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR=1 \
+        SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR=1";
+    let broker = "LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT \
+        ADVERTISED_LISTENERS=PLAINTEXT://a:19092,PLAINTEXT_HOST://localhost:29092 \
+        LISTENERS=PLAINTEXT://:19092,PLAINTEXT_HOST://:9092";
+    for variables in [
+        format!("{common} PROCESS_ROLES=controller LISTENERS=CONTROLLER://:9093"),
+        format!("{common} PROCESS_ROLES=broker NODE_ID=4 {broker}"),
+        format!("{common} PROCESS_ROLES=broker,controller {broker},CONTROLLER://:9093"),
+    ] {
+        let environment = variables
+            .split(' ')
+            .map(|it| parse_override(&format!("KAFKA_{it}")).unwrap())
+            .collect();
+        let loaded = Sources {
+            environment,
+            ..Sources::default()
+        }
+        .load()
+        .unwrap();
+        assert_eq!(
+            (loaded.config.quorum.voters.len(), loaded.warnings),
+            (3, vec![])
+        );
+    }
+}
+
+#[test]
+fn only_built_in_assignor_classes_are_accepted() {
+    for (class, is_valid) in [
+        ("RangeAssignor", true),
+        ("SimpleAssignor", false),
+        ("Other", false),
+    ] {
+        let class = format!("org.apache.kafka.coordinator.group.assignor.{class}");
+        assert_eq!(
+            with_overrides(&[("group.consumer.assignors", &class)]).is_ok(),
+            is_valid
+        );
+    }
+}

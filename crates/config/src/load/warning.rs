@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, fmt};
 use ottla_types::BrokerId;
 
 use super::removed::is_removed;
-use crate::{BrokerConfig, ConfigMap, validate::base_name};
+use crate::{BrokerConfig, ConfigMap, error::MULTI_NODE_ADVICE, validate::base_name};
 
 /// Something that an operator should know about a configuration that is accepted. Keys that came as
 /// environment variables bear the name of the variable.
@@ -53,6 +53,29 @@ pub enum Warning {
         heartbeat_ms: i32,
         /// `broker.session.timeout.ms`
         session_ms: i32,
+    },
+    /// A data directory exists under Java's literal reading of the configuration, and stays in use.
+    LiteralPath {
+        /// The key.
+        key: &'static str,
+        /// The path in use.
+        literal: String,
+        /// The path that a new node would use.
+        intended: String,
+    },
+    /// A path is used as written, but is probably not the intended one.
+    SuspiciousPath {
+        /// The key.
+        key: &'static str,
+        /// The path.
+        path: String,
+        /// The likely mistake.
+        cause: &'static str,
+    },
+    /// A value looks like a reference, but its provider is not declared.
+    NoProvider {
+        /// The key.
+        key: String,
     },
 }
 
@@ -121,6 +144,22 @@ const AUTHORIZER: &[&str] = &["allow.everyone.if.no.acl.found", "super.users"];
 impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::LiteralPath {
+                key,
+                literal,
+                intended,
+            } => write!(
+                f,
+                "{key} means {intended:?}, but the data is in {literal:?}, from a literal reading of the \
+                 configuration. That directory stays in use. To change this, stop the node and move it"
+            ),
+            Self::SuspiciousPath { key, path, cause } => {
+                write!(f, "{key} uses the path {path:?} as written: {cause}")
+            }
+            Self::NoProvider { key } => write!(
+                f,
+                "{key} is used as written: it refers to a provider that config.providers does not list"
+            ),
             Self::UnknownKey { key } => write!(f, "{key} is not a known configuration"),
             Self::RemovedKey { key } => {
                 write!(f, "{key} is no longer a configuration and has no effect")
@@ -148,7 +187,8 @@ impl fmt::Display for Warning {
             Self::BeforeKRaft { node_id } => write!(
                 f,
                 "process.roles is not set: the configuration is taken for one from before KRaft, \
-                 and the node runs as broker and controller {node_id}, a cluster of its own"
+                 and the node runs as broker and controller {node_id}, a cluster of its own. Brokers that share \
+                 a zookeeper.connect do not find each other. {MULTI_NODE_ADVICE}"
             ),
             Self::SlowHeartbeat {
                 heartbeat_ms,

@@ -20,7 +20,7 @@ rows! {
     Long "socket.connection.setup.timeout.max.ms" = "30000", Unchecked, Medium ReadOnly,
         "Upper bound of the outgoing connection timeout as attempts fail.";
     List "config.providers" = "", Items, Low ClusterWide,
-        "Names of the providers that resolve `${provider:path:key}` references in values.";
+        "Names of the providers that resolve `${name:path:key}` at start. `config.providers.NAME.class` is `org.apache.kafka.common.config.provider.` and `FileConfigProvider`, `DirectoryConfigProvider` (both: `.param.allowed.paths`, files up to 4 MiB) or `EnvVarConfigProvider` (`.param.allowlist.pattern`). An unresolved reference stops the start.";
     String "authorizer.class.name" = "", Unchecked, Low ReadOnly, lacks "access control",
         "Authorizer; empty means every request is allowed.";
     List "early.start.listeners" = null, Items, High ReadOnly,

@@ -11,9 +11,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use ottla_config::Properties;
 use ottla_types::{BrokerId, Uuid};
 
-use super::{MetaPropertiesError, java_properties};
+use super::MetaPropertiesError;
 
 /// The name of the file.
 pub const META_PROPERTIES: &str = "meta.properties";
@@ -68,12 +69,14 @@ impl MetaProperties {
     /// missing. A file that was written only in part gives one of these errors, or lacks an optional
     /// value of version 0, which [`agree`] refuses.
     pub fn parse(bytes: &[u8]) -> Result<Self, MetaPropertiesError> {
-        let values: BTreeMap<String, String> = java_properties::parse(bytes)?.into_iter().collect();
+        // An editor may have added a byte order mark.
+        let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
+        let values = Properties::parse(bytes).map_err(|_| MetaPropertiesError::MalformedEscape)?;
         let version = match values.get("version") {
             None => 0,
             Some(text) => text
                 .parse()
-                .map_err(|_| MetaPropertiesError::InvalidVersion(text.clone()))?,
+                .map_err(|_| MetaPropertiesError::InvalidVersion(text.to_owned()))?,
         };
         let node_id = match version {
             0 => match values.get("broker.id") {
@@ -87,11 +90,11 @@ impl MetaProperties {
             }
             other => return Err(MetaPropertiesError::UnknownVersion(other)),
         };
-        let cluster_id = values.get("cluster.id").cloned();
+        let cluster_id = values.get("cluster.id").map(str::to_owned);
         if version == 1 && cluster_id.is_none() {
             return Err(MetaPropertiesError::NoClusterId);
         }
-        let directory_id = values.get("directory.id").map(|text| text.parse());
+        let directory_id = values.get("directory.id").map(str::parse);
         Ok(Self {
             version,
             cluster_id,
@@ -106,10 +109,10 @@ impl MetaProperties {
     /// error can name what is missing.
     #[must_use]
     pub fn encode(&self) -> String {
-        let mut text = String::new();
+        let mut properties = Properties::default();
         let mut push = |key: &str, value: Option<String>| {
             if let Some(value) = value {
-                java_properties::push(&mut text, key, &value);
+                properties.set(key, value);
             }
         };
         push("version", Some(self.version.to_string()));
@@ -121,7 +124,7 @@ impl MetaProperties {
             "node.id"
         };
         push(key, self.node_id.map(|id| id.to_string()));
-        text
+        properties.to_text()
     }
 }
 

@@ -101,7 +101,7 @@ mod tests {
         );
         let found = groups(&segments, LIMITS);
         assert_eq!(found, [0..2, 2..3, 3..4, 4..5, 5..7, 7..8]);
-        assert_eq!(groups(&[], LIMITS), []);
+        assert!(groups(&[], LIMITS).is_empty());
     }
 
     #[test]
