@@ -133,12 +133,18 @@ impl FileSystem for OsFileSystem {
     }
 
     fn sync_volumes(&self, paths: &[&Path]) -> io::Result<bool> {
-        if !tells_failures() {
+        let system = rustix::system::uname();
+        if !syncfs_reports_errors(&system.release().to_string_lossy()) {
             return Ok(false);
         }
         let mut volumes = BTreeMap::new();
         for path in paths {
             volumes.insert(fs::metadata(path)?.dev(), *path);
+        }
+        for path in volumes.values() {
+            if !has_reliable_syncfs(path)? {
+                return Ok(false);
+            }
         }
         for path in volumes.into_values() {
             rustix::fs::syncfs(with_room(|| fs::File::open(path))?)?;
@@ -171,14 +177,24 @@ fn with_room<T>(open: impl Fn() -> io::Result<T>) -> io::Result<T> {
     OpenFiles::of_process().with_room(open)
 }
 
-/// Whether `syncfs` reports failed writes, as Linux does since 5.8.
-fn tells_failures() -> bool {
-    let system = rustix::system::uname();
-    let release = system.release().to_string_lossy();
+/// Whether the file system is known to make everything durable in `syncfs`. FUSE does not pass the call to its
+/// server, and OpenZFS has reported success on a suspended pool.
+fn has_reliable_syncfs(path: &Path) -> io::Result<bool> {
+    const EXT4: i128 = 0xef53;
+    const XFS: i128 = 0x5846_5342;
+    const BTRFS: i128 = 0x9123_683e;
+    // The width and sign of the field depend on the platform.
+    let magic = i128::from(rustix::fs::statfs(path)?.f_type) & 0xffff_ffff;
+    Ok(matches!(magic, EXT4 | XFS | BTRFS))
+}
+
+/// Whether `syncfs` reports all errors in this release of Linux. Before 5.17 it dropped those of the file
+/// system's own sync.
+fn syncfs_reports_errors(release: &str) -> bool {
     let mut numbers = release.split(|c: char| !c.is_ascii_digit());
     let mut number = || numbers.next().and_then(|digits| digits.parse().ok());
     let version: Option<(u32, u32)> = number().zip(number());
-    version.is_some_and(|version| version >= (5, 8))
+    version.is_some_and(|version| version >= (5, 17))
 }
 
 fn try_lock(file: &fs::File) -> io::Result<()> {
@@ -281,7 +297,16 @@ impl File for OsFile {
     }
 
     fn write_durably(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
-        self.write_at(&[IoSlice::new(bytes)], offset)?;
+        let write = || self.write_at(&[IoSlice::new(bytes)], offset);
+        match write() {
+            // The alignment for O_DIRECT is checked at the write, and may exceed a block. O_DSYNC stays set.
+            Err(error) if self.is_durable && error.kind() == io::ErrorKind::InvalidInput => {
+                let flags = rustix::fs::fcntl_getfl(&self.file)?;
+                rustix::fs::fcntl_setfl(&self.file, flags - OFlags::DIRECT)?;
+                write()?;
+            }
+            written => written?,
+        }
         if self.is_durable {
             return Ok(());
         }
@@ -473,12 +498,30 @@ mod tests {
     }
 
     #[test]
-    fn a_volume_is_synced_where_failures_are_told() {
+    fn syncfs_is_not_trusted_on_other_file_systems_or_old_kernels() {
         let directory = tempfile::tempdir().unwrap();
         file(&directory).set_len(1).unwrap();
         let paths = [directory.path(), Path::new("/proc")];
         let synced = OsFileSystem.sync_volumes(&paths).unwrap();
-        assert_eq!(synced, tells_failures());
+        assert!(!synced);
+        let releases = ["", "5.8.0", "5.16.20-generic", "5.17.0", "6.1.0-13-amd64"];
+        assert_eq!(
+            releases.map(syncfs_reports_errors),
+            [false, false, false, true, true]
+        );
+    }
+
+    #[test]
+    fn a_write_that_is_not_aligned_for_direct_io_is_still_durable() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("file");
+        fs::write(&path, b"0123").unwrap();
+        let file = OsFileSystem.open_durable(&path).unwrap();
+        let flags = || rustix::fs::fcntl_getfl(file.descriptor().unwrap()).unwrap();
+        let before = flags();
+        file.write_durably(b"ab", 1).unwrap();
+        assert_eq!(fs::read(&path).unwrap(), b"0ab3");
+        assert_eq!(flags() - OFlags::DIRECT, before - OFlags::DIRECT);
     }
 
     #[test]
