@@ -1,5 +1,7 @@
 //! Finding offsets by timestamp, and aborted transactions.
 
+use std::sync::atomic::Ordering;
+
 use ottla_records::Decompressor;
 use ottla_types::{LeaderEpoch, Offset, ProducerId};
 
@@ -97,19 +99,26 @@ impl Log {
     /// Spec: KIP-98.
     #[must_use]
     pub fn last_stable_offset(&self, high_watermark: Offset) -> Offset {
-        if !self
-            .producers
-            .is_unstable
-            .load(std::sync::atomic::Ordering::Acquire)
-        {
-            return high_watermark;
-        }
-        let mut producers = self.producers.lock();
-        let first_unstable = producers.first_unstable(high_watermark);
-        self.set_unstable(&producers);
+        let first_unstable = self.first_unstable_offset(high_watermark);
         // The first records of the transaction may have been deleted.
         let first = first_unstable.map(|first| first.max(self.log_start_offset()));
         first.map_or(high_watermark, |first| first.min(high_watermark))
+    }
+
+    /// Frees the memory of the transactions that ended before `high_watermark`. Call it whenever the high
+    /// watermark moves, on followers too. Takes no lock if the log has no transaction.
+    pub fn release_transactions(&self, high_watermark: Offset) {
+        self.first_unstable_offset(high_watermark);
+    }
+
+    fn first_unstable_offset(&self, high_watermark: Offset) -> Option<Offset> {
+        if !self.producers.is_unstable.load(Ordering::Acquire) {
+            return None;
+        }
+        let mut producers = self.producers.lock();
+        let first = producers.first_unstable(high_watermark);
+        self.set_unstable(&producers);
+        first
     }
 
     /// The aborted transactions with a record in `[start, end)`, in the order of their markers.
