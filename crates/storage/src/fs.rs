@@ -282,5 +282,19 @@ pub(crate) fn write_whole(file: &dyn File, bytes: &[u8]) -> io::Result<()> {
     Ok(())
 }
 
+/// Removes a file of an abandoned operation, and logs a failure. Returns whether the file is gone.
+pub(crate) fn remove_leftover(fs: &dyn FileSystem, path: &Path) -> bool {
+    match fs.remove_file(path) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => {
+            tracing::warn!(
+                "Cannot remove the unfinished file {}: {error}",
+                path.display()
+            );
+            false
+        }
+        _ => true,
+    }
+}
+
 #[cfg(test)]
 mod tests;

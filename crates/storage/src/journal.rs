@@ -17,9 +17,10 @@
 //!     the journal begins behind it
 //! J4  before the files of a log change otherwise than by an append, a synced entry voids what the journal
 //!     holds of them. That entry is written when the voided bytes are on file, or are to be removed
-//! J5  a commit counts if it is whole and follows upon the one before it. No commit is begun before the last
-//!     one is synced, and after a failure none is begun any more
+//! J5  no commit is begun before the last one is synced, and none after a failure. So a power cut can only tear
+//!     the last commit, and any other unreadable one is damage
 //! J6  no lock of a log is held while the journal's disk is waited for, except by a log that voids
+//! J7  a journal is deleted only if all of it was readable. An unknown format is refused; damage is reported
 //!
 //! See `docs/decisions/0003-journal.md` for what else was tried.
 
@@ -37,20 +38,23 @@ use ottla_types::{Offset, Saturate, Uuid};
 use parking_lot::Mutex;
 
 use crate::{
-    fs::{Access, FileSystem},
+    fs::{Access, FileSystem, remove_leftover},
     log::{Fault, Log},
 };
 
 mod commit;
+mod damage;
 mod form;
 mod member;
 mod recover;
 mod ring;
+mod scan;
 mod write_back;
 
+pub use damage::Damage;
 pub use form::{Content, Entries, Entry};
 pub(crate) use member::{Member, Membership};
-pub use recover::{Recovered, recover};
+pub use recover::{Recovered, Report, recover, recover_with_report};
 pub use write_back::{Leftover, WrittenBack};
 
 use commit::Commit;
@@ -99,6 +103,8 @@ pub struct Journal {
     start: AtomicU64,
     /// Syncs that were asked for while there was no journal.
     syncs: AtomicU64,
+    /// Consecutive failed attempts to write the file.
+    failures: AtomicU64,
     /// Logs of which it holds bytes that may not be on file.
     members: Mutex<Vec<Arc<Member>>>,
 }
@@ -129,6 +135,7 @@ impl Journal {
             end: AtomicU64::new(0),
             start: AtomicU64::new(0),
             syncs: AtomicU64::new(0),
+            failures: AtomicU64::new(0),
             members: Mutex::default(),
         }
     }
@@ -140,9 +147,11 @@ impl Journal {
     }
 
     /// Counts a sync of a log in this directory. `true` if it is time to [make](Self::make) the journal: there
-    /// is none, and a sync was asked for each mebibyte that is at least to be written for it.
+    /// is none, and a sync was asked for each mebibyte that is at least to be written for it. Each failed attempt
+    /// multiplies that number by 16, up to four times.
     pub fn count_sync(&self) -> bool {
-        let worth = (self.config.bytes_min >> 20).max(1);
+        let failures = self.failures.load(Ordering::Relaxed).min(4);
+        let worth = (self.config.bytes_min >> 20).max(1) << (4 * failures);
         self.is_absent() && (self.syncs.fetch_add(1, Ordering::Relaxed) + 1).is_multiple_of(worth)
     }
 
@@ -229,22 +238,38 @@ impl Journal {
             return Ok(());
         }
         let made = self.size(logs).and_then(|capacity| {
-            let ring = self.make_file(capacity, incarnations, pause)?;
+            let ring = self
+                .make_file(capacity, incarnations, pause)
+                .inspect_err(|_| self.abandon_file())?;
             Ok((ring, capacity))
         });
         match made {
             Ok((ring, capacity)) => {
                 *writer = Some(ring);
+                self.failures.store(0, Ordering::Relaxed);
                 self.capacity.store(capacity, Ordering::Release);
                 self.stage.store(READY, Ordering::Release);
                 Ok(())
             }
-            Err(error) => {
-                // What is left of it is no journal.
-                self.fs.remove_file(&self.path).ok();
-                Err(Fault::new("make", &self.path, error))
-            }
+            Err(error) => Err(Fault::new("make", &self.path, error)),
         }
+    }
+
+    /// Removes a file that could not be completed, and delays the next attempt.
+    fn abandon_file(&self) {
+        self.failures.fetch_add(1, Ordering::Relaxed);
+        self.syncs.store(0, Ordering::Relaxed);
+        remove_leftover(&*self.fs, &self.path);
+    }
+
+    /// Stops using the journal after a failed write (J5).
+    fn fail(&self, error: &io::Error) {
+        self.stage.store(FAILED, Ordering::Release);
+        tracing::error!(
+            "Cannot write to the journal {}: {error}. Each log is synced separately until the next start, \
+             which is slower. Check the disk",
+            self.path.display()
+        );
     }
 
     /// Bytes for commits in a file that is made now, for so many logs.
@@ -307,6 +332,7 @@ impl Journal {
         let mut commit = Commit::begin(ring);
         for ((log, topic_id), outcome) in logs.iter().zip(&mut outcomes) {
             let membership = log.join(|| Membership::new(self, log, *topic_id));
+            // The flush that follows returns the error of a closed or failed log.
             let Ok(waiting) = log.unpromised() else {
                 continue;
             };
@@ -342,7 +368,7 @@ impl Journal {
         self.end.store(ring.end(), Ordering::Release);
         match written {
             Ok(waiting) => waiting.into_iter().for_each(|wait| wait.end()),
-            Err(_) => self.stage.store(FAILED, Ordering::Release),
+            Err(error) => self.fail(&error),
         }
     }
 
@@ -382,7 +408,7 @@ impl Journal {
         let written = commit.write(ring);
         self.end.store(ring.end(), Ordering::Release);
         if let Err(error) = written {
-            self.stage.store(FAILED, Ordering::Release);
+            self.fail(&error);
             return Err(failed(error));
         }
         if (first, end) == EVERYTHING {
@@ -402,7 +428,7 @@ impl Journal {
         };
         let start = self.oldest().unwrap_or_else(|| ring.end());
         ring.begin_at(start).map_err(|error| {
-            self.stage.store(FAILED, Ordering::Release);
+            self.fail(&error);
             Fault::new("write to", &self.path, error)
         })?;
         self.start.store(start, Ordering::Release);
@@ -454,7 +480,7 @@ impl fmt::Debug for Journal {
     }
 }
 
-/// Removes a journal that holds nothing any more. An earlier call may have come half-way.
+/// Removes a file, durably. An earlier call may have come half-way.
 fn remove_file(fs: &dyn FileSystem, path: &Path) -> io::Result<()> {
     match fs.remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),

@@ -91,6 +91,7 @@ pub use read::LogSlice;
 pub use summary::LogSummary;
 pub use verification::{UnverifiedBatch, Verification, VerificationGuard};
 
+pub(crate) use error::copy_error;
 pub(crate) use files::{segment_path, segment_paths};
 pub(crate) use promise::Unpromised;
 pub(crate) use unsynced::{UNSYNCED, rewrite};

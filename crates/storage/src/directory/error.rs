@@ -9,7 +9,11 @@ use std::{
 
 use ottla_types::{BrokerId, InvalidUuid, Uuid};
 
-use crate::Fault;
+use crate::{Fault, log::copy_error};
+
+/// The end of the message for a file of an unknown format.
+const UNKNOWN_FORMAT: &str = "which this release cannot read. The file was not changed. Start the release that \
+                              wrote it, and stop that cleanly before a downgrade";
 
 /// Why a log directory, or a file in it, cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -46,9 +50,32 @@ pub enum DirectoryError {
         /// The system's error.
         source: io::Error,
     },
+    /// A file has a format that this release cannot read.
+    #[error("{} has {found}, {UNKNOWN_FORMAT}", path.display())]
+    #[non_exhaustive]
+    UnknownFormat {
+        /// The file.
+        path: PathBuf,
+        /// The unknown part, such as "version 2".
+        found: String,
+    },
 }
 
 impl DirectoryError {
+    /// Whether a file has an unknown version or format. The disk has not failed, and the node must not start.
+    #[must_use]
+    pub const fn is_unknown_format(&self) -> bool {
+        matches!(
+            self,
+            Self::UnknownFormat { .. }
+                | Self::MetaProperties(MetaPropertiesError::UnknownVersion(_))
+                | Self::Text(
+                    TextFileError::CheckpointVersion { .. }
+                        | TextFileError::PartitionMetadataVersion { .. }
+                )
+        )
+    }
+
     /// The failed operation of the disk, if it was the disk.
     #[must_use]
     pub fn fault(&self) -> Option<Fault> {
@@ -58,7 +85,7 @@ impl DirectoryError {
                 path,
                 source,
             } => {
-                let source = io::Error::new(source.kind(), source.to_string());
+                let source = copy_error(source);
                 Some(Fault::new(operation, path, source))
             }
             Self::Locked(_)
@@ -66,6 +93,7 @@ impl DirectoryError {
             | Self::Exists(_)
             | Self::NotDeleted(_)
             | Self::MetaProperties(_)
+            | Self::UnknownFormat { .. }
             | Self::Text(_) => None,
         }
     }

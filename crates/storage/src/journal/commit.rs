@@ -82,7 +82,17 @@ impl<'l, 'o> Commit<'l, 'o> {
                 (piece.segment(), piece.position()),
                 piece.len(),
             );
-            if piece.read(&mut self.bytes).is_err() {
+            if let Err(error) = piece.read(&mut self.bytes) {
+                // A concurrent truncation shortens or removes the file.
+                if !matches!(
+                    error.kind(),
+                    io::ErrorKind::UnexpectedEof | io::ErrorKind::NotFound
+                ) {
+                    let path = log.dir().display();
+                    tracing::warn!(
+                        "Cannot read {path} for the journal: {error}. Syncing the log instead"
+                    );
+                }
                 self.bytes.truncate(before);
                 return;
             }
@@ -134,7 +144,7 @@ impl Waiting<'_, '_> {
 
 /// The most bytes of a commit. Logs that wait for the next one lose nothing: a disk takes about as long for
 /// both halves.
-const BYTES_MAX: usize = 4 << 20;
+pub(super) const BYTES_MAX: usize = 4 << 20;
 
 /// Bytes of an entry beside the name and the log's bytes.
 const ENTRY_HEADER: usize = 39;

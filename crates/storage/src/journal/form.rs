@@ -215,12 +215,43 @@ pub(super) fn seal(bytes: &mut [u8], from: usize) {
     }
 }
 
-/// The length of the commit that begins with these bytes; `None` if none does.
-pub(super) fn commit_length(first: &[u8]) -> Option<usize> {
-    let mut reader = Reader::trusted(first);
-    let (magic, _, length) = (reader.i32().ok()?, reader.u32().ok()?, reader.i32().ok()?);
-    let length = usize::try_from(length).ok()?;
-    (magic == COMMIT_MAGIC && length >= COMMIT_HEADER).then_some(length)
+/// The first fields of a possible commit. Its checksum is not verified.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct CommitStart {
+    pub(super) has_magic: bool,
+    pub(super) len: usize,
+    pub(super) position: u64,
+    pub(super) id: Uuid,
+    /// Whether the first entry is neither segment bytes nor unwritten.
+    pub(super) may_void: bool,
+}
+
+impl CommitStart {
+    /// `None` if there are too few bytes.
+    pub(super) fn parse(block: &[u8]) -> Option<Self> {
+        let mut reader = Reader::trusted(block);
+        let (magic, _crc) = (reader.i32().ok()?, reader.u32().ok()?);
+        Some(Self {
+            has_magic: magic == COMMIT_MAGIC,
+            len: reader.i32().ok()?.saturate(),
+            position: reader.i64().ok()?.saturate(),
+            id: reader.uuid().ok()?,
+            may_void: reader.u8().ok()? > BYTES,
+        })
+    }
+}
+
+/// The version in the header blocks, if it is not ours. A later version may have another checksum, so two
+/// copies that agree count without one.
+pub(super) fn unknown_version(headers: &[u8]) -> Option<i32> {
+    let version = |block: &[u8]| {
+        let version = i32::from_be_bytes(*block.get(LENGTH_AT + 4..)?.first_chunk()?);
+        (block.starts_with(&HEADER_MAGIC.to_be_bytes()) && version != VERSION).then_some(version)
+    };
+    let is_intact = |block: &&[u8]| checked(block, HEADER_MAGIC).is_some();
+    let intact = headers.chunks(BLOCK).filter(is_intact).find_map(version);
+    let second = headers.get(BLOCK..).and_then(version);
+    intact.or_else(|| version(headers).filter(|first| Some(*first) == second))
 }
 
 /// The entries of the commit at `position` of the journal `id`; `None` if the bytes are not that commit,
@@ -364,7 +395,7 @@ mod tests {
             prop_assert_eq!(commit.len(), COMMIT_HEADER);
             entries.iter().for_each(|entry| entry.encode(&mut commit));
             seal(&mut commit, 0);
-            prop_assert_eq!(commit_length(&commit), Some(commit.len()));
+            prop_assert_eq!(CommitStart::parse(&commit).unwrap().len, commit.len());
             let read: Option<Vec<_>> = decode_commit(&commit, 4096, ID).unwrap().collect();
             prop_assert_eq!(read.unwrap(), entries);
             prop_assert!(decode_commit(&commit, 0, ID).is_none());

@@ -4,13 +4,13 @@
 //! recovered the logs without it; what it wrote must not be overwritten. The metadata log tells: whoever uses the
 //! directory registers the node anew first.
 
-use std::{path::Path, sync::Arc};
+use std::{io, path::Path, sync::Arc};
 
 use ottla_protocol::metadata::MetadataRecord;
 use ottla_records::{Decompressor, batches};
 use ottla_types::{BrokerId, Offset, Uuid};
 
-use super::{Leftover, WrittenBack};
+use super::{Damage, Leftover, WrittenBack, damage::Cause};
 use crate::{
     directory::{DirectoryError, METADATA_LOG},
     fs::FileSystem,
@@ -27,49 +27,77 @@ pub struct Recovered {
     pub is_outdated: bool,
 }
 
+/// The outcome of [`recover_with_report`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Report {
+    /// The readable contents of the journal; `None` if there was nothing to write back.
+    pub recovered: Option<Recovered>,
+    /// The damage, if the journal was kept.
+    pub damage: Option<Damage>,
+}
+
 /// Writes back what the journal in the log directory `directory` holds, and removes it. To be called before
 /// anything in there is opened. The log of the metadata lies below `metadata_directory`, and names the
 /// registrations of this `node`. Returns `None` if there was nothing to write back.
 ///
+/// A damaged journal is recovered as far as it is readable, logged, and kept under another name.
+///
 /// # Errors
-/// When the disk refuses. The journal is still there then.
+/// When the disk refuses, or the format is [unknown](DirectoryError::is_unknown_format). The journal is still there then.
 pub fn recover(
     fs: &Arc<dyn FileSystem>,
     directory: &Path,
     metadata_directory: &Path,
     node: BrokerId,
 ) -> Result<Option<Recovered>, DirectoryError> {
-    let Some(left) = Leftover::find(fs, directory)? else {
-        return Ok(None);
-    };
-    if left.is_empty() {
-        left.discard()?;
-        return Ok(None);
-    }
-    let newest = newest_registration(&**fs, &metadata_directory.join(METADATA_LOG), node)?;
-    let is_outdated = newest.is_some_and(|newest| !left.is_of(newest));
-    let content = left.content();
-    if is_outdated {
-        left.discard()?;
-    } else {
-        left.write_back()?;
-    }
-    Ok(Some(Recovered {
-        content,
-        is_outdated,
-    }))
+    Ok(recover_with_report(fs, directory, metadata_directory, node)?.recovered)
 }
 
-/// The newest registration of a node that the metadata log in `directory` tells.
+/// Like [`recover`], but also returns the damage that was found.
+///
+/// # Errors
+/// Those of [`recover`].
+pub fn recover_with_report(
+    fs: &Arc<dyn FileSystem>,
+    directory: &Path,
+    metadata_directory: &Path,
+    node: BrokerId,
+) -> Result<Report, DirectoryError> {
+    let Some(mut left) = Leftover::find(fs, directory)? else {
+        return Ok(Report::default());
+    };
+    let mut recovered = None;
+    if !left.is_empty() {
+        let metadata_log = metadata_directory.join(METADATA_LOG);
+        let (newest, is_intact) = newest_registration(&**fs, &metadata_log, node)?;
+        let is_outdated = newest.is_some_and(|newest| !left.is_of(newest));
+        if !is_outdated {
+            left.write_logs()?;
+        } else if !is_intact {
+            left.damage = Some(Cause::MetadataLog);
+        }
+        recovered = Some(Recovered {
+            content: left.content(),
+            is_outdated,
+        });
+    }
+    let damage = left.remove_or_keep()?;
+    Ok(Report { recovered, damage })
+}
+
+/// The newest registration of a node in the metadata log in `directory`, and whether that log is intact.
 fn newest_registration(
     fs: &dyn FileSystem,
     directory: &Path,
     node: BrokerId,
-) -> Result<Option<Uuid>, DirectoryError> {
+) -> Result<(Option<Uuid>, bool), DirectoryError> {
     let failed = || DirectoryError::io("read", directory);
-    if fs.metadata(directory).is_err() {
-        return Ok(None);
-    }
+    match fs.metadata(directory) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok((None, true)),
+        found => found.map_err(failed())?,
+    };
+    let mut is_intact = true;
     let mut newest = None;
     let mut take = |record: &[u8]| {
         if let Ok((MetadataRecord::RegisterBrokerRecord(record), _)) =
@@ -87,23 +115,30 @@ fn newest_registration(
         if let Ok(content) = snapshot::decode(&bytes) {
             content.records.iter().for_each(|record| take(record));
             from = id.end_offset;
+        } else {
+            is_intact = false;
         }
     }
     let mut decompressor = Decompressor::new();
     for path in segment_paths(fs, directory).map_err(failed())? {
         let bytes = fs.read(&path).map_err(failed())?;
+        let mut unread = bytes.len();
         for batch in batches(&bytes).map_while(Result::ok) {
             let header = batch.header();
+            unread -= header.size_in_bytes();
+            is_intact &= batch.check_crc().is_ok();
             if header.last_offset() < from || header.is_control() {
                 continue;
             }
             let Ok(records) = batch.records(&mut decompressor) else {
+                is_intact = false;
                 break;
             };
             for record in records.map_while(Result::ok) {
                 take(record.value.unwrap_or_default());
             }
         }
+        is_intact &= unread == 0;
     }
-    Ok(newest)
+    Ok((newest, is_intact))
 }

@@ -9,6 +9,8 @@ use crate::{
     fs::{Crash, MemoryFileSystem},
 };
 
+mod unreadable;
+
 const TOPIC: TopicId = Uuid([1; 16]);
 const NODE: Uuid = Uuid([9; 16]);
 /// Makes a journal of the least size.
@@ -371,7 +373,7 @@ fn a_failed_sync_ends_the_journal_and_not_the_logs() {
 }
 
 #[test]
-fn a_commit_behind_a_torn_one_does_not_count() {
+fn a_log_ends_before_its_damaged_commit() {
     let home = Home::new(0x10_0000);
     let log = home.make("a-0");
     let mut ends = Vec::new();
@@ -449,4 +451,20 @@ fn a_log_directory_passes_over_its_journal() {
     let directory = LogDirectory::open(Arc::new(home.fs.clone()), Path::new("/data")).unwrap();
     let scan = directory.scan().unwrap();
     assert!(scan.partitions.is_empty() && scan.unknown.is_empty());
+}
+
+#[test]
+fn failed_creations_become_rare() {
+    let Home { fs, journal } = Home::new(SMALLEST);
+    journal.give_up();
+    journal.remove().unwrap();
+    let mut attempts = 0;
+    for _ in 0..1000 {
+        if journal.count_sync() {
+            fs.fail_sync();
+            journal.make(1, &[NODE], |_| ()).unwrap_err();
+            attempts += 1;
+        }
+    }
+    assert_eq!(attempts, 3);
 }

@@ -13,14 +13,17 @@ use ottla_types::{Saturate, TopicId, Uuid};
 
 use super::{
     Content, JOURNAL,
-    form::{self, BLOCK, COMMITS_AT, Header},
-    remove_file, ring,
+    damage::{Cause, Damage},
+    form, remove_file,
+    scan::{FoundCommit, Scan, Window},
 };
 use crate::{
-    directory::{DirectoryError, Role, parse_name, partition_metadata},
+    directory::{CLEAN_SHUTDOWN, DirectoryError, Role, parse_name, partition_metadata},
     fs::{Access, File, FileSystem},
-    log::segment_path,
+    log::{rewrite, segment_path},
 };
+
+mod doubtful;
 
 /// A journal that an earlier process left, because it did not end in good order.
 #[derive(Debug)]
@@ -30,6 +33,7 @@ pub struct Leftover {
     incarnations: Vec<Uuid>,
     /// By the names of their directories.
     logs: BTreeMap<String, Pieces>,
+    pub(super) damage: Option<Cause>,
 }
 
 /// What the journal has of one log.
@@ -47,12 +51,18 @@ struct Piece {
     /// Where they begin in the journal's file.
     at: u64,
     len: u32,
+    /// Whether an unreadable part of the journal may have voided them.
+    is_doubtful: bool,
 }
 
 impl Piece {
+    fn end(&self) -> u64 {
+        self.position + u64::from(self.len)
+    }
+
     /// Whether `next` follows it in the same segment.
     fn adjoins(&self, next: &Self) -> bool {
-        self.segment == next.segment && self.position + u64::from(self.len) == next.position
+        self.segment == next.segment && self.end() == next.position
     }
 }
 
@@ -69,7 +79,7 @@ impl Leftover {
     /// The journal in a log directory; `None` if there is none.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// When the disk refuses, or the journal has an [unknown format](DirectoryError::UnknownFormat).
     pub fn find(
         fs: &Arc<dyn FileSystem>,
         directory: &Path,
@@ -80,21 +90,21 @@ impl Leftover {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(error) => return Err(DirectoryError::io("read", &path)(error)),
         };
+        let scan = Scan::of(&*file, &path)?;
         let mut found = Self {
             fs: Arc::clone(fs),
             directory: directory.to_owned(),
-            incarnations: Vec::new(),
+            incarnations: scan.incarnations,
             logs: BTreeMap::new(),
+            damage: scan.damage,
         };
-        // Without a header it was never used.
-        let header = newest_header(&*file).and_then(|header| match header {
-            Some(header) => found.read_commits(&*file, &header).map(|()| Some(header)),
-            None => Ok(None),
-        });
-        if let Some(header) = header.map_err(DirectoryError::io("read", &path))? {
-            found.incarnations = header.incarnations;
-            found.logs.retain(|_, pieces| !pieces.all.is_empty());
+        let mut window = Window::default();
+        for (index, commit) in scan.commits.iter().enumerate() {
+            let bytes = window.read(&*file, commit.at, commit.len);
+            let bytes = bytes.map_err(DirectoryError::io("read", &path))?;
+            found.add_commit(bytes, commit, index < scan.doubtful)?;
         }
+        found.logs.retain(|_, pieces| !pieces.all.is_empty());
         Ok(Some(found))
     }
 
@@ -122,22 +132,41 @@ impl Leftover {
         }
     }
 
-    /// Removes the journal.
+    /// Removes the journal. A damaged one is logged and renamed instead.
     ///
     /// # Errors
     /// When the disk refuses.
     pub fn discard(self) -> Result<(), DirectoryError> {
-        let path = self.directory.join(JOURNAL);
-        remove_file(&*self.fs, &path).map_err(DirectoryError::io("remove", &path))
+        self.remove_or_keep().map(drop)
+    }
+
+    pub(super) fn remove_or_keep(self) -> Result<Option<Damage>, DirectoryError> {
+        let remove = |name| {
+            let path = self.directory.join(name);
+            remove_file(&*self.fs, &path).map_err(DirectoryError::io("remove", &path))
+        };
+        let Some(cause) = self.damage else {
+            return remove(JOURNAL).map(|()| None);
+        };
+        // Records may be lost: the logs need recovery, and the controller must not trust this replica.
+        remove(CLEAN_SHUTDOWN)?;
+        Damage::keep(&*self.fs, &self.directory, cause).map(Some)
     }
 
     /// Writes everything back to the files it was meant for, durably, and removes the journal. To be called
-    /// before a log of the directory is opened.
+    /// before a log of the directory is opened. Of a damaged journal the readable part is written, and the
+    /// file is logged and renamed.
     ///
     /// # Errors
     /// When the disk refuses. The journal is still there then.
     pub fn write_back(self) -> Result<WrittenBack, DirectoryError> {
         let content = self.content();
+        self.write_logs()?;
+        self.discard()?;
+        Ok(content)
+    }
+
+    pub(super) fn write_logs(&self) -> Result<(), DirectoryError> {
         if !self.is_empty() {
             let path = self.directory.join(JOURNAL);
             let journal = self.fs.open(&path, Access::Read);
@@ -148,40 +177,29 @@ impl Leftover {
             }
             self.sync(&written)?;
         }
-        self.discard()?;
-        Ok(content)
+        Ok(())
     }
 
-    fn read_commits(&mut self, file: &dyn File, header: &Header) -> io::Result<()> {
-        let mut end = header.start;
-        let mut bytes = Vec::new();
-        loop {
-            // A commit that did not fit before the end of the file stands at its beginning.
-            let places = [end, ring::place(end, header.capacity, header.capacity)];
-            let mut found = None;
-            for position in places {
-                if read_commit(file, header, position, &mut bytes)? {
-                    found = Some(position);
-                    break;
-                }
-            }
-            let Some(position) = found else {
-                return Ok(());
-            };
-            self.take_up(&bytes, position, header);
-            end = position + ring::blocks(bytes.len());
-            if end - header.start > header.capacity {
-                return Ok(());
-            }
-        }
-    }
-
-    fn take_up(&mut self, commit: &[u8], position: u64, header: &Header) {
-        let Some(mut entries) = form::decode_commit(commit, position, header.id) else {
-            return;
+    fn add_commit(
+        &mut self,
+        commit: &[u8],
+        found: &FoundCommit,
+        is_doubtful: bool,
+    ) -> Result<(), DirectoryError> {
+        let path = || self.directory.join(JOURNAL);
+        let Some(mut entries) = form::decode_commit(commit, found.position, found.id) else {
+            let changed = io::Error::other("two reads returned different bytes");
+            return Err(DirectoryError::io("read", &path())(changed));
         };
-        let commit_at = COMMITS_AT + position % header.capacity;
-        while let Some(Some(entry)) = entries.next() {
+        while let Some(entry) = entries.next() {
+            // The checksum is valid, so this is not damage.
+            let entry = entry.ok_or_else(|| DirectoryError::UnknownFormat {
+                path: path(),
+                found: format!(
+                    "an unknown kind of entry in the commit at byte {}",
+                    found.at
+                ),
+            })?;
             let pieces = self.logs.entry(entry.name.to_owned()).or_default();
             if pieces.topic_id != entry.topic_id {
                 if matches!(entry.content, Content::Void { .. }) {
@@ -204,8 +222,9 @@ impl Leftover {
                     pieces.all.push(Piece {
                         segment,
                         position,
-                        at: commit_at + from,
+                        at: found.at + from,
                         len: bytes.len().saturate(),
+                        is_doubtful,
                     });
                 }
                 Content::Void { first, end } => {
@@ -214,6 +233,7 @@ impl Leftover {
                 }
             }
         }
+        Ok(())
     }
 
     /// Writes the bytes of one log, and adds what is to be synced to `written`.
@@ -225,9 +245,17 @@ impl Leftover {
         written: &mut Vec<PathBuf>,
     ) -> Result<(), DirectoryError> {
         if !matches!(parse_name(name), Some((_, Role::Current))) {
+            tracing::warn!(
+                "Skipping journal entries for {name:?}, which is not the name of a partition"
+            );
             return Ok(());
         }
         let path = self.directory.join(name);
+        let safe = doubtful::safe_pieces(&*self.fs, journal, &path, &pieces.all)
+            .map_err(DirectoryError::io("read", &path))?;
+        if safe.is_empty() {
+            return Ok(());
+        }
         self.fs
             .create_dir_all(&path)
             .map_err(DirectoryError::io("create", &path))?;
@@ -236,10 +264,15 @@ impl Leftover {
             // Another topic's partition has the name now.
             return Ok(());
         }
-        // An existing file is written again, too: after a failed sync, the disk may lack what can be read from it.
-        partition_metadata::write(&*self.fs, &path, pieces.topic_id)?;
-        written.push(path.join(partition_metadata::PARTITION_METADATA));
-        for adjacent in pieces.all.chunk_by(Piece::adjoins) {
+        let metadata = path.join(partition_metadata::PARTITION_METADATA);
+        if topic_id.is_some() {
+            // After a failed sync, the disk may lack what can be read from the file.
+            rewrite(&*self.fs, &metadata).map_err(DirectoryError::io("write", &metadata))?;
+        } else {
+            partition_metadata::write(&*self.fs, &path, pieces.topic_id)?;
+        }
+        written.push(metadata);
+        for adjacent in safe.chunk_by(Piece::adjoins) {
             let Some(first) = adjacent.first() else {
                 continue;
             };
@@ -287,34 +320,6 @@ fn write_pieces(journal: &dyn File, segment: &dyn File, pieces: &[Piece]) -> io:
     }
     let position = pieces.first().map_or(0, |first| first.position);
     segment.write_at(&[IoSlice::new(&bytes)], position)
-}
-
-/// Reads the commit at `position` into `bytes`. `false` if there is none.
-fn read_commit(
-    file: &dyn File,
-    header: &Header,
-    position: u64,
-    bytes: &mut Vec<u8>,
-) -> io::Result<bool> {
-    let at = position % header.capacity;
-    bytes.clear();
-    file.read_at(bytes, BLOCK, COMMITS_AT + at)?;
-    let len = form::commit_length(bytes);
-    let Some(len) = len.filter(|len| ring::blocks(*len) <= header.capacity - at) else {
-        return Ok(false);
-    };
-    if let Some(more) = len.checked_sub(bytes.len()) {
-        file.read_at(bytes, more, COMMITS_AT + at + BLOCK as u64)?;
-    }
-    bytes.truncate(len);
-    Ok(form::decode_commit(bytes, position, header.id).is_some())
-}
-
-fn newest_header(file: &dyn File) -> io::Result<Option<Header>> {
-    let mut bytes = Vec::new();
-    file.read_at(&mut bytes, 2 * BLOCK, 0)?;
-    let headers = bytes.chunks(BLOCK).filter_map(Header::decode);
-    Ok(headers.max_by_key(|header| header.sequence))
 }
 
 /// How many adjacent pieces are written at once. Few have more than 128 KiB.

@@ -49,8 +49,10 @@ impl Fault {
         self.source.kind()
     }
 
-    /// Whether the system lacked space or descriptors: then nothing that was written is lost.
-    pub(crate) fn is_shortage(&self) -> bool {
+    /// Whether the system lacked space or descriptors. The operation may be tried again, unless it was a sync:
+    /// [`Log::fault`](super::Log::fault) is set then.
+    #[must_use]
+    pub fn is_shortage(&self) -> bool {
         self.is_no_space() || self.is_no_descriptor()
     }
 
@@ -66,6 +68,14 @@ impl Fault {
             self.kind(),
             io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
         )
+    }
+}
+
+/// A copy of an error, with its OS error code if it has one.
+pub(crate) fn copy_error(error: &io::Error) -> io::Error {
+    match error.raw_os_error() {
+        Some(code) => io::Error::from_raw_os_error(code),
+        None => io::Error::new(error.kind(), error.to_string()),
     }
 }
 

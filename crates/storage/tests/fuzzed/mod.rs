@@ -77,9 +77,10 @@ pub(crate) fn journal(data: &[u8]) {
     let path = std::path::Path::new("/data").join(JOURNAL);
     write_to(&fs, &path, &file);
     let disk: Arc<dyn FileSystem> = Arc::new(fs);
-    let found = Leftover::find(&disk, "/data".as_ref()).expect("a disk that reads");
-    let content = found.expect("a journal").content();
-    assert!(content.bytes <= file.len() as u64);
+    match Leftover::find(&disk, "/data".as_ref()) {
+        Ok(found) => assert!(found.expect("a journal").content().bytes <= file.len() as u64),
+        Err(error) => assert!(error.is_unknown_format(), "{error}"),
+    }
 }
 
 /// Makes the checksum of a part of a journal right. Returns the length of that part.

@@ -1,0 +1,106 @@
+//! Keeps a damaged journal under another name, and describes the damage.
+
+use std::{
+    fmt, io,
+    path::{Path, PathBuf},
+};
+
+use super::JOURNAL;
+use crate::{directory::DirectoryError, fs::FileSystem};
+
+/// A journal that could not be recovered completely. Displays as a message for the operator.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Damage {
+    cause: Cause,
+    kept_as: PathBuf,
+}
+
+/// The reason for keeping a journal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Cause {
+    /// The last write is unreadable. A power cut does that too.
+    LastWrite,
+    /// At least one copy of the header is unreadable.
+    Header,
+    /// The commit at this file offset is unreadable, and a later one is intact.
+    Commit(u64),
+    /// The file is shorter than its header says.
+    Truncated,
+    /// The registration of the journal may be in an unreadable part of the metadata log.
+    MetadataLog,
+}
+
+impl Damage {
+    /// Renames the journal in `directory`, durably, and logs why.
+    pub(super) fn keep(
+        fs: &dyn FileSystem,
+        directory: &Path,
+        cause: Cause,
+    ) -> Result<Self, DirectoryError> {
+        let path = directory.join(JOURNAL);
+        let kept_as = match cause {
+            // Replaces the previous one, so that power cuts do not fill the disk.
+            Cause::LastWrite => directory.join(format!("{JOURNAL}.torn")),
+            _ => unused_name(fs, directory)?,
+        };
+        fs.rename(&path, &kept_as)
+            .map_err(DirectoryError::io("rename", &path))?;
+        let damage = Self { cause, kept_as };
+        if damage.is_torn_write() {
+            tracing::warn!("{damage}");
+        } else {
+            tracing::error!("{damage}");
+        }
+        fs.sync_dir(directory)
+            .map_err(DirectoryError::io("sync", directory))?;
+        Ok(damage)
+    }
+
+    /// The new path of the journal.
+    #[must_use]
+    pub fn kept_as(&self) -> &Path {
+        &self.kept_as
+    }
+
+    /// Whether only the last write is unreadable. If a power cut interrupted it, it was never acknowledged.
+    #[must_use]
+    pub fn is_torn_write(&self) -> bool {
+        self.cause == Cause::LastWrite
+    }
+}
+
+impl fmt::Display for Damage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let path = self.kept_as.with_file_name(JOURNAL);
+        write!(f, "The journal {} ", path.display())?;
+        match self.cause {
+            Cause::LastWrite => f.write_str("ends with an incomplete write"),
+            Cause::Header => f.write_str("is damaged: a header is unreadable"),
+            Cause::Commit(at) => write!(f, "is damaged: the commit at byte {at} is unreadable"),
+            Cause::Truncated => f.write_str("is damaged: the end of the file is missing"),
+            Cause::MetadataLog => {
+                f.write_str("was not applied, because the metadata log is damaged")
+            }
+        }?;
+        f.write_str(if self.is_torn_write() {
+            ". After a power cut this is normal, and no acknowledged record is lost. Otherwise check the disk"
+        } else {
+            ". Acknowledged records may be missing from this directory; replicated partitions fetch them \
+             from their leaders. Check the disk"
+        })?;
+        let kept_as = self.kept_as.display();
+        write!(f, ". The file is kept as {kept_as} and is not read again")
+    }
+}
+
+fn unused_name(fs: &dyn FileSystem, directory: &Path) -> Result<PathBuf, DirectoryError> {
+    let mut number = 1_u64;
+    loop {
+        let path = directory.join(format!("{JOURNAL}.{number}.damaged"));
+        match fs.metadata(&path) {
+            Ok(_) => number += 1,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(path),
+            Err(error) => return Err(DirectoryError::io("look at", &path)(error)),
+        }
+    }
+}
