@@ -66,7 +66,7 @@ pub enum ReplayFault {
         /// Its value.
         value: i8,
     },
-    /// An access control entry that exists with other content.
+    /// An access control entry that exists with other content. Not returned: Apache Kafka accepts such a record.
     #[error("access control entry {0} exists with other content")]
     AclExists(Uuid),
     /// Removal of an access control entry that does not exist.
@@ -80,7 +80,7 @@ pub enum ReplayFault {
         /// The mechanism.
         mechanism: i8,
     },
-    /// Removal of a delegation token that does not exist.
+    /// Removal of a delegation token that does not exist. Not returned: Apache Kafka accepts such a record.
     #[error("no delegation token has the id `{0}`")]
     UnknownDelegationToken(String),
     /// A producer id block that goes back.

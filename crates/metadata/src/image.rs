@@ -235,7 +235,7 @@ impl Image {
             R::ConfigRecord(r) => Arc::make_mut(&mut self.configs).apply(r),
             R::ClientQuotaRecord(r) => Arc::make_mut(&mut self.client_quotas).apply(r),
             R::ProducerIdsRecord(r) => self.producer_ids.apply(r)?,
-            R::AccessControlEntryRecord(r) => Arc::make_mut(&mut self.acls).add(r)?,
+            R::AccessControlEntryRecord(r) => Arc::make_mut(&mut self.acls).add(r),
             R::RemoveAccessControlEntryRecord(r) => Arc::make_mut(&mut self.acls).remove(r)?,
             R::UserScramCredentialRecord(r) => Arc::make_mut(&mut self.scram).put(r),
             R::RemoveUserScramCredentialRecord(r) => Arc::make_mut(&mut self.scram).remove(r)?,

@@ -50,10 +50,8 @@ impl Acls {
         self.entries.get(&id)
     }
 
-    pub(super) fn add(&mut self, record: &AccessControlEntryRecord<'_>) -> Result<(), ReplayFault> {
-        if self.entries.contains_key(&record.id) {
-            return Err(ReplayFault::AclExists(record.id));
-        }
+    /// Replaces an entry with the same id, as Apache Kafka does.
+    pub(super) fn add(&mut self, record: &AccessControlEntryRecord<'_>) {
         let entry = AccessControlEntry {
             resource_type: record.resource_type,
             resource_name: record.resource_name.to_string(),
@@ -64,7 +62,6 @@ impl Acls {
             permission_type: record.permission_type,
         };
         self.entries.insert(record.id, entry);
-        Ok(())
     }
 
     pub(super) fn remove(
