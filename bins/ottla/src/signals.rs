@@ -1,40 +1,70 @@
 //! The signals that stop the server.
 
-use std::{fs, io, process};
+use std::{
+    fs, io, process,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use tokio::{
     runtime::Builder,
     signal::unix::{Signal, SignalKind, signal},
     sync::watch,
 };
-use tracing::info;
+use tracing::{info, warn};
+
+/// How long after a signal a start that is stuck, for example on a disk, is ended.
+const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Tells when the server has been asked to stop.
 pub(crate) struct Signals {
     received: watch::Receiver<bool>,
+    has_started: Arc<AtomicBool>,
 }
 
 impl Signals {
     /// Catches SIGTERM, SIGINT and SIGHUP from now on. The first signal requests a clean stop, also while the
     /// server starts; a second one ends the process at once.
     pub(crate) fn catch() -> io::Result<Self> {
-        let runtime = Builder::new_current_thread().enable_io().build()?;
+        let runtime = Builder::new_current_thread().enable_all().build()?;
         let mut streams = {
             let _context = runtime.enter();
             Streams::open()?
         };
         let (tell, received) = watch::channel(false);
+        let has_started = Arc::new(AtomicBool::new(false));
+        let is_serving = Arc::clone(&has_started);
         let wait = async move {
             let name = streams.next().await;
             info!("Terminating process due to signal {name}");
             tell.send_replace(true);
-            streams.next().await;
+            if tokio::time::timeout(PATIENCE, streams.next())
+                .await
+                .is_err()
+            {
+                if is_serving.load(Ordering::Relaxed) {
+                    info!(
+                        "The shutdown is still under way. A second signal ends the process at once."
+                    );
+                    streams.next().await;
+                } else {
+                    warn!(
+                        "Ending the process in the middle of its start. The next start recovers the logs."
+                    );
+                }
+            }
             process::exit(1);
         };
         std::thread::Builder::new()
             .name("signals".to_owned())
             .spawn(move || runtime.block_on(wait))?;
-        Ok(Self { received })
+        Ok(Self {
+            received,
+            has_started,
+        })
     }
 
     /// Whether a signal was received.
@@ -42,8 +72,9 @@ impl Signals {
         *self.received.borrow()
     }
 
-    /// Completes when a signal is received, at once if that has happened before.
+    /// Completes when a signal is received, at once if that has happened before. To be called when the server has started.
     pub(crate) async fn received(mut self) {
+        self.has_started.store(true, Ordering::Relaxed);
         // The sender lives as long as the process.
         drop(self.received.wait_for(|received| *received).await);
     }

@@ -3,7 +3,7 @@
 use std::{net::SocketAddr, path::Path, sync::Arc, time::Duration};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, unbounded};
-use ottla_config::{BrokerConfig, Endpoint};
+use ottla_config::{BrokerConfig, Endpoint, Value};
 use ottla_metadata::{MetadataVersion, RegisterBroker, RegisterController, supported_features};
 use ottla_net::{ConnectionQuota, Listener, Wakers};
 use ottla_node::{
@@ -14,7 +14,7 @@ use ottla_storage::{
     fs::{FileSystem, OsFileSystem},
     journal::{Recovered, WrittenBack},
 };
-use ottla_types::{BrokerEpoch, BrokerId, Uuid};
+use ottla_types::{BrokerEpoch, BrokerId, Mono, Saturate, Uuid};
 use tokio::{
     runtime::{Handle, Runtime},
     sync::watch,
@@ -51,6 +51,8 @@ pub struct Options {
 
 /// While a start waits for an active controller, it checks this often whether it was cancelled.
 const CANCEL_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// How long a cancelled start may go on. A node that has started can stop cleanly, which saves the next start a recovery.
+const CANCEL_GRACE: Duration = Duration::from_secs(5);
 
 /// A running node.
 #[derive(Debug)]
@@ -78,10 +80,12 @@ impl Broker {
         Self::start_on(Arc::new(OsFileSystem), options)
     }
 
-    /// Like [`Self::start`], but cancels the start if `is_stopped` returns true while no controller is active.
+    /// Like [`Self::start`], but cancels the start if `is_stopped` returns true: at once while no controller is
+    /// active, otherwise if the start does not complete within five seconds.
     ///
     /// # Errors
-    /// The errors of [`Self::start`], and [`StartError::Stopped`] when the start was cancelled.
+    /// The errors of [`Self::start`], and [`StartError::Stopped`] or [`StartError::Cancelled`] when the start
+    /// was cancelled.
     pub fn start_unless(
         options: Options,
         is_stopped: impl Fn() -> bool,
@@ -159,18 +163,9 @@ impl Broker {
         let (for_controllers, for_clients) = listeners.into_iter().partition(is_controller);
         let mut servers = Servers::new(config, &node, clock, &dispatch);
         servers.serve(for_controllers, &runtime, true);
-        loop {
-            match has_started.recv_timeout(CANCEL_CHECK_INTERVAL) {
-                Ok(()) => break,
-                Err(RecvTimeoutError::Disconnected) => return Err(StartError::MetadataStopped),
-                Err(RecvTimeoutError::Timeout) => {
-                    // No log is open before there is a controller, so there is nothing to close.
-                    let has_controller = node.active_controller() != BrokerId::NONE;
-                    if !has_controller && is_stopped() {
-                        return Err(StartError::Stopped);
-                    }
-                }
-            }
+        if !wait_for_start(&has_started, &dispatch, is_stopped)? {
+            metadata.join()?;
+            return Err(StartError::MetadataStopped);
         }
         let count = node.all_partitions().len();
         if count > 0 {
@@ -236,7 +231,7 @@ impl Broker {
     pub fn stop(mut self) -> Result<Stopped, StartError> {
         drop(self.dispatch.metadata.send(MetadataMessage::ShutDown));
         // During the controlled shutdown this broker still serves clients, until other brokers lead its partitions.
-        self.metadata.join();
+        let metadata_outcome = self.metadata.join();
         self.peer_clients.into_iter().for_each(Threads::stop);
         self.servers.stop(&self.runtime, false);
         self.servers.stop(&self.runtime, true);
@@ -248,6 +243,7 @@ impl Broker {
         let faults = self.node.host_created(self.clock.now(), &mut Vec::new());
         faults.iter().for_each(|fault| warn!("{fault}"));
         self.node.close()?;
+        metadata_outcome?;
         info!(
             "[KafkaRaftServer nodeId={}] shut down completed",
             self.node.node_id().0
@@ -257,6 +253,42 @@ impl Broker {
             _runtime: self.runtime,
         })
     }
+}
+
+/// Waits until the broker is unfenced. Returns false if the metadata thread has ended before.
+fn wait_for_start(
+    has_started: &Receiver<()>,
+    dispatch: &Dispatch,
+    is_stopped: impl Fn() -> bool,
+) -> Result<bool, StartError> {
+    // The clock has begun with the start.
+    let deadline = match dispatch.node.config().value("server.max.startup.time.ms") {
+        Some(&Value::Long(ms)) => Mono(0) + Duration::from_millis(ms.saturate()),
+        _ => Mono(u64::MAX),
+    };
+    let mut cancel_at = None;
+    let error = loop {
+        match has_started.recv_timeout(CANCEL_CHECK_INTERVAL) {
+            Ok(()) => return Ok(true),
+            Err(RecvTimeoutError::Disconnected) => return Ok(false),
+            Err(RecvTimeoutError::Timeout) if is_stopped() => {
+                if dispatch.node.active_controller() == BrokerId::NONE {
+                    break StartError::Stopped;
+                }
+                let now = dispatch.clock.mono();
+                if now >= *cancel_at.get_or_insert(now + CANCEL_GRACE) {
+                    break StartError::Cancelled;
+                }
+            }
+            Err(RecvTimeoutError::Timeout) if dispatch.clock.mono() >= deadline => {
+                break StartError::TimedOut;
+            }
+            Err(RecvTimeoutError::Timeout) => {}
+        }
+    };
+    // Fails only if the thread has ended already. Logs that are open stay as after a crash.
+    drop(dispatch.metadata.send(MetadataMessage::ShutDown));
+    Err(error)
 }
 
 /// Starts the replica fetchers, and the messenger of the transactions.

@@ -54,6 +54,24 @@ pub enum StartError {
     /// The metadata thread has stopped.
     #[error("the metadata thread has stopped; see the log")]
     MetadataStopped,
+    /// The start was cancelled, and did not complete within a few seconds.
+    #[error("stopped before the broker was registered and unfenced")]
+    Cancelled,
+    /// The start has taken longer than `server.max.startup.time.ms`.
+    #[error("the start has taken longer than server.max.startup.time.ms")]
+    TimedOut,
+    /// The broker was not registered within `initial.broker.registration.timeout.ms`.
+    #[error(
+        "unable to register with the controller quorum within {timeout_ms} ms \
+         (initial.broker.registration.timeout.ms). {cause}"
+    )]
+    #[non_exhaustive]
+    NotRegistered {
+        /// The timeout.
+        timeout_ms: i32,
+        /// The cause and its remedy.
+        cause: String,
+    },
 }
 
 impl StartError {

@@ -6,7 +6,7 @@ use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use ottla_node::{
     LinkEvent, LinkId, MetadataLogError, MetadataRequest, Node, Quorum, QuorumOutput,
 };
-use ottla_types::{Mono, Uuid};
+use ottla_types::{Mono, Saturate, Uuid};
 use tokio::runtime::Handle;
 use tracing::error;
 
@@ -47,7 +47,7 @@ pub(crate) struct MetadataInbox {
 /// The running metadata thread, and the publisher thread.
 #[derive(Debug)]
 pub(crate) struct MetadataThread {
-    thread: JoinHandle<()>,
+    thread: JoinHandle<Result<(), StartError>>,
     publisher: JoinHandle<()>,
 }
 
@@ -72,6 +72,8 @@ impl MetadataThread {
             Publisher::start(node, clock, dispatch.clone(), logs_created, started)?;
         let events = dispatch.metadata.clone();
         let send_event = move |link, event| drop(events.send(MetadataMessage::Link(link, event)));
+        let identity = &node.config().identity;
+        let timeout = Duration::from_millis(identity.initial_registration_timeout_ms.saturate());
         let quorum_thread = QuorumThread {
             node: Arc::clone(node),
             quorum,
@@ -82,6 +84,7 @@ impl MetadataThread {
             has_started: false,
             is_shutting_down: false,
             ends_at: None,
+            register_by: identity.roles.broker.then(|| clock.mono() + timeout),
         };
         let thread = std::thread::Builder::new()
             .name("metadata".to_owned())
@@ -91,9 +94,13 @@ impl MetadataThread {
     }
 
     /// Waits until the controlled shutdown is complete and both threads have ended.
-    pub(crate) fn join(self) {
-        drop(self.thread.join());
-        drop(self.publisher.join());
+    /// Returns the error that has ended them before, if any.
+    pub(crate) fn join(self) -> Result<(), StartError> {
+        match (self.thread.join(), self.publisher.join()) {
+            (Ok(outcome), Ok(())) => outcome,
+            // The panic was printed when it happened.
+            _ => Err(StartError::MetadataStopped),
+        }
     }
 }
 
@@ -108,21 +115,44 @@ struct QuorumThread {
     is_shutting_down: bool,
     /// Set after the controlled shutdown: when the thread must end even if voters have not received the resignation.
     ends_at: Option<Mono>,
+    /// When the start fails, until the broker is registered.
+    register_by: Option<Mono>,
 }
 
 impl QuorumThread {
-    fn run(mut self, messages: &Receiver<MetadataMessage>) {
-        if let Err(fault) = self.run_turns(messages) {
+    fn run(mut self, messages: &Receiver<MetadataMessage>) -> Result<(), StartError> {
+        let outcome = self.run_turns(messages);
+        if let Err(StartError::Metadata(fault)) = &outcome {
+            let remedy = if fault.is_no_space() {
+                ". Free some space in metadata.log.dir, then start the node again."
+            } else {
+                ""
+            };
             // No decision may be based on a metadata log that fails. As with Apache Kafka, the process must end.
-            error!("Encountered fatal fault: the metadata log has failed: {fault}");
+            error!("Encountered fatal fault: the metadata log has failed: {fault}{remedy}");
             self.dispatch.failed.send_replace(true);
+        }
+        outcome
+    }
+
+    fn not_registered(&self) -> StartError {
+        let cause = self
+            .quorum
+            .problem()
+            .unwrap_or("No active controller has answered.");
+        StartError::NotRegistered {
+            timeout_ms: self.node.config().identity.initial_registration_timeout_ms,
+            cause: cause.to_owned(),
         }
     }
 
-    fn run_turns(&mut self, messages: &Receiver<MetadataMessage>) -> Result<(), MetadataLogError> {
+    fn run_turns(&mut self, messages: &Receiver<MetadataMessage>) -> Result<(), StartError> {
         loop {
             self.turn()?;
             let now = self.clock.now();
+            if self.register_by.is_some_and(|by| now.mono >= by) {
+                return Err(self.not_registered());
+            }
             if self.ends_at.is_some() || self.is_shutting_down && self.quorum.is_shut_down(now) {
                 // A leader resigns before it ends, so that the other voters elect a successor immediately.
                 match self.ends_at {
@@ -135,7 +165,7 @@ impl QuorumThread {
                     Some(_) => {}
                 }
             }
-            let due = [self.quorum.next_deadline(), self.ends_at];
+            let due = [self.quorum.next_deadline(), self.ends_at, self.register_by];
             let wait = self.clock.until(due.into_iter().flatten().min(), MAX_SLEEP);
             match messages.recv_timeout(wait) {
                 Ok(message) => {
@@ -186,6 +216,10 @@ impl QuorumThread {
                 QuorumOutput::Replied(token, reply) if reply.is_independent() => {
                     self.node
                         .controller_replied(self.clock.now(), token, reply, &mut out);
+                }
+                QuorumOutput::Registered(_) => {
+                    self.register_by = None;
+                    for_publisher.push(output);
                 }
                 other => for_publisher.push(other),
             }

@@ -39,7 +39,13 @@ impl Threads {
     pub(crate) fn stop(self) {
         drop(self.stop);
         for handle in self.handles {
-            drop(handle.join());
+            let thread = handle.thread().clone();
+            if handle.join().is_err() {
+                tracing::error!(
+                    "The thread {} has panicked.",
+                    thread.name().unwrap_or_default()
+                );
+            }
         }
     }
 }
