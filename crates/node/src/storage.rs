@@ -146,6 +146,7 @@ pub fn open_storage(
     for path in paths {
         let handle = match LogDirectory::open(Arc::clone(fs), path) {
             Ok(handle) => handle,
+            Err(error) if error.is_unknown_format() => return Err(error.into()),
             Err(error @ StorageDirectoryError::Locked(_)) => return Err(error.into()),
             Err(error) if path == metadata_path => return Err(metadata_unusable(path, error)),
             Err(error) => {
@@ -287,6 +288,7 @@ fn write_journals_back(
                 journals.extend(recovered.map(|recovered| (path, recovered)));
                 usable.push(handle);
             }
+            Err(error) if error.is_unknown_format() => return Err(error.into()),
             Err(error) if path == metadata_path => {
                 return Err(metadata_unusable(metadata_path, error));
             }
