@@ -386,11 +386,11 @@ impl Node {
             let of_topic = &creation.image;
             match outcome {
                 Ok(opened) => return Some((creation, opened)),
-                Err(source) if source.is_no_space() && of_topic.is_retry => {
+                Err(source) if source.is_shortage() && of_topic.is_retry => {
                     lacking_space.push(creation.id());
                 }
                 Err(source) => {
-                    lacking_space.extend(source.is_no_space().then(|| creation.id()));
+                    lacking_space.extend(source.is_shortage().then(|| creation.id()));
                     faults.push(ApplyFault::of(&of_topic.topic, creation.index, source));
                 }
             }

@@ -89,14 +89,14 @@ pub enum DirectoryError {
 }
 
 impl DirectoryError {
-    /// Whether the disk is full, so that a later attempt may succeed.
-    pub(crate) fn is_no_space(&self) -> bool {
-        self.refused().is_some_and(|fault| fault.is_no_space())
+    /// Whether space or file descriptors have run out, so that a later attempt may succeed.
+    pub(crate) fn is_shortage(&self) -> bool {
+        self.refused().is_some_and(|fault| fault.is_shortage())
     }
 
-    /// The disk error behind this error, unless the disk is only full.
+    /// The disk error behind this error, unless it is only a shortage.
     pub(crate) fn fault(&self) -> Option<Fault> {
-        self.refused().filter(|fault| !fault.is_no_space())
+        self.refused().filter(|fault| !fault.is_shortage())
     }
 
     fn refused(&self) -> Option<Fault> {

@@ -138,7 +138,7 @@ impl MoveFault {
             Self::Append(AppendError::Storage(error)) | Self::Storage(error) => {
                 error.fault().is_some_and(Fault::is_no_space)
             }
-            Self::Directory(error) => error.is_no_space(),
+            Self::Directory(error) => error.is_shortage(),
             Self::Append(_) | Self::Read(_) => false,
         }
     }
@@ -487,6 +487,7 @@ impl Node {
         }
         let copy = self.copy_of(now, moving)?;
         let copied = catch_up(now, &current, &copy, partition.leader_epoch())?;
+        copy.release_transactions(partition.high_watermark());
         if copied > 0 {
             return Ok(MoveStep::Copied(copied));
         }

@@ -382,6 +382,7 @@ impl Partition {
         let watermark = progress.role.high_watermark();
         let before = self.high_watermark.swap(watermark.0, Ordering::AcqRel);
         if watermark.0 > before {
+            self.log().release_transactions(watermark);
             progress.wake_satisfied_fetches(out);
         }
         progress.wake_completed_appends(out);

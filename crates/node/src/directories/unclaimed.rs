@@ -236,7 +236,11 @@ impl Directories {
                 }
                 match self.is_replica(log_dir, &directory, image, node) {
                     Ok(true) => self.unclaimed.add(dir_index, directory),
-                    Ok(false) if log_dir.handle.is_unfinished(&directory).unwrap_or(false) => {
+                    Ok(false)
+                        if self
+                            .report_error(log_dir, log_dir.handle.is_unfinished(&directory))
+                            .unwrap_or(false) =>
+                    {
                         self.mark_deleted(dir_index, &directory)?;
                     }
                     Ok(false) => match self.mark_stray(log_dir, &directory) {
