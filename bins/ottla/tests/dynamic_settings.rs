@@ -103,3 +103,61 @@ fn levels_of_loggers_are_in_force_at_once() {
     assert_eq!(set("root", "LOUD"), ErrorCode::INVALID_CONFIG);
     server.stop();
 }
+
+#[test]
+fn a_setting_without_effect_is_logged() {
+    let server = server::Server::start_new();
+    assert_eq!(
+        set(server.address(), BROKERS, "num.io.threads", "9"),
+        ErrorCode::NONE
+    );
+    server.wait_for("num.io.threads of all brokers has no effect");
+}
+
+#[test]
+fn a_stored_setting_that_has_become_invalid_is_skipped_and_can_be_repaired() {
+    let server = server::Server::start_new();
+    assert_eq!(
+        set(server.address(), BROKERS, "log.cleaner.threads", "2"),
+        ErrorCode::NONE
+    );
+    // Too little for two threads.
+    let server =
+        server::Server::start_with(server.stop(), &["log.cleaner.dedupe.buffer.size=2000000"]);
+    let set = |key, value| set(server.address(), BROKERS, key, value);
+    assert_eq!(set("log.retention.ms", "-1"), ErrorCode::NONE);
+    assert_eq!(set("log.cleaner.threads", "1"), ErrorCode::NONE);
+    server.wait_for("No invalid settings remain for all brokers");
+}
+
+#[test]
+fn the_sample_client_files_work_without_warnings() {
+    let server = server::Server::start_with(
+        TempDir::new().unwrap(),
+        &[
+            "group.initial.rebalance.delay.ms=0",
+            "offsets.topic.num.partitions=1",
+        ],
+    );
+    let samples = concat!(env!("CARGO_MANIFEST_DIR"), "/../../config");
+    let run = |arguments: &str| {
+        let output = std::process::Command::new(env!("CARGO_BIN_EXE_ottla"))
+            .args(arguments.split(' '))
+            .args(["--bootstrap-server", server.address(), "--topic", "t"])
+            .current_dir(samples)
+            .stdin(std::fs::File::open(format!("{samples}/server.properties")).unwrap())
+            .output()
+            .unwrap();
+        assert!(
+            output.status.success() && !String::from_utf8_lossy(&output.stderr).contains("WARN"),
+            "{output:?}"
+        );
+        output.stdout
+    };
+    run("topics --create");
+    run("console-producer --command-config producer.properties");
+    let read = run(
+        "console-consumer --command-config consumer.properties --max-messages 1 --timeout-ms 60000",
+    );
+    assert!(read.starts_with(b"# A single node"));
+}

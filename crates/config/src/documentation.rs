@@ -18,7 +18,16 @@ pub fn documentation() -> String {
          **Stops the start** stands at keys that ask for a protection which Ottla does not have yet. A node does\n\
          not start with them, unless they have their default value, and refuses them as dynamic configuration:\n\
          nobody should take it for protected. The same holds for keys of TLS and SASL that are set for one\n\
-         listener (`listener.name.NAME.ssl...`). Those that are set for all listeners are warned of.\n",
+         listener (`listener.name.NAME.ssl...`). Those that are set for all listeners are warned of.\n\
+         \n\
+         **No effect** marks keys that are validated and described, but change nothing. Setting one logs a warning.\n\
+         \n\
+         Files use Java's properties syntax, in UTF-8, UTF-16 or ISO-8859-1, with or without a byte order mark.\n\
+         Blanks around values and quotes around data directories are removed. A directory that was formatted under\n\
+         Java's literal reading of the path stays in use, with a warning. Samples are in [config/](../config).\n\
+         \n\
+         An invalid value in stored topic, group or broker configuration is skipped and logged; the other keys apply.\n\
+         If it governs retention or compaction, the affected topics delete nothing until it is corrected.\n",
     );
     for (scope, title) in [
         (Scope::Broker, "Node"),
@@ -62,7 +71,8 @@ fn row(scope: Scope, key: &Key) -> String {
     let kind = key.kind.name().to_lowercase();
     let missing = key
         .missing_protection
-        .map(|protection| format!(" **Stops the start**: asks for {protection}."));
+        .map(|protection| format!(" **Stops the start**: asks for {protection}."))
+        .or_else(|| Some(format!(" **No effect**: {}.", key.no_effect()?)));
     format!(
         "| `{}`{mark} | {kind} | {default} | {allowed} | {place} | {}{} |\n",
         key.name,

@@ -33,6 +33,7 @@ mod broker;
 mod check;
 mod describe;
 mod documentation;
+mod effect;
 mod error;
 mod key;
 mod listeners;
@@ -61,6 +62,7 @@ pub use describe::{
     describe_client_metrics, describe_group, describe_loggers, describe_topic,
 };
 pub use documentation::documentation;
+pub use effect::no_dynamic_effect;
 pub use error::{ConfigError, Reason, ThreadBound};
 pub use key::{DefaultValue, Importance, Key, Scope, Type, UpdateMode};
 pub use listeners::{Endpoint, ListenerError, Listeners, SecurityProtocol};

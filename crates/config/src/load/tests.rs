@@ -246,6 +246,7 @@ fn warnings_name_the_variables_that_are_at_fault() {
             "KAFKA_FOO_BAR is not a known configuration",
             "foo.baz is not a known configuration",
             "KAFKA_CFG_SUPER_USERS has no effect: authorizer.class.name is not set, and everybody may do everything",
+            "KAFKA_NUM_IO_THREADS has no effect: thread counts follow the number of processors and of busy disks",
             "No listener uses TLS or SASL; without effect: KAFKA_SSL_KEYSTORE_FILENAME",
         ]
     );
@@ -485,5 +486,30 @@ fn only_built_in_assignor_classes_are_accepted() {
             with_overrides(&[("group.consumer.assignors", &class)]).is_ok(),
             is_valid
         );
+    }
+}
+
+#[test]
+fn keys_without_effect_are_reported() {
+    for key in ["num.io.threads", "listener.name.plaintext.num.partitions"] {
+        let warnings = with_overrides(&[(key, "8")]).unwrap().warnings;
+        assert!(
+            warnings[0]
+                .to_string()
+                .starts_with(&format!("{key} has no effect: "))
+        );
+    }
+}
+
+#[test]
+fn sample_files_load_without_warnings() {
+    for name in ["server", "broker", "controller", "cluster-node"] {
+        let path = format!(
+            "{}/../../config/{name}.properties",
+            env!("CARGO_MANIFEST_DIR")
+        );
+        let loaded = from_file(&std::fs::read_to_string(path).unwrap()).unwrap();
+        assert_eq!(loaded.warnings, [], "{name}");
+        assert_eq!(loaded.config.missing_protections(), []);
     }
 }

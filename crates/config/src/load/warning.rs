@@ -5,7 +5,10 @@ use std::{collections::BTreeMap, fmt};
 use ottla_types::BrokerId;
 
 use super::removed::is_removed;
-use crate::{BrokerConfig, ConfigMap, error::MULTI_NODE_ADVICE, validate::base_name};
+use crate::{
+    BrokerConfig, ConfigMap, Scope, effect::no_effect, error::MULTI_NODE_ADVICE,
+    validate::base_name,
+};
 
 /// Something that an operator should know about a configuration that is accepted. Keys that came as
 /// environment variables bear the name of the variable.
@@ -72,6 +75,13 @@ pub enum Warning {
         /// The likely mistake.
         cause: &'static str,
     },
+    /// A key that is accepted for compatibility only.
+    NoEffect {
+        /// The key.
+        key: String,
+        /// The reason.
+        reason: &'static str,
+    },
     /// A value looks like a reference, but its provider is not declared.
     NoProvider {
         /// The key.
@@ -111,16 +121,24 @@ impl Warning {
                 _ => Self::NoAuthorizer { key },
             });
         }
+        let is_secure = |name: &&String| {
+            ["ssl.", "sasl."]
+                .iter()
+                .any(|it| base_name(name).starts_with(it))
+        };
+        // The keys of TLS and SASL share one warning.
+        for name in config.layers().fixed.keys().filter(|name| !is_secure(name)) {
+            let warning = |reason| Self::NoEffect {
+                key: given_as(name),
+                reason,
+            };
+            warnings.extend(no_effect(Scope::Broker, name).map(warning));
+        }
         let listeners = &config.listeners.listeners;
         if !listeners
             .iter()
             .any(|endpoint| endpoint.protocol.is_secure())
         {
-            let is_secure = |name: &&String| {
-                ["ssl.", "sasl."]
-                    .iter()
-                    .any(|it| base_name(name).starts_with(it))
-            };
             let given = config.layers().fixed.keys().filter(is_secure);
             let keys: Vec<String> = given.map(|key| given_as(key)).collect();
             if !keys.is_empty() {
@@ -144,6 +162,7 @@ const AUTHORIZER: &[&str] = &["allow.everyone.if.no.acl.found", "super.users"];
 impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::NoEffect { key, reason } => write!(f, "{key} has no effect: {reason}"),
             Self::LiteralPath {
                 key,
                 literal,

@@ -12,7 +12,7 @@ rows! {
     Int "ottla.batch.decompressed.max.bytes" = "134217728", AtLeast(1048576), Medium ReadOnly hidden,
         "Most bytes a record batch may decompress to.";
     Int "ottla.broker.disconnect.grace.ms" = "500", AtLeast(-1), Medium ReadOnly hidden,
-        "How long a broker whose connection to the controller has ended may take to be heard of again before it is fenced; a tenth of that if it cannot be connected to either; -1 for its whole session.";
+        "Time for a broker to reconnect to the controller before it is fenced; a tenth of that if its listener is unreachable too; -1 for its whole session. Applies to Ottla brokers only.";
     Long "ottla.queued.max.response.bytes" = "-1", Unchecked, Medium ReadOnly hidden,
         "Memory for unsent responses. Above it, requests that can have large responses wait, and clients that do not read are disconnected. 0 or less: 256 MiB, or an eighth of the cgroup memory limit if that is less.";
     Long "ottla.journal.bytes" = "-1", AtLeast(-1), Medium ReadOnly hidden,

@@ -1,9 +1,10 @@
 //! Applies changes of dynamic broker, topic and group configuration, and logs the keys that are not applied.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_config::{
-    ConfigMap, Scope, SkippedKey, TopicConfig, invalid_keys, resolve_group_lenient,
+    ConfigMap, Scope, SkippedKey, TopicConfig, invalid_keys, no_dynamic_effect,
+    resolve_group_lenient,
 };
 use ottla_metadata::{ConfigKind, ConfigResource, Image};
 
@@ -130,6 +131,7 @@ impl Node {
     /// Logs the settings that are not applied as stored, in one line per cause.
     fn log_config_changes(&self, old: &Image, image: &Image, changed: &[ConfigResource]) {
         let [mut skipped, mut suspending, mut repaired, mut clamped] = <[Summary; 4]>::default();
+        let mut ineffective = BTreeMap::<_, Summary>::new();
         for resource in changed {
             let name = &*resource.name;
             let (scope, owner) = match resource.kind {
@@ -156,6 +158,17 @@ impl Node {
                 repaired.add(&owner);
             }
             let current = stored(image, resource.kind, name);
+            let previous = stored(old, resource.kind, name);
+            for (key, value) in current {
+                if previous.get(key) != Some(value)
+                    && let Some(reason) = no_dynamic_effect(scope, key)
+                {
+                    ineffective
+                        .entry(reason)
+                        .or_default()
+                        .add(format_args!("{key} of {owner}"));
+                }
+            }
             if scope == Scope::Group {
                 for (key, value) in resolve_group_lenient(&self.config(), current).0 {
                     if current[&key].trim().parse::<i64>() != value.trim().parse() {
@@ -163,6 +176,9 @@ impl Node {
                     }
                 }
             }
+        }
+        for (reason, keys) in ineffective {
+            tracing::warn!("Setting {keys} has no effect: {reason}");
         }
         if skipped.count().is_some() {
             tracing::warn!(

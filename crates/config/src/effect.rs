@@ -1,0 +1,171 @@
+//! Keys that are accepted for compatibility but have no effect.
+
+use crate::{Key, Scope, find, validate::base_name};
+
+impl Key {
+    /// The reason why this key has no effect; `None` if it has one.
+    #[must_use]
+    pub fn no_effect(&self) -> Option<&'static str> {
+        let matches = |pattern: &&str| match pattern.strip_suffix('*') {
+            Some(prefix) => self.name.starts_with(prefix),
+            None => self.name == *pattern,
+        };
+        let (_, reason) = NO_EFFECT
+            .iter()
+            .find(|(keys, _)| keys.iter().any(matches))?;
+        self.missing_protection.is_none().then_some(reason)
+    }
+}
+
+/// The reason why a known key has no effect. A broker key may have a listener prefix.
+pub(crate) fn no_effect(scope: Scope, name: &str) -> Option<&'static str> {
+    let key = find(scope, base_name(name))?;
+    let is_misplaced =
+        key.name != name && key.missing_protection.is_none() && key.name != "max.connections";
+    key.no_effect()
+        .or_else(|| is_misplaced.then_some("it cannot be set for a single listener"))
+}
+
+/// The reason why a key of dynamic configuration has no effect. Brokers store unknown keys too.
+#[must_use]
+pub fn no_dynamic_effect(scope: Scope, name: &str) -> Option<&'static str> {
+    no_effect(scope, name).or_else(|| match find(scope, base_name(name)) {
+        None => (scope == Scope::Broker).then_some("it is not a known configuration"),
+        Some(key) if key.missing_protection.is_some() || key.name != name => {
+            Some("it is not supported yet")
+        }
+        Some(key) => {
+            let is_static =
+                !key.is_dynamic() || matches!(name, "listeners" | "listener.security.protocol.map");
+            is_static.then_some("only the static configuration can set it")
+        }
+    })
+}
+
+/// Key names, or prefixes that end in `*`, with the reason.
+const NO_EFFECT: &[(&[&str], &str)] = &[
+    (
+        &[
+            "num.network.threads",
+            "num.io.threads",
+            "background.threads",
+        ],
+        "thread counts follow the number of processors and of busy disks",
+    ),
+    (
+        &[
+            "group.coordinator.threads",
+            "group.coordinator.background.threads",
+            "share.coordinator.threads",
+        ],
+        "coordinators have no thread pools of their own",
+    ),
+    (
+        &["queued.max.requests"],
+        "there is no request queue, each connection handles its own requests",
+    ),
+    (
+        &[
+            "fetch.purgatory.purge.interval.requests",
+            "producer.purgatory.purge.interval.requests",
+            "delete.records.purgatory.purge.interval.requests",
+            "share.fetch.purgatory.purge.interval.requests",
+        ],
+        "completed requests are removed at once",
+    ),
+    (
+        &[
+            "group.coordinator.append.linger.ms",
+            "share.coordinator.append.linger.ms",
+            "controller.quorum.append.linger.ms",
+        ],
+        "records are appended without waiting for more",
+    ),
+    (
+        &[
+            "group.coordinator.cached.buffer.max.bytes",
+            "share.coordinator.cached.buffer.max.bytes",
+            "log.cleaner.io.buffer.size",
+        ],
+        "these buffers are sized automatically",
+    ),
+    (
+        &[
+            "ssl.*",
+            "sasl.*",
+            "connection.failed.authentication.delay.ms",
+            "ottla.unauthenticated.request.max.bytes",
+            "ottla.authentication.timeout.ms",
+            "delegation.token.*",
+        ],
+        "listeners do not support TLS or authentication yet",
+    ),
+    (
+        &["early.start.listeners"],
+        "there is no authorizer for listeners to wait for",
+    ),
+    (
+        &[
+            "security.providers",
+            "metric.reporters",
+            "kafka.metrics.*",
+            "group.share.persister.class.name",
+        ],
+        "Java plugins are not loaded",
+    ),
+    (
+        &["metrics.*", "controller.performance.*"],
+        "these metrics are not recorded",
+    ),
+    (
+        &["telemetry.max.bytes", "metrics", "interval.ms", "match"],
+        "client metrics are not collected",
+    ),
+    (
+        &["quota.window.*", "controller.quota.window.*"],
+        "client quotas are not enforced",
+    ),
+    (
+        &["alter.log.dirs.replication.quota.window.*"],
+        "moves between log directories are paced after each copy, without sample windows",
+    ),
+    (
+        &[
+            "remote.*",
+            "local.retention.*",
+            "log.local.retention.*",
+            "follower.fetch.last.tiered.offset.enable",
+        ],
+        "tiered storage is not supported",
+    ),
+    (
+        &["controller.socket.timeout.ms"],
+        "Apache Kafka 4.3 does not use it either",
+    ),
+    (
+        &[
+            "unstable.api.versions.enable",
+            "unstable.feature.versions.enable",
+        ],
+        "unstable versions are not supported",
+    ),
+    (
+        &["transaction.two.phase.commit.enable"],
+        "two-phase commit needs an unstable version of InitProducerId",
+    ),
+    (
+        &["server.max.startup.time.ms"],
+        "only initial.broker.registration.timeout.ms limits the start",
+    ),
+    (
+        &[
+            "internal.metadata.max.batch.size.in.bytes",
+            "internal.metadata.delete.delay.millis",
+        ],
+        "it exists for Apache Kafka's tests, and the metadata log uses fixed limits",
+    ),
+    (
+        &["group.share.assignors"],
+        "the simple assignor is the only one",
+    ),
+];
