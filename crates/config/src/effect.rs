@@ -154,10 +154,6 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
         "two-phase commit needs an unstable version of InitProducerId",
     ),
     (
-        &["server.max.startup.time.ms"],
-        "only initial.broker.registration.timeout.ms limits the start",
-    ),
-    (
         &[
             "internal.metadata.max.batch.size.in.bytes",
             "internal.metadata.delete.delay.millis",

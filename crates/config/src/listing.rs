@@ -11,7 +11,7 @@ const SLOTS_MIN: usize = 16;
 pub(crate) fn in_listing_order<T>(mut items: Vec<T>, name: impl Fn(&T) -> &str) -> Vec<T> {
     let slots = slots(items.len());
     // Stable: keys of one slot stay in the order in which they came.
-    items.sort_by_key(|item| slot(name(item), slots));
+    items.sort_by_cached_key(|item| slot(name(item), slots));
     items
 }
 
