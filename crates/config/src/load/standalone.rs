@@ -47,9 +47,9 @@ pub(super) fn complete(given: &mut ConfigMap, host: &str) {
             "1".clone_into(id);
         }
     }
-    for (key, value) in DEFAULTS {
-        default(given, key, value);
-    }
+    default(given, "process.roles", "broker,controller");
+    default(given, "controller.listener.names", "CONTROLLER");
+    size_internal_topics(given);
     if given["process.roles"].contains("controller") {
         add_controller_listener(given);
     }
@@ -175,13 +175,21 @@ fn name_inter_broker_listener(given: &mut ConfigMap) {
     }
 }
 
-/// Defaults of a cluster with one node, whose internal topics can have one replica only.
-const DEFAULTS: &[(&str, &str)] = &[
-    ("process.roles", "broker,controller"),
-    ("controller.listener.names", "CONTROLLER"),
-    ("offsets.topic.replication.factor", "1"),
-    ("share.coordinator.state.topic.replication.factor", "1"),
-    ("share.coordinator.state.topic.min.isr", "1"),
-    ("transaction.state.log.replication.factor", "1"),
-    ("transaction.state.log.min.isr", "1"),
-];
+/// Gives the internal topics one replica per controller, up to the usual three.
+fn size_internal_topics(given: &mut ConfigMap) {
+    let count = |key: &str| given.get(key).map_or(0, |list| split_list(list).len());
+    let replicas =
+        match count("controller.quorum.voters").max(count("controller.quorum.bootstrap.servers")) {
+            0 | 1 => "1",
+            2 => "2",
+            _ => "3",
+        };
+    default(given, "offsets.topic.replication.factor", replicas);
+    for topic in ["share.coordinator.state.topic", "transaction.state.log"] {
+        let factor = format!("{topic}.replication.factor");
+        default(given, &factor, replicas);
+        if matches!(given[&factor].trim(), "1" | "2") || replicas != "3" {
+            default(given, &format!("{topic}.min.isr"), "1");
+        }
+    }
+}

@@ -513,3 +513,23 @@ fn sample_files_load_without_warnings() {
         assert_eq!(loaded.config.missing_protections(), []);
     }
 }
+
+#[test]
+fn several_voters_without_a_file_replicate_the_internal_topics() {
+    for (voters, expected) in [
+        ("1@a:1", (1, 1)),
+        ("1@a:1,2@b:1", (2, 1)),
+        ("1@a:1,2@b:1,3@c:1", (3, 2)),
+    ] {
+        let config = with_overrides(&[("controller.quorum.voters", voters)])
+            .unwrap()
+            .config;
+        assert_eq!(
+            (
+                config.offsets.topic_replication_factor,
+                config.transactions.topic_min_isr
+            ),
+            expected
+        );
+    }
+}
