@@ -100,6 +100,36 @@ fn a_meta_properties_of_a_later_version_is_refused() {
 }
 
 #[test]
+fn a_file_of_a_later_version_in_any_log_directory_stops_the_start() {
+    let mut header = b"OTJH\0\0\0\0\0\0\0\0\0\0\0\x02".to_vec();
+    header.resize(4096, 0);
+    let first = used_directory();
+    for (name, bytes, reason) in [
+        (
+            "ottla.journal",
+            header.repeat(2),
+            "ottla.journal has version 2",
+        ),
+        (
+            "log-start-offset-checkpoint",
+            b"1\n0\n".to_vec(),
+            "Unrecognised version:1",
+        ),
+        (META, b"version=7".to_vec(), "version number 7"),
+    ] {
+        let second = TempDir::new().unwrap();
+        let path = second.path().join(name);
+        fs::write(&path, &bytes).unwrap();
+        let both = format!("{},{}", first.path().display(), second.path().display());
+        let output = server::fail_to_start(Path::new(&both), ANY_PORT);
+        let said = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(1), "{said}");
+        assert!(said.contains(reason), "{said}");
+        assert_eq!(fs::read(&path).unwrap(), bytes);
+    }
+}
+
+#[test]
 fn the_directory_of_another_node_is_refused() {
     check_meta(
         |text| text.replace("node.id=1", "node.id=9"),

@@ -195,12 +195,16 @@ impl LogDirectory {
     /// Call it before anything in the directory is opened.
     ///
     /// # Errors
-    /// When the disk fails. The directory must then not be used.
+    /// When the disk fails, or the mark has an unknown version. The directory must then not be used.
     pub fn take_clean_shutdown(&self) -> Result<Option<BrokerEpoch>, DirectoryError> {
         let file = self.path.join(CLEAN_SHUTDOWN);
         let Some(bytes) = read(&*self.fs, &file)? else {
             return Ok(None);
         };
+        if let Some(version) = clean_shutdown::unknown_version(&bytes) {
+            let found = format!("version {version}");
+            return Err(DirectoryError::UnknownFormat { path: file, found });
+        }
         self.fs
             .remove_file(&file)
             .map_err(DirectoryError::io("remove", &file))?;
@@ -237,18 +241,29 @@ impl LogDirectory {
         }
     }
 
-    /// Reads a checkpoint, and ignores a malformed one as Apache Kafka does. A checkpoint that the disk
+    /// Reads a checkpoint, and logs and ignores a malformed one as Apache Kafka does. One that the disk
     /// cannot read is an error all the same: without the log start offsets, deleted records would come
     /// back.
     ///
     /// # Errors
-    /// When the disk fails.
+    /// When the disk fails, or the version is unknown.
     pub fn checkpoint_or_none(
         &self,
         checkpoint: OffsetCheckpoint,
     ) -> Result<PartitionOffsets, DirectoryError> {
         match self.read_checkpoint(checkpoint) {
-            Err(DirectoryError::Text(_)) => Ok(PartitionOffsets::new()),
+            Err(error @ DirectoryError::Text(_)) if !error.is_unknown_format() => {
+                let effect = match checkpoint {
+                    OffsetCheckpoint::RecoveryPoint => "logs are recovered from their start",
+                    OffsetCheckpoint::LogStart => "deleted records may be readable again",
+                    OffsetCheckpoint::HighWatermark => "high watermarks begin at the log start",
+                    OffsetCheckpoint::Cleaner => "logs are compacted from their start",
+                };
+                // The error quotes a line of any length and content.
+                let cause = error.to_string().escape_debug().to_string();
+                tracing::warn!("Ignoring a damaged checkpoint, so {effect}: {cause:.500}");
+                Ok(PartitionOffsets::new())
+            }
             read => read,
         }
     }
@@ -419,7 +434,7 @@ impl LogDirectory {
         let synced = opened.and_then(|file| file.sync_data());
         if synced.is_err() {
             // The next sync would succeed and leave it out: that of the log which is opened in here.
-            drop(rewrite(&*self.fs, &file));
+            rewrite(&*self.fs, &file).map_err(DirectoryError::io("rewrite", &file))?;
         }
         synced.map_err(DirectoryError::io("sync", &file))?;
         self.fs

@@ -12,7 +12,7 @@
 //!     call with that error
 //! L5  indexes, snapshots and epochs are what a scan of the segments gives
 //! L6  a call that only looks, or changes nothing on the disk, never waits for a disk that another call
-//!     waits for
+//!     waits for, unless it needs the descriptor of an unsynced file
 //!
 //! Locks, outermost first: the turn to flush, `flushing`, `writer`, `own_directory`; then `producers` before
 //! `verifications`, or `view` before `epochs`, `recent` and those of a segment. Only the first four are held
@@ -290,10 +290,10 @@ impl Log {
         epochs.end_offset_for(epoch, self.log_end_offset())
     }
 
-    /// Closes the files that nobody uses. They are opened again when they are needed.
+    /// Closes the files that nobody uses, after a sync if necessary. They are opened again when they are needed.
     pub fn release_files(&self) {
         for segment in self.view().segments.iter() {
-            segment.release_files();
+            segment.release_files(self.fault().is_none());
         }
     }
 

@@ -17,24 +17,24 @@ pub(super) fn encode(broker_epoch: BrokerEpoch) -> String {
 /// The broker epoch in the file. `BrokerEpoch::NONE` if the file is empty, as before Kafka 3.7, or
 /// malformed.
 pub(super) fn parse(bytes: &[u8]) -> BrokerEpoch {
-    str::from_utf8(bytes)
-        .ok()
-        .and_then(parse_object)
-        .unwrap_or(BrokerEpoch::NONE)
+    number(bytes, "brokerEpoch").map_or(BrokerEpoch::NONE, BrokerEpoch)
 }
 
-/// Reads the JSON object in the file, whose values are whole numbers.
-fn parse_object(text: &str) -> Option<BrokerEpoch> {
+/// The version in the file, if it is not ours.
+pub(super) fn unknown_version(bytes: &[u8]) -> Option<i64> {
+    number(bytes, "version").filter(|version| *version != 0)
+}
+
+/// An integer member of the flat JSON object in the file.
+fn number(bytes: &[u8], name: &str) -> Option<i64> {
+    let text = str::from_utf8(bytes).ok()?;
     let members = text.trim().strip_prefix('{')?.strip_suffix('}')?;
-    let mut epoch = None;
-    for member in members.split(',') {
-        let (key, value) = member.split_once(':')?;
-        let value: i64 = value.trim().parse().ok()?;
-        if key.trim().strip_prefix('"')?.strip_suffix('"')? == "brokerEpoch" {
-            epoch = Some(BrokerEpoch(value));
-        }
-    }
-    epoch
+    let mut members = members
+        .split(',')
+        .filter_map(|member| member.split_once(':'));
+    let quoted = format!("\"{name}\"");
+    let (_, value) = members.rfind(|(key, _)| key.trim() == quoted)?;
+    value.trim().parse().ok()
 }
 
 #[cfg(test)]

@@ -523,3 +523,28 @@ fn a_directory_that_is_gone_is_told_from_one_that_is_there() {
     let gone = directory.check_present().unwrap_err();
     assert!(gone.fault().is_some_and(|fault| !fault.is_no_space()));
 }
+
+#[test]
+fn checkpoints_and_markers_of_unknown_versions_are_refused() {
+    let fs = formatted();
+    let directory = open(&fs).unwrap();
+    let which = OffsetCheckpoint::LogStart;
+    fs.replace(&Path::new(ROOT).join(which.file_name()), b"1\n0\n")
+        .unwrap();
+    assert!(
+        directory
+            .checkpoint_or_none(which)
+            .unwrap_err()
+            .is_unknown_format()
+    );
+    let marker = Path::new(ROOT).join(CLEAN_SHUTDOWN);
+    fs.replace(&marker, br#"{"version":1,"more":"text"}"#)
+        .unwrap();
+    assert!(
+        directory
+            .take_clean_shutdown()
+            .unwrap_err()
+            .is_unknown_format()
+    );
+    assert!(fs.metadata(&marker).is_ok());
+}

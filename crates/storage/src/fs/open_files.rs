@@ -6,12 +6,13 @@
 //! O1  a file in use is never closed
 //! O2  whoever uses an open file touches only the [`Slots`] of its owner; the lock that all owners
 //!     share is taken only after a file was opened
+//! O3  a file with unsynced bytes is synced before it is closed, and its owner learns of a failure. Linux
+//!     keeps a write-back error with the cached inode, which it may evict while the file is closed
 //!
 //! The order is that of a clock algorithm. All open files are in a queue. The first one is closed,
 //! unless it was used since it was last at the front, or holds unsynced bytes: then it moves to the
-//! end. The search is bounded, so a file may be closed that had better been kept. Closing a file with
-//! unsynced bytes does no harm: if writing them fails, Linux reports that to whoever opens the file
-//! next.
+//! end. The search is bounded, so a file may be closed that had better been kept. Files with unsynced
+//! bytes are the last choice, since the thread that closes one waits for its disk.
 
 use std::{
     collections::VecDeque,
@@ -30,6 +31,7 @@ use rustix::{
 };
 
 use super::File;
+use crate::log::copy_error;
 
 /// The open files of a file system, which may be closed and opened again.
 pub struct OpenFiles {
@@ -53,6 +55,27 @@ pub(crate) struct Slots {
     unsynced: AtomicBool,
     /// Whether all files must stay open, because they could not be opened again by their names.
     pinned: AtomicBool,
+    /// The error of a sync before a close. Locked during that sync, which may consume an error that a
+    /// concurrent sync of the owner then does not get.
+    sync_error: Mutex<Option<io::Error>>,
+}
+
+/// A file that was taken out of its slot. Dropping it syncs it if necessary (O3), so hold no lock then.
+struct Closing {
+    file: Arc<dyn File>,
+    /// The owner, if the file has unsynced bytes.
+    unsynced: Option<Arc<Slots>>,
+}
+
+impl Drop for Closing {
+    fn drop(&mut self) {
+        if let Some(owner) = &self.unsynced {
+            let mut sync_error = owner.sync_error.lock();
+            if let Err(error) = self.file.sync_data() {
+                *sync_error = Some(error);
+            }
+        }
+    }
 }
 
 /// The number of files of one owner.
@@ -129,11 +152,13 @@ impl OpenFiles {
     pub fn close_idle(&self, most: usize) -> usize {
         let mut closed = Vec::new();
         let mut queue = self.queue.lock();
-        for _ in 0..queue.len() {
-            if closed.len() >= most {
-                break;
+        for protected in [Protected::Unsynced, Protected::InUse] {
+            for _ in 0..queue.len() {
+                if closed.len() >= most {
+                    break;
+                }
+                closed.extend(close_first(&mut queue, protected));
             }
-            closed.extend(close_first(&mut queue, Protected::InUse));
         }
         drop(queue);
         closed.len()
@@ -149,14 +174,14 @@ impl OpenFiles {
         let mut closed = Vec::new();
         let mut queue = self.queue.lock();
         queue.push_back(entry);
-        for step in 0..2 * SEARCH_LENGTH {
+        for step in 0..3 * SEARCH_LENGTH {
             if queue.len() <= limit {
                 break;
             }
-            let protected = if step < SEARCH_LENGTH {
-                Protected::Useful
-            } else {
-                Protected::InUse
+            let protected = match step / SEARCH_LENGTH {
+                0 => Protected::Useful,
+                1 => Protected::Unsynced,
+                _ => Protected::InUse,
             };
             closed.extend(close_first(&mut queue, protected));
         }
@@ -171,12 +196,14 @@ impl OpenFiles {
 enum Protected {
     /// Those in use.
     InUse,
-    /// Also those that were used lately, or hold unsynced bytes.
+    /// Also those that hold unsynced bytes.
+    Unsynced,
+    /// Also those that were used lately.
     Useful,
 }
 
 /// Closes the first file of the queue, or moves it to the end.
-fn close_first(queue: &mut VecDeque<QueueEntry>, protected: Protected) -> Option<Arc<dyn File>> {
+fn close_first(queue: &mut VecDeque<QueueEntry>, protected: Protected) -> Option<Closing> {
     let entry = queue.pop_front()?;
     let slots = entry.slots.upgrade()?;
     match slots.take_unprotected(entry.slot, protected) {
@@ -220,13 +247,16 @@ impl Slots {
         file
     }
 
-    /// Closes all files, unless they are pinned. A file in use is closed afterwards.
-    pub(crate) fn clear(&self) {
+    /// Closes all files, unless they are pinned. A file in use is closed afterwards. Unsynced bytes are
+    /// synced first if `may_sync`.
+    pub(crate) fn clear(self: &Arc<Self>, may_sync: bool) {
         let mut files = self.files.lock();
         if !self.pinned.load(Ordering::Acquire) {
-            let closed = std::mem::take(&mut *files);
+            let [first, _others @ ..] = std::mem::take(&mut *files);
+            let must_sync = may_sync && self.unsynced.load(Ordering::Relaxed);
             drop(files);
-            drop(closed);
+            let unsynced = must_sync.then(|| Arc::clone(self));
+            drop(first.map(|file| Closing { file, unsynced }));
         }
     }
 
@@ -235,17 +265,26 @@ impl Slots {
         self.pinned.store(pinned, Ordering::Release);
     }
 
-    /// Notes whether the first file holds unsynced bytes.
-    pub(crate) fn set_unsynced(&self, unsynced: bool) {
-        if self.unsynced.load(Ordering::Relaxed) != unsynced {
-            self.unsynced.store(unsynced, Ordering::Relaxed);
-        }
+    /// Notes whether the first file holds unsynced bytes. `is_unsynced` runs under a lock, so that a flush
+    /// cannot overwrite the result of a later append.
+    pub(crate) fn set_unsynced(&self, is_unsynced: impl FnOnce() -> bool) {
+        let _files = self.files.lock();
+        self.unsynced.store(is_unsynced(), Ordering::Relaxed);
+    }
+
+    /// The error of a sync before the first file was closed. Waits for such a sync.
+    pub(crate) fn sync_error(&self) -> Option<io::Error> {
+        self.sync_error.lock().as_ref().map(copy_error)
     }
 
     /// Takes a file out of its slot, to be closed. `None` if it must stay; `Some(None)` if it was
     /// closed before.
     #[expect(clippy::option_option, reason = "whether it is closed, and by whom")]
-    fn take_unprotected(&self, slot: usize, protected: Protected) -> Option<Option<Arc<dyn File>>> {
+    fn take_unprotected(
+        self: &Arc<Self>,
+        slot: usize,
+        protected: Protected,
+    ) -> Option<Option<Closing>> {
         let mut files = self.files.lock();
         let Some(place) = files.get_mut(slot) else {
             return Some(None);
@@ -259,11 +298,16 @@ impl Slots {
         if protected == Protected::Useful {
             let bit = bit(slot);
             let was_used = self.used.fetch_and(!bit, Ordering::Relaxed) & bit != 0;
-            if was_used || (slot == 0 && self.unsynced.load(Ordering::Relaxed)) {
+            if was_used {
                 return None;
             }
         }
-        Some(place.take())
+        let is_unsynced = slot == 0 && self.unsynced.load(Ordering::Relaxed);
+        if is_unsynced && protected != Protected::InUse {
+            return None;
+        }
+        let unsynced = is_unsynced.then(|| Arc::clone(self));
+        Some(place.take().map(|file| Closing { file, unsynced }))
     }
 }
 
@@ -277,7 +321,7 @@ pub(crate) fn is_no_descriptor(error: &io::Error) -> bool {
     is(Errno::MFILE) || is(Errno::NFILE)
 }
 
-/// How many files a search looks at, first for one that may well be closed, then for any unused one.
+/// How many files a search looks at for each level of [`Protected`].
 const SEARCH_LENGTH: usize = 32;
 /// How many files are closed when the system has no descriptor left.
 const CLOSED_AT_ONCE: usize = 64;
@@ -326,7 +370,7 @@ mod tests {
     fn files_in_use_stay_open_and_unsynced_ones_nearly_always() {
         let (fs, all) = (MemoryFileSystem::new(), OpenFiles::new(2));
         let mut owners = owners(&fs, &all, 2);
-        owners[0].set_unsynced(true);
+        owners[0].set_unsynced(|| true);
         let held = owners[1].get(0);
         owners.extend(self::owners(&fs, &all, 1));
         // All three are better not closed: the one that is only not on disk goes.

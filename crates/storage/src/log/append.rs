@@ -1,10 +1,13 @@
 //! Appending batches: as the leader, as a follower, or for the coordinators of this broker.
 
-use std::{io::IoSlice, sync::atomic::Ordering};
+use std::{
+    io::IoSlice,
+    sync::{Arc, atomic::Ordering},
+};
 
 use ottla_records::{
-    AnyBatch, AnyHeader, BatchHeader, BatchView, Decompressor, TimestampType, any_batches,
-    control::EndTxnMarker, validate::ValidatedBatch,
+    AnyBatch, AnyHeader, BatchError, BatchHeader, BatchView, Decompressor, TimestampType,
+    any_batches, control::EndTxnMarker, validate::ValidatedBatch,
 };
 use ottla_types::{LeaderEpoch, Now, Offset, Saturate, WallMs};
 use parking_lot::MutexGuard;
@@ -21,6 +24,7 @@ use super::{
     segment::Segment,
     verification::Verification,
 };
+use crate::fs::File;
 
 /// Where an append put its records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -152,7 +156,8 @@ impl Log {
     }
 
     /// Appends batches that another leader appended, byte for byte. Leaves out a last batch that is cut
-    /// short, and everything from the first batch on whose leader epoch is larger than `epoch`.
+    /// short, and everything from the first batch on whose leader epoch is larger than `epoch`. If the
+    /// offsets span more than a segment can, only the first batches are appended.
     ///
     /// # Errors
     /// [`AppendError`]; the log is unchanged. [`AppendError::Empty`] if nothing is left to append.
@@ -174,12 +179,18 @@ impl Log {
         let mut writer = self.lock_writer()?;
         let mut change = Change::default();
         let mut placed: Vec<PlacedBatch> = Vec::with_capacity(batches.len());
-        let mut end = self.log_end_offset();
+        let old_end = self.log_end_offset();
+        let is_far = |offset: Offset| offset.0.saturating_sub(old_end.0) > i32::MAX.into();
+        let mut end = old_end;
         let mut whole = 0;
         for batch in batches {
-            let place = PlacedBatch::of(&batch, end);
-            if place.epoch > epoch {
+            let mut place = PlacedBatch::of(&batch, end);
+            if place.epoch > epoch || (is_far(place.last) && !placed.is_empty()) {
                 break;
+            }
+            if is_far(place.last) && matches!(batch, AnyBatch::Legacy(_)) {
+                // The new segment begins at this offset.
+                place.first = first_record_offset(&batch).map_err(AppendError::Corrupt)?;
             }
             if place.first < end || place.last < place.first {
                 let first = place.first;
@@ -201,6 +212,10 @@ impl Log {
         let appended = self.write(&mut writer, now, &parts, &placed, change)?;
         let flush_messages = writer.config.flush_messages;
         drop(writer);
+        if is_far(appended.last_offset) {
+            // Without the new segment's producer snapshot, recovery would take the gap for lost records.
+            self.flush()?;
+        }
         self.flush_if_many(flush_messages)?;
         Ok(appended)
     }
@@ -289,7 +304,8 @@ impl Log {
                 error,
             )))
         })?;
-        self.write_bytes(&segment, position, parts)?;
+        // The file must stay open until the segment counts as unsynced.
+        let _file = self.write_bytes(&segment, position, parts)?;
         let aborted = {
             let mut producers = self.producers.lock();
             let aborted = producers.commit(change);
@@ -319,12 +335,12 @@ impl Log {
         segment: &Segment,
         position: u64,
         parts: &[IoSlice<'_>],
-    ) -> Result<(), AppendError> {
+    ) -> Result<Arc<dyn File>, AppendError> {
         let file = segment
             .log()
             .map_err(|error| no_space(self.failed("open", &segment.path(Kind::Log), error)))?;
         let Err(error) = file.write_at(parts, position) else {
-            return Ok(());
+            return Ok(file);
         };
         let path = segment.path(Kind::Log);
         let fault = self.failed("write to", &path, error);
@@ -447,6 +463,12 @@ fn index(
         position += batch.size;
     }
     has_entries
+}
+
+fn first_record_offset(batch: &AnyBatch<'_>) -> Result<Offset, BatchError> {
+    let mut decompressor = Decompressor::new();
+    let first = batch.records(&mut decompressor)?.next().transpose()?;
+    Ok(first.map_or_else(|| batch.header().last_offset(), |record| record.offset))
 }
 
 /// The marker in a control batch that ends a transaction.

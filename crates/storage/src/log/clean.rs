@@ -144,7 +144,7 @@ impl CleanError {
     pub fn is_passing(&self) -> bool {
         match self {
             Self::Interrupted | Self::Storage(StorageError::Closed) => true,
-            Self::Storage(StorageError::Io(fault)) => fault.is_no_space(),
+            Self::Storage(StorageError::Io(fault)) => fault.is_shortage(),
             Self::Storage(StorageError::Latched(_) | StorageError::Corrupt { .. }) => false,
         }
     }

@@ -25,7 +25,7 @@ use parking_lot::{Mutex, MutexGuard};
 
 use super::{
     Flushing, Log, View,
-    error::{Fault, StorageError},
+    error::{Fault, StorageError, unknown_version},
 };
 use crate::fs::{Access, write_whole};
 
@@ -42,6 +42,15 @@ pub(crate) struct Epochs {
 }
 
 impl Epochs {
+    /// Fails if the file is of a later version.
+    pub(super) fn check_version(bytes: &[u8]) -> std::io::Result<()> {
+        let text = String::from_utf8_lossy(bytes);
+        match text.lines().next().map(|line| line.trim().parse()) {
+            Some(Ok(version @ 1..)) => Err(unknown_version("leader epoch checkpoint", version)),
+            _ => Ok(()),
+        }
+    }
+
     /// Reads the file; `None` if it is damaged. An empty file holds no epoch.
     pub(crate) fn parse(bytes: &[u8]) -> Option<Self> {
         let text = std::str::from_utf8(bytes).ok()?;

@@ -71,6 +71,14 @@ impl Fault {
     }
 }
 
+/// The error for a file of a log whose version this release does not know.
+pub(super) fn unknown_version(file: &str, version: i32) -> io::Error {
+    let message = format!(
+        "the {file} has version {version}, which this release cannot read. Start the release that wrote it"
+    );
+    io::Error::new(io::ErrorKind::Unsupported, message)
+}
+
 /// A copy of an error, with its OS error code if it has one.
 pub(crate) fn copy_error(error: &io::Error) -> io::Error {
     match error.raw_os_error() {

@@ -236,6 +236,7 @@ impl Log {
                     .log()
                     .map_err(|error| self.failed("open", &path, error))?;
                 self.sync(&*file, &path)?;
+                self.check_earlier_syncs(segment)?;
                 segment.set_synced(size);
             }
         }

@@ -11,6 +11,7 @@ use std::{fmt::Debug, io, sync::Arc};
 
 use ottla_types::Saturate;
 
+use super::error::unknown_version;
 use crate::fs::File;
 
 /// An entry of an index.
@@ -21,6 +22,10 @@ pub(crate) trait Entry: Copy + Debug + PartialEq {
     fn decode(bytes: &[u8]) -> Option<Self>;
     /// Writes an entry as `SIZE` bytes.
     fn encode(&self, to: &mut Vec<u8>);
+    /// Fails if the entry in these bytes has a version, and that is unknown.
+    fn check_version(_bytes: &[u8]) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 /// An entry of `.index`: the position of a batch.
@@ -87,6 +92,16 @@ impl Entry for TimeEntry {
 
 impl Entry for TxnEntry {
     const SIZE: usize = 34;
+
+    fn check_version(bytes: &[u8]) -> io::Result<()> {
+        match bytes {
+            // A version above 255 is taken for damage.
+            [0, version @ 1..=255, ..] => {
+                Err(unknown_version("transaction index", (*version).into()))
+            }
+            _ => Ok(()),
+        }
+    }
 
     fn decode(bytes: &[u8]) -> Option<Self> {
         let mut fields = bytes.get(2..)?.chunks_exact(8).map(|field| {
@@ -258,6 +273,7 @@ impl OnDisk {
         };
         let mut bytes = Vec::new();
         file.read_at(&mut bytes, count * E::SIZE, (start * E::SIZE).saturate())?;
+        bytes.chunks_exact(E::SIZE).try_for_each(E::check_version)?;
         Ok(bytes.chunks_exact(E::SIZE).map_while(E::decode).collect())
     }
 

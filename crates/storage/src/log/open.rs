@@ -95,7 +95,8 @@ impl Log {
     /// point that was kept must be lowered to the end of the log before anything is appended.
     ///
     /// # Errors
-    /// [`StorageError`] when the disk fails. Damage is repaired and reported in [`Recovered`].
+    /// [`StorageError`] when the disk fails, or a file has an unknown version (a [`Fault`] of the kind
+    /// `Unsupported`). Damage is repaired, and logged or reported in [`Recovered`].
     pub fn open(
         fs: Arc<dyn FileSystem>,
         dir: PathBuf,
@@ -130,6 +131,8 @@ impl Log {
             trusted_before: Offset(i64::MAX),
             doubtful_snapshots: BTreeSet::new(),
             gap_snapshots: BTreeSet::new(),
+            has_lost_epochs: false,
+            has_lost_snapshot: false,
         };
         opening.read_epochs()?;
         opening.open_segments()?;
@@ -138,6 +141,7 @@ impl Log {
         opening.drop_snapshots(opening.end)?;
         opening.drop_stray_snapshots()?;
         opening.drop_aborted_behind_end()?;
+        opening.complete_transaction_indexes()?;
         let producers = opening.replay_producers()?;
         opening.rewrite_gap_snapshots()?;
         Ok(opening.finish(log_start, producers))
@@ -157,7 +161,7 @@ pub(super) struct Opening {
     epochs_on_disk: Epochs,
     pub(super) end: Offset,
     /// The offset of the newest producer snapshot that can be believed.
-    trusted_before: Offset,
+    pub(super) trusted_before: Offset,
     /// Snapshots past the recovery point. Their content may be wrong. But they were written after the
     /// batches before them were synced, so they show that there were such batches.
     pub(super) doubtful_snapshots: BTreeSet<i64>,
@@ -166,6 +170,10 @@ pub(super) struct Opening {
     pub(super) gap_snapshots: BTreeSet<i64>,
     /// Snapshots that the next flush writes.
     pub(super) new_snapshots: Vec<(i64, Vec<u8>)>,
+    /// Whether the leader epoch checkpoint was damaged.
+    has_lost_epochs: bool,
+    /// Whether a damaged producer snapshot was removed.
+    pub(super) has_lost_snapshot: bool,
     names_dirty: bool,
     is_new_dir: bool,
     pub(super) recovered: Recovered,
@@ -176,7 +184,13 @@ impl Opening {
         let path = self.dir.join(epochs::FILE_NAME);
         match self.fs.read(&path) {
             Ok(bytes) => {
-                self.epochs_on_disk = Epochs::parse(&bytes).unwrap_or_default();
+                Epochs::check_version(&bytes).map_err(|error| Fault::new("read", &path, error))?;
+                if let Some(epochs) = Epochs::parse(&bytes) {
+                    self.epochs_on_disk = epochs;
+                } else {
+                    tracing::warn!("{} is damaged. Rebuilding it from the log", path.display());
+                    self.has_lost_epochs = true;
+                }
                 self.epochs = self.epochs_on_disk.clone();
                 Ok(())
             }
@@ -216,7 +230,7 @@ impl Opening {
     fn settle_epochs(&mut self, log_start: Offset) -> Result<(), StorageError> {
         self.epochs.truncate_start(log_start);
         self.epochs.truncate_end(self.end);
-        if !self.start.clean {
+        if !self.start.clean || self.has_lost_epochs {
             self.find_first_epochs(log_start)?;
         }
         Ok(())
@@ -252,7 +266,7 @@ impl Opening {
             let file = segment.log().map_err(|error| failed(error.into()))?;
             let mut scan = Scan::new(&*file, 0, segment.size());
             // Damaged batches and legacy batches have no epoch.
-            while let Ok(Some(batch)) = scan.next() {
+            while let Some(batch) = scan.next_intact().map_err(|error| failed(error.into()))? {
                 let AnyHeader::V2(header) = batch.header else {
                     break 'segments;
                 };

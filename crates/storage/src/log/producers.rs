@@ -250,9 +250,10 @@ impl Producers {
         }
         let mut aborted = Vec::new();
         for txn in change.completed {
+            // `open` also has the transactions that begin later in the same change.
             let stable = self
                 .open
-                .iter()
+                .range(..txn.last_offset.0)
                 .find(|(_, id)| **id != txn.producer_id)
                 .map_or_else(|| txn.last_offset.next().0, |(first, _)| *first);
             self.open.remove(&txn.first_offset.0);

@@ -34,6 +34,9 @@ pub fn put_on_file_together(
             log.latch_unsynced(fault);
             return Err(fault.clone().into());
         }
+        for segment in mark.view.segments.iter() {
+            log.check_earlier_syncs(segment)?;
+        }
         log.note_synced(&mark);
         log.service.check_readable()?;
         Ok(log.durable_end_offset())

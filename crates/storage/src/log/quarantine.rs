@@ -26,7 +26,7 @@ use super::{
     files::{self, Kind},
     open::Opening,
 };
-use crate::fs::{Access, File, FileSystem};
+use crate::fs::{Access, File, FileSystem, remove_leftover};
 
 impl Opening {
     /// Whether an intact batch lies at or behind `from` in the segment at `base`, or in a later
@@ -43,7 +43,9 @@ impl Opening {
             let failed = |error| Fault::new("read", &path, error);
             let file = self.fs.open(&path, Access::Read).map_err(failed)?;
             let len = self.len_of(base);
-            if find_batch(&*file, self.end.0, from, len).map_err(failed)? {
+            if is_later_format(&*file, self.end.0, from).map_err(failed)?
+                || find_batch(&*file, self.end.0, from, len).map_err(failed)?
+            {
                 return Ok(true);
             }
         }
@@ -69,7 +71,12 @@ impl Opening {
         match copied.map_err(|error| Fault::new("write", &part, error)) {
             Ok(()) => {}
             Err(fault) if fault.is_no_space() => {
-                self.fs.remove_file(&part).ok();
+                tracing::error!(
+                    "No space to keep the {} bytes after the damage in {}",
+                    len - from,
+                    path.display()
+                );
+                remove_leftover(&*self.fs, &part);
                 return Ok(0);
             }
             Err(fault) => return Err(fault),
@@ -134,6 +141,15 @@ impl Opening {
         let renamed = self.fs.rename(from, to);
         renamed.map_err(|error| Fault::new("rename", from, error))
     }
+}
+
+/// Whether a batch with the expected offset and an unknown magic byte begins at `position`. It cannot be
+/// checked, so it counts as intact.
+fn is_later_format(file: &dyn File, offset: i64, position: u64) -> io::Result<bool> {
+    const MAGIC_AT: usize = 16;
+    let mut front = Vec::new();
+    file.read_at(&mut front, MAGIC_AT + 1, position)?;
+    Ok(front.starts_with(&offset.to_be_bytes()) && matches!(front.get(MAGIC_AT), Some(3..=127)))
 }
 
 /// Whether the name is that of a quarantined file.

@@ -189,7 +189,10 @@ impl Repair<'_> {
             .map_err(|error| Fault::new("open", &path, error))?;
         let mut scan = Scan::new(&*file, 0, len);
         let mut next = Offset(name.offset);
-        while let Ok(Some(found)) = scan.next() {
+        while let Some(found) = scan
+            .next_intact()
+            .map_err(|error| Fault::new("read", &path, error))?
+        {
             next = found.header.last_offset().next();
         }
         Ok(next)

@@ -10,7 +10,7 @@ use super::{
     append::{marker_of, scan_failed},
     error::Fault,
     files::{self, Kind},
-    index::TxnEntry,
+    index::{Entry, TxnEntry},
     open::Opening,
     producers::{AppendOrigin, Change, Producers},
     scan::{FULL_SCAN_BYTES, Scan, ScanError, ScannedBatch},
@@ -25,7 +25,8 @@ impl Opening {
         let first = self.segments.first().map_or(0, |first| first.base());
         let (from, mut producers) = self.newest_snapshot(Offset(first))?;
         // Versions that wrote no snapshots had no producers.
-        if self.start.clean && self.listing.snapshots.is_empty() && from.0 == first {
+        let had_none = self.listing.snapshots.is_empty() && !self.has_lost_snapshot;
+        if self.start.clean && had_none && from.0 == first {
             return Ok(producers);
         }
         let snapshots = replay(&self.segments, from, self.end, &mut producers)?;
@@ -34,6 +35,39 @@ impl Opening {
             .filter(|(offset, _)| !self.listing.snapshots.contains(offset))
             .collect();
         Ok(producers)
+    }
+
+    /// Restores the missing entries of synced transaction indexes that end within an entry. Otherwise
+    /// `read_committed` consumers would get aborted records.
+    pub(super) fn complete_transaction_indexes(&mut self) -> Result<(), StorageError> {
+        let segments = self.segments.clone();
+        let first = Offset(segments.first().map_or(0, |first| first.base()));
+        for (index, segment) in segments.iter().enumerate() {
+            let end = segments
+                .get(index + 1)
+                .map_or(self.end, |next| Offset(next.base()));
+            let len = self.listing.indexes.get(&(segment.base(), Kind::TxnIndex));
+            let is_whole = len.is_none_or(|len| len.is_multiple_of(TxnEntry::SIZE as u64));
+            if is_whole || end > self.trusted_before {
+                continue;
+            }
+            let path = segment.path(Kind::TxnIndex);
+            tracing::warn!("{} is damaged. Rebuilding it from the log", path.display());
+            let mut later = self
+                .listing
+                .snapshots
+                .split_off(&segment.base().saturating_add(1));
+            let (from, mut producers) = self.newest_snapshot(first)?;
+            self.listing.snapshots.append(&mut later);
+            replay(
+                segments.get(..=index).unwrap_or_default(),
+                from,
+                end,
+                &mut producers,
+            )?;
+            segment.set_sealed(false);
+        }
+        Ok(())
     }
 
     /// Removes the snapshots after `limit`.
@@ -95,7 +129,10 @@ impl Opening {
 
     fn drop_damaged_snapshot(&mut self, offset: i64) -> Result<(), Fault> {
         self.listing.snapshots.remove(&offset);
-        self.remove(offset, Kind::Snapshot)
+        self.remove(offset, Kind::Snapshot)?;
+        self.has_lost_snapshot = true;
+        snapshot::log_damage(&files::path(&self.dir, offset, Kind::Snapshot));
+        Ok(())
     }
 
     pub(super) fn newest_snapshot(&mut self, first: Offset) -> Result<(Offset, Producers), Fault> {

@@ -97,6 +97,15 @@ impl<'f> Scan<'f> {
         Ok(Some(found))
     }
 
+    /// Like [`Self::next`], but a damaged batch ends the scan. An I/O error is still returned.
+    pub(crate) fn next_intact(&mut self) -> io::Result<Option<ScannedBatch>> {
+        match self.next() {
+            Ok(found) => Ok(found),
+            Err(ScanError::Bad { .. }) => Ok(None),
+            Err(ScanError::Io(error)) => Err(error),
+        }
+    }
+
     /// Reads the whole batch.
     pub(crate) fn whole(&mut self, found: &ScannedBatch) -> Result<AnyBatch<'_>, ScanError> {
         let position = found.position;

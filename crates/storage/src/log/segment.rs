@@ -278,9 +278,9 @@ impl Segment {
     }
 
     /// Closes the files, unless they are pinned. They are opened again when they are needed.
-    pub(crate) fn release_files(&self) {
+    pub(crate) fn release_files(&self, may_sync: bool) {
         if let Some(slots) = self.files.get() {
-            slots.clear();
+            slots.clear(may_sync);
         }
     }
 
@@ -309,9 +309,14 @@ impl Segment {
         }
     }
 
+    /// The error of a sync that preceded a close of the file of batches.
+    pub(crate) fn sync_error(&self) -> Option<io::Error> {
+        self.files.get()?.sync_error()
+    }
+
     fn note_unsynced(&self) {
         if let Some(slots) = self.files.get() {
-            slots.set_unsynced(self.synced() < self.size());
+            slots.set_unsynced(|| self.synced() < self.size());
         }
     }
 

@@ -10,7 +10,10 @@ use ottla_records::crc32c;
 use ottla_types::{Offset, ProducerEpoch, ProducerId};
 use ottla_wire::{Reader, Writer};
 
-use super::producers::{ProducerBatch, ProducerState, Producers};
+use super::{
+    error::unknown_version,
+    producers::{ProducerBatch, ProducerState, Producers},
+};
 
 /// The bytes of the file.
 pub(crate) fn encode(producers: &Producers) -> Vec<u8> {
@@ -31,6 +34,24 @@ pub(crate) fn encode(producers: &Producers) -> Vec<u8> {
         place.copy_from_slice(&crc.to_be_bytes());
     }
     bytes
+}
+
+/// Fails if the file is of a later version. A version above 255 is taken for damage.
+pub(super) fn check_version(bytes: &[u8]) -> std::io::Result<()> {
+    match bytes {
+        [0, version, ..] if i16::from(*version) > VERSION => {
+            Err(unknown_version("producer snapshot", (*version).into()))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Logs that a snapshot cannot be used.
+pub(super) fn log_damage(path: &std::path::Path) {
+    tracing::warn!(
+        "The producer snapshot {} is unreadable. Rebuilding the producer state from the log",
+        path.display()
+    );
 }
 
 /// Reads the file; `None` if it is damaged. Expired producers are left out.

@@ -42,7 +42,9 @@ impl LogSummary {
             let path = directory.join(&entry.name);
             let Some(name) = entry.name.to_str().and_then(SegmentFileName::parse) else {
                 if entry.name == epochs::FILE_NAME {
-                    let known = Epochs::parse(&fs.read(&path)?);
+                    let bytes = fs.read(&path)?;
+                    Epochs::check_version(&bytes)?;
+                    let known = Epochs::parse(&bytes);
                     summary.leader_epoch = known.and_then(|epochs| epochs.latest());
                 }
                 continue;
@@ -58,7 +60,9 @@ impl LogSummary {
                     kind: Kind::Snapshot,
                     ..
                 } => {
-                    let known = snapshot::decode(&fs.read(&path)?, 0, i64::MAX);
+                    let bytes = fs.read(&path)?;
+                    snapshot::check_version(&bytes)?;
+                    let known = snapshot::decode(&bytes, 0, i64::MAX);
                     let ids = known.iter().flat_map(|producers| producers.iter());
                     ids.for_each(|(id, _)| summary.add_producer(id));
                 }
@@ -74,7 +78,7 @@ impl LogSummary {
         if let Some((offset, len)) = last {
             let file = fs.open(&files::path(directory, offset, Kind::Log), Access::Read)?;
             let mut scan = Scan::new(&*file, 0, len);
-            while let Ok(Some(found)) = scan.next() {
+            while let Some(found) = scan.next_intact()? {
                 summary.add_batch(&found.header);
             }
         }

@@ -8,7 +8,7 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
 };
 
-use super::{Log, error::Fault};
+use super::{Log, error::Fault, files::Kind, segment::Segment};
 use crate::{
     directory::PARTITION_METADATA,
     fs::{Access, File},
@@ -67,6 +67,17 @@ impl Log {
             self.latch_unsynced(&fault);
             fault
         })
+    }
+
+    /// Fails the log if a sync failed when the segment's file was closed to free its descriptor. Call it after
+    /// each sync of the segment, which does not report that error again.
+    pub(super) fn check_earlier_syncs(&self, segment: &Segment) -> Result<(), Fault> {
+        let Some(error) = segment.sync_error() else {
+            return Ok(());
+        };
+        let fault = Fault::new("sync", &segment.path(Kind::Log), error);
+        self.latch_unsynced(&fault);
+        Err(fault)
     }
 
     /// Syncs the directories whose names changed.

@@ -17,6 +17,7 @@ mod descriptors;
 mod durability;
 mod embedded;
 mod flushing;
+mod following;
 mod grouped;
 mod indexes;
 mod model;
@@ -26,6 +27,7 @@ mod retaining;
 mod sending;
 mod stalls;
 mod transactions;
+mod unreadable;
 
 const DIR: &str = "/data/t-0";
 const EPOCH: LeaderEpoch = LeaderEpoch(0);

@@ -134,6 +134,7 @@ impl Log {
         let file = segment.log().map_err(failed)?;
         file.set_len(cut.kept.position).map_err(failed)?;
         file.sync_data().map_err(failed)?;
+        self.check_earlier_syncs(segment)?;
         segment.set_synced(cut.kept.position);
         // The indexes on disk must neither lead to batches that are written here next, nor lack an
         // entry that a recovery point at the new end relies on.
@@ -211,9 +212,11 @@ impl Log {
         };
         if let Some((offset, bytes)) = bytes
             && offset >= from.0
-            && let Some(decoded) = snapshot::decode(&bytes, now.wall.0, expiration_ms)
         {
-            (from, producers) = (Offset(offset), decoded);
+            match snapshot::decode(&bytes, now.wall.0, expiration_ms) {
+                Some(decoded) => (from, producers) = (Offset(offset), decoded),
+                None => snapshot::log_damage(&files::path(&self.dir, offset, Kind::Snapshot)),
+            }
         }
         replay(segments, from, *end, &mut producers)?;
         self.set_unstable(&producers);

@@ -28,8 +28,13 @@ const CHUNK: usize = 1 << 20;
 impl Log {
     /// Takes the log out of service after a sync that failed: written bytes are lost, and nobody knows how many.
     pub(super) fn latch_unsynced(&self, fault: &Fault) {
-        // A disk that refuses the mark as well leaves nothing else to do.
-        drop(self.fs.open(&self.dir.join(UNSYNCED), Access::Create));
+        if let Err(error) = self.fs.open(&self.dir.join(UNSYNCED), Access::Create) {
+            tracing::error!(
+                "Cannot mark {} as unsynced: {error}. Remount its file system before the next start, so \
+                 that cached records are not taken for durable ones",
+                self.dir.display()
+            );
+        }
         self.service.latch(fault);
     }
 }

@@ -44,6 +44,14 @@ pub(crate) fn segment_recovery(data: &[u8]) {
         recovery_point: Offset(i64::from(flags >> 2)),
         ..OpenState::default()
     };
+    if let Err(error) = Log::open(Arc::new(fs.fork()), DIR.into(), LogConfig::default(), start) {
+        // The epochs are of an unknown version.
+        assert_eq!(
+            error.fault().map(|fault| fault.kind()),
+            Some(std::io::ErrorKind::Unsupported)
+        );
+        return;
+    }
     open(&fs, start);
     let end = open(&fs, OpenState::default());
     assert_eq!(

@@ -151,10 +151,17 @@ impl Log {
         let base = new.segment.base();
         // `.cleaned` files go last: a `.swap` file without one would count as complete after a power
         // cut.
-        self.remove_with(base, Suffix::Swap);
-        if self.fs.sync_dir(&self.dir).is_ok() {
-            self.remove_with(base, Suffix::Cleaned);
+        if !self.remove_with(base, Suffix::Swap) {
+            return;
         }
+        if let Err(error) = self.fs.sync_dir(&self.dir) {
+            tracing::warn!(
+                "Cannot sync {} after a failed compaction: {error}",
+                self.dir.display()
+            );
+            return;
+        }
+        self.remove_with(base, Suffix::Cleaned);
     }
 
     /// Removes the files written for a group that is not replaced after all.
@@ -166,12 +173,15 @@ impl Log {
         }
     }
 
-    fn remove_with(&self, base: i64, suffix: Suffix) {
+    /// Returns whether all files are gone.
+    fn remove_with(&self, base: i64, suffix: Suffix) -> bool {
+        let mut are_gone = true;
         for kind in SWAPPED {
             let path = files::suffixed(&files::path(&self.dir, base, kind), suffix);
             // The next start removes the file if this fails, and the next compaction overwrites it.
-            self.fs.remove_file(&path).ok();
+            are_gone &= crate::fs::remove_leftover(&*self.fs, &path);
         }
+        are_gone
     }
 }
 

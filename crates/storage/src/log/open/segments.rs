@@ -15,6 +15,7 @@ use super::{
         recover::{RecoveredSegment, Recovery},
         scan::Scan,
         segment::{LargestTimestamp, Segment, SegmentParts},
+        snapshot,
     },
     Cut, Opening,
 };
@@ -53,6 +54,13 @@ impl Opening {
                     break;
                 }
                 self.gap_snapshots.insert(base);
+            }
+            if self.start.clean && self.len_of(base) > 0 && self.parts_of_files(base).is_none() {
+                let path = files::path(&self.dir, base, Kind::Log);
+                tracing::warn!(
+                    "An index of {} is missing or damaged. Rebuilding it",
+                    path.display()
+                );
             }
             let next = bases.get(index + 1).copied();
             if let Some(next) = next.filter(|_| base < suspect) {
@@ -132,6 +140,13 @@ impl Opening {
         } else {
             len
         };
+        if outcome.parts.size < size {
+            tracing::error!(
+                "{} is damaged at byte {}. The file is kept, and reads there fail. Restore this replica from another one",
+                files::path(&self.dir, base, Kind::Log).display(),
+                outcome.parts.size
+            );
+        }
         let parts = SegmentParts {
             size,
             synced: true,
@@ -172,7 +187,7 @@ impl Opening {
         let index_len = |kind| self.listing.indexes.get(&(base, kind)).copied();
         let offsets = index_len(Kind::OffsetIndex).filter(|len| len % 8 == 0)?;
         let times = index_len(Kind::TimeIndex).filter(|len| len % 12 == 0)?;
-        let aborted = index_len(Kind::TxnIndex).filter(|len| len % 34 == 0);
+        let aborted = index_len(Kind::TxnIndex);
         Some(SegmentParts {
             size: self.len_of(base),
             offsets: SparseIndex::<OffsetEntry>::of_file(offsets),
@@ -205,6 +220,11 @@ impl Opening {
                 Ok(true)
             }
             None => {
+                let path = segment.path(Kind::Log);
+                tracing::warn!(
+                    "Cannot find the end of {} through its index. Recovering it",
+                    path.display()
+                );
                 self.segments.pop();
                 Ok(false)
             }
@@ -326,6 +346,13 @@ impl Opening {
     pub(in crate::log) fn remove(&mut self, offset: i64, kind: Kind) -> Result<(), Fault> {
         self.names_dirty = true;
         let path = files::path(&self.dir, offset, kind);
+        if kind == Kind::Snapshot {
+            let checked = self
+                .fs
+                .read(&path)
+                .and_then(|bytes| snapshot::check_version(&bytes));
+            checked.map_err(|error| Fault::new("read", &path, error))?;
+        }
         self.fs
             .remove_file(&path)
             .map_err(|error| Fault::new("remove", &path, error))

@@ -4,7 +4,7 @@ use super::*;
 use crate::{CleanError, CleanTools, Cleaned, Dirtiness, OffsetMap, StorageError};
 
 mod batches;
-mod legacy;
+pub(super) mod legacy;
 mod power;
 
 const RETENTION_MS: i64 = 100;
@@ -386,7 +386,7 @@ fn readers_of_the_old_segments_read_on() {
     let old = Arc::clone(&view.segments[0]);
     assert_eq!(clean(&log, 0, 0), 2);
     log.release_files();
-    old.release_files();
+    old.release_files(true);
     let mut bytes = Vec::new();
     let size = usize::try_from(old.size()).unwrap();
     old.log().unwrap().read_at(&mut bytes, size, 0).unwrap();

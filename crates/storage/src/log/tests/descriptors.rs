@@ -71,3 +71,24 @@ fn descriptors_of_idle_logs_go_to_those_that_need_them() {
     }
     assert!(logs.iter().all(|log| contents(log).len() == 1));
 }
+
+#[test]
+fn a_write_error_of_a_file_that_was_closed_fails_the_next_flush() {
+    let closers: [fn(&MemoryFileSystem, &Log); 3] = [
+        |_, log| log.release_files(),
+        |fs, _| assert_eq!(fs.open_files().close_idle(1), 1),
+        |fs, _| assert!(!append(&open_one(fs, 1), &["b"]).duplicate),
+    ];
+    for close in closers {
+        let fs = disk();
+        fs.open_files().limit_to(1);
+        let log = open_one(&fs, 0);
+        append(&log, &["a"]);
+        fs.fail_sync();
+        close(&fs, &log);
+        // Succeeds only if the close has consumed the error.
+        fs.replace("/data/other".as_ref(), b"").unwrap();
+        assert!(log.flush().is_err() && log.fault().is_some());
+        assert_eq!(log.durable_end_offset(), Offset(0));
+    }
+}

@@ -5,7 +5,7 @@ use ottla_records::{AnyBatch, BatchError};
 use super::*;
 
 /// A message of magic 0 or 1.
-fn message(
+pub(in crate::log::tests) fn message(
     magic: u8,
     offset: i64,
     codec: i16,
@@ -35,7 +35,7 @@ fn message(
 }
 
 /// A compressed message that holds one message for each key, the last one at `last`.
-fn wrapper(magic: u8, last: i64, keys: &[&str]) -> Vec<u8> {
+pub(in crate::log::tests) fn wrapper(magic: u8, last: i64, keys: &[&str]) -> Vec<u8> {
     let first = last + 1 - i64::try_from(keys.len()).unwrap();
     let mut plain = Vec::new();
     for (index, key) in (0..).zip(keys) {
