@@ -148,7 +148,11 @@ impl CleanerThread {
         let mut faults = Vec::new();
         let job = self.node.take_filthiest(self.clock.now(), &mut faults);
         for (partition, fault) in faults {
-            warn!("{partition:?} cannot be cleaned until the next start: {fault}");
+            warn!(
+                "{} cannot be cleaned until the next start: {}",
+                partition.name(),
+                with_causes(&fault)
+            );
         }
         let Some(job) = job else {
             return false;
@@ -209,7 +213,7 @@ impl CleanerThread {
         let name = job.partition.name();
         match fault {
             CleaningFault::Log(CleanError::Interrupted) => {}
-            fault if fault.is_passing() => warn!("{name} was not cleaned: {fault}"),
+            fault if fault.is_passing() => warn!("{name} was not cleaned: {}", with_causes(fault)),
             fault => error!(
                 "{name} cannot be cleaned until the next start: {}",
                 with_causes(fault)

@@ -6,7 +6,7 @@
 //! coordinators, which read whole partitions, and the creation of logs, for which clients wait that create topics.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -15,13 +15,17 @@ use std::{
 };
 
 use ottla_node::{CoordinatorTask, Node, Partition};
+use ottla_storage::StorageError;
 use ottla_types::Uuid;
 use parking_lot::Mutex;
-use tracing::{error, warn};
+use tracing::{error, info, warn};
 
 use crate::{
-    commit_queue::CommitQueue, dispatch::Dispatch, error::with_causes,
-    housekeeping::HousekeepingTask, worker_pool::WorkerPool,
+    commit_queue::CommitQueue,
+    dispatch::Dispatch,
+    error::with_causes,
+    housekeeping::{HousekeepingTask, PeriodicTask},
+    worker_pool::WorkerPool,
 };
 
 /// How long a commit of the journal waits for further partitions: about as long as a large commit takes.
@@ -62,6 +66,8 @@ pub(crate) struct DirectoryThreads {
     pub(crate) loaders: WorkerPool<Dispatch, Arc<Partition>>,
     pub(crate) coordinators: WorkerPool<Dispatch, CoordinatorTask>,
     pub(crate) housekeeper: WorkerPool<Dispatch, HousekeepingTask>,
+    /// The periodic tasks whose last run failed.
+    pub(crate) failing_tasks: Mutex<BTreeSet<PeriodicTask>>,
 }
 
 impl DiskThreads {
@@ -147,6 +153,7 @@ impl DirectoryThreads {
             loaders: WorkerPool::new(name("group-loader"), LOADERS, load_coordinator),
             coordinators: WorkerPool::new(name("coordinator"), COORDINATORS, run_coordinator_task),
             housekeeper: WorkerPool::new(name("housekeeper"), 1, HousekeepingTask::run),
+            failing_tasks: Mutex::default(),
         }
     }
 }
@@ -197,6 +204,9 @@ fn keep_journal(dispatch: &Dispatch, directory: Uuid) {
     };
     let kept = dispatch.node.keep_journal(now, directory, pause, &mut out);
     let had_warned = threads.has_warned.swap(kept.is_err(), Ordering::Relaxed);
+    if had_warned && kept.is_ok() && dispatch.node.has_journal(directory) {
+        info!("The journal of log directory {directory} is in use again");
+    }
     if let Err(fault) = kept
         && !had_warned
     {
@@ -222,7 +232,14 @@ fn flush(dispatch: &Dispatch, partition: Arc<Partition>) {
             dispatch.node.synced(now, &partition, end, &mut out);
         }
         Err(fault) => {
-            error!("{partition:?} cannot be synced: {fault}");
+            // An earlier failure is logged once for the whole directory.
+            if !matches!(fault, StorageError::Latched(_)) {
+                error!(
+                    "{} cannot be synced: {}",
+                    partition.name(),
+                    with_causes(&fault)
+                );
+            }
             dispatch.node.log_failed(&partition, &mut out);
         }
     }

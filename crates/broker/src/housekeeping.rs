@@ -3,20 +3,21 @@
 //! One timer thread starts the tasks, and never waits for a disk. Tasks that use a disk run on the housekeeper thread
 //! of its log directory.
 
-use std::{collections::BTreeMap, sync::Arc, thread::JoinHandle, time::Duration};
+use std::{collections::BTreeMap, error::Error, sync::Arc, thread::JoinHandle, time::Duration};
 
 use crossbeam_channel::{Receiver, Sender, bounded};
-use ottla_config::BrokerConfig;
+use ottla_config::{BrokerConfig, Value};
 use ottla_node::{Node, Partition};
 use ottla_types::{Mono, Saturate, Uuid};
-use tracing::error;
+use tracing::{error, info};
 
 use crate::{StartError, dispatch::Dispatch, error::with_causes};
 
 /// The longest sleep of the timer thread.
 const MAX_SLEEP: Duration = Duration::from_secs(60);
-/// How often the directories of deleted partitions are removed. Each remains for up to this time.
-const REMOVAL_DELAY: Duration = Duration::from_secs(60);
+/// Deleted segments and partitions are removed every `log.segment.delete.delay.ms`, within these bounds.
+const MIN_REMOVAL_INTERVAL_MS: i64 = 1000;
+const MAX_REMOVAL_INTERVAL_MS: i64 = 60_000;
 /// New index entries are written to their files after this time, together with those of other partitions.
 const INDEX_WRITE_DELAY: Duration = Duration::from_millis(500);
 /// Logs get no checkpoint as long as a start after a crash would read at most so many bytes in their directory: a disk
@@ -45,10 +46,13 @@ impl PartialEq for Partitions {
 }
 
 /// Tasks that every log directory repeats.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum PeriodicTask {
     ApplyRetention,
     Checkpoint,
+    /// Writes the high watermarks and log start offsets, without flushing a log.
+    CheckpointOffsets,
+    ExpireProducers,
     FlushOld,
     RemoveDeleted,
 }
@@ -67,7 +71,8 @@ impl HousekeepingTask {
             Self::WriteIndexEntries(Partitions(partitions)) => {
                 for partition in partitions {
                     if let Err(fault) = dispatch.node.write_index_entries(&partition, &mut out) {
-                        error!("The index entries of {partition:?} cannot be written: {fault}");
+                        let (name, fault) = (partition.name(), with_causes(&fault));
+                        error!("The index entries of {name} cannot be written: {fault}");
                     }
                 }
             }
@@ -77,37 +82,99 @@ impl HousekeepingTask {
 }
 
 impl PeriodicTask {
+    /// Runs the task. Logs the first of consecutive failures, and their end.
     fn run(self, dispatch: &Dispatch, directory: Uuid, out: &mut Vec<ottla_node::Output>) {
+        let outcome = self.try_run(dispatch, directory, out);
+        let Some(threads) = dispatch.disks.of(directory) else {
+            return;
+        };
+        let mut failing = threads.failing_tasks.lock();
+        let (name, failure) = self.messages();
+        match outcome {
+            Err(error) if failing.insert(self) => {
+                error!(
+                    "{failure}: {}. Retrying while the log directory is online",
+                    with_causes(&*error)
+                );
+            }
+            Ok(()) if failing.remove(&self) => {
+                let mut online = dispatch.node.directories().online();
+                if let Some(directory) = online.find(|it| it.id() == directory) {
+                    info!("{name} works again in {}", directory.path().display());
+                }
+            }
+            Err(error) => tracing::debug!("{failure}: {}", with_causes(&*error)),
+            Ok(()) => {}
+        }
+    }
+
+    fn try_run(
+        self,
+        dispatch: &Dispatch,
+        directory: Uuid,
+        out: &mut Vec<ottla_node::Output>,
+    ) -> Result<(), Box<dyn Error>> {
         let (node, now) = (&dispatch.node, dispatch.clock.now());
         match self {
-            Self::ApplyRetention => {
-                if let Err(fault) = node.apply_retention(now, directory, out) {
-                    error!("Retention cannot be applied: {fault}");
-                }
-            }
-            Self::Checkpoint => {
-                if let Err(fault) = node.checkpoint(now, directory, MAX_RECOVERED, out) {
-                    error!("The checkpoints cannot be written: {fault}");
-                }
-            }
-            Self::FlushOld => {
-                if let Err(fault) = node.flush_old(now, directory, out) {
-                    error!("A log cannot be flushed: {fault}");
-                }
-            }
+            Self::ApplyRetention => node.apply_retention(now, directory, out)?,
+            Self::Checkpoint => node.checkpoint(now, directory, MAX_RECOVERED, out)?,
+            Self::CheckpointOffsets => node.checkpoint(now, directory, u64::MAX, out)?,
+            Self::ExpireProducers => node.expire_producers(now, directory),
+            Self::FlushOld => node.flush_old(now, directory, out)?,
             Self::RemoveDeleted => {
-                if let Err(fault) = node.remove_deleted(directory, out) {
-                    error!("A deleted partition cannot be removed: {fault}");
-                }
+                node.remove_deleted(directory, out)?;
+                node.remove_deleted_segments(now, directory)?;
             }
         }
+        Ok(())
+    }
+
+    /// The name of the task, and the message for its failure.
+    const fn messages(self) -> (&'static str, &'static str) {
+        match self {
+            Self::ApplyRetention => ("Retention", "Retention cannot be applied"),
+            Self::Checkpoint => ("Checkpointing logs", "The checkpoints cannot be written"),
+            Self::CheckpointOffsets => (
+                "Checkpointing offsets",
+                "The offset checkpoints cannot be written",
+            ),
+            Self::ExpireProducers => ("Producer expiration", "Producers cannot be expired"),
+            Self::FlushOld => ("Flushing logs", "A log cannot be flushed"),
+            Self::RemoveDeleted => ("Removing deleted files", "Deleted files cannot be removed"),
+        }
+    }
+
+    fn interval(self, config: &BrokerConfig) -> Duration {
+        let logs = &config.logs;
+        millis(match self {
+            Self::ApplyRetention => logs.retention_check_interval_ms,
+            Self::Checkpoint => logs.flush_offset_checkpoint_interval_ms.into(),
+            Self::CheckpointOffsets => i64::min(
+                config.replication.high_watermark_checkpoint_interval_ms,
+                logs.flush_start_offset_checkpoint_interval_ms.into(),
+            ),
+            Self::ExpireProducers => config
+                .transactions
+                .producer_id_expiration_check_interval_ms
+                .into(),
+            Self::FlushOld => logs.flush_scheduler_interval_ms,
+            Self::RemoveDeleted => match config.value("log.segment.delete.delay.ms") {
+                Some(&Value::Long(ms)) => {
+                    ms.clamp(MIN_REMOVAL_INTERVAL_MS, MAX_REMOVAL_INTERVAL_MS)
+                }
+                _ => MAX_REMOVAL_INTERVAL_MS,
+            },
+        })
     }
 }
 
-/// The interval of a periodic task, and when it is due next.
+fn millis(ms: i64) -> Duration {
+    Duration::from_millis(ms.max(1).saturate())
+}
+
+/// A periodic task, and when it is due next.
 struct Schedule {
     task: PeriodicTask,
-    every: Duration,
     next: Mono,
 }
 
@@ -151,27 +218,29 @@ impl Timers {
 
     pub(crate) fn stop(self) {
         drop(self.stop);
-        drop(self.thread.join());
+        if self.thread.join().is_err() {
+            error!("The timer thread has panicked");
+        }
     }
 }
 
 fn schedules(config: &BrokerConfig, now: Mono) -> Vec<Schedule> {
-    let millis = |ms: i64| Duration::from_millis(ms.max(1).saturate());
-    let schedule = |task, every: Duration, first: Duration| Schedule {
+    let initial = now + millis(config.logs.initial_task_delay_ms);
+    let after_delay = |task| Schedule {
         task,
-        every,
-        next: now + first,
+        next: initial,
     };
-    let logs = &config.logs;
-    let initial = millis(logs.initial_task_delay_ms);
-    let retention = millis(logs.retention_check_interval_ms);
-    let checkpoint = millis(logs.flush_offset_checkpoint_interval_ms.into());
-    let flush = millis(logs.flush_scheduler_interval_ms);
+    let after_interval = |task: PeriodicTask| Schedule {
+        task,
+        next: now + task.interval(config),
+    };
     vec![
-        schedule(PeriodicTask::ApplyRetention, retention, initial),
-        schedule(PeriodicTask::Checkpoint, checkpoint, checkpoint),
-        schedule(PeriodicTask::FlushOld, flush, initial),
-        schedule(PeriodicTask::RemoveDeleted, REMOVAL_DELAY, REMOVAL_DELAY),
+        after_delay(PeriodicTask::ApplyRetention),
+        after_interval(PeriodicTask::Checkpoint),
+        after_interval(PeriodicTask::CheckpointOffsets),
+        after_interval(PeriodicTask::ExpireProducers),
+        after_delay(PeriodicTask::FlushOld),
+        after_interval(PeriodicTask::RemoveDeleted),
     ]
 }
 
@@ -232,7 +301,7 @@ impl TimerThread {
         }
         for schedule in &mut self.schedules {
             if now >= schedule.next {
-                schedule.next = now + schedule.every;
+                schedule.next = now + schedule.task.interval(&self.dispatch.node.config());
                 for (directory, threads) in self.dispatch.disks.all() {
                     let task = HousekeepingTask::PeriodicTask(schedule.task, directory);
                     threads.housekeeper.submit_once(&self.dispatch, task);
@@ -253,6 +322,38 @@ impl TimerThread {
                 let task = HousekeepingTask::WriteIndexEntries(partitions);
                 threads.housekeeper.submit(&self.dispatch, task);
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tasks_are_scheduled_by_their_settings() {
+        use PeriodicTask::{CheckpointOffsets, ExpireProducers, RemoveDeleted};
+        for (key, task) in [
+            (
+                "replica.high.watermark.checkpoint.interval.ms",
+                CheckpointOffsets,
+            ),
+            (
+                "log.flush.start.offset.checkpoint.interval.ms",
+                CheckpointOffsets,
+            ),
+            ("producer.id.expiration.check.interval.ms", ExpireProducers),
+            ("log.segment.delete.delay.ms", RemoveDeleted),
+        ] {
+            let sources = ottla_config::Sources {
+                overrides: vec![(key.to_owned(), "1234".to_owned())],
+                default_log_dir: "/data".to_owned(),
+                ..Default::default()
+            };
+            let config = sources.load().unwrap().config;
+            let schedules = schedules(&config, Mono(0));
+            let schedule = schedules.iter().find(|it| it.task == task).unwrap();
+            assert_eq!(schedule.next, Mono::from_ms(1234), "{key}");
         }
     }
 }

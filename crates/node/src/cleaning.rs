@@ -6,6 +6,8 @@
 //! K1  a log that fails to be cleaned is skipped until the next start; the other logs are still cleaned
 //! K2  a checkpoint names records as clean only after their segments were replaced
 
+mod expiry;
+
 use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_records::OutputLimit;
@@ -15,7 +17,7 @@ use ottla_storage::{
 use ottla_types::{Now, PartitionIndex, TopicId};
 use parking_lot::Mutex;
 
-use crate::{Node, directories::DirectoryError, partition::Partition};
+use crate::{Node, directories::DirectoryError, partition::Partition, summary::with_causes};
 
 /// The state that the cleaner threads share.
 #[derive(Debug, Default)]
@@ -90,6 +92,13 @@ impl Node {
                     config.min_cleanable_dirty_ratio,
                 )),
                 Err(StorageError::Closed) => {}
+                Err(StorageError::Io(fault)) if fault.is_shortage() => {
+                    tracing::warn!(
+                        "{} was not cleaned: {}",
+                        partition.name(),
+                        with_causes(&fault)
+                    );
+                }
                 Err(fault) => {
                     state.uncleanable.insert(id);
                     faults.push((Arc::clone(partition), fault));
@@ -146,10 +155,16 @@ impl Node {
         if dirty.was_reset {
             // The checkpointed offset was invalid, but would look valid once the log has grown past it. If this
             // write fails, the next check repeats it.
-            drop(
-                self.directories()
-                    .store_first_dirty(partition, dirty.first_dirty),
-            );
+            let stored = self
+                .directories()
+                .store_first_dirty(partition, dirty.first_dirty);
+            if let Err(error) = stored {
+                tracing::warn!(
+                    "Cannot reset the cleaner checkpoint of {}: {}",
+                    partition.name(),
+                    with_causes(&error)
+                );
+            }
         }
         Ok(dirty)
     }

@@ -22,6 +22,7 @@ use crate::{
     node::Node,
     output::Output,
     partition::Partition,
+    summary::{Summary, with_causes},
 };
 
 /// Bytes per write when logs are written to their files to empty a journal.
@@ -175,12 +176,23 @@ impl Node {
                 flushed.push(log.flush());
             }
         }
+        let mut failed = Summary::default();
         for (partition, flushed) in behind.iter().zip(flushed) {
             match flushed {
                 Ok(end) => self.synced(now, partition, end, out),
                 Err(StorageError::Closed) => {}
-                Err(_) => self.log_failed(partition, out),
+                // The failure of the directory is logged.
+                Err(StorageError::Latched(_)) => self.log_failed(partition, out),
+                Err(error) => {
+                    failed.add(with_causes(&error));
+                    self.log_failed(partition, out);
+                }
             }
+        }
+        if let Some(count) = failed.count() {
+            tracing::error!(
+                "Cannot sync {count} logs, whose records stay in the journal: {failed}"
+            );
         }
         let released = if journal.is_ready() {
             journal.release()
