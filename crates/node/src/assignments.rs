@@ -7,7 +7,10 @@
 
 mod choice;
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use ottla_metadata::{
     AssignReplicasToDirs, DirectoryAssignment, Image, Partition as PartitionRecord, PartitionEpoch,
@@ -39,6 +42,8 @@ type Id = (TopicId, PartitionIndex);
 #[derive(Debug, Default)]
 pub(crate) struct DirectoryAssignments {
     state: Mutex<State>,
+    /// Replicas whose logs were created while the metadata had the `LOST` id, and still has it.
+    recreated: Mutex<BTreeSet<Id>>,
     pub(crate) next_review: Alarm,
 }
 
@@ -55,6 +60,8 @@ enum Progress {
     Unreported,
     /// This id was sent, based on the metadata of this epoch, and was not refused.
     Reported(Uuid, PartitionEpoch),
+    /// The last report has failed.
+    Refused,
     /// The log says that the empty replica waits for another one to be elected.
     AwaitingLeader,
 }
@@ -66,6 +73,11 @@ impl DirectoryAssignments {
         for id in replicas {
             state.unsettled.entry(id).or_default();
         }
+    }
+
+    /// Notes that a replica with the `LOST` id gets a new log, as when its full disk was removed.
+    pub(crate) fn note_recreated(&self, id: Id) {
+        self.recreated.lock().insert(id);
     }
 
     /// Processes the controller's reply. Returns whether all assignments were accepted; the next review sends
@@ -80,7 +92,7 @@ impl DirectoryAssignments {
                 Err(refusal) => Some(Err(refusal.code)),
             };
             if let Err(code) = outcome.unwrap_or(Err(ErrorCode::UNKNOWN_SERVER_ERROR)) {
-                state.unsettled.insert(*id, Progress::Unreported);
+                state.unsettled.insert(*id, Progress::Refused);
                 refusal = Some(code);
             }
         }
@@ -148,7 +160,7 @@ impl Node {
             let must_send = if is_settled {
                 // Apache Kafka's controller holds the election of an assignment with the previous directory
                 // id. A repeated assignment elects a replica that has just come online.
-                matches!(progress, Progress::Reported(..))
+                matches!(progress, Progress::Reported(..) | Progress::Refused)
                     && record.leader.is_none()
                     && own.is_active()
             } else {
@@ -211,9 +223,11 @@ impl Node {
         let directories = self.directories();
         let hosted = self.partitions_cell().load();
         let log = hosted.by_id(topic, index.0).and_then(|partition| {
-            let directory = self.reported_destination(partition);
-            let directory =
-                directories.by_id(directory.unwrap_or_else(|| partition.directory()))?;
+            let destination = self
+                .reported_destination(partition)
+                .and_then(|id| directories.by_id(id));
+            let destination = destination.filter(|it| it.is_online() && !it.space().is_full());
+            let directory = destination.or_else(|| directories.by_id(partition.directory()))?;
             directory.is_online().then(|| LocalLog {
                 directory: directory.id(),
                 is_full: directory.space().is_full(),
@@ -223,7 +237,12 @@ impl Node {
             })
         });
         let assigned = record.directory_of(self.node_id());
-        let is_gone = assigned.is_some_and(|id| directories.is_gone(id));
+        let mut recreated = self.assignments().recreated.lock();
+        if assigned != Some(Uuid::LOST_DIR) {
+            recreated.remove(&(topic, index));
+        }
+        let is_gone = recreated.contains(&(topic, index))
+            || assigned.is_some_and(|id| directories.is_gone(id));
         choose(self.node_id(), record, is_gone, log)
     }
 }

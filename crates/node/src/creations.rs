@@ -315,7 +315,14 @@ impl Node {
                 let assigned = record.directory_of(self.node_id());
                 let assigned = assigned.unwrap_or(Uuid::UNASSIGNED_DIR);
                 let plan = self.directories().plan(&name, assigned);
-                if plan.is_new() && !is_retry && self.directories().is_gone(assigned) {
+                // Once this broker serves, `LOST` means that the log could not be created earlier.
+                let is_starting = || self.own_registration(image).is_none_or(|own| own.fenced);
+                let was_full = plan.is_new() && assigned == Uuid::LOST_DIR && is_starting();
+                if was_full {
+                    self.assignments().note_recreated((topic.id, *index));
+                }
+                if plan.is_new() && !is_retry && (was_full || self.directories().is_gone(assigned))
+                {
                     match record.replicas.len() {
                         1 => without_copy.add(&name),
                         _ => recreated.add(&name),

@@ -11,6 +11,7 @@
 //!     by 100 ms at most
 
 mod fetcher;
+mod paused;
 mod stalls;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -24,7 +25,11 @@ use ottla_replication::Throttle;
 use ottla_types::{BrokerId, ErrorCode, Mono, Now, Offset, PartitionIndex, Saturate, TopicId};
 use tracing::{info, warn};
 
-use self::{fetcher::Fetcher, stalls::Cause};
+use self::{
+    fetcher::Fetcher,
+    paused::{LogStartQuery, PausedFollowers},
+    stalls::Cause,
+};
 use crate::{
     links::{
         LinkEvent, LinkId, LinkOrder, Links, OutgoingRequest, PeerClient, Purpose, RawResponse,
@@ -54,6 +59,7 @@ enum RequestContext {
     Fetch(FetcherId),
     /// ListOffsets for the log end of the leader, or for the log start once the end is known.
     Bounds(BrokerId, Id, Option<Offset>),
+    LogStarts(LogStartQuery),
 }
 
 /// The configuration of the fetchers.
@@ -80,6 +86,7 @@ pub struct ReplicaFetchers {
     fetchers: BTreeMap<FetcherId, Fetcher>,
     /// The fetcher of each partition.
     assigned: BTreeMap<Id, FetcherId>,
+    paused: PausedFollowers,
     /// The usage of `follower.replication.throttled.rate`.
     throttle: Throttle,
 }
@@ -104,6 +111,7 @@ impl ReplicaFetchers {
             per_leader: replication.fetchers,
             fetchers: BTreeMap::new(),
             assigned: BTreeMap::new(),
+            paused: PausedFollowers::default(),
             throttle: replication_throttle(config),
         }
     }
@@ -131,17 +139,17 @@ impl ReplicaFetchers {
     fn assign_fetcher(&mut self, partition: &Arc<Partition>) {
         let id = (partition.topic_id(), partition.index());
         let leader = BrokerId(partition.leader_and_epoch().0);
-        let can_append = !partition.is_retired()
-            && !partition.is_disk_full()
-            && partition.log().fault().is_none();
-        let follows = can_append && !partition.is_led() && leader != BrokerId::NONE;
+        let is_in_service = !partition.is_retired() && partition.log().fault().is_none();
+        let follows = is_in_service && !partition.is_led() && leader != BrokerId::NONE;
+        let is_paused = follows && partition.is_disk_full();
+        self.paused.set(id, is_paused.then_some(partition));
         if let Some(before) = self.assigned.remove(&id)
             && let Some(fetcher) = self.fetchers.get_mut(&before)
         {
             fetcher.remove(id);
             fetcher.stalls.end(id);
         }
-        if follows {
+        if follows && !is_paused {
             let fetcher_id = (leader, fetcher_number(id, self.per_leader));
             self.assigned.insert(id, fetcher_id);
             let fetcher = self.fetchers.entry(fetcher_id).or_default();
@@ -307,9 +315,25 @@ impl PeerClient for ReplicaFetchers {
         while let Some((context, result)) = self.links.take_completed() {
             match context {
                 RequestContext::Fetch(fetcher) => self.on_fetched(node, now, fetcher, result, out),
+                RequestContext::LogStarts(query) => query.on_result(now, &result, out),
                 RequestContext::Bounds(leader, id, latest) => {
                     self.on_bounds(node, now, (leader, id, latest), &result, out);
                 }
+            }
+        }
+        for (leader, query) in self.paused.take_due(now.mono) {
+            if let Some(address) = node.address_of(leader) {
+                let (to, request) = (
+                    (Purpose::Replication(0), &address),
+                    query.request(self.settings.local),
+                );
+                self.links.send(
+                    now.mono,
+                    to,
+                    request,
+                    RequestContext::LogStarts(query),
+                    self.settings.limit,
+                );
             }
         }
         let fetchers: Vec<FetcherId> = self.fetchers.keys().copied().collect();
@@ -335,6 +359,7 @@ impl PeerClient for ReplicaFetchers {
             .filter_map(|it| it.stalls.next_report());
         fetchers
             .chain(reports)
+            .chain(self.paused.next_deadline())
             .chain(self.links.next_deadline())
             .min()
     }
@@ -377,7 +402,14 @@ impl Node {
             // So that the first producers need not wait for them.
             self.keep_producer_ids(out);
         }
-        self.update_followers(now, &self.image(), partition, out);
+        // The update from a newer image, on the publisher's thread, must not be overwritten.
+        loop {
+            let image = self.image();
+            self.update_followers(now, &image, partition, out);
+            if Arc::ptr_eq(&image, &self.image()) {
+                break;
+            }
+        }
         let is_uncommitted = partition.high_watermark() < partition.log().log_end_offset();
         if partition.is_led() && is_uncommitted || partition.waits_for_sync() {
             partition.ask_sync(out);

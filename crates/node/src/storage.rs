@@ -250,11 +250,19 @@ fn check_may_format(config: &BrokerConfig, cluster_id: Option<&str>) -> Result<(
     }
 }
 
-/// Whether this is the only controller that its configuration names, by a loopback address or by the host of one of
-/// its listeners.
+/// Whether this is the only controller that its configuration names, by a loopback address or by the host of its
+/// controller or inter-broker listener. Other listeners may advertise a host that all nodes share.
 fn names_only_itself(config: &BrokerConfig) -> bool {
     let listeners = &config.listeners;
-    let endpoints = || listeners.listeners.iter().chain(&listeners.advertised);
+    let endpoints = || {
+        listeners
+            .listeners
+            .iter()
+            .chain(&listeners.advertised)
+            .filter(|it| {
+                listeners.is_controller(&it.listener) || it.listener == listeners.inter_broker
+            })
+    };
     let is_own = |(host, port): &(String, u16)| {
         endpoints().any(|it| it.host.as_ref() == Some(host))
             && listeners

@@ -54,7 +54,10 @@ pub(super) fn choose(
     if is_directory_gone && record.replicas.len() > 1 {
         let is_eligible = record.eligible_leader_replicas.contains(&local);
         match record.leader {
-            None if log.is_empty && !log.allows_unclean_election => return Choice::AwaitLeader,
+            // Apache Kafka's controller leaves a partly copied replica eligible.
+            None if (log.is_empty || is_eligible) && !log.allows_unclean_election => {
+                return Choice::AwaitLeader;
+            }
             Some(_) if is_eligible && log.is_behind => return Choice::AwaitRecords,
             _ => {}
         }

@@ -97,6 +97,41 @@ fn a_full_leader_hands_over_until_it_has_space() {
     ]);
 }
 
+/// A cluster in which broker 1 has handed over `t`, with two records, because its disk is full.
+fn with_full_follower() -> Cluster {
+    let mut cluster = Cluster::separate(2, 1, &[]);
+    cluster.create_topic("t", &[1, 2], &[]);
+    assert_eq!(cluster.produce("t", &["a", "b"]), OK);
+    cluster.fill_disk(1);
+    cluster.produce("t", &["c"]);
+    cluster.wait_until("it has left", |it| it.isr("t") == [2]);
+    cluster
+}
+
+#[test]
+fn deleted_records_are_deleted_on_a_full_follower_too() {
+    let _capture = capture();
+    let mut cluster = with_full_follower();
+    cluster.delete_records("t", 1);
+    cluster.run_for(Duration::from_secs(11));
+    assert_eq!(cluster.values(1, "t"), ["b"]);
+}
+
+#[test]
+fn the_replacement_of_a_full_disk_does_not_win_an_election() {
+    let _capture = capture();
+    let mut cluster = with_full_follower();
+    cluster.stop(2);
+    cluster.replace_disk(1);
+    cluster.start(1);
+    cluster.run_for(Duration::from_secs(15));
+    elect(&mut cluster, 1, UNCLEAN);
+    assert_eq!(cluster.leader("t"), None);
+    cluster.start(2);
+    cluster.wait_until("both are in sync", |it| it.isr("t") == [1, 2]);
+    assert_eq!(cluster.values(1, "t"), ["a", "b"]);
+}
+
 #[test]
 fn a_partition_keeps_a_leader_when_all_disks_are_full() {
     let _capture = capture();
