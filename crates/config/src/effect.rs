@@ -165,3 +165,6 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
         "the simple assignor is the only one",
     ),
 ];
+
+#[cfg(test)]
+mod tests;

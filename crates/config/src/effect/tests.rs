@@ -1,0 +1,183 @@
+//! Checks that the server's source code reads every key that is not marked, and none that is.
+
+use std::{fs, path::Path};
+
+use regex::Regex;
+
+use crate::{BrokerConfig, Key, Scope, Sources, keys, table::sorted_keys, validate::group_bound};
+
+/// Keys that this crate turns into another value, with the code that reads that value.
+const DERIVED: &[(&str, &str)] = &[
+    ("advertised.listeners", "listeners.advertised"),
+    ("broker.id", "identity.node_id"),
+    ("config.providers", "sources.load"),
+    ("controller.listener.names", ".controller_names"),
+    ("inter.broker.listener.name", ".inter_broker"),
+    (
+        "internal.metadata.log.segment.bytes",
+        "metadata_log.segment_bytes",
+    ),
+    ("listener.security.protocol.map", ".protocol"),
+    ("listeners", "listeners.listeners"),
+    ("log.dir", "logs.dirs"),
+    ("security.inter.broker.protocol", ".inter_broker"),
+    ("cleanup.policy", "cleanup.delete"),
+    ("compression.type", "CompressionPolicy::Producer"),
+    ("compression.gzip.level", "CompressionPolicy::Gzip { level"),
+    ("compression.lz4.level", "CompressionPolicy::Lz4 { level"),
+    ("compression.zstd.level", "CompressionPolicy::Zstd { level"),
+    (
+        "follower.replication.throttled.replicas",
+        ".follower_throttled_replicas",
+    ),
+    (
+        "leader.replication.throttled.replicas",
+        ".leader_throttled_replicas",
+    ),
+    ("internal.segment.bytes", "topic.segment_bytes"),
+    ("message.timestamp.type", ".timestamp_type"),
+];
+
+struct Usage {
+    /// The server's code without tests and comments.
+    code: String,
+    /// Keys with the expression that reads their typed field.
+    fields: Vec<(Scope, String, String)>,
+    node: BrokerConfig,
+}
+
+fn regex(pattern: &str) -> Regex {
+    Regex::new(pattern).unwrap()
+}
+
+fn read_code(path: &Path, files: &mut Vec<String>) {
+    if path.file_stem().is_some_and(|name| name == "tests") {
+        return;
+    }
+    if path.is_dir() {
+        for entry in fs::read_dir(path).unwrap() {
+            read_code(&entry.unwrap().path(), files);
+        }
+        return;
+    }
+    let text = fs::read_to_string(path).unwrap();
+    let lines = text
+        .lines()
+        .take_while(|line| *line != "mod tests {")
+        .map(str::trim);
+    let lines: Vec<_> = lines.filter(|line| !line.starts_with("//")).collect();
+    files.push(lines.join("\n").replace("\n.", "."));
+}
+
+impl Usage {
+    fn read() -> Self {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+        let mut files = Vec::new();
+        for package in [
+            "crates/node",
+            "crates/broker",
+            "crates/metadata",
+            "bins/ottla",
+        ] {
+            read_code(&root.join(package).join("src"), &mut files);
+        }
+        // After `let limits = &config.metadata_log;`, `limits.x` reads `metadata_log.x`.
+        let alias = regex(r"let (\w+) = &[\w.()]*config[\w.()]*\.(\w+);");
+        let parameter = regex(r"(\w+): &?MetadataLogConfig\b");
+        let mut code = files.concat();
+        for file in &files {
+            for found in parameter.captures_iter(file) {
+                code += &file.replace(&format!("{}.", &found[1]), "metadata_log.");
+            }
+            for found in alias.captures_iter(file) {
+                code += &file.replace(&format!("{}.", &found[1]), &format!("{}.", &found[2]));
+            }
+        }
+        let (mut fields, mut section) = (Vec::new(), String::new());
+        for found in regex(r#"(?m)^    (\w+) \{$|(\w+): .* = "(.*)""#)
+            .captures_iter(include_str!("../sections.rs"))
+        {
+            match found.get(1) {
+                Some(name) => {
+                    section = name
+                        .as_str()
+                        .replace("MetadataLog", "metadata_log")
+                        .to_lowercase()
+                }
+                None => fields.push((
+                    Scope::Broker,
+                    found[3].to_owned(),
+                    format!("{section}.{}", &found[2]),
+                )),
+            }
+        }
+        for found in regex(r#"(\w+): [^=\n]*values\.get\("(.*)"\)"#)
+            .captures_iter(include_str!("../topic.rs"))
+        {
+            fields.push((Scope::Topic, found[2].to_owned(), format!(".{}", &found[1])));
+        }
+        Self {
+            code,
+            fields,
+            node: Sources::default().load().unwrap().config,
+        }
+    }
+
+    fn has(&self, expression: &str) -> bool {
+        let mut rests = self.code.split(expression).skip(1);
+        rests.any(|rest| !rest.starts_with(|char: char| char.is_alphanumeric() || char == '_'))
+    }
+
+    fn is_used(&self, scope: Scope, key: &Key) -> bool {
+        if let Some((_, expression)) = DERIVED.iter().find(|(name, _)| *name == key.name) {
+            return self.has(expression);
+        }
+        let is_bound_of = |group: &Key| {
+            let mut bounds = ["min", "max"]
+                .into_iter()
+                .filter_map(|side| group_bound(&self.node, group.name, side));
+            bounds.any(|(name, _)| name == key.name)
+        };
+        let is_inherited = |heirs: Scope| {
+            keys(heirs).iter().any(|heir| {
+                (heir.synonyms.contains(&key.name) || is_bound_of(heir))
+                    && self.is_used(heirs, heir)
+            })
+        };
+        self.fields
+            .iter()
+            .any(|(of, name, field)| *of == scope && name == key.name && self.has(field))
+            || scope == Scope::Broker && (is_inherited(Scope::Topic) || is_inherited(Scope::Group))
+            || self.has(&format!("\"{}\"", key.name))
+    }
+}
+
+#[test]
+fn every_key_is_either_used_or_marked() {
+    let usage = Usage::read();
+    let mut wrong = Vec::new();
+    for scope in [
+        Scope::Broker,
+        Scope::Topic,
+        Scope::Group,
+        Scope::ClientMetrics,
+    ] {
+        for key in sorted_keys(scope)
+            .iter()
+            .filter(|key| key.missing_protection.is_none())
+        {
+            match (usage.is_used(scope, key), key.no_effect()) {
+                (false, None) => wrong.push(format!(
+                    "{}: implement it, or add it to NO_EFFECT",
+                    key.name
+                )),
+                (true, Some(_)) => wrong.push(format!(
+                    "{}: is read, so remove it from NO_EFFECT",
+                    key.name
+                )),
+                _ => {}
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
