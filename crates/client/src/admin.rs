@@ -135,7 +135,7 @@ impl Admin {
         loop {
             let connection = self.cluster.any(deadline, call).await?;
             match attempt(&connection).await {
-                Err(error) if error.is_retriable() && Instant::now() < deadline => {
+                Err(error) if error.is_transient() && Instant::now() < deadline => {
                     sleep(config.retry_backoff).await;
                 }
                 result => return result,

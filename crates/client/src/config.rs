@@ -100,7 +100,7 @@ pub struct ClientConfig {
     pub reconnect_backoff: Duration,
     /// `reconnect.backoff.max.ms`: longest such pause. Default: 1 s.
     pub reconnect_backoff_max: Duration,
-    /// `metadata.max.age.ms`: how long a consumer uses the metadata of its topics before it asks
+    /// `metadata.max.age.ms`: how long a client uses the metadata of its topics before it asks
     /// again. Default: 5 minutes.
     pub metadata_max_age: Duration,
     /// The receiver of warnings and errors. Default: none.

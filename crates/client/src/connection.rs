@@ -1,6 +1,8 @@
 //! A TCP connection to a broker. Requests are sent in order, and the broker responds in the same
 //! order.
 
+mod dial;
+
 use std::{
     borrow::Cow,
     collections::{BTreeMap, VecDeque},
@@ -22,12 +24,10 @@ use ottla_types::{ErrorCode, Saturate};
 use ottla_wire::{Chunk, DecodeError, Frame, Reader};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, BufReader},
-    net::{
-        TcpStream,
-        tcp::{OwnedReadHalf, OwnedWriteHalf},
-    },
+    net::tcp::{OwnedReadHalf, OwnedWriteHalf},
     sync::{mpsc, oneshot},
-    time::timeout,
+    task::AbortHandle,
+    time::{Instant, timeout},
 };
 
 use crate::{ClientConfig, ClientError};
@@ -97,7 +97,11 @@ enum Completion {
 }
 
 /// A request that has been sent, and the receiver of its response.
+#[derive(Debug)]
 struct Waiter {
+    /// The time at which the request was queued, or the previous response arrived if that is later.
+    since: Instant,
+    limit: Duration,
     correlation_id: i32,
     answer: oneshot::Sender<Bytes>,
 }
@@ -111,6 +115,9 @@ type Waiters = Mutex<Option<VecDeque<Waiter>>>;
 pub struct Connection {
     outgoing: mpsc::UnboundedSender<Outgoing>,
     open: Arc<AtomicBool>,
+    waiters: Arc<Waiters>,
+    /// The tasks that own the two halves of the socket.
+    tasks: [AbortHandle; 2],
     correlation: AtomicI32,
     client_id: String,
     request_timeout: Duration,
@@ -138,7 +145,7 @@ impl Connection {
     /// - [`ClientError::Api`] or [`ClientError::Decode`] if the response is an error, or no message
     ///   of Kafka's protocol.
     pub async fn open(host: &str, port: u16, config: &ClientConfig) -> Result<Self, ClientError> {
-        let stream = timeout(config.request_timeout, TcpStream::connect((host, port)))
+        let stream = timeout(config.request_timeout, dial::connect(host, port))
             .await
             .map_err(|_| ClientError::Timeout("connection setup timed out".into()))?
             .map_err(|_| ClientError::Disconnected)?;
@@ -149,16 +156,18 @@ impl Connection {
         let (outgoing, queue) = mpsc::unbounded_channel();
         let waiters = Arc::new(Mutex::new(Some(VecDeque::new())));
         let open = Arc::new(AtomicBool::new(true));
-        tokio::spawn(write_requests(
+        let writer = tokio::spawn(write_requests(
             write,
             queue,
             Arc::clone(&waiters),
             Arc::clone(&open),
         ));
-        tokio::spawn(read_answers(read, waiters, Arc::clone(&open)));
+        let reader = tokio::spawn(read_answers(read, Arc::clone(&waiters), Arc::clone(&open)));
         let mut connection = Self {
             outgoing,
             open,
+            waiters,
+            tasks: [writer.abort_handle(), reader.abort_handle()],
             correlation: AtomicI32::new(0),
             client_id: config.client_id.clone(),
             request_timeout: config.request_timeout,
@@ -170,10 +179,29 @@ impl Connection {
     }
 
     /// Whether the connection still exists, as far as is known: a broker that has vanished is
-    /// noticed only when a request fails.
+    /// noticed only when a request fails or times out.
     #[must_use]
     pub fn is_open(&self) -> bool {
+        self.close_if_overdue();
         self.open.load(Ordering::Acquire)
+    }
+
+    /// Closes the socket, and fails all requests that wait for a response.
+    pub(crate) fn close(&self) {
+        fail(&self.waiters, &self.open);
+        self.tasks.iter().for_each(AbortHandle::abort);
+    }
+
+    /// Closes the connection if its oldest request has timed out, even if the caller has stopped
+    /// waiting. TCP takes many minutes to notice that a peer has vanished.
+    fn close_if_overdue(&self) {
+        let waiters = self.waiters.lock().unwrap_or_else(PoisonError::into_inner);
+        let oldest = waiters.as_ref().and_then(VecDeque::front);
+        let is_overdue = oldest.is_some_and(|waiter| waiter.since.elapsed() >= waiter.limit);
+        drop(waiters);
+        if is_overdue {
+            self.close();
+        }
     }
 
     /// The versions that the broker supports, ordered by the number of the API.
@@ -216,8 +244,8 @@ impl Connection {
         limit: Duration,
     ) -> Result<Reply, ClientError> {
         let version = self.version_of(Q::API_KEY)?;
-        let answer = self.send(version, request)?;
-        wait(Q::API_KEY, version, answer, limit).await
+        let answer = self.send(version, request, limit)?;
+        self.wait(Q::API_KEY, version, answer, limit).await
     }
 
     /// Like [`call`](Self::call), but at the given version, which the broker must support.
@@ -229,26 +257,50 @@ impl Connection {
         version: i16,
         request: &Q,
     ) -> Result<Reply, ClientError> {
-        let answer = self.send(version, request)?;
-        wait(Q::API_KEY, version, answer, self.request_timeout).await
+        let answer = self.send(version, request, self.request_timeout)?;
+        self.wait(Q::API_KEY, version, answer, self.request_timeout)
+            .await
     }
 
-    /// Queues `request` for sending. Pass the returned receiver to [`wait`] for the response.
+    /// Queues `request` for sending. Pass the returned receiver to [`Self::wait`] for the response.
     pub(crate) fn send<Q: Request>(
         &self,
         version: i16,
         request: &Q,
+        limit: Duration,
     ) -> Result<oneshot::Receiver<Bytes>, ClientError> {
         let (correlation_id, frame) = self.encode(version, request)?;
         let (answer, receiver) = oneshot::channel();
         self.queue(Outgoing {
             frame,
             completion: Completion::Response(Waiter {
+                since: Instant::now(),
+                limit,
                 correlation_id,
                 answer,
             }),
         })?;
         Ok(receiver)
+    }
+
+    /// Waits up to `limit` for the response to a request that [`Self::send`] has queued.
+    pub(crate) async fn wait(
+        &self,
+        api: ApiKey,
+        version: i16,
+        answer: oneshot::Receiver<Bytes>,
+        limit: Duration,
+    ) -> Result<Reply, ClientError> {
+        let Ok(frame) = timeout(limit, answer).await else {
+            self.close_if_overdue();
+            return Err(ClientError::Timeout("The request timed out.".into()));
+        };
+        let frame = frame.map_err(|_| ClientError::Disconnected)?;
+        Ok(Reply {
+            api,
+            version,
+            frame,
+        })
     }
 
     /// Queues a request to which the broker does not respond. The returned receiver is notified
@@ -323,24 +375,6 @@ impl Connection {
 /// The error code of an ApiVersions response, which is its first field at every version.
 fn first_error(reader: &mut Reader<'_>, _version: i16) -> Result<ErrorCode, DecodeError> {
     reader.i16().map(ErrorCode)
-}
-
-/// Waits up to `limit` for the response to a request that [`Connection::send`] has queued.
-pub(crate) async fn wait(
-    api: ApiKey,
-    version: i16,
-    answer: oneshot::Receiver<Bytes>,
-    limit: Duration,
-) -> Result<Reply, ClientError> {
-    let frame = timeout(limit, answer)
-        .await
-        .map_err(|_| ClientError::Timeout("The request timed out.".into()))?
-        .map_err(|_| ClientError::Disconnected)?;
-    Ok(Reply {
-        api,
-        version,
-        frame,
-    })
 }
 
 /// Writes the queued requests to the socket, until the connection ends or is dropped.
@@ -460,7 +494,12 @@ fn deliver(waiters: &Waiters, frame: Bytes) -> bool {
         .lock()
         .unwrap_or_else(PoisonError::into_inner)
         .as_mut()
-        .and_then(VecDeque::pop_front);
+        .and_then(|queue| {
+            if let Some(next) = queue.get_mut(1) {
+                next.since = Instant::now();
+            }
+            queue.pop_front()
+        });
     let Some(waiter) = waiter else { return false };
     let Some(id) = frame.first_chunk().copied().map(i32::from_be_bytes) else {
         return false;

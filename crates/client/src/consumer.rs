@@ -314,10 +314,22 @@ impl Consumer {
     pub async fn close(mut self) {
         if self.config.auto_commit.is_some() && self.group.is_some() {
             // If the commit fails, the next owners of the partitions start at the commit before.
-            drop(self.commit().await);
+            self.auto_commit().await;
         }
         if let Some(group) = &mut self.group {
             group.leave().await;
+        }
+    }
+
+    /// Commits the positions, and reports a failure as a warning.
+    async fn auto_commit(&mut self) {
+        if let Err(error) = self.commit().await {
+            self.cluster.config().warn(
+                "org.apache.kafka.clients.consumer.internals.ConsumerCoordinator",
+                format_args!(
+                    "Auto-commit of offsets failed, so records may be read again: {error}"
+                ),
+            );
         }
     }
 
@@ -420,7 +432,7 @@ impl Consumer {
         if group.must_rejoin(&topics) {
             if self.config.auto_commit.is_some() && group.is_member() {
                 // The commit fails if the group has already given the partitions to others.
-                drop(self.commit().await);
+                self.auto_commit().await;
             }
             let Some(group) = &mut self.group else {
                 return Ok(());
@@ -462,7 +474,7 @@ impl Consumer {
         if joined && self.commit_due.is_some_and(|due| due <= Instant::now()) {
             self.commit_due = Some(Instant::now() + interval);
             // If this commit fails, the next one covers the same records.
-            drop(self.commit().await);
+            self.auto_commit().await;
         }
     }
 
@@ -537,7 +549,7 @@ impl Consumer {
     /// After an error that may pass, waits for a moment and has the metadata requested again.
     /// Returns the other errors.
     async fn pause(&mut self, error: ClientError, deadline: Instant) -> Result<(), ClientError> {
-        if !error.is_retriable() && !matches!(error, ClientError::Timeout(_)) {
+        if !error.is_transient() {
             return Err(error);
         }
         self.metadata_due = Some(Instant::now());

@@ -103,6 +103,11 @@ impl ClientError {
         }
     }
 
+    /// Whether a single request that failed with this error may succeed on another attempt.
+    pub(crate) fn is_transient(&self) -> bool {
+        self.is_retriable() || matches!(self, Self::Timeout(_))
+    }
+
     /// Full name of the exception class that Apache's clients raise in this case.
     #[must_use]
     pub fn exception(&self) -> String {

@@ -5,7 +5,7 @@ use std::{
     io::{Read, Write},
     net::{TcpListener, TcpStream},
     sync::{
-        Arc,
+        Arc, Mutex,
         atomic::{AtomicUsize, Ordering},
     },
     thread,
@@ -19,8 +19,8 @@ use ottla_client::{
 use ottla_protocol::{
     ApiKey, Records, encode_response,
     messages::{
-        ApiVersionsResponse, FetchResponse, FindCoordinatorResponse, ListOffsetsResponse,
-        MetadataResponse, ProduceResponse,
+        ApiVersionsResponse, FetchRequest, FetchResponse, FindCoordinatorResponse,
+        ListOffsetsResponse, MetadataRequest, MetadataResponse, ProduceResponse,
         api_versions_response::ApiVersion,
         fetch_response::{FetchableTopicResponse, PartitionData},
         find_coordinator_response::Coordinator,
@@ -59,6 +59,16 @@ struct FakeBroker {
     fetches: AtomicUsize,
     /// The broker that the first fetch is sent to, instead of getting a record.
     preferred_replica: Option<i32>,
+    /// Whether broker 0 leads all partitions.
+    leads_all: bool,
+    /// A partition that may not be read.
+    forbidden: Option<i32>,
+    /// The partition that each fetch asked for first.
+    first_asked: Mutex<Vec<i32>>,
+    /// Whether a fetch returns only partition 0, as if that had used up `fetch.max.bytes`.
+    truncates_fetches: bool,
+    ignores_metadata: bool,
+    metadata_requested: tokio::sync::Notify,
 }
 
 impl FakeBroker {
@@ -81,13 +91,20 @@ impl FakeBroker {
         while client.read_exact(&mut len).is_ok() {
             let mut frame = vec![0; usize::try_from(u32::from_be_bytes(len)).expect("a length")];
             client.read_exact(&mut frame).expect("a frame");
-            let (header, _) = parse_request(&frame).expect("a request");
+            let (header, mut body) = parse_request(&frame).expect("a request");
             let (version, id) = (header.request_api_version, header.correlation_id);
             let answer = match ApiKey(header.request_api_key) {
                 ApiKey::API_VERSIONS => encode_response(version, id, &versions()),
-                ApiKey::METADATA => encode_response(version, id, &self.metadata()),
+                ApiKey::METADATA if self.ignores_metadata => continue,
+                ApiKey::METADATA => {
+                    self.metadata_requested.notify_waiters();
+                    encode_response(version, id, &self.metadata())
+                }
                 ApiKey::PRODUCE => encode_response(version, id, &self.produced()),
                 ApiKey::FETCH => {
+                    let request = FetchRequest::decode(&mut body, version).unwrap();
+                    let first = request.topics.first().unwrap().partitions.first().unwrap();
+                    self.first_asked.lock().unwrap().push(first.partition);
                     let is_first = self.fetches.fetch_add(1, Ordering::AcqRel) == 0;
                     let preferred = self.preferred_replica.filter(|_| is_first);
                     encode_response(version, id, &self.fetched(preferred))
@@ -115,7 +132,7 @@ impl FakeBroker {
         };
         let partition = |(index, _): (i32, &u16)| MetadataResponsePartition {
             partition_index: index,
-            leader_id: index,
+            leader_id: if self.leads_all { 0 } else { index },
             ..MetadataResponsePartition::default()
         };
         MetadataResponse {
@@ -150,7 +167,14 @@ impl FakeBroker {
         let batch = Records::View(&batch.build().unwrap()).into_owned();
         let partition = |(partition_index, _): (i32, &u16)| PartitionData {
             partition_index,
-            records: preferred_replica.is_none().then(|| batch.clone()),
+            error_code: if self.forbidden == Some(partition_index) {
+                ErrorCode::TOPIC_AUTHORIZATION_FAILED
+            } else {
+                ErrorCode::NONE
+            },
+            records: (preferred_replica.is_none()
+                && (partition_index == 0 || !self.truncates_fetches))
+                .then(|| batch.clone()),
             preferred_read_replica: preferred_replica.unwrap_or(-1),
             ..PartitionData::default()
         };
@@ -381,4 +405,95 @@ async fn a_consumer_goes_on_asking_for_a_coordinator_past_its_poll_interval() {
         let polled = consumer.poll(Duration::from_millis(20)).await;
         assert!(polled.unwrap().is_empty());
     }
+}
+
+/// Starts `broker` as the leader of two partitions.
+fn sole_leader(broker: FakeBroker) -> (Arc<FakeBroker>, ClientConfig) {
+    let (listener, port) = listen();
+    let broker = FakeBroker {
+        ports: vec![port; 2],
+        leads_all: true,
+        ..broker
+    };
+    (
+        broker.start(listener),
+        ClientConfig::new(&format!("127.0.0.1:{port}")).unwrap(),
+    )
+}
+
+fn consumer_of_both(client: ClientConfig) -> Consumer {
+    let config = ConsumerConfig {
+        auto_offset_reset: AutoOffsetReset::Earliest,
+        ..ConsumerConfig::default()
+    };
+    let mut consumer = Consumer::new(client, config);
+    consumer.assign([0, 1].map(|index| TopicPartition::new(TOPIC, index)));
+    consumer
+}
+
+#[tokio::test]
+async fn records_are_returned_before_the_error_of_a_later_partition() {
+    let (_, client) = sole_leader(FakeBroker {
+        forbidden: Some(1),
+        ..FakeBroker::default()
+    });
+    let mut consumer = consumer_of_both(client);
+    let limit = Duration::from_secs(20);
+    assert_eq!(consumer.poll(limit).await.unwrap().len(), 1);
+    let error = consumer.poll(limit).await.unwrap_err();
+    assert_eq!(error.code(), Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED));
+}
+
+#[tokio::test]
+async fn a_partition_that_returned_records_is_fetched_last() {
+    let (broker, client) = sole_leader(FakeBroker {
+        truncates_fetches: true,
+        ..FakeBroker::default()
+    });
+    let mut consumer = consumer_of_both(client);
+    while broker.fetches.load(Ordering::Acquire) < 2 {
+        consumer.poll(Duration::from_millis(20)).await.unwrap();
+    }
+    assert!(broker.first_asked.lock().unwrap().starts_with(&[0, 1]));
+}
+
+#[tokio::test]
+async fn a_connection_is_replaced_after_a_timeout() {
+    let (_, client) = sole_leader(FakeBroker {
+        ignores_metadata: true,
+        ..FakeBroker::default()
+    });
+    let cluster = Cluster::new(client);
+    let connection = cluster.node(-1).await.unwrap();
+    let request = MetadataRequest::default();
+    let result = connection
+        .call_within(&request, Duration::from_millis(20))
+        .await;
+    assert!(matches!(result, Err(ClientError::Timeout(_))));
+    // Lets the writer task run, in case the limit passed before it did.
+    tokio::task::yield_now().await;
+    assert!(!connection.is_open());
+    assert!(cluster.node(-1).await.unwrap().is_open());
+}
+
+#[tokio::test]
+async fn a_producer_refreshes_old_metadata() {
+    let (broker, mut client) = sole_leader(FakeBroker::default());
+    client.metadata_max_age = Duration::ZERO;
+    let config = ProducerConfig {
+        idempotent: false,
+        ..ProducerConfig::default()
+    };
+    let producer = Producer::new(client, config);
+    let record = ProduceRecord {
+        topic: TOPIC,
+        ..ProduceRecord::default()
+    };
+    producer.send(&record).await.unwrap().wait().await.unwrap();
+    let refresh = broker.metadata_requested.notified();
+    assert!(
+        tokio::time::timeout(Duration::from_secs(20), refresh)
+            .await
+            .is_ok()
+    );
 }

@@ -53,6 +53,12 @@ pub(super) struct Fetcher {
     stale: bool,
     /// After an error, no request is sent before this time.
     resume_at: Option<Instant>,
+    /// The turn in which each partition last returned records. Requests are ordered by it, so that
+    /// no partition can use up `fetch.max.bytes` every time.
+    served: BTreeMap<TopicPartition, u64>,
+    turn: u64,
+    /// The error of a partition at an offset, held back until the records before it are returned.
+    deferred: Option<(TopicPartition, i64, ClientError)>,
 }
 
 impl std::fmt::Debug for Answer {
@@ -71,6 +77,9 @@ impl Fetcher {
             followers: BTreeMap::new(),
             stale: false,
             resume_at: None,
+            served: BTreeMap::new(),
+            turn: 0,
+            deferred: None,
         }
     }
 
@@ -85,6 +94,11 @@ impl Fetcher {
         positions: &mut Positions,
         deadline: Instant,
     ) -> Result<Vec<PartitionBatches>, ClientError> {
+        if let Some((partition, offset, error)) = self.deferred.take()
+            && is_at(positions.get(&partition), offset)
+        {
+            return Err(error);
+        }
         self.send(positions);
         if self.in_flight.is_empty() {
             let soon = Instant::now() + self.cluster.config().retry_backoff;
@@ -132,7 +146,12 @@ impl Fetcher {
                 asked.push((partition.clone(), id, place.offset));
             }
         }
-        for (broker, asked) in by_broker {
+        if self.served.len() > positions.len() {
+            self.served
+                .retain(|partition, _| positions.contains_key(partition));
+        }
+        for (broker, mut asked) in by_broker {
+            asked.sort_by_cached_key(|(partition, ..)| self.served.get(partition).copied());
             self.busy.insert(broker);
             let cluster = Arc::clone(&self.cluster);
             let config = self.config.clone();
@@ -182,11 +201,23 @@ impl Fetcher {
                         && (*topic.topic == *partition.topic
                             || (!id.is_zero() && *id == topic.topic_id))
                 });
-                if let Some((partition, _, offset)) = asked
-                    && is_at(positions.get(partition), *offset)
-                    && let Some(batches) = self.taken(reply, partition, *offset, data, positions)?
-                {
-                    fetched.push(batches);
+                let asked =
+                    asked.filter(|(partition, _, offset)| is_at(positions.get(partition), *offset));
+                let Some((partition, _, offset)) = asked else {
+                    continue;
+                };
+                match self.taken(reply, partition, *offset, data, positions) {
+                    Ok(None) => {}
+                    Ok(Some(batches)) => {
+                        self.turn += 1;
+                        self.served.insert(partition.clone(), self.turn);
+                        fetched.push(batches);
+                    }
+                    Err(error) if fetched.is_empty() => return Err(error),
+                    Err(error) => {
+                        self.deferred = Some((partition.clone(), *offset, error));
+                        return Ok(fetched);
+                    }
                 }
             }
         }

@@ -209,7 +209,7 @@ impl Group {
         loop {
             let coordinator = self.coordinator(deadline).await?;
             match self.commit_to(&coordinator, offsets).await {
-                Err(error) if error.is_retriable() && Instant::now() < deadline => {
+                Err(error) if error.is_transient() && Instant::now() < deadline => {
                     self.forget_coordinator(&error);
                     sleep(self.cluster.config().retry_backoff).await;
                 }
@@ -438,7 +438,7 @@ async fn find_coordinator(
     loop {
         let connection = cluster.any(deadline, "findCoordinator").await?;
         match find_by(cluster, &connection, group).await {
-            Err(error) if error.is_retriable() && Instant::now() < deadline => {
+            Err(error) if error.is_transient() && Instant::now() < deadline => {
                 sleep(cluster.config().retry_backoff).await;
             }
             result => return result,
@@ -480,7 +480,11 @@ struct Heartbeat {
 
 impl Heartbeat {
     async fn run(mut self) {
-        let period = self.config.heartbeat_interval;
+        // A timer with a period of zero panics.
+        let period = self
+            .config
+            .heartbeat_interval
+            .max(std::time::Duration::from_millis(1));
         let mut ticks = interval_at(Instant::now() + period, period);
         loop {
             ticks.tick().await;

@@ -84,6 +84,10 @@ struct Partition {
     leader: Option<i32>,
     queue: VecDeque<PendingBatch>,
     in_flight: usize,
+    /// The producer id that the sequence numbers belong to. It changes only after a gap.
+    identity: Option<Identity>,
+    /// Whether a batch has failed, so that its sequence numbers may be missing from the log.
+    has_gap: bool,
     next_sequence: i32,
     /// After an error, the time of the next attempt. Until a batch is written, only one is sent at
     /// a time.
@@ -203,18 +207,11 @@ impl Accumulator {
             })
     }
 
-    /// Sets a new producer id, with which sequence numbers start at 0 again. No request may be in
-    /// flight.
+    /// Sets the producer id for partitions that have none yet, or have a gap.
     pub(super) fn set_identity(&self, identity: Identity) {
         let mut state = self.lock();
         state.identity = Some(identity);
         state.renumber = false;
-        for partition in state.partitions_mut() {
-            partition.next_sequence = 0;
-            for batch in &mut partition.queue {
-                batch.sequence = None;
-            }
-        }
     }
 
     /// Takes out the batches to send now.
@@ -302,6 +299,7 @@ impl Accumulator {
         state.renumber |= gap && self.config.idempotent;
         if let Some(partition) = state.partition_mut(topic, partition) {
             partition.in_flight = partition.in_flight.saturating_sub(1);
+            partition.has_gap |= gap && self.config.idempotent;
             if partition.in_flight == 0 && !gap {
                 partition.retry_at = None;
             }
@@ -357,6 +355,7 @@ impl Accumulator {
                     let Some(batch) = partition.queue.pop_front() else {
                         break;
                     };
+                    partition.has_gap |= batch.sequence.is_some();
                     state.renumber |= batch.sequence.is_some() && self.config.idempotent;
                     state.memory = state.memory.saturating_sub(batch.memory);
                     expired.push((Arc::clone(name), index, batch));
@@ -373,12 +372,6 @@ impl State {
             .values()
             .flat_map(|topic| &topic.partitions)
             .all(|partition| partition.queue.is_empty() && partition.in_flight == 0)
-    }
-
-    fn partitions_mut(&mut self) -> impl Iterator<Item = &mut Partition> {
-        self.topics
-            .values_mut()
-            .flat_map(|topic| &mut topic.partitions)
     }
 
     fn partition_mut(&mut self, topic: &str, index: i32) -> Option<&mut Partition> {
@@ -473,7 +466,7 @@ impl Partition {
     /// first.
     fn ready_at(&self, config: &ProducerConfig, hurry: bool, now: Instant) -> Option<Instant> {
         let first = self.queue.front()?;
-        if self.retry_at.is_some() && self.in_flight > 0 {
+        if (self.retry_at.is_some() || self.has_gap) && self.in_flight > 0 {
             return None;
         }
         if let Some(at) = self.retry_at
@@ -491,11 +484,31 @@ impl Partition {
         Some(first.created + config.linger)
     }
 
+    /// Restarts the sequence numbers under `identity` if that is necessary and safe.
+    ///
+    /// A batch whose response was lost may be in the log. It keeps its producer id and sequence
+    /// number until the broker accepts or refuses it, or else it could be written twice.
+    fn update_identity(&mut self, identity: Option<Identity>) {
+        let is_unwritten = |batch: &PendingBatch| batch.sequence.is_none() || batch.out_of_sequence;
+        let restarts = self.has_gap && self.queue.front().is_some_and(is_unwritten);
+        if self.identity.is_none() || restarts {
+            self.identity = identity;
+            self.has_gap = false;
+            self.next_sequence = 0;
+            for batch in &mut self.queue {
+                batch.sequence = None;
+            }
+        }
+    }
+
     fn take(
         &mut self,
         config: &ProducerConfig,
         identity: Option<Identity>,
     ) -> Option<(PendingBatch, Bytes)> {
+        if config.idempotent {
+            self.update_identity(identity);
+        }
         let mut batch = self.queue.pop_front()?;
         if config.idempotent && batch.sequence.is_none() {
             batch.sequence = Some(self.next_sequence);
@@ -503,7 +516,7 @@ impl Partition {
             self.next_sequence = advance(self.next_sequence, count);
         }
         batch.attempts = batch.attempts.saturating_add(1);
-        match batch.bytes(identity.filter(|_| config.idempotent)) {
+        match batch.bytes(self.identity) {
             Ok(bytes) => {
                 self.in_flight = self.in_flight.saturating_add(1);
                 Some((batch, bytes))
@@ -513,5 +526,81 @@ impl Partition {
                 None
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_records::BatchView;
+    use ottla_types::{ProducerEpoch, ProducerId};
+
+    use super::*;
+    use crate::PartitionMetadata;
+
+    fn next(accumulator: &Accumulator) -> Drained {
+        let batches = accumulator.drain(Instant::now()).by_leader;
+        accumulator.landed(0);
+        batches.into_values().flatten().next().expect("a batch")
+    }
+
+    fn send(accumulator: &Accumulator, partition: i32) -> Drained {
+        accumulator
+            .append("t", Some(partition), &RecordDraft::default())
+            .expect("fits");
+        next(accumulator)
+    }
+
+    fn retry(accumulator: &Accumulator, sent: Drained) {
+        accumulator.requeue("t", sent.partition, [sent.batch], Duration::ZERO, false);
+    }
+
+    fn id_and_sequence(sent: &Drained) -> (i64, i32) {
+        let (batch, _) = BatchView::parse(&sent.bytes).expect("valid");
+        (batch.producer_id().0, batch.base_sequence())
+    }
+
+    /// A batch of partition 0 has failed, and the response to a later one of `partition` was lost.
+    fn after_failure(partition: i32) -> Accumulator {
+        let accumulator = Accumulator::new(&ProducerConfig::default());
+        let metadata = |index| PartitionMetadata {
+            index,
+            error: ErrorCode::NONE,
+            leader: 0,
+            leader_epoch: 0,
+            replicas: vec![0],
+            isr: vec![0],
+        };
+        let topic = TopicMetadata {
+            error: ErrorCode::NONE,
+            id: Uuid::ZERO,
+            is_internal: false,
+            partitions: vec![metadata(0), metadata(1)],
+        };
+        accumulator.learn("t", &topic);
+        accumulator.set_flushing(true);
+        accumulator.set_identity((ProducerId(1), ProducerEpoch(0)));
+        let (failed, lost) = (send(&accumulator, 0), send(&accumulator, partition));
+        accumulator.release("t", 0, &failed.batch, true);
+        retry(&accumulator, lost);
+        assert!(accumulator.drain(Instant::now()).needs_identity);
+        accumulator.set_identity((ProducerId(2), ProducerEpoch(0)));
+        accumulator
+    }
+
+    #[test]
+    fn a_failure_does_not_renumber_other_partitions() {
+        let accumulator = after_failure(1);
+        assert_eq!(id_and_sequence(&next(&accumulator)), (1, 0));
+        assert_eq!(id_and_sequence(&send(&accumulator, 0)), (2, 0));
+    }
+
+    #[test]
+    fn a_batch_after_a_gap_is_renumbered_only_when_the_broker_refuses_it() {
+        let accumulator = after_failure(0);
+        let mut sent = next(&accumulator);
+        assert_eq!(id_and_sequence(&sent), (1, 1));
+        sent.batch.out_of_sequence = true;
+        retry(&accumulator, sent);
+        assert_eq!(id_and_sequence(&next(&accumulator)), (2, 0));
     }
 }

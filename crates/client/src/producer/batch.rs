@@ -38,6 +38,8 @@ pub(super) struct PendingBatch {
     pub(super) created: Instant,
     pub(super) attempts: u32,
     pub(super) sequence: Option<i32>,
+    /// Whether the last attempt was refused for its sequence number, so the batch is not in the log.
+    pub(super) out_of_sequence: bool,
     outcome: Arc<Outcome>,
     /// Index of the first record in the original batch, if this is a part of one that was split;
     /// else 0.
@@ -56,6 +58,7 @@ impl PendingBatch {
             created: now,
             attempts: 0,
             sequence: None,
+            out_of_sequence: false,
             outcome,
             first_index: 0,
         }
@@ -169,6 +172,7 @@ impl PendingBatch {
             created: self.created,
             attempts: self.attempts,
             sequence: None,
+            out_of_sequence: false,
             outcome: Arc::clone(&self.outcome),
             first_index: self.first_index,
         });

@@ -14,20 +14,34 @@ use ottla_protocol::{
 use ottla_types::{ErrorCode, ProducerEpoch, ProducerId, Saturate};
 use tokio::{
     sync::oneshot,
-    time::{Instant, sleep_until, timeout},
+    time::{Instant, sleep, sleep_until, timeout},
 };
 
 use super::{Acks, Shared, accumulator::Drained};
-use crate::{
-    ClientError, Connection,
-    cluster::Topics,
-    connection::{Reply, wait},
-};
+use crate::{ClientError, Connection, cluster::Topics, connection::Reply};
 
 const LOGGER: &str = "org.apache.kafka.clients.producer.internals.Sender";
 
 /// Sends batches until the producer is closed and all of them are done.
 pub(super) async fn run(shared: Arc<Shared>) {
+    tokio::select! {
+        () = send_batches(Arc::clone(&shared)) => {}
+        () = refresh_periodically(&shared) => {}
+    }
+}
+
+/// Refreshes the metadata every `metadata.max.age.ms`, to discover new partitions.
+async fn refresh_periodically(shared: &Shared) {
+    let config = shared.cluster.config();
+    loop {
+        sleep(config.metadata_max_age.max(config.retry_backoff)).await;
+        while !refresh_metadata(shared).await {
+            sleep(config.reconnect_backoff_max).await;
+        }
+    }
+}
+
+async fn send_batches(shared: Arc<Shared>) {
     loop {
         give_up_expired(&shared);
         let drain = shared.accumulator.drain(Instant::now());
@@ -117,19 +131,29 @@ async fn init_producer_id(
 
 /// Looks up the leaders of all partitions, then waits for a moment if some are still unknown.
 async fn refresh_leaders(shared: &Shared) {
-    let config = shared.cluster.config();
+    refresh_metadata(shared).await;
+    if shared.accumulator.has_stale() {
+        sleep(shared.cluster.config().retry_backoff).await;
+    }
+}
+
+/// Requests the metadata of the topics in use. Returns whether that succeeded.
+async fn refresh_metadata(shared: &Shared) -> bool {
     let topics = shared.accumulator.topics();
-    let deadline = Instant::now() + config.request_timeout;
-    let refresh = shared
+    if topics.is_empty() {
+        return true;
+    }
+    let deadline = Instant::now() + shared.cluster.config().request_timeout;
+    let refreshed = shared
         .cluster
-        .refresh(Topics::Named(&topics), false, deadline);
-    if let Ok(Ok(metadata)) = timeout(config.request_timeout, refresh).await {
-        shared.accumulator.refresh(&metadata);
+        .refresh(Topics::Named(&topics), false, deadline)
+        .await;
+    match &refreshed {
+        Ok(metadata) => shared.accumulator.refresh(metadata),
+        Err(error) if error.is_transient() => {}
+        Err(error) => report(shared, error),
     }
-    if !shared.accumulator.has_stale() {
-        return;
-    }
-    sleep_until(Instant::now() + config.retry_backoff).await;
+    refreshed.is_ok()
 }
 
 /// Sends one request with `batches`. If `leader` is not connected, connects to it in a task, so
@@ -165,14 +189,22 @@ fn send(shared: &Arc<Shared>, leader: i32, connection: Arc<Connection>, batches:
         Ok(Started::Awaited(version, answer)) => {
             tokio::spawn(async move {
                 let limit = shared.cluster.config().request_timeout;
-                let reply = wait(ApiKey::PRODUCE, version, answer, limit).await;
+                let reply = connection
+                    .wait(ApiKey::PRODUCE, version, answer, limit)
+                    .await;
                 let correlation = connection.last_correlation();
                 settle(&shared, leader, batches, reply, correlation);
             });
         }
         Ok(Started::Unanswered(written)) => {
             tokio::spawn(async move {
-                let result = written.await.map_err(|_| ClientError::Disconnected);
+                let limit = shared.cluster.config().request_timeout;
+                let result = if matches!(timeout(limit, written).await, Ok(Ok(()))) {
+                    Ok(())
+                } else {
+                    connection.close();
+                    Err(ClientError::Disconnected)
+                };
                 forget(&shared, leader, batches, result);
             });
         }
@@ -249,7 +281,7 @@ fn start(
         let written = connection.send_unanswered(version, &request)?;
         return Ok(Started::Unanswered(written));
     }
-    let answer = connection.send(version, &request)?;
+    let answer = connection.send(version, &request, shared.cluster.config().request_timeout)?;
     Ok(Started::Awaited(version, answer))
 }
 
@@ -345,6 +377,7 @@ fn failed(shared: &Shared, drained: Drained, error: &ClientError, correlation: i
                 "Got error produce response with correlation id {correlation} on topic-partition {topic}-{partition}, retrying ({left} attempts left). Error: {what}"
             ),
         );
+        batch.out_of_sequence = error.code() == Some(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
         let refresh = error.code().is_none_or(ErrorCode::needs_metadata_refresh);
         shared
             .accumulator
@@ -356,8 +389,7 @@ fn failed(shared: &Shared, drained: Drained, error: &ClientError, correlation: i
 }
 
 fn can_retry(shared: &Shared, attempts: u32, created: Instant, error: &ClientError) -> bool {
-    let may_pass = error.is_retriable()
-        || matches!(error, ClientError::Timeout(_))
+    let may_pass = error.is_transient()
         || (shared.config.idempotent
             && error.code() == Some(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER));
     may_pass

@@ -78,7 +78,7 @@ pub(super) async fn run(mut plan: Plan) -> Result<Joined, ClientError> {
             }
             Some(ErrorCode::REBALANCE_IN_PROGRESS) => continue,
             Some(code) if code.is_retriable() || is_coordinator_lost(code) => {}
-            None if error.is_retriable() || matches!(error, ClientError::Timeout(_)) => {}
+            None if error.is_transient() => {}
             _ => return Err(error),
         }
         sleep(backoff).await;
