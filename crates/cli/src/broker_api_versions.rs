@@ -10,7 +10,6 @@ use crate::{
     Io, Sink,
     exception::Exception,
     io::lossy,
-    log::notices,
     options::{HELP, Opt, Parsed, Usage, VERSION, text},
     properties::{self, Number, Typed},
     runtime,
@@ -98,9 +97,13 @@ fn print(parsed: &Parsed, io: &Io) -> Result<(), Exception> {
     if is_hopeless {
         properties.set(timeout, "0");
     }
-    let role = "LegacyAdminClient clientId=admin-1".to_owned();
-    let config =
-        properties::client_config(&properties, bootstrap, role, "admin-1", notices(&io.err))?;
+    let config = properties::admin_config(
+        &properties,
+        bootstrap,
+        "LegacyAdminClient",
+        "admin-1",
+        &io.err,
+    )?;
     let nodes: Vec<_> = config
         .bootstrap
         .iter()

@@ -1,18 +1,25 @@
 //! Properties of a client, from files and the command line, as typed values.
 
+pub(crate) mod support;
+
 use std::{fs, time::Duration};
 
 use ottla_client::{ClientConfig, Notices};
 use ottla_config::Properties;
 use ottla_types::Saturate;
 
-use crate::exception::Exception;
+use crate::{Sink, exception::Exception, log::notices};
 
 /// Reads the properties of a client or server, with `config.providers` resolved and values trimmed.
 pub(crate) fn load(path: &str) -> Result<Properties, Exception> {
+    resolve(load_verbatim(path)?)
+}
+
+/// Resolves the references to `config.providers`, and trims the values.
+pub(crate) fn resolve(properties: Properties) -> Result<Properties, Exception> {
     let variables = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    Ok(load_verbatim(path)?.resolve(&variables.collect::<Vec<_>>())?)
+    Ok(properties.resolve(&variables.collect::<Vec<_>>())?)
 }
 
 /// Reads properties whose trailing blanks matter, such as the separators of a formatter.
@@ -147,14 +154,36 @@ impl From<Unusable> for Exception {
     }
 }
 
+/// The settings of an admin client, which log lines call `name`.
+pub(crate) fn admin_config(
+    properties: &Properties,
+    bootstrap: &str,
+    name: &str,
+    default_id: &str,
+    err: &Sink,
+) -> Result<ClientConfig, Unusable> {
+    support::check(support::Client::Admin, properties, err).map_err(Unusable::Setting)?;
+    let client_id = properties.get("client.id").unwrap_or(default_id);
+    let role = format!("{name} clientId={client_id}");
+    client_config(properties, bootstrap, role, client_id, err)
+}
+
 /// The settings that all kinds of clients have in common.
 pub(crate) fn client_config(
     properties: &Properties,
     bootstrap: &str,
     role: String,
     client_id: &str,
-    notices: Notices,
+    err: &Sink,
 ) -> Result<ClientConfig, Unusable> {
+    support::check_override(
+        properties,
+        "bootstrap.servers",
+        "bootstrap-server",
+        bootstrap,
+        err,
+    );
+    let notices = notices(err);
     let list = bootstrap_list(bootstrap, &notices).map_err(Unusable::Setting)?;
     check_protocol(properties).map_err(Unusable::Setting)?;
     let times = times(properties).map_err(Unusable::Setting)?;

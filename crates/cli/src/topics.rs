@@ -13,7 +13,7 @@ use crate::{
     Io,
     exception::Exception,
     io::lossy,
-    log::{Level, log, notices},
+    log::{Level, log},
     options::{ParseError, Parsed},
     properties::{self, Unusable},
     runtime,
@@ -66,14 +66,17 @@ fn connect(parsed: &Parsed, io: &Io) -> Result<ottla_client::ClientConfig, Excep
         Some(path) => properties::load(path)?,
         None => Properties::default(),
     };
-    let client_id = properties.get("client.id").unwrap_or("adminclient-1");
-    let role = format!("AdminClient clientId={client_id}");
-    let notices = notices(&io.err);
     let failed = || Exception::kafka("Failed to create new KafkaAdminClient");
     if bootstrap.trim().is_empty() {
         return Err(failed());
     }
-    match properties::client_config(&properties, bootstrap, role, client_id, notices) {
+    match properties::admin_config(
+        &properties,
+        bootstrap,
+        "AdminClient",
+        "adminclient-1",
+        &io.err,
+    ) {
         Err(Unusable::Addresses(_)) => Err(failed()),
         config => Ok(config?),
     }

@@ -13,9 +13,11 @@ use super::options::USAGE;
 use crate::{
     Sink,
     exception::Exception,
-    log::notices,
     options::{ParseError, Parsed},
-    properties::{Number, Typed, Unusable, client_config, invalid, load, pairs},
+    properties::{
+        Number, Typed, Unusable, client_config, invalid, load, pairs, resolve,
+        support::{self, Client},
+    },
 };
 
 /// Where one partition is started.
@@ -50,11 +52,17 @@ impl Settings {
             .and_then(|millis| u64::try_from(millis).ok())
             .map(Duration::from_millis);
         let properties = properties(parsed, err)?;
-        let bootstrap = properties.get("bootstrap.servers").unwrap_or_default();
+        support::check(Client::Consumer, &properties, err)
+            .map_err(|exception| super::unknown_error(err, &exception))?;
+        let bootstrap = parsed
+            .value("bootstrap-server")
+            .map_err(|error| uncaught(err, &conversion(&error)))?
+            .or_else(|| properties.get("bootstrap.servers"))
+            .unwrap_or_default();
         let client_id = properties.get("client.id").unwrap_or_default();
         let group = properties.get("group.id").unwrap_or_default();
         let role = format!("Consumer clientId={client_id}, groupId={group}");
-        let client = match client_config(&properties, bootstrap, role, client_id, notices(err)) {
+        let client = match client_config(&properties, bootstrap, role, client_id, err) {
             Err(Unusable::Addresses(_)) => {
                 Err(Exception::kafka("Failed to construct kafka consumer"))
             }
@@ -155,22 +163,22 @@ fn properties(parsed: &Parsed, err: &Sink) -> Result<Properties, i32> {
     for (key, value) in given.iter() {
         properties.set(key, value);
     }
+    let mut properties = resolve(properties).map_err(fail)?;
+    let given_group = given
+        .get("group.id")
+        .and_then(|_| properties.get("group.id"))
+        .map(str::to_owned);
     set_reset(parsed, &mut properties, err)?;
-    for (option, key) in [
-        ("bootstrap-server", "bootstrap.servers"),
-        ("isolation-level", "isolation.level"),
-    ] {
-        if let Some(value) = parsed
-            .value(option)
-            .map_err(|error| fail(conversion(&error)))?
-        {
-            properties.set(key, value);
-        }
+    let isolation = parsed
+        .value("isolation-level")
+        .map_err(|error| fail(conversion(&error)))?;
+    if let Some(level) = isolation.filter(|_| parsed.has("isolation-level")) {
+        properties.set("isolation.level", level);
     }
     let option_group = parsed
         .value("group")
         .map_err(|error| fail(conversion(&error)))?;
-    let groups = [option_group, given.get("group.id"), file_group.as_deref()];
+    let groups = [option_group, given_group.as_deref(), file_group.as_deref()];
     set_group(groups, &mut properties, err)?;
     if properties.get("client.id").is_none() {
         properties.set("client.id", "console-consumer");
@@ -291,6 +299,9 @@ fn reset(text: &str) -> Result<AutoOffsetReset, Exception> {
         "earliest" => Ok(AutoOffsetReset::Earliest),
         "latest" => Ok(AutoOffsetReset::Latest),
         "none" => Ok(AutoOffsetReset::None),
+        _ if text.starts_with("by_duration:") => Err(Exception::config(
+            "auto.offset.reset=by_duration is not supported. Use earliest, latest or none.",
+        )),
         _ => Err(invalid(
             "auto.offset.reset",
             text,
@@ -298,5 +309,43 @@ fn reset(text: &str) -> Result<AutoOffsetReset, Exception> {
                 "Invalid value `{text}` for configuration auto.offset.reset. The value must be either 'earliest', 'latest', 'none' or of the format 'by_duration:<PnDTnHnMn.nS.>'."
             ),
         )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Io;
+
+    fn settings(options: &str, err: &Sink) -> Result<Settings, i32> {
+        let line = format!("--bootstrap-server 127.0.0.1:1 --group g {options}");
+        let arguments: Vec<_> = line.split_whitespace().map(String::from).collect();
+        Settings::of(&USAGE.parse(&arguments).expect("valid"), err)
+    }
+
+    #[test]
+    fn every_consumer_property_is_read_or_reported() {
+        support::tests::assert_no_key_is_dropped(|property, err| {
+            let settings = settings(&format!("--command-property {property}"), err);
+            format!("{:?}", settings.map(|it| (it.consumer_config(), it.client)))
+        });
+    }
+
+    #[test]
+    fn a_property_overrides_the_default_of_an_option_but_not_its_value() {
+        let (io, _) = Io::captured(b"");
+        let isolation = |option| {
+            let options = format!("--command-property isolation.level=read_committed {option}");
+            settings(&options, &io.err)
+                .expect("valid")
+                .consumer_config()
+                .expect("valid")
+                .isolation
+        };
+        assert_eq!(isolation(""), Isolation::ReadCommitted);
+        assert_eq!(
+            isolation("--isolation-level read_uncommitted"),
+            Isolation::ReadUncommitted
+        );
     }
 }

@@ -11,9 +11,11 @@ use super::Mistake;
 use crate::{
     Sink,
     exception::Exception,
-    log::notices,
     options::Parsed,
-    properties::{Number, Typed, Unusable, client_config, load, pairs},
+    properties::{
+        Number, Typed, Unusable, client_config, load, pairs, resolve,
+        support::{self, Client},
+    },
 };
 
 pub(super) struct Settings {
@@ -25,13 +27,12 @@ pub(super) struct Settings {
 
 /// Options that set a property. A given option takes precedence over the property, and its default holds if
 /// the property is not set.
-const OPTIONS: [(&str, &str, bool); 11] = [
+const OPTIONS: [(&str, &str, bool); 10] = [
     ("timeout", "linger.ms", true),
     ("request-required-acks", "acks", false),
     ("request-timeout-ms", "request.timeout.ms", true),
     ("message-send-max-retries", "retries", true),
     ("retry-backoff-ms", "retry.backoff.ms", true),
-    ("socket-buffer-size", "send.buffer.bytes", true),
     ("max-memory-bytes", "buffer.memory", true),
     ("batch-size", "batch.size", true),
     ("max-partition-memory-bytes", "batch.size", true),
@@ -42,11 +43,11 @@ const OPTIONS: [(&str, &str, bool); 11] = [
 impl Settings {
     pub(super) fn of(parsed: &Parsed, err: &Sink) -> Result<Self, Mistake> {
         let bootstrap = parsed.value("bootstrap-server")?.unwrap_or_default();
-        let properties = properties(parsed)?;
+        let properties = properties(parsed, err)?;
         let client_id = properties.get("client.id").unwrap_or_default();
         let role = format!("Producer clientId={client_id}");
         let producer = producer_config(Typed(&properties))?;
-        let client = match client_config(&properties, bootstrap, role, client_id, notices(err)) {
+        let client = match client_config(&properties, bootstrap, role, client_id, err) {
             Err(Unusable::Addresses(_)) => {
                 Err(Exception::kafka("Failed to construct kafka producer"))
             }
@@ -61,7 +62,7 @@ impl Settings {
     }
 }
 
-fn properties(parsed: &Parsed) -> Result<Properties, Mistake> {
+fn properties(parsed: &Parsed, err: &Sink) -> Result<Properties, Mistake> {
     let mut file = None;
     for option in ["producer.config", "command-config"] {
         file = parsed.value(option)?.or(file);
@@ -76,7 +77,22 @@ fn properties(parsed: &Parsed) -> Result<Properties, Mistake> {
             properties.set(key, value);
         }
     }
-    properties.set("compression.type", codec(parsed)?);
+    let mut properties = resolve(properties)?;
+    let codec = codec(parsed)?;
+    support::check_override(
+        &properties,
+        "compression.type",
+        "compression-codec",
+        &codec,
+        err,
+    );
+    properties.set("compression.type", codec);
+    // The default of this option is not set, because it would cause a warning.
+    if parsed.has("socket-buffer-size")
+        && let Some(size) = parsed.number("socket-buffer-size")?
+    {
+        properties.set("send.buffer.bytes", size.to_string());
+    }
     if properties.get("client.id").is_none() {
         properties.set("client.id", "console-producer");
     }
@@ -93,6 +109,7 @@ fn properties(parsed: &Parsed) -> Result<Properties, Mistake> {
             properties.set(key, value);
         }
     }
+    support::check(Client::Producer, &properties, err)?;
     Ok(properties)
 }
 
@@ -128,10 +145,16 @@ fn producer_config(typed: Typed<'_>) -> Result<ProducerConfig, Exception> {
         .into_iter()
         .find(|known| known.name() == codec)
         .unwrap_or_default();
-    let level = format!("compression.{codec}.level");
-    config.compression_level = typed
-        .number(&level, Number::Int, i64::from(i32::MIN))?
-        .map(Saturate::saturate);
+    for name in ["gzip", "lz4", "zstd"] {
+        let level = typed.number(
+            &format!("compression.{name}.level"),
+            Number::Int,
+            i32::MIN.into(),
+        )?;
+        if name == codec {
+            config.compression_level = level.map(Saturate::saturate);
+        }
+    }
     if let Some(linger) = typed.millis("linger.ms", Number::Long)? {
         config.linger = linger;
     }
@@ -195,5 +218,30 @@ fn idempotence(typed: Typed<'_>, config: &ProducerConfig) -> Result<bool, Except
         (Some(true), Some((_, reason))) => Err(Exception::config(*reason)),
         (Some(wanted), _) => Ok(wanted),
         (None, against) => Ok(against.is_none()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::console_producer::USAGE;
+
+    #[test]
+    fn every_producer_property_is_read_or_reported() {
+        support::tests::assert_no_key_is_dropped(|property, err| {
+            let arguments = [
+                "--bootstrap-server",
+                "127.0.0.1:1",
+                "--command-property",
+                property,
+            ];
+            let parsed = USAGE.parse(&arguments.map(String::from)).expect("valid");
+            format!(
+                "{:?}",
+                Settings::of(&parsed, err)
+                    .ok()
+                    .map(|it| (it.client, it.producer))
+            )
+        });
     }
 }

@@ -1,0 +1,393 @@
+//! Warnings and errors for the Kafka client properties that the tools do not implement.
+
+use std::fmt;
+
+use ottla_config::Properties;
+
+use crate::{
+    Sink,
+    exception::Exception,
+    log::{Level, log},
+};
+
+/// The kind of client that a tool uses.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Client {
+    Producer,
+    Consumer,
+    Admin,
+}
+
+impl Client {
+    /// The keys that this client reads, apart from those that all clients read.
+    const fn own_keys(self) -> &'static [&'static str] {
+        match self {
+            Self::Producer => &[
+                "acks",
+                "batch.size",
+                "buffer.memory",
+                "compression.gzip.level",
+                "compression.lz4.level",
+                "compression.type",
+                "compression.zstd.level",
+                "delivery.timeout.ms",
+                "enable.idempotence",
+                "linger.ms",
+                "max.block.ms",
+                "max.in.flight.requests.per.connection",
+                "max.request.size",
+                "metadata.max.age.ms",
+                "partitioner.ignore.keys",
+                "retries",
+            ],
+            Self::Consumer => &[
+                "allow.auto.create.topics",
+                "auto.commit.interval.ms",
+                "auto.offset.reset",
+                "check.crcs",
+                "client.rack",
+                "default.api.timeout.ms",
+                "enable.auto.commit",
+                "exclude.internal.topics",
+                "fetch.max.bytes",
+                "fetch.max.wait.ms",
+                "fetch.min.bytes",
+                "group.id",
+                "group.instance.id",
+                "heartbeat.interval.ms",
+                "isolation.level",
+                "max.partition.fetch.bytes",
+                "max.poll.interval.ms",
+                "metadata.max.age.ms",
+                "session.timeout.ms",
+            ],
+            Self::Admin => &["default.api.timeout.ms"],
+        }
+    }
+}
+
+/// Keys that are not implemented, for one reason.
+struct Rule {
+    /// Names, or prefixes followed by `*`.
+    keys: &'static [&'static str],
+    /// The client that the rule applies to; `None` for all.
+    client: Option<Client>,
+    /// Whether it is unsafe to continue without the property.
+    is_error: bool,
+    /// The value that describes what the tools do anyway.
+    except: Option<&'static str>,
+    reason: &'static str,
+}
+
+impl Rule {
+    fn has(&self, key: &str) -> bool {
+        self.keys.iter().any(|name| {
+            name.strip_suffix('*')
+                .map_or(*name == key, |prefix| key.starts_with(prefix))
+        })
+    }
+}
+
+/// The first matching rule applies.
+const RULES: &[Rule] = &[
+    Rule {
+        keys: &["transactional.id"],
+        client: Some(Client::Producer),
+        is_error: true,
+        except: None,
+        reason: "the tool does not write transactions",
+    },
+    Rule {
+        keys: &["partitioner.class"],
+        client: Some(Client::Producer),
+        is_error: true,
+        except: Some(""),
+        reason: "Java classes cannot be loaded, so records would go to other partitions",
+    },
+    Rule {
+        keys: &["interceptor.classes"],
+        client: Some(Client::Producer),
+        is_error: true,
+        except: Some(""),
+        reason: "Java classes cannot be loaded, so records would be written without their changes",
+    },
+    Rule {
+        keys: &["bootstrap.controllers"],
+        client: Some(Client::Admin),
+        is_error: true,
+        except: Some(""),
+        reason: "the tool connects to the brokers of --bootstrap-server",
+    },
+    Rule {
+        keys: &["interceptor.classes", "security.providers"],
+        client: None,
+        is_error: false,
+        except: Some(""),
+        reason: "Java classes cannot be loaded",
+    },
+    Rule {
+        keys: &["ssl.*", "sasl.*"],
+        client: None,
+        is_error: false,
+        except: None,
+        reason: "the tools support only security.protocol=PLAINTEXT",
+    },
+    Rule {
+        keys: &["enable.metrics.push", "metric.reporters", "metrics.*"],
+        client: None,
+        is_error: false,
+        except: None,
+        reason: "the tools collect no metrics",
+    },
+    Rule {
+        keys: &["send.buffer.bytes", "receive.buffer.bytes"],
+        client: None,
+        is_error: false,
+        except: Some("-1"),
+        reason: "the operating system sizes the socket buffers",
+    },
+    Rule {
+        keys: &["client.dns.lookup"],
+        client: None,
+        is_error: false,
+        except: Some("use_all_dns_ips"),
+        reason: "all addresses of a host are always tried",
+    },
+    Rule {
+        keys: &["connections.max.idle.ms"],
+        client: None,
+        is_error: false,
+        except: Some("-1"),
+        reason: "idle connections stay open until the broker closes them",
+    },
+    Rule {
+        keys: &["socket.connection.setup.*"],
+        client: None,
+        is_error: false,
+        except: None,
+        reason: "request.timeout.ms limits the time to connect",
+    },
+    Rule {
+        keys: &["retry.backoff.max.ms"],
+        client: None,
+        is_error: false,
+        except: None,
+        reason: "the delay between retries is always retry.backoff.ms",
+    },
+    Rule {
+        keys: &["metadata.recovery.*"],
+        client: None,
+        is_error: false,
+        except: Some("rebootstrap"),
+        reason: "the bootstrap servers are always tried when no known broker responds",
+    },
+    Rule {
+        keys: &["metadata.max.age.ms"],
+        client: Some(Client::Admin),
+        is_error: false,
+        except: None,
+        reason: "the tool requests metadata when it needs it",
+    },
+    Rule {
+        keys: &["retries"],
+        client: Some(Client::Admin),
+        is_error: false,
+        except: None,
+        reason: "calls are retried until default.api.timeout.ms has passed",
+    },
+    Rule {
+        keys: &["default.api.timeout.ms"],
+        client: Some(Client::Producer),
+        is_error: false,
+        except: None,
+        reason: "a producer uses max.block.ms and delivery.timeout.ms",
+    },
+    Rule {
+        keys: &["metadata.max.idle.ms"],
+        client: Some(Client::Producer),
+        is_error: false,
+        except: None,
+        reason: "the metadata of the topic is kept until the tool exits",
+    },
+    Rule {
+        keys: &["key.serializer", "value.serializer"],
+        client: Some(Client::Producer),
+        is_error: false,
+        except: Some("org.apache.kafka.common.serialization.ByteArraySerializer"),
+        reason: "the tool sends the bytes of its input",
+    },
+    Rule {
+        keys: &[
+            "partitioner.adaptive.partitioning.enable",
+            "partitioner.availability.timeout.ms",
+        ],
+        client: Some(Client::Producer),
+        is_error: false,
+        except: None,
+        reason: "partitions are chosen regardless of the speed of their leaders",
+    },
+    Rule {
+        keys: &[
+            "transaction.timeout.ms",
+            "transaction.two.phase.commit.enable",
+        ],
+        client: Some(Client::Producer),
+        is_error: false,
+        except: None,
+        reason: "the tool does not write transactions",
+    },
+    Rule {
+        keys: &["key.deserializer", "value.deserializer"],
+        client: Some(Client::Consumer),
+        is_error: false,
+        except: Some("org.apache.kafka.common.serialization.ByteArrayDeserializer"),
+        reason: "deserializers are set with --formatter-property",
+    },
+    Rule {
+        keys: &["group.protocol", "group.remote.assignor"],
+        client: Some(Client::Consumer),
+        is_error: false,
+        except: Some("classic"),
+        reason: "the tool uses the classic group protocol",
+    },
+    Rule {
+        keys: &["partition.assignment.strategy"],
+        client: Some(Client::Consumer),
+        is_error: false,
+        except: None,
+        reason: "the tool always offers the range and cooperative-sticky assignors",
+    },
+    Rule {
+        keys: &["max.poll.records"],
+        client: Some(Client::Consumer),
+        is_error: false,
+        except: None,
+        reason: "the tool prints all fetched records, up to --max-messages",
+    },
+    Rule {
+        keys: &["share.*"],
+        client: None,
+        is_error: false,
+        except: None,
+        reason: "the tool is not a share consumer",
+    },
+    Rule {
+        keys: &["internal.throw.on.fetch.stable.offset.unsupported"],
+        client: None,
+        is_error: false,
+        except: None,
+        reason: "it is internal to Kafka Streams",
+    },
+];
+
+/// Warns of each property that has no effect on `client`, and fails if ignoring one is unsafe.
+///
+/// Keys that no Kafka client defines are skipped, as in Kafka's tools. Values may be secret, and are
+/// not printed.
+pub(crate) fn check(client: Client, properties: &Properties, err: &Sink) -> Result<(), Exception> {
+    for (key, value) in properties.iter() {
+        let applies = |rule: &&Rule| rule.has(key) && rule.client.is_none_or(|it| it == client);
+        match RULES.iter().find(applies) {
+            Some(rule) if rule.except.is_some_and(|it| it.eq_ignore_ascii_case(value)) => {}
+            Some(rule) if rule.is_error => {
+                let reason = rule.reason;
+                return Err(Exception::config(format!(
+                    "{key} is not supported: {reason}. Remove the property."
+                )));
+            }
+            Some(rule) => warn(err, key, rule.reason),
+            None if is_for_others(client, key) => {
+                warn(err, key, "it is for another kind of client")
+            }
+            None => {}
+        }
+    }
+    Ok(())
+}
+
+fn is_for_others(client: Client, key: &str) -> bool {
+    let reads = |client: Client| client.own_keys().contains(&key);
+    let all = [Client::Producer, Client::Consumer, Client::Admin];
+    !reads(client) && (all.into_iter().any(reads) || RULES.iter().any(|rule| rule.has(key)))
+}
+
+/// Warns if the property `key` differs from `value`, which `option` sets in its place.
+pub(crate) fn check_override(
+    properties: &Properties,
+    key: &str,
+    option: &str,
+    value: &str,
+    err: &Sink,
+) {
+    if properties.get(key).is_some_and(|given| given != value) {
+        warn(
+            err,
+            key,
+            format_args!("the tool always takes it from --{option}"),
+        );
+    }
+}
+
+fn warn(err: &Sink, key: &str, reason: impl fmt::Display) {
+    let text = format!("{} has no effect: {reason}.", key.escape_debug());
+    log(
+        err,
+        Level::Warn,
+        text,
+        "org.apache.kafka.common.config.AbstractConfig",
+    );
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+    use crate::Io;
+
+    /// Asserts that each of Kafka's client keys is read or reported. `configure` returns the
+    /// configuration or the error for one `key=value` argument, as text.
+    pub(crate) fn assert_no_key_is_dropped(configure: impl Fn(&str, &Sink) -> String) {
+        let outcome = |key: &str| {
+            let (io, captured) = Io::captured(b"");
+            (configure(&format!("{key}=probe"), &io.err), captured.err())
+        };
+        let unchanged = outcome("no.such.key");
+        assert_eq!(unchanged.1, "");
+        assert_eq!(outcome("no.such.key"), unchanged);
+        let keys = include_str!("kafka-keys.txt").lines().skip(1);
+        // A provider has an effect only together with its class and a reference.
+        let dropped: Vec<_> = keys
+            .filter(|key| *key != "config.providers" && outcome(key) == unchanged)
+            .collect();
+        assert!(dropped.is_empty(), "{dropped:?}");
+    }
+
+    #[test]
+    fn every_admin_property_is_read_or_reported() {
+        assert_no_key_is_dropped(|property, err| {
+            let properties = crate::properties::pairs(&[property]).expect("a pair");
+            format!(
+                "{:?}",
+                crate::properties::admin_config(
+                    &properties,
+                    "127.0.0.1:1",
+                    "AdminClient",
+                    "a",
+                    err
+                )
+            )
+        });
+    }
+
+    #[test]
+    fn unsafe_properties_are_refused_and_values_are_not_logged() {
+        let (io, captured) = Io::captured(b"");
+        let mut properties = Properties::default();
+        properties.set("partitioner.class", "");
+        properties.set("ssl.key.password", "secret");
+        check(Client::Producer, &properties, &io.err).expect("only a warning");
+        assert!(captured.err().contains("ssl.key.password has no effect"));
+        assert!(!captured.err().contains("secret"));
+        properties.set("partitioner.class", "com.example.ByRegion");
+        check(Client::Producer, &properties, &io.err).expect_err("unsafe");
+    }
+}
