@@ -17,13 +17,14 @@ mod cluster;
 mod groups;
 mod housekeeping;
 mod layout;
+mod machine;
 mod network;
-mod operator;
 mod plant;
 mod records;
 mod replicas;
 mod requests;
 mod trouble;
+mod voters;
 mod workload;
 
 use std::{
@@ -41,13 +42,13 @@ use ottla_types::{Mono, Offset, RequestToken, SplitMix64};
 use self::{
     groups::Groups,
     layout::Layout,
+    machine::Machine,
     network::{Network, Parcel},
-    operator::Operator,
     records::Records,
+    voters::VoterChanges,
     workload::Workload,
 };
 use crate::{
-    TestNode,
     history::{Anomaly, History, Peace},
     test_node::number_starts_from,
 };
@@ -144,36 +145,6 @@ enum Event {
     Housekeeping(usize),
 }
 
-/// A machine with one node.
-#[derive(Debug)]
-struct Machine {
-    config: BrokerConfig,
-    disk: MemoryFileSystem,
-    node: Option<TestNode>,
-    /// Number of times that the node was started.
-    life: u64,
-    /// Whether the node was told to shut down.
-    is_leaving: bool,
-    /// Whether the node is not restarted when its process ends.
-    stays_down: bool,
-    /// Whether this process has completed its start.
-    has_started: bool,
-    /// Until when the process is paused.
-    paused_until: Mono,
-    /// Whether the disk is full, or its next sync fails.
-    has_bad_disk: bool,
-    /// Whether the disk is full and the process must survive that.
-    has_full_disk: bool,
-    /// How far the wall clock is ahead of the true time.
-    clock_ahead_ms: i64,
-    /// Time of its next [`Event::Wake`].
-    wakes_at: Option<Mono>,
-    /// Start of an interval, and how often deadlines woke the node in it (V8).
-    wakes: (Mono, u32),
-    /// Offset of the last metadata image that was compared (V2).
-    compared: Offset,
-}
-
 /// The state of the simulation.
 #[derive(Debug)]
 pub(crate) struct World {
@@ -183,7 +154,7 @@ pub(crate) struct World {
     machines: Vec<Machine>,
     network: Network,
     workload: Workload,
-    operator: Operator,
+    voters: VoterChanges,
     records: Records,
     groups: Groups,
     history: History,
@@ -283,7 +254,7 @@ impl World {
             machines: configs.into_iter().map(machine).collect(),
             network: Network::new(seeds.next(), bug),
             workload: Workload::new(seeds.next()),
-            operator: Operator::new(nodes),
+            voters: VoterChanges::new(nodes),
             records: Records::new(seeds.next(), nodes, bug),
             groups: Groups::new(seeds.next(), bug, &mut history),
             history,
@@ -461,7 +432,7 @@ impl World {
         self.workload.collect(place, node);
         self.records.collect(now, place, node, &mut self.history);
         self.groups.collect(now, place, node, &mut self.history);
-        self.seen.voter_changes += u64::from(self.operator.collect(place, node));
+        self.seen.voter_changes += u64::from(self.voters.collect(place, node));
         self.carry(parcels);
         if let Some(due) = wakes_sooner {
             self.at(due, Event::Wake(place));
@@ -508,7 +479,7 @@ impl World {
         {
             node.stall(self.now.since(node.now().mono));
             if self.faults.below(8) == 0 && self.now >= self.recovers_until {
-                self.operator.ask(&mut self.faults, place, node);
+                self.voters.ask(&mut self.faults, place, node);
             }
             self.workload.ask(place, node);
             self.look_after(place);
@@ -575,7 +546,7 @@ impl World {
             let image = node.quorum().image();
             offsets.insert(image.position().offset);
             self.workload.check(place, image);
-            self.operator.check(place, node);
+            self.voters.check(place, node);
         }
         assert!(self.workload.has_recovered(), "V4: no topic can be made");
         self.seen.records = self.records.written();
@@ -586,40 +557,6 @@ impl World {
         let first: Vec<String> = anomalies.iter().take(5).map(Anomaly::to_string).collect();
         assert!(first.is_empty(), "V5, V6: {}", first.join("; "));
         assert!(differences.is_empty(), "V7: {}", differences.join("; "));
-    }
-}
-
-impl Machine {
-    const fn is_broker(&self) -> bool {
-        self.config.identity.roles.broker
-    }
-
-    /// Whether the node has completed its start, and is not shutting down.
-    fn is_running(&self) -> bool {
-        let node = self.node.as_ref();
-        node.is_some_and(|node| node.quorum().is_running()) && !self.is_leaving
-    }
-
-    const fn disk_may_fail(&self) -> bool {
-        self.has_bad_disk || self.has_full_disk
-    }
-
-    /// Takes all free space of the disk away, or gives it back.
-    fn set_disk_full(&mut self, is_full: bool) {
-        self.has_full_disk = is_full;
-        self.disk
-            .limit_space(is_full.then(|| self.disk.space_used()));
-    }
-
-    /// The node, if it can serve clients now.
-    fn serving(&mut self, now: Mono) -> Option<&mut TestNode> {
-        let is_broker = self.is_broker();
-        let node = self.node.as_mut().filter(|_| is_broker)?;
-        if self.paused_until > now || !node.quorum().is_running() {
-            return None;
-        }
-        node.stall(now.since(node.now().mono));
-        Some(node)
     }
 }
 
@@ -653,7 +590,7 @@ mod tests {
         let mut world = World::new(1, &Scenario::default());
         world.has_trouble = false;
         // With one node it changes no voters, which would make the leader resign.
-        world.operator = Operator::new(1);
+        world.voters = VoterChanges::new(1);
         let leader = |world: &World| {
             let leads = |machine: &Machine| {
                 let node = machine.node.as_ref();

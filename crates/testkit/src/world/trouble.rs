@@ -70,7 +70,7 @@ impl World {
         }
         machine.paused_until = Mono(0);
         self.workload.lost(place);
-        self.operator.lost(place);
+        self.voters.lost(place);
         self.records.lost(place);
         self.groups.lost(place);
         let parcels = self.network.crashed(now, place, power);

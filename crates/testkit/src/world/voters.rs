@@ -32,7 +32,7 @@ enum VoterStatus {
 }
 
 #[derive(Debug)]
-pub(super) struct Operator {
+pub(super) struct VoterChanges {
     is_dynamic: bool,
     statuses: Vec<VoterStatus>,
     /// Ids of the metadata log directories, by the index of the node.
@@ -43,7 +43,7 @@ pub(super) struct Operator {
 /// The operator does not remove a voter if fewer would remain.
 const MIN_VOTERS: usize = 2;
 
-impl Operator {
+impl VoterChanges {
     pub(super) fn new(nodes: usize) -> Self {
         Self {
             is_dynamic: false,

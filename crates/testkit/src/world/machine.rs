@@ -1,0 +1,71 @@
+//! A simulated machine: a disk, and the process of one node.
+
+use ottla_config::BrokerConfig;
+use ottla_storage::fs::MemoryFileSystem;
+use ottla_types::{Mono, Offset};
+
+use crate::TestNode;
+
+/// A machine with one node.
+#[derive(Debug)]
+pub(super) struct Machine {
+    pub(super) config: BrokerConfig,
+    pub(super) disk: MemoryFileSystem,
+    pub(super) node: Option<TestNode>,
+    /// Number of times that the node was started.
+    pub(super) life: u64,
+    /// Whether the node was told to shut down.
+    pub(super) is_leaving: bool,
+    /// Whether the node is not restarted when its process ends.
+    pub(super) stays_down: bool,
+    /// Whether this process has completed its start.
+    pub(super) has_started: bool,
+    /// Until when the process is paused.
+    pub(super) paused_until: Mono,
+    /// Whether the disk is full, or its next sync fails.
+    pub(super) has_bad_disk: bool,
+    /// Whether the disk is full and the process must survive that.
+    pub(super) has_full_disk: bool,
+    /// How far the wall clock is ahead of the true time.
+    pub(super) clock_ahead_ms: i64,
+    /// Time of its next [`Event::Wake`].
+    pub(super) wakes_at: Option<Mono>,
+    /// Start of an interval, and how often deadlines woke the node in it (V8).
+    pub(super) wakes: (Mono, u32),
+    /// Offset of the last metadata image that was compared (V2).
+    pub(super) compared: Offset,
+}
+
+impl Machine {
+    pub(super) const fn is_broker(&self) -> bool {
+        self.config.identity.roles.broker
+    }
+
+    /// Whether the node has completed its start, and is not shutting down.
+    pub(super) fn is_running(&self) -> bool {
+        let node = self.node.as_ref();
+        node.is_some_and(|node| node.quorum().is_running()) && !self.is_leaving
+    }
+
+    pub(super) const fn disk_may_fail(&self) -> bool {
+        self.has_bad_disk || self.has_full_disk
+    }
+
+    /// Takes all free space of the disk away, or gives it back.
+    pub(super) fn set_disk_full(&mut self, is_full: bool) {
+        self.has_full_disk = is_full;
+        self.disk
+            .limit_space(is_full.then(|| self.disk.space_used()));
+    }
+
+    /// The node, if it can serve clients now.
+    pub(super) fn serving(&mut self, now: Mono) -> Option<&mut TestNode> {
+        let is_broker = self.is_broker();
+        let node = self.node.as_mut().filter(|_| is_broker)?;
+        if self.paused_until > now || !node.quorum().is_running() {
+            return None;
+        }
+        node.stall(now.since(node.now().mono));
+        Some(node)
+    }
+}
