@@ -20,7 +20,7 @@ use std::{
 
 use ottla_testkit::{
     history::History,
-    world::{BUGS, Scenario, Seen, run},
+    world::{BUGS, DEFECTS, Defect, Report, Scenario, run_with},
 };
 
 const USAGE: &str = "\
@@ -32,6 +32,7 @@ struct Options {
     from: u64,
     count: u64,
     scenario: Scenario,
+    defect: Option<Defect>,
     /// Whether to test the simulation with each of the injected bugs.
     tests_all_bugs: bool,
 }
@@ -41,6 +42,7 @@ fn parse(mut arguments: impl Iterator<Item = String>) -> Option<Options> {
         from: 1,
         count: 100,
         scenario: Scenario::default(),
+        defect: None,
         tests_all_bugs: false,
     };
     while let Some(name) = arguments.next() {
@@ -48,8 +50,10 @@ fn parse(mut arguments: impl Iterator<Item = String>) -> Option<Options> {
         if name == "--plant-bug" {
             let bug = BUGS.iter().find(|(known, _)| *known == value);
             options.scenario.bug = bug.map(|(_, bug)| *bug);
+            let defect = DEFECTS.iter().find(|(known, _)| *known == value);
+            options.defect = defect.map(|(_, defect)| *defect);
             options.tests_all_bugs = value == "all";
-            if bug.is_none() && !options.tests_all_bugs {
+            if bug.is_none() && defect.is_none() && !options.tests_all_bugs {
                 return None;
             }
             continue;
@@ -82,6 +86,7 @@ fn main() -> ExitCode {
         from,
         count,
         scenario,
+        defect,
         tests_all_bugs,
     } = options;
     if tests_all_bugs {
@@ -89,7 +94,7 @@ fn main() -> ExitCode {
     }
     println!("Seeds {from} to {}", from + count.saturating_sub(1));
     let next = AtomicU64::new(from);
-    let total = Mutex::new(Seen::default());
+    let total = Mutex::new(Report::default());
     let processors = thread::available_parallelism().map_or(1, usize::from);
     thread::scope(|scope| {
         for _ in 0..processors {
@@ -99,14 +104,20 @@ fn main() -> ExitCode {
                     if seed >= from + count {
                         return;
                     }
-                    let seen = run_named(seed, &scenario);
-                    let mut total = total.lock().unwrap_or_else(PoisonError::into_inner);
-                    *total = total.with(&seen);
+                    let report = run_named(seed, &scenario, defect);
+                    total
+                        .lock()
+                        .unwrap_or_else(PoisonError::into_inner)
+                        .add(&report);
                 }
             });
         }
     });
-    let total = total.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let Report {
+        seen: total,
+        counts,
+        ..
+    } = total.into_inner().unwrap_or_else(PoisonError::into_inner);
     let hours = total.time.as_secs_f64() / Duration::from_secs(3600).as_secs_f64();
     println!(
         "No rule was broken in {hours:.1} simulated hours: {} events, {} faults, {} power cuts of all nodes, {} rolling restarts, {} elections, {} decisions, {} of them on voters, {} records.",
@@ -119,6 +130,9 @@ fn main() -> ExitCode {
         total.voter_changes,
         total.records
     );
+    for (name, count) in counts {
+        println!("{count:>10} {name}");
+    }
     println!("Trace {:016x}", total.trace);
     ExitCode::SUCCESS
 }
@@ -152,7 +166,8 @@ fn check_history(files: &[String]) -> ExitCode {
 /// Tests whether the simulation finds each of the injected bugs, each in a separate process.
 fn test_all_bugs(seeds: u64) -> ExitCode {
     let mut missed = 0;
-    for (name, _) in BUGS {
+    let names = BUGS.iter().map(|(name, _)| name);
+    for name in names.chain(DEFECTS.iter().map(|(name, _)| name)) {
         let program = std::env::current_exe().expect("this program has a path");
         let mut command = Command::new(program);
         command.args(["--plant-bug", name, "--seeds", &seeds.to_string()]);
@@ -177,13 +192,13 @@ fn test_all_bugs(seeds: u64) -> ExitCode {
 }
 
 /// Runs a seed on a thread with its name, which a panic message contains.
-fn run_named(seed: u64, scenario: &Scenario) -> Seen {
+fn run_named(seed: u64, scenario: &Scenario, defect: Option<Defect>) -> Report {
     thread::scope(|scope| {
         let named = thread::Builder::new().name(format!("seed {seed}"));
-        let running = named.spawn_scoped(scope, || run(seed, scenario));
+        let running = named.spawn_scoped(scope, || run_with(seed, scenario, defect));
         let ended = running.map(thread::ScopedJoinHandle::join);
         match ended {
-            Ok(Ok(seen)) => seen,
+            Ok(Ok(report)) => report,
             Ok(Err(panic)) => std::panic::resume_unwind(panic),
             Err(error) => panic!("a thread for seed {seed}: {error}"),
         }

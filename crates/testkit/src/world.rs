@@ -1,127 +1,85 @@
-//! A simulated cluster in one thread: the real nodes, with simulated disks, network and time.
+//! A simulated cluster in one thread: the real nodes, with simulated disks, network, time, clients and an operator.
 //!
-//! Responsible for time, for faults, and for checking the invariants below. The seed determines the whole run: a
-//! phase with faults, then one without.
+//! The seed determines the whole run: the layout of the cluster, a phase with random faults, and the recovery from
+//! them. These invariants are checked:
 //!
-//! V1  an epoch has one active controller at most
-//! V2  the metadata of two nodes is the same at the same offset
-//! V3  in the end every node has each metadata change that was acknowledged to a client
-//! V4  after the faults every broker is registered and unfenced again, and topics can be created
-//! V5  what producers, consumers and groups have seen contains no anomaly of [`history`](crate::history)
-//! V6  after the faults records are acknowledged in time, and groups consume to the end of the logs, also during
-//!     a rolling restart
-//! V7  in the end all replicas are in sync, and equal from their first record on
-//! V8  a node without work does not wake up all the time
+//! ```text
+//! V1   an epoch has one active controller at most
+//! V2   the metadata of two nodes is the same at the same offset
+//! V3   in the end every node has each metadata change that was acknowledged to a client
+//! V4   after the faults every broker is registered and unfenced again, and topics can be created
+//! V5   the history of the producers, consumers and groups has no anomaly
+//! V6   after the faults records are acknowledged in time, transactions commit, and groups consume to the end of the
+//!      logs, also during a rolling restart
+//! V7   in the end all replicas are in sync and equal, and have no open transaction
+//! V8   a node without work does not wake up all the time
+//! V9   a replica in the ISR or the ELR has all acknowledged records that the operator has not deleted
+//! V10  a share group receives every committed record, and none again that it has accepted
+//! V11  without faults, the cluster becomes fully replicated after each procedure of the operator, a leader with a
+//!      full disk hands over, and a stalled follower leaves the ISR
+//! ```
+//!
+//! [`history`](crate::history) defines the anomalies. [`Cluster`] has the same nodes for scripted tests.
 
+mod clients;
 mod cluster;
-mod groups;
+mod defects;
 mod housekeeping;
+mod invariants;
 mod layout;
+mod ledger;
 mod machine;
 mod network;
+mod operator;
 mod plant;
-mod records;
 mod replicas;
 mod requests;
+mod run;
+mod tasks;
 mod trouble;
 mod voters;
 mod workload;
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
-    hash::{DefaultHasher, Hash as _, Hasher as _},
+    collections::BTreeMap,
+    hash::{DefaultHasher, Hash as _},
     time::Duration,
 };
 
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
 use ottla_protocol::Request;
-use ottla_storage::fs::MemoryFileSystem;
-use ottla_types::{Mono, Offset, RequestToken, SplitMix64};
+use ottla_types::{BrokerId, Mono, RequestToken, Saturate as _, SplitMix64, WallMs};
 
 use self::{
-    groups::Groups,
-    layout::Layout,
+    clients::Deliveries,
+    ledger::Ledger,
     machine::Machine,
     network::{Network, Parcel},
-    records::Records,
+    tasks::{PendingCall, TaskId},
     voters::VoterChanges,
     workload::Workload,
 };
-use crate::{
-    history::{Anomaly, History, Peace},
-    test_node::number_starts_from,
-};
+use crate::history::History;
 
 pub use cluster::Cluster;
+pub use defects::{DEFECTS, Defect};
 pub use plant::{BUGS, Bug};
+pub use run::{Report, Scenario, Seen, run, run_with};
 
-/// The settings of a run.
-#[derive(Clone, Copy, Debug)]
-pub struct Scenario {
-    /// Number of nodes. Each is broker and controller.
-    pub nodes: usize,
-    /// Length of the phase with faults.
-    pub trouble: Duration,
-    /// Length of the phase without faults.
-    pub peace: Duration,
-    /// A planted bug, which the run should find.
-    pub bug: Option<Bug>,
-}
-
-impl Default for Scenario {
-    fn default() -> Self {
-        Self {
-            nodes: 3,
-            trouble: Duration::from_secs(40),
-            peace: Duration::from_secs(40),
-            bug: None,
-        }
-    }
-}
-
-/// Statistics of a run.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Seen {
-    /// Simulated time.
-    pub time: Duration,
-    /// Events.
-    pub events: u64,
-    /// Crashes, stops, pauses, cuts and lost connections.
-    pub faults: u64,
-    /// Power failures of all machines at once.
-    pub blackouts: u64,
-    /// Complete rolling restarts.
-    pub restarts: u64,
-    /// Epochs with an active controller.
-    pub elections: u64,
-    /// Metadata changes that were acknowledged to clients.
-    pub decisions: u64,
-    /// Changes of the voter set among them.
-    pub voter_changes: u64,
-    /// Acknowledged records.
-    pub records: u64,
-    /// Hash of all events. Runs with the same seed have the same one.
-    pub trace: u64,
-}
-
-impl Seen {
-    /// The sum of two runs.
-    #[must_use]
-    pub fn with(&self, other: &Self) -> Self {
-        Self {
-            time: self.time + other.time,
-            events: self.events + other.events,
-            faults: self.faults + other.faults,
-            blackouts: self.blackouts + other.blackouts,
-            restarts: self.restarts + other.restarts,
-            elections: self.elections + other.elections,
-            decisions: self.decisions + other.decisions,
-            voter_changes: self.voter_changes + other.voter_changes,
-            records: self.records + other.records,
-            trace: self.trace ^ other.trace,
-        }
-    }
+/// The phases of a run, in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Phase {
+    /// Random faults happen.
+    Trouble,
+    /// The faults have ended, and the operator waits until the cluster is healthy.
+    Recovery,
+    /// The operator runs one more procedure, which must complete in time.
+    Maintenance,
+    /// Clients must be served in time, during a rolling restart.
+    Peace,
+    /// Producers finish their last writes, and consumers catch up.
+    Rest,
 }
 
 /// An event that is due at some time.
@@ -133,8 +91,8 @@ enum Event {
     Arrive(usize, Parcel),
     /// A client sends a metadata request.
     Work,
-    /// Producers and consumers send their next requests.
-    Records,
+    /// A client or the operator may be able to continue.
+    Resume(TaskId),
     /// A random fault happens.
     Fault,
     /// A node starts.
@@ -154,16 +112,21 @@ pub(crate) struct World {
     machines: Vec<Machine>,
     network: Network,
     workload: Workload,
-    voters: VoterChanges,
-    records: Records,
-    groups: Groups,
+    /// `None` if the voters never change.
+    voters: Option<VoterChanges>,
+    calls: BTreeMap<TaskId, PendingCall>,
     history: History,
+    ledger: Ledger,
+    deliveries: Deliveries,
     faults: SplitMix64,
+    longest_fault_pause_ms: u64,
+    /// Whether a fault has set the wall clock of a machine.
+    has_wrong_clocks: bool,
     bug: Option<Bug>,
-    has_trouble: bool,
-    has_work: bool,
-    /// Until this time after the faults, no request is sent that makes the quorum's leader resign.
-    recovers_until: Mono,
+    defect: Option<Defect>,
+    phase: Phase,
+    /// The broker that the operator is removing. It gets no new replicas.
+    draining: Option<BrokerId>,
     /// The rolling restart: index of the current machine, and its `life` before it is restarted.
     restarting: Option<(usize, u64)>,
     /// The leader of each quorum epoch (V1).
@@ -173,102 +136,47 @@ pub(crate) struct World {
     /// The latest metadata that any node has had.
     image: Image,
     trace: DefaultHasher,
-    seen: Seen,
+    report: Report,
 }
 
 /// When the clocks start: wall time in milliseconds.
 const START_MS: i64 = 1_700_000_000_000;
 
-/// Runs one seed.
-///
-/// # Panics
-/// If an invariant is violated.
-#[must_use]
-pub fn run(seed: u64, scenario: &Scenario) -> Seen {
-    number_starts_from(seed << 16);
-    let mut world = World::new(seed, scenario);
-    let end = Mono(0) + scenario.trouble;
-    world.run_until(end);
-    world.make_peace();
-    world.run_until(end + RECOVERY);
-    world.begin_rolling_restart();
-    world.run_until(end + scenario.peace);
-    world.history.had_peace(Peace {
-        from: end + RECOVERY,
-        until: end + scenario.peace,
-        patience: PATIENCE,
-    });
-    world.has_work = false;
-    world.run_until(end + scenario.peace + REST);
-    world.check_the_end();
-    world.seen.time = scenario.trouble + scenario.peace;
-    world.seen.trace = world.trace.finish();
-    world.seen
-}
-
 impl World {
-    /// A cluster with clients and random faults.
-    fn new(seed: u64, scenario: &Scenario) -> Self {
-        let is_unclean = scenario.bug == Some(Bug::UncleanElections);
-        let configs = Layout::combined(scenario.nodes).configs(&[
-            ("unclean.leader.election.enable", &is_unclean.to_string()),
-            // The smallest journal, or none.
-            (
-                "ottla.journal.bytes",
-                if seed.is_multiple_of(2) { "1" } else { "0" },
-            ),
-        ]);
-        let mut world = Self::idle(seed, configs, scenario.bug);
-        world.has_trouble = true;
-        world.after(Duration::from_secs(2), Event::Work);
-        world.after(Duration::from_secs(2), Event::Records);
-        world.after(Duration::from_secs(4), Event::Fault);
-        world
-    }
-
     /// A cluster whose nodes are about to start, without clients or faults.
-    fn idle(seed: u64, configs: Vec<BrokerConfig>, bug: Option<Bug>) -> Self {
+    fn idle(
+        seed: u64,
+        configs: Vec<BrokerConfig>,
+        bug: Option<Bug>,
+        defect: Option<Defect>,
+    ) -> Self {
         let mut seeds = SplitMix64::new(seed);
         let nodes = configs.len();
-        let machine = |config| Machine {
-            config,
-            disk: MemoryFileSystem::new(),
-            node: None,
-            life: 0,
-            is_leaving: false,
-            stays_down: false,
-            has_started: false,
-            paused_until: Mono(0),
-            has_bad_disk: false,
-            has_full_disk: false,
-            clock_ahead_ms: 0,
-            wakes_at: None,
-            wakes: (Mono(0), 0),
-            compared: Offset::NONE,
-        };
-        let mut history = History::default();
         let mut world = Self {
             now: Mono(0),
             events: BTreeMap::new(),
             next_event: 0,
-            machines: configs.into_iter().map(machine).collect(),
-            network: Network::new(seeds.next(), bug),
+            machines: configs.into_iter().map(Machine::new).collect(),
+            network: Network::new(seeds.next(), bug, defect),
             workload: Workload::new(seeds.next()),
-            voters: VoterChanges::new(nodes),
-            records: Records::new(seeds.next(), nodes, bug),
-            groups: Groups::new(seeds.next(), bug, &mut history),
-            history,
+            voters: None,
+            calls: BTreeMap::new(),
+            history: History::default(),
+            ledger: Ledger::default(),
+            deliveries: Deliveries::default(),
             faults: SplitMix64::new(seeds.next()),
+            longest_fault_pause_ms: 0,
+            has_wrong_clocks: false,
             bug,
-            has_trouble: false,
-            has_work: true,
-            recovers_until: Mono(0),
+            defect,
+            phase: Phase::Peace,
+            draining: None,
             restarting: None,
             leaders: BTreeMap::new(),
             images: BTreeMap::new(),
             image: Image::default(),
             trace: DefaultHasher::new(),
-            seen: Seen::default(),
+            report: Report::default(),
         };
         for place in 0..nodes {
             world.after(Duration::from_millis(7) * 10, Event::Start(place));
@@ -287,33 +195,37 @@ impl World {
         self.at(self.now + time, event);
     }
 
-    fn run_until(&mut self, end: Mono) {
-        while let Some(((time, _), event)) = self.events.pop_first() {
-            if time > end {
-                self.at(time, event);
-                break;
-            }
-            self.now = time;
-            self.seen.events += 1;
-            assert!(
-                self.seen.events < MOST_EVENTS,
-                "the nodes do not come to rest"
-            );
-            self.on_event(event);
-        }
-        self.now = end;
+    /// The true wall time. The clocks of the machines may differ from it.
+    fn wall_time(&self) -> WallMs {
+        let passed: i64 = self.now.since(Mono(0)).as_millis().saturate();
+        WallMs(START_MS + passed)
     }
 
-    fn on_event(&mut self, event: Event) {
-        let place = match &event {
-            Event::Wake(place) | Event::Arrive(place, _) => *place,
-            Event::Work => return self.work(),
-            Event::Records => return self.write_and_read(),
-            Event::Fault => return self.do_mischief(),
-            Event::Start(place) => return self.start(*place),
-            Event::Restart => return self.go_on_restarting(),
-            Event::Housekeeping(round) => return self.run_housekeeping(*round),
-        };
+    /// Handles the events up to `end`, but returns early with a task that must be polled.
+    fn run_to_next_task(&mut self, end: Mono) -> Option<TaskId> {
+        while let Some(entry) = self.events.first_entry().filter(|it| it.key().0 <= end) {
+            let ((time, _), event) = entry.remove_entry();
+            self.now = time;
+            self.report.seen.events += 1;
+            assert!(
+                self.report.seen.events < MOST_EVENTS,
+                "the nodes do not come to rest"
+            );
+            match event {
+                Event::Resume(task) => return Some(task),
+                Event::Wake(place) | Event::Arrive(place, _) => self.on_node_event(place, event),
+                Event::Work => self.work(),
+                Event::Fault => self.do_mischief(),
+                Event::Start(place) => self.start(place),
+                Event::Restart => self.go_on_restarting(),
+                Event::Housekeeping(round) => self.run_housekeeping(round),
+            }
+        }
+        self.now = end;
+        None
+    }
+
+    fn on_node_event(&mut self, place: usize, event: Event) {
         let now = self.now;
         let Some(machine) = self.machines.get_mut(place) else {
             return;
@@ -379,7 +291,11 @@ impl World {
             machine.disk.limit_space(None);
             self.crash(place, false);
             // After the faults it is repaired soon, since recovery must end in time.
-            let longest = if self.has_trouble { 8_000 } else { 500 };
+            let longest = if self.phase == Phase::Trouble {
+                8_000
+            } else {
+                500
+            };
             let pause = Duration::from_millis(self.faults.below(longest));
             return self.after(pause, Event::Start(place));
         }
@@ -394,34 +310,11 @@ impl World {
             }
         }
         let parcels = self.network.collect(now, place, node);
-        let epoch = node.quorum().leads();
-        let image = node.quorum().image();
-        let offset = image.position().offset;
-        if offset > self.image.position().offset {
-            self.image = image.clone();
-        }
-        // A difference does not go away, so that some images are enough, with the last one.
-        if offset > machine.compared && (offset.0 % 16 == 0 || !self.has_work) {
-            machine.compared = offset;
-            let mut hasher = DefaultHasher::new();
-            for written in image.snapshot_records() {
-                let bytes = written.record.encode(written.version);
-                bytes.expect("the version has all fields").hash(&mut hasher);
-            }
-            let found = (hasher.finish(), place);
-            let known = *self.images.entry(offset.0).or_insert(found);
-            assert_eq!(
-                known.0,
-                found.0,
-                "V2: nodes {} and {} differ at offset {offset}",
-                known.1 + 1,
-                place + 1
-            );
-        }
         if machine.is_leaving && node.has_stopped() {
             // If closing fails, the next start recovers the logs.
             drop(node.node().close());
             self.carry(parcels);
+            self.check_node(place);
             self.crash(place, false);
             let pause = Duration::from_millis(self.faults.below(3_000));
             return self.after(pause, Event::Start(place));
@@ -430,19 +323,15 @@ impl World {
         let wakes_sooner = due.filter(|due| machine.wakes_at.is_none_or(|known| *due < known));
         machine.wakes_at = wakes_sooner.or(machine.wakes_at);
         self.workload.collect(place, node);
-        self.records.collect(now, place, node, &mut self.history);
-        self.groups.collect(now, place, node, &mut self.history);
-        self.seen.voter_changes += u64::from(self.voters.collect(place, node));
+        if let Some(voters) = &mut self.voters {
+            self.report.seen.voter_changes += u64::from(voters.collect(place, node));
+        }
+        self.resume_callers(place);
         self.carry(parcels);
         if let Some(due) = wakes_sooner {
             self.at(due, Event::Wake(place));
         }
-        if let Some(epoch) = epoch {
-            let is_new = !self.leaders.contains_key(&epoch.0);
-            let leader = *self.leaders.entry(epoch.0).or_insert(place);
-            assert_eq!(leader, place, "V1: two controllers in epoch {epoch}");
-            self.seen.elections += u64::from(is_new);
-        }
+        self.check_node(place);
     }
 
     fn carry(&mut self, parcels: impl IntoIterator<Item = (Mono, usize, Parcel)>) {
@@ -459,27 +348,30 @@ impl World {
         Some(token)
     }
 
+    /// The indexes of the machines whose brokers can serve clients now.
+    fn serving_brokers(&self) -> Vec<usize> {
+        let places = 0..self.machines.len();
+        places
+            .filter(|place| self.machines[*place].serves(self.now))
+            .collect()
+    }
+
+    /// Sends a request that changes the metadata to a random broker.
     fn work(&mut self) {
-        if !self.has_work {
+        if self.phase == Phase::Rest {
             return;
         }
-        let ready = |machine: &Machine| {
-            let is_up = machine
-                .node
-                .as_ref()
-                .is_some_and(|node| node.quorum().is_running());
-            is_up && machine.paused_until <= self.now
-        };
-        let up: Vec<usize> = (0..self.machines.len())
-            .filter(|place| self.machines.get(*place).is_some_and(ready))
-            .collect();
-        if let Some(place) = self.workload.choose(&up)
-            && let Some(machine) = self.machines.get_mut(place)
-            && let Some(node) = &mut machine.node
+        if let Some(place) = self.workload.choose(&self.serving_brokers())
+            && let Some(node) = self.machines[place].serving(self.now)
         {
-            node.stall(self.now.since(node.now().mono));
-            if self.faults.below(8) == 0 && self.now >= self.recovers_until {
-                self.voters.ask(&mut self.faults, place, node);
+            // The removal of a voter can make the quorum's leader resign, which would delay the recovery.
+            if let Some(voters) = self
+                .voters
+                .as_mut()
+                .filter(|_| self.phase != Phase::Recovery)
+                && self.faults.below(8) == 0
+            {
+                voters.ask(&mut self.faults, place, node);
             }
             self.workload.ask(place, node);
             self.look_after(place);
@@ -487,88 +379,7 @@ impl World {
         let pause = self.workload.pause();
         self.after(pause, Event::Work);
     }
-
-    /// Sends the next requests of producers, consumers and groups, to the leaders in the metadata of some node.
-    fn write_and_read(&mut self) {
-        let now = self.now;
-        let runs = |machine: &Machine| machine.node.is_some() && machine.paused_until <= now;
-        let up: Vec<usize> = (0..self.machines.len())
-            .filter(|place| self.machines.get(*place).is_some_and(runs))
-            .collect();
-        let some = self.workload.choose(&up);
-        let (mut wishes, mut members) = (Vec::new(), Vec::new());
-        if let Some(place) = some
-            && let Some(machine) = self.machines.get_mut(place)
-            && let Some(node) = &mut machine.node
-        {
-            let image = node.node().image();
-            members = self.groups.wishes(now, (&*image, place), self.has_trouble);
-            if self.has_work {
-                wishes = self.records.wishes(now, &image, &mut self.history);
-                if node.quorum().is_running() {
-                    node.stall(now.since(node.now().mono));
-                    self.records.administer(node);
-                }
-            }
-        }
-        for (place, client) in wishes {
-            if let Some(node) = self.machines.get_mut(place).and_then(|it| it.serving(now)) {
-                self.records.ask(now, client, place, node);
-                self.look_after(place);
-            }
-        }
-        for (place, wish) in members {
-            if let Some(node) = self.machines.get_mut(place).and_then(|it| it.serving(now)) {
-                self.groups.ask(now, wish, (place, node), &mut self.history);
-                self.look_after(place);
-            } else {
-                self.groups.refused(&wish);
-            }
-        }
-        if let Some(place) = some {
-            self.look_after(place);
-        }
-        let pause = self.records.pause();
-        self.after(pause, Event::Records);
-    }
-
-    /// Checks the invariants for the end of the run.
-    fn check_the_end(&mut self) {
-        self.seen.decisions = self.workload.decisions() + self.seen.voter_changes;
-        let mut offsets = BTreeSet::new();
-        for (place, machine) in self.machines.iter().enumerate() {
-            let node = machine.node.as_ref().expect("it was started");
-            assert!(
-                node.quorum().is_running(),
-                "V4: broker {} is not let in",
-                place + 1
-            );
-            let image = node.quorum().image();
-            offsets.insert(image.position().offset);
-            self.workload.check(place, image);
-            self.voters.check(place, node);
-        }
-        assert!(self.workload.has_recovered(), "V4: no topic can be made");
-        self.seen.records = self.records.written();
-        let nodes = self.machines.iter().enumerate();
-        let nodes = nodes.filter_map(|(place, machine)| Some((place, machine.node.as_ref()?)));
-        let differences = replicas::collect(nodes, &mut self.history);
-        let anomalies = self.history.check();
-        let first: Vec<String> = anomalies.iter().take(5).map(Anomaly::to_string).collect();
-        assert!(first.is_empty(), "V5, V6: {}", first.join("; "));
-        assert!(differences.is_empty(), "V7: {}", differences.join("; "));
-    }
 }
-
-/// Time for the last metadata records to reach all nodes.
-const REST: Duration = Duration::from_secs(5);
-
-/// Time for the nodes to recover after the faults. A broker that lost power can register again when the session
-/// of its former process has expired, 9 seconds after the election of a controller.
-const RECOVERY: Duration = Duration::from_secs(15);
-
-/// Longest time until a record is acknowledged after that.
-const PATIENCE: Duration = Duration::from_secs(8);
 
 /// No run needs as many events.
 const MOST_EVENTS: u64 = 20_000_000;
@@ -582,15 +393,13 @@ const LEAST_PAUSE: Duration = Duration::from_micros(10);
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::{layout::Layout, *};
 
     /// The old leader's log starts at a snapshot, and it never was a follower.
     #[test]
     fn a_leader_that_resigns_becomes_a_follower() {
-        let mut world = World::new(1, &Scenario::default());
-        world.has_trouble = false;
-        // With one node it changes no voters, which would make the leader resign.
-        world.voters = VoterChanges::new(1);
+        let mut world = World::idle(1, Layout::combined(3).configs(&[]), None, None);
+        world.after(Duration::from_secs(2), Event::Work);
         let leader = |world: &World| {
             let leads = |machine: &Machine| {
                 let node = machine.node.as_ref();
@@ -598,15 +407,15 @@ mod tests {
             };
             world.machines.iter().position(leads).expect("one leads")
         };
-        world.run_until(Mono(0) + Duration::from_secs(150));
+        world.run_to_next_task(Mono(0) + Duration::from_secs(150));
         let first = leader(&world);
         let node = world.machines[first].node.as_mut().expect("it runs");
         node.resign();
         world.look_after(first);
-        world.run_until(world.now + Duration::from_secs(20));
+        world.run_to_next_task(world.now + Duration::from_secs(20));
         assert_ne!(leader(&world), first);
-        world.has_work = false;
-        world.run_until(world.now + REST);
+        world.phase = Phase::Rest;
+        world.run_to_next_task(world.now + run::REST);
         world.check_the_end();
     }
 }

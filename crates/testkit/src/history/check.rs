@@ -270,7 +270,9 @@ impl<'a> Checker<'a> {
                     });
                 }
             }
-            let Some(peace) = history.peace else {
+            // A producer may give up a transaction before its records are acknowledged.
+            let is_needed = sent.transaction.is_none_or(|it| self.is_committing(it));
+            let Some(peace) = history.peace.filter(|_| is_needed) else {
                 continue;
             };
             let limit = sent.at.max(peace.from) + peace.patience;

@@ -11,7 +11,7 @@ use super::{
     World,
     layout::{Layout, place_of},
     replicas,
-    requests::{self, Change},
+    requests::{self, Change, Move},
 };
 use crate::{Answer, Response, TestNode, batch, produce_request};
 
@@ -46,7 +46,7 @@ impl Cluster {
     }
 
     fn new(layout: &Layout, settings: &[(&str, &str)]) -> Self {
-        let world = World::idle(1, layout.configs(settings), None);
+        let world = World::idle(1, layout.configs(settings), None, None);
         let mut cluster = Self { world };
         cluster.wait_until("all nodes serve", |it| {
             it.world.machines.iter().all(super::Machine::is_running)
@@ -56,7 +56,7 @@ impl Cluster {
 
     /// Lets time pass.
     pub fn run_for(&mut self, time: Duration) {
-        self.world.run_until(self.world.now + time);
+        self.world.run_to_next_task(self.world.now + time);
     }
 
     /// Lets time pass until `condition` holds. `what` describes it in the panic message.
@@ -194,7 +194,10 @@ impl Cluster {
 
     /// Begins a reassignment.
     pub fn reassign(&mut self, topic: &str, replicas: &[i32]) {
-        self.change(self.some_broker(), &requests::reassign(topic, 0, replicas));
+        self.change(
+            self.some_broker(),
+            &requests::reassign(&[Move::new(topic, 0, replicas.iter().copied())]),
+        );
     }
 
     /// Removes the registration of a broker.

@@ -11,6 +11,8 @@ use crate::config;
 pub(super) struct Layout {
     pub(super) brokers: RangeInclusive<usize>,
     pub(super) controllers: RangeInclusive<usize>,
+    /// A further broker, with the highest id.
+    spare: Option<usize>,
 }
 
 impl Layout {
@@ -19,6 +21,7 @@ impl Layout {
         Self {
             brokers: 1..=nodes,
             controllers: 1..=nodes,
+            spare: None,
         }
     }
 
@@ -27,13 +30,26 @@ impl Layout {
         Self {
             brokers: 1..=brokers,
             controllers: brokers + 1..=brokers + controllers,
+            spare: None,
         }
+    }
+
+    /// Adds a broker that the internal topics do not need for their replication factor.
+    pub(super) fn with_spare_broker(self) -> Self {
+        let spare = Some(self.last_id() + 1);
+        Self { spare, ..self }
+    }
+
+    fn last_id(&self) -> usize {
+        self.spare
+            .unwrap_or_else(|| *self.brokers.end().max(self.controllers.end()))
     }
 
     /// The configurations of all nodes, each with `settings`.
     pub(super) fn configs(&self, settings: &[(&str, &str)]) -> Vec<BrokerConfig> {
-        let last = *self.brokers.end().max(self.controllers.end());
-        (1..=last).map(|id| self.config(id, settings)).collect()
+        (1..=self.last_id())
+            .map(|id| self.config(id, settings))
+            .collect()
     }
 
     fn config(&self, id: usize, settings: &[(&str, &str)]) -> BrokerConfig {
@@ -43,7 +59,7 @@ impl Layout {
             .map(|id| format!("{id}@n{id}:9093"));
         let voters = voters.collect::<Vec<_>>().join(",");
         let (mut roles, mut listeners) = (Vec::new(), Vec::new());
-        if self.brokers.contains(&id) {
+        if self.brokers.contains(&id) || self.spare == Some(id) {
             roles.push("broker");
             listeners.push(format!("PLAINTEXT://n{id}:9092"));
         }

@@ -26,17 +26,43 @@ pub(super) struct Machine {
     pub(super) has_bad_disk: bool,
     /// Whether the disk is full and the process must survive that.
     pub(super) has_full_disk: bool,
+    /// Whether the operator has replaced the disk.
+    pub(super) has_replaced_disk: bool,
     /// How far the wall clock is ahead of the true time.
     pub(super) clock_ahead_ms: i64,
     /// Time of its next [`Event::Wake`].
     pub(super) wakes_at: Option<Mono>,
     /// Start of an interval, and how often deadlines woke the node in it (V8).
     pub(super) wakes: (Mono, u32),
-    /// Offset of the last metadata image that was compared (V2).
-    pub(super) compared: Offset,
+    /// Offset of the last metadata image that was checked.
+    pub(super) checked: Offset,
 }
 
 impl Machine {
+    pub(super) fn new(config: BrokerConfig) -> Self {
+        Self {
+            config,
+            disk: MemoryFileSystem::new(),
+            node: None,
+            life: 0,
+            is_leaving: false,
+            stays_down: false,
+            has_started: false,
+            paused_until: Mono(0),
+            has_bad_disk: false,
+            has_full_disk: false,
+            has_replaced_disk: false,
+            clock_ahead_ms: 0,
+            wakes_at: None,
+            wakes: (Mono(0), 0),
+            checked: Offset::NONE,
+        }
+    }
+
+    pub(super) const fn is_controller(&self) -> bool {
+        self.config.identity.roles.controller
+    }
+
     pub(super) const fn is_broker(&self) -> bool {
         self.config.identity.roles.broker
     }
@@ -58,13 +84,19 @@ impl Machine {
             .limit_space(is_full.then(|| self.disk.space_used()));
     }
 
+    /// Whether the node can serve clients now.
+    pub(super) fn serves(&self, now: Mono) -> bool {
+        let has_started = self
+            .node
+            .as_ref()
+            .is_some_and(|it| it.quorum().is_running());
+        self.is_broker() && has_started && self.paused_until <= now
+    }
+
     /// The node, if it can serve clients now.
     pub(super) fn serving(&mut self, now: Mono) -> Option<&mut TestNode> {
-        let is_broker = self.is_broker();
-        let node = self.node.as_mut().filter(|_| is_broker)?;
-        if self.paused_until > now || !node.quorum().is_running() {
-            return None;
-        }
+        let serves = self.serves(now);
+        let node = self.node.as_mut().filter(|_| serves)?;
         node.stall(now.since(node.now().mono));
         Some(node)
     }

@@ -9,7 +9,7 @@ use ottla_node::{LinkEvent, LinkId, LinkOrder, ReplicaFetchers};
 use ottla_protocol::{ApiKey, parse_request};
 use ottla_types::{BrokerEpoch, BrokerId, Mono, RequestToken, SplitMix64};
 
-use super::Bug;
+use super::{Bug, Defect};
 use crate::{Answer, TestNode};
 
 /// The port of the brokers' listeners.
@@ -62,10 +62,11 @@ pub(super) struct Network {
     /// So many of a thousand requests close their connection.
     loss: u64,
     bug: Option<Bug>,
+    defect: Option<Defect>,
 }
 
 impl Network {
-    pub(super) const fn new(seed: u64, bug: Option<Bug>) -> Self {
+    pub(super) const fn new(seed: u64, bug: Option<Bug>, defect: Option<Defect>) -> Self {
         Self {
             random: SplitMix64::new(seed),
             connections: BTreeMap::new(),
@@ -73,6 +74,7 @@ impl Network {
             stalled: None,
             loss: 0,
             bug,
+            defect,
         }
     }
 
@@ -91,6 +93,10 @@ impl Network {
 
     pub(super) const fn stall_fetchers(&mut self, place: usize) {
         self.stalled = Some(place);
+    }
+
+    pub(super) const fn resume_fetchers(&mut self) {
+        self.stalled = None;
     }
 
     pub(super) const fn set_loss(&mut self, loss: u64) {
@@ -159,6 +165,7 @@ impl Network {
                     let frame = frame.to_vec().expect("requests have no file ranges");
                     let frame = frame.get(4..).unwrap_or_default().to_vec();
                     let changed = self.bug.and_then(|bug| bug.spoil_request(&frame));
+                    let changed = changed.or_else(|| self.defect?.spoil_request(&frame));
                     let frame = changed.unwrap_or(frame);
                     if self.random.below(1000) < self.loss {
                         parcels.extend(self.end(now, connection_id));
@@ -211,6 +218,7 @@ impl Network {
                         continue;
                     }
                     let changed = self.bug.and_then(|bug| bug.spoil_response(asked, &frame));
+                    let changed = changed.or_else(|| self.defect?.spoil_response(asked, &frame));
                     let frame = changed.unwrap_or(frame);
                     let arrival = self.arrival(now, connection_id, false);
                     parcels.extend(arrival.map(|time| {

@@ -20,10 +20,10 @@ use ottla_types::Uuid;
 use crate::{Hold, TestNode};
 
 /// Id of the topic of the metadata log.
-const METADATA: Uuid = Uuid([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
+pub(super) const METADATA: Uuid = Uuid([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
 
 const VOTE: &str = "/data/__cluster_metadata-0/quorum-state";
-const CLEAN_SHUTDOWN: &str = "/data/.kafka_cleanshutdown";
+pub(super) const CLEAN_SHUTDOWN: &str = "/data/.kafka_cleanshutdown";
 
 /// A bug that can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -126,7 +126,8 @@ pub const BUGS: &[(&str, Bug)] = &[
     ),
 ];
 
-fn bytes(frame: &Frame) -> Option<Vec<u8>> {
+/// A frame without its length prefix.
+pub(super) fn bytes(frame: &Frame) -> Option<Vec<u8>> {
     let bytes = frame.to_vec().ok()?;
     Some(bytes.get(4..)?.to_vec())
 }

@@ -1,55 +1,75 @@
-//! Reads and compares the final content of the replicas.
+//! Reads and compares the content of the replicas.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
+use ottla_metadata::Image;
 use ottla_node::Partition;
-use ottla_records::{Decompressor, batches};
-use ottla_types::{Offset, TopicPartition};
+use ottla_records::{BatchView, Decompressor, batches, control::ControlType};
+use ottla_types::{Offset, Saturate as _};
 
-use super::records::TOPIC;
+use super::{clients::TOPIC, layout::place_of};
 use crate::{
     TestNode,
-    history::{History, Record, Replica},
+    history::{Record, Replica},
 };
 
-/// Adds the replicas of the clients' topic to the history, and compares the replicas of all partitions byte by byte.
-/// Returns a description of each difference.
-pub(super) fn collect<'a>(
+/// The replicas of the clients' topic, each with its partition index.
+pub(super) fn of_clients<'a>(
     nodes: impl Iterator<Item = (usize, &'a TestNode)>,
-    history: &mut History,
-) -> Vec<String> {
-    let mut first: BTreeMap<TopicPartition, (usize, Vec<u8>)> = BTreeMap::new();
-    let mut differences = Vec::new();
+) -> Vec<(i32, Replica)> {
+    let mut replicas = Vec::new();
     for (place, node) in nodes {
-        let image = node.node().image();
-        for partition in node.node().all_partitions() {
-            let name = partition.name();
-            let topic = image.topics().by_name(&name.topic);
-            let record = topic.and_then(|topic| topic.partition(name.partition));
-            let Some(record) = record.filter(|it| it.replicas.len() > 1) else {
-                continue;
+        for partition in node
+            .node()
+            .all_partitions()
+            .iter()
+            .filter(|it| it.topic() == TOPIC)
+        {
+            let (log, high_watermark) = (partition.log(), partition.high_watermark());
+            let replica = Replica {
+                node: (place + 1).saturate(),
+                start: log.log_start_offset().0,
+                end: log.log_end_offset().0,
+                high_watermark: high_watermark.0,
+                last_stable: log.last_stable_offset(high_watermark).0,
+                records: records(partition),
             };
-            if record.isr.len() < record.replicas.len() {
-                differences.push(format!("{name} is not in sync: {record:?}"));
+            replicas.push((partition.index().0, replica));
+        }
+    }
+    replicas
+}
+
+/// Describes each replica that is missing, has an open transaction, or is not equal to the others byte by byte.
+pub(super) fn differences(image: &Image, nodes: &BTreeMap<usize, &TestNode>) -> Vec<String> {
+    let mut differences = Vec::new();
+    for (topic, index, state) in image.topics().partitions() {
+        let name = format!("{}-{index}", topic.name);
+        let mut replicas = Vec::new();
+        for id in &state.replicas {
+            match nodes
+                .get(&place_of(id.0))
+                .and_then(|node| find(node, &topic.name, index.0))
+            {
+                Some(replica) => replicas.push((id, replica)),
+                None => differences.push(format!("node {id} has no log of {name}")),
             }
-            let bytes = contents(&partition);
-            if &*name.topic == TOPIC {
-                let replica = Replica {
-                    node: u32::try_from(place + 1).unwrap_or(0),
-                    start: partition.log().log_start_offset().0,
-                    end: partition.log().log_end_offset().0,
-                    high_watermark: partition.high_watermark().0,
-                    last_stable: partition.high_watermark().0,
-                    records: records(&bytes),
-                };
-                history.keep(name.clone(), replica);
+        }
+        // A new leader may not have heard of the last DeleteRecords request.
+        let start = replicas
+            .iter()
+            .map(|(_, it)| it.log().log_start_offset())
+            .max();
+        let mut first = None;
+        for (id, replica) in replicas {
+            let end = replica.log().log_end_offset();
+            if replica.log().last_stable_offset(end) < end {
+                differences.push(format!("{name} has a hanging transaction on node {id}"));
             }
-            let (other, expected) = first
-                .entry(name.clone())
-                .or_insert_with(|| (place, bytes.clone()));
+            let bytes = batches_from(&replica, start.unwrap_or(end));
+            let (other, expected) = first.get_or_insert_with(|| (id, bytes.clone()));
             if *expected != bytes {
-                let (one, two) = (*other + 1, place + 1);
-                differences.push(format!("{name} differs between nodes {one} and {two}"));
+                differences.push(format!("{name} differs between nodes {other} and {id}"));
             }
         }
     }
@@ -58,45 +78,82 @@ pub(super) fn collect<'a>(
 
 /// All records in a node's replica of a partition, also those above the high watermark.
 pub(super) fn everything(node: &TestNode, topic: &str, index: i32) -> Vec<(i64, String)> {
-    let partitions = node.node().all_partitions();
-    let mut partitions = partitions.iter();
-    let partition = partitions.find(|it| it.topic() == topic && it.index().0 == index);
-    let Some(partition) = partition else {
-        return Vec::new();
-    };
-    records(&contents(partition))
+    let records = find(node, topic, index)
         .into_iter()
-        .filter(|(offset, _)| *offset >= partition.log().log_start_offset().0)
+        .flat_map(|it| records(&it));
+    records
         .map(|(offset, record)| (offset, record.value))
         .collect()
 }
 
-/// All batches of a replica.
-fn contents(partition: &Partition) -> Vec<u8> {
+/// The offsets and values of a batch. A control batch has none.
+pub(super) fn values_of(batch: &BatchView<'_>) -> Vec<(i64, String)> {
+    batch.check_crc().expect("a good checksum");
+    if batch.header().is_control() {
+        return Vec::new();
+    }
+    let mut decompressor = Decompressor::new();
+    let records = batch.records(&mut decompressor).expect("records");
+    let records = records.map(|record| record.expect("a record"));
+    let text =
+        |value: Option<&[u8]>| String::from_utf8_lossy(value.unwrap_or_default()).into_owned();
+    records
+        .map(|record| (record.offset.0, text(record.value)))
+        .collect()
+}
+
+fn find(node: &TestNode, topic: &str, index: i32) -> Option<Arc<Partition>> {
+    let mut partitions = node.node().all_partitions().into_iter();
+    partitions.find(|it| it.topic() == topic && it.index().0 == index)
+}
+
+/// The batches of a replica, from the one that contains `start` on.
+fn batches_from(partition: &Partition, start: Offset) -> Vec<u8> {
     let log = partition.log();
     let end = log.log_end_offset();
-    let mut bytes = Vec::new();
-    let mut next = log.log_start_offset();
+    let (mut bytes, mut next) = (Vec::new(), start);
     while next < end {
         let slice = log.read(next, 1 << 20, end, true).expect("a log");
         let last = batches(&slice.data).last().expect("a batch before the end");
-        next = Offset(last.expect("a whole batch").header().last_offset().0 + 1);
+        next = last.expect("a whole batch").header().next_offset();
         bytes.extend_from_slice(&slice.data);
     }
     bytes
 }
 
-fn records(bytes: &[u8]) -> Vec<(i64, Record)> {
-    let mut found = Vec::new();
-    let mut decompressor = Decompressor::new();
-    for batch in batches(bytes) {
+/// The records of a replica from its log start offset on. The markers decide which are aborted, not the index of
+/// aborted transactions that readers depend on.
+fn records(partition: &Partition) -> Vec<(i64, Record)> {
+    let start = partition.log().log_start_offset();
+    let mut found: Vec<(i64, Record)> = Vec::new();
+    // The positions in `found` of each producer's open transaction.
+    let mut open = BTreeMap::<_, Vec<usize>>::new();
+    for batch in batches(&batches_from(partition, start)) {
         let batch = batch.expect("a batch");
-        for record in batch.records(&mut decompressor).expect("records") {
-            let record = record.expect("a record");
-            let value = String::from_utf8_lossy(record.value.unwrap_or_default()).into_owned();
+        let producer = batch.header().producer_id();
+        if batch.header().is_control() {
+            let is_aborted = is_abort_marker(&batch);
+            for position in open.remove(&producer).unwrap_or_default() {
+                found[position].1.is_aborted = is_aborted;
+            }
+        }
+        for (offset, value) in values_of(&batch)
+            .into_iter()
+            .filter(|(offset, _)| *offset >= start.0)
+        {
+            if batch.header().is_transactional() {
+                open.entry(producer).or_default().push(found.len());
+            }
             let is_aborted = false;
-            found.push((record.offset.0, Record { value, is_aborted }));
+            found.push((offset, Record { value, is_aborted }));
         }
     }
     found
+}
+
+fn is_abort_marker(batch: &BatchView<'_>) -> bool {
+    let mut decompressor = Decompressor::new();
+    let marker = batch.records(&mut decompressor).expect("records").next();
+    let key = marker.expect("a marker").expect("a record").key;
+    key.and_then(ControlType::parse) == Some(ControlType::Abort)
 }

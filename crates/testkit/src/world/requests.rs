@@ -1,8 +1,9 @@
 //! Administrative requests, with the error code of their response.
 
 use ottla_protocol::{Request, messages as m};
-use ottla_types::ErrorCode;
+use ottla_types::{BrokerId, ErrorCode};
 
+use super::{clients::check, tasks::Client};
 use crate::Response;
 
 /// A request for one change.
@@ -10,6 +11,22 @@ pub(super) struct Change<R> {
     pub(super) version: i16,
     pub(super) request: R,
     pub(super) outcome: fn(&Response) -> ErrorCode,
+}
+
+impl Client {
+    /// Sends a change to a random broker, once.
+    pub(super) async fn change<R: Request>(&self, change: &Change<R>) -> Result<(), ErrorCode> {
+        self.change_at(self.bootstrap().await.0, change).await
+    }
+
+    pub(super) async fn change_at<R: Request>(
+        &self,
+        broker: BrokerId,
+        change: &Change<R>,
+    ) -> Result<(), ErrorCode> {
+        let response = self.call(broker, change.version, &change.request).await?;
+        check((change.outcome)(&response))
+    }
 }
 
 const TIMEOUT_MS: i32 = 5_000;
@@ -54,20 +71,39 @@ pub(super) fn create_topic(
     }
 }
 
-pub(super) fn reassign(topic: &str, index: i32, replicas: &[i32]) -> Change<impl Request + use<>> {
+/// The target replicas of a partition.
+pub(super) struct Move {
+    topic: String,
+    index: i32,
+    replicas: Vec<i32>,
+}
+
+impl Move {
+    pub(super) fn new(topic: &str, index: i32, replicas: impl Iterator<Item = i32>) -> Self {
+        Self {
+            topic: topic.to_owned(),
+            index,
+            replicas: replicas.collect(),
+        }
+    }
+}
+
+/// The outcome is that of the first move.
+pub(super) fn reassign(moves: &[Move]) -> Change<impl Request + use<>> {
     use m::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
+    let topics = moves.iter().map(|it| ReassignableTopic {
+        name: it.topic.clone().into(),
+        partitions: vec![ReassignablePartition {
+            partition_index: it.index,
+            replicas: Some(it.replicas.clone()),
+            ..Default::default()
+        }],
+        ..Default::default()
+    });
     Change {
         version: 1,
         request: m::AlterPartitionReassignmentsRequest {
-            topics: vec![ReassignableTopic {
-                name: topic.to_owned().into(),
-                partitions: vec![ReassignablePartition {
-                    partition_index: index,
-                    replicas: Some(replicas.to_vec()),
-                    ..Default::default()
-                }],
-                ..Default::default()
-            }],
+            topics: topics.collect(),
             timeout_ms: TIMEOUT_MS,
             ..Default::default()
         },
@@ -75,6 +111,62 @@ pub(super) fn reassign(topic: &str, index: i32, replicas: &[i32]) -> Change<impl
             let response = response.read(m::AlterPartitionReassignmentsResponse::decode);
             let topic = response.responses.first();
             topic.map_or(response.error_code, |topic| topic.partitions[0].error_code)
+        },
+    }
+}
+
+pub(super) fn elect_preferred_leaders() -> Change<impl Request> {
+    Change {
+        version: 2,
+        request: m::ElectLeadersRequest {
+            topic_partitions: None,
+            timeout_ms: TIMEOUT_MS,
+            ..Default::default()
+        },
+        outcome: |response| response.read(m::ElectLeadersResponse::decode).error_code,
+    }
+}
+
+/// The owner of a dynamic configuration.
+#[derive(Clone, Copy)]
+pub(super) enum Resource<'a> {
+    Topic(&'a str),
+    /// The default of all brokers.
+    Brokers,
+    Group(&'a str),
+}
+
+pub(super) fn configure(
+    resource: Resource<'_>,
+    settings: &[(&str, &str)],
+) -> Change<impl Request + use<>> {
+    use m::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+    let (resource_type, name) = match resource {
+        Resource::Topic(name) => (2, name),
+        Resource::Brokers => (4, ""),
+        Resource::Group(name) => (32, name),
+    };
+    let configs = settings.iter().map(|&(name, value)| AlterableConfig {
+        name: name.to_owned().into(),
+        value: Some(value.to_owned().into()),
+        ..Default::default()
+    });
+    Change {
+        version: 1,
+        request: m::IncrementalAlterConfigsRequest {
+            resources: vec![AlterConfigsResource {
+                resource_type,
+                resource_name: name.to_owned().into(),
+                configs: configs.collect(),
+                ..Default::default()
+            }],
+            ..Default::default()
+        },
+        outcome: |response| {
+            response
+                .read(m::IncrementalAlterConfigsResponse::decode)
+                .responses[0]
+                .error_code
         },
     }
 }

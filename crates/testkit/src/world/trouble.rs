@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use ottla_storage::fs::Crash;
 use ottla_types::{Mono, Now, Offset, WallMs};
 
-use super::{Bug, Event, Machine, RECOVERY, START_MS, World};
+use super::{Bug, Defect, Event, Machine, Phase, World};
 use crate::{
     TestNode,
     crash::{self, planted},
@@ -19,17 +19,16 @@ impl World {
     }
 
     pub(super) fn start(&mut self, place: usize) {
-        let now = self.now;
+        let (now, WallMs(wall)) = (self.now, self.wall_time());
         let Some(machine) = self.machines.get_mut(place) else {
             return;
         };
         if machine.node.is_some() || machine.stays_down {
             return;
         }
-        let wall: i64 = i64::try_from(now.0 / 1_000_000).unwrap_or(0);
         let clocks = Now {
             mono: now,
-            wall: WallMs(START_MS + wall + machine.clock_ahead_ms),
+            wall: WallMs(wall + machine.clock_ahead_ms),
         };
         let disk = Arc::new(machine.disk.clone());
         let disk_bug = match self.bug {
@@ -42,12 +41,15 @@ impl World {
         if let Some(bug) = self.bug {
             bug.spoil_node(&mut node);
         }
+        if machine.has_replaced_disk && self.defect == Some(Defect::ReplacedDiskStaysEmpty) {
+            node.hold_logs();
+        }
         node.stall(Duration::ZERO);
         machine.life += 1;
         machine.is_leaving = false;
         machine.has_started = false;
         machine.node = Some(node);
-        (machine.wakes_at, machine.compared) = (None, Offset::NONE);
+        (machine.wakes_at, machine.checked) = (None, Offset::NONE);
         self.look_after(place);
     }
 
@@ -70,21 +72,22 @@ impl World {
         }
         machine.paused_until = Mono(0);
         self.workload.lost(place);
-        self.voters.lost(place);
-        self.records.lost(place);
-        self.groups.lost(place);
+        if let Some(voters) = &mut self.voters {
+            voters.lost(place);
+        }
+        self.resume_callers(place);
         let parcels = self.network.crashed(now, place, power);
         self.carry(parcels);
     }
 
     pub(super) fn do_mischief(&mut self) {
-        if !self.has_trouble {
+        if self.phase != Phase::Trouble {
             return;
         }
         let count = self.machines.len();
         let place = usize::try_from(self.faults.below(count as u64)).unwrap_or(0);
         let time = Duration::from_millis(1 + self.faults.below(8_000));
-        self.seen.faults += 1;
+        self.report.seen.faults += 1;
         match self.faults.below(13) {
             0 | 1 => {
                 let power = self.faults.below(2) == 0;
@@ -101,6 +104,7 @@ impl World {
                 if let Some(machine) = self.machines.get_mut(place) {
                     let ms = i64::try_from(self.faults.below(7_200_000)).unwrap_or(0);
                     machine.clock_ahead_ms = ms - 3_600_000;
+                    self.has_wrong_clocks = true;
                 }
             }
             6 => self.network.set_loss(self.faults.below(10)),
@@ -110,7 +114,7 @@ impl World {
             10 => self.begin_rolling_restart(),
             _ => self.network.heal(),
         }
-        let pause = Duration::from_millis(200 + self.faults.below(5_000));
+        let pause = Duration::from_millis(200 + self.faults.below(self.longest_fault_pause_ms));
         self.after(pause, Event::Fault);
     }
 
@@ -131,7 +135,7 @@ impl World {
 
     /// Cuts the power of all machines, and starts them again soon.
     fn cut_all_power(&mut self) {
-        self.seen.blackouts += 1;
+        self.report.seen.blackouts += 1;
         for place in 0..self.machines.len() {
             self.crash(place, true);
             let time = Duration::from_millis(self.faults.below(3_000));
@@ -168,46 +172,37 @@ impl World {
         let Some((place, life)) = self.restarting else {
             return;
         };
-        let may_go_on = self.has_trouble
-            || self
-                .machines
-                .iter()
-                .all(|it| it.is_running() && sees_all_in_sync(it));
-        if let Some(machine) = self.machines.get(place)
-            && machine.is_running()
-            && may_go_on
-        {
-            if machine.life == life {
+        let may_go_on = self.phase == Phase::Trouble
+            || self.ailment().is_none() && self.machines.iter().all(sees_all_in_sync);
+        let machine = &self.machines[place];
+        if may_go_on && (machine.is_running() || machine.stays_down) {
+            if machine.life == life && !machine.stays_down {
                 self.stop(place);
             } else {
                 let next = self.machines.get(place + 1);
                 self.restarting = next.map(|next| (place + 1, next.life));
-                self.seen.restarts += u64::from(self.restarting.is_none());
+                self.report.seen.restarts += u64::from(self.restarting.is_none());
             }
         }
         self.after(Duration::from_millis(200), Event::Restart);
     }
 
-    /// Ends the faults: heals the network, lifts the space limits of the disks and starts all nodes.
-    pub(super) fn make_peace(&mut self) {
-        self.has_trouble = false;
-        self.recovers_until = self.now + RECOVERY;
+    /// Heals the network, lifts the space limits of the disks, and starts all nodes that the operator has not stopped.
+    pub(super) fn end_faults(&mut self) {
+        self.phase = Phase::Recovery;
+        self.restarting = None;
         self.network.heal();
         for place in 0..self.machines.len() {
-            if let Some(machine) = self.machines.get_mut(place) {
-                machine.disk.limit_space(None);
-            }
+            self.machines[place].disk.limit_space(None);
             self.start(place);
         }
     }
 }
 
-/// Whether all replicas are in sync according to this node's metadata.
+/// Whether all replicas are in sync according to this node's metadata, if it runs.
 fn sees_all_in_sync(machine: &Machine) -> bool {
-    let Some(node) = &machine.node else {
-        return false;
-    };
-    let image = node.node().image();
-    let mut partitions = image.topics().partitions();
-    partitions.all(|(.., partition)| partition.isr.len() == partition.replicas.len())
+    machine.node.iter().all(|node| {
+        let mut partitions = node.quorum().image().topics().partitions();
+        partitions.all(|(.., partition)| partition.isr.len() == partition.replicas.len())
+    })
 }

@@ -1,13 +1,13 @@
 //! An operator who adds and removes voters of the metadata quorum, one at a time, and what the responses say.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use ottla_protocol::messages::{
     AddRaftVoterRequest, AddRaftVoterResponse, RemoveRaftVoterRequest, RemoveRaftVoterResponse,
     UpdateFeaturesRequest, UpdateFeaturesResponse, add_raft_voter_request::Listener,
     update_features_request::FeatureUpdateKey,
 };
-use ottla_types::{BrokerId, ErrorCode, RequestToken, SplitMix64, Uuid};
+use ottla_types::{BrokerId, ErrorCode, RequestToken, Saturate as _, SplitMix64, Uuid};
 
 use crate::{Answer, TestNode};
 
@@ -34,7 +34,8 @@ enum VoterStatus {
 #[derive(Debug)]
 pub(super) struct VoterChanges {
     is_dynamic: bool,
-    statuses: Vec<VoterStatus>,
+    /// By the index of the controller's node.
+    statuses: BTreeMap<usize, VoterStatus>,
     /// Ids of the metadata log directories, by the index of the node.
     directories: BTreeMap<usize, Uuid>,
     pending: Option<((usize, RequestToken), Change)>,
@@ -44,10 +45,13 @@ pub(super) struct VoterChanges {
 const MIN_VOTERS: usize = 2;
 
 impl VoterChanges {
-    pub(super) fn new(nodes: usize) -> Self {
+    /// `controllers` has the ids of the first voters.
+    pub(super) fn new(controllers: RangeInclusive<usize>) -> Self {
         Self {
             is_dynamic: false,
-            statuses: vec![VoterStatus::Known(true); nodes],
+            statuses: controllers
+                .map(|id| (id - 1, VoterStatus::Known(true)))
+                .collect(),
             directories: BTreeMap::new(),
             pending: None,
         }
@@ -58,18 +62,18 @@ impl VoterChanges {
         if self.pending.is_some() {
             return;
         }
-        let count = self.statuses.len() as u64;
-        let target = usize::try_from(random.below(count)).unwrap_or(0);
+        let position = random.below(self.statuses.len() as u64).saturate();
+        let (&target, status) = self.statuses.iter().nth(position).expect("a controller");
         let voters = self
             .statuses
-            .iter()
+            .values()
             .filter(|it| **it == VoterStatus::Known(true));
         let may_remove = voters.count() > MIN_VOTERS;
-        let change = match self.statuses.get(target) {
+        let change = match status {
             _ if !self.is_dynamic => Change::Dynamic,
-            Some(VoterStatus::Known(true)) if may_remove => Change::Voter(target, false),
-            Some(VoterStatus::Known(true)) | None => return,
-            Some(VoterStatus::Known(false) | VoterStatus::Refused | VoterStatus::Unanswered) => {
+            VoterStatus::Known(true) if may_remove => Change::Voter(target, false),
+            VoterStatus::Known(true) => return,
+            VoterStatus::Known(false) | VoterStatus::Refused | VoterStatus::Unanswered => {
                 Change::Voter(target, true)
             }
         };
@@ -164,7 +168,7 @@ impl VoterChanges {
     }
 
     fn set_status(&mut self, target: usize, status: VoterStatus) {
-        if let Some(known) = self.statuses.get_mut(target)
+        if let Some(known) = self.statuses.get_mut(&target)
             && *known != VoterStatus::Unanswered
         {
             *known = status;
@@ -187,7 +191,7 @@ impl VoterChanges {
     /// Compares the voters that a node knows with what the responses have told the operator (V3).
     pub(super) fn check(&self, place: usize, node: &TestNode) {
         let voters: Vec<BrokerId> = node.quorum().voters().collect();
-        for (target, status) in self.statuses.iter().enumerate() {
+        for (target, status) in &self.statuses {
             let id = BrokerId(i32::try_from(target + 1).unwrap_or(-1));
             let is_expected = *status != VoterStatus::Known(!voters.contains(&id));
             assert!(

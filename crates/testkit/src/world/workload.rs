@@ -1,9 +1,6 @@
 //! Clients that create, configure and delete topics, and what they know from the responses.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::{collections::BTreeMap, time::Duration};
 
 use ottla_metadata::Image;
 use ottla_protocol::messages::{
@@ -16,6 +13,13 @@ use ottla_protocol::messages::{
 use ottla_types::{RequestToken, SplitMix64};
 
 use crate::{Answer, TestNode};
+
+/// Whether these clients have created the topic.
+pub(super) fn owns(topic: &str) -> bool {
+    topic.starts_with(PREFIX)
+}
+
+const PREFIX: &str = "t-";
 
 /// A request of a client.
 #[derive(Clone, Debug)]
@@ -79,7 +83,7 @@ impl Workload {
         let request = match (self.random.below(5), some) {
             (0, Some(name)) => AdminRequest::Delete(name),
             (1 | 2, Some(name)) => AdminRequest::Configure(name, 1_000_000 + self.next_id),
-            _ => AdminRequest::Create(format!("t{}", self.next_id)),
+            _ => AdminRequest::Create(format!("{PREFIX}{}", self.next_id)),
         };
         let token = match &request {
             AdminRequest::Create(name) => {
@@ -221,7 +225,6 @@ impl Workload {
     /// Compares the metadata image of a node with what the responses have told clients (V3).
     pub(super) fn check(&self, place: usize, image: &Image) {
         let node = place + 1;
-        let mut expected = BTreeSet::new();
         for (name, topic) in &self.topics {
             let found = image.topics().by_name(name).is_some();
             match topic.deletion {
@@ -231,7 +234,6 @@ impl Workload {
                         found,
                         "V3: node {node} lacks {name}, whose creation was acknowledged"
                     );
-                    expected.insert(name);
                 }
                 None | Some(false) => {}
             }

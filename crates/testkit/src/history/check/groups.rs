@@ -123,7 +123,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    fn is_committing(&self, transaction: u32) -> bool {
+    pub(super) fn is_committing(&self, transaction: u32) -> bool {
         let ending = self.transaction_ends.get(&transaction);
         ending.is_some_and(|ending| ending.commits)
     }
@@ -167,7 +167,9 @@ impl<'a> Checker<'a> {
             let Some(contents) = self.contents.get(partition) else {
                 continue;
             };
-            let mut rest = contents.records.range(offset.committed.max(0)..);
+            let mut rest = contents
+                .records
+                .range(offset.committed.max(contents.start)..);
             if offset.is_subscribed && rest.any(|(_, record)| !record.is_aborted) {
                 self.anomalies.insert(Anomaly::Stuck {
                     partition: (*partition).clone(),

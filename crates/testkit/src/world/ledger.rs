@@ -1,0 +1,70 @@
+//! Running totals of the clients' topic, for the invariants that are checked while the simulation runs (V9).
+
+use std::{collections::BTreeMap, ops::Range};
+
+use super::clients::partition;
+
+#[derive(Debug, Default)]
+pub(super) struct Ledger {
+    /// The offset after the last acknowledged record, by partition.
+    acknowledged: BTreeMap<i32, i64>,
+    /// The highest offset in a DeleteRecords request, by partition.
+    deleted: BTreeMap<i32, i64>,
+    /// The partition of each producer's unacknowledged batch, and the lowest offset that the batch can have.
+    in_flight: BTreeMap<u32, (i32, i64)>,
+    values: u64,
+    transactions: u32,
+}
+
+impl Ledger {
+    /// Notes a new batch of a producer. Returns a unique number for each of its `count` records.
+    pub(super) fn begin_batch(&mut self, producer: u32, index: i32, count: u64) -> Range<u64> {
+        self.in_flight
+            .insert(producer, (index, self.acknowledged_end(index)));
+        self.values += count;
+        self.values - count..self.values
+    }
+
+    /// Returns a unique number.
+    pub(super) const fn begin_transaction(&mut self) -> u32 {
+        self.transactions += 1;
+        self.transactions
+    }
+
+    pub(super) fn acknowledge(&mut self, producer: u32, index: i32, offset: i64) {
+        self.in_flight.remove(&producer);
+        let end = self.acknowledged.entry(index).or_default();
+        *end = (offset + 1).max(*end);
+    }
+
+    pub(super) fn acknowledged_end(&self, index: i32) -> i64 {
+        self.acknowledged.get(&index).copied().unwrap_or(0)
+    }
+
+    /// The offsets that a DeleteRecords request may name. A batch that may be sent again must stay in the log, or a
+    /// new replica could not recognize the duplicate.
+    pub(super) fn deletable(&self, index: i32) -> Range<i64> {
+        let in_flight = self.in_flight.values().filter(|(of, _)| *of == index);
+        let last = in_flight.fold(self.acknowledged_end(index), |last, (_, it)| last.min(*it));
+        self.deleted_end(index)..last + 1
+    }
+
+    pub(super) fn delete(&mut self, index: i32, before: i64) {
+        self.deleted
+            .insert(index, before.max(self.deleted_end(index)));
+    }
+
+    fn deleted_end(&self, index: i32) -> i64 {
+        self.deleted.get(&index).copied().unwrap_or(0)
+    }
+
+    /// Checks that a replica has deleted no more records than the operator has asked for.
+    pub(super) fn check_log_start(&self, index: i32, start: i64) {
+        let allowed = self.deleted_end(index);
+        assert!(
+            start <= allowed,
+            "V9: {} starts at offset {start}, but records were deleted only before {allowed}",
+            partition(index)
+        );
+    }
+}
