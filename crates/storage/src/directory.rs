@@ -4,9 +4,10 @@
 //! `quorum-state`. Unknown files are left alone.
 //!
 //! D1  while a `LogDirectory` exists, no other process that locks `.lock` uses the directory
-//! D2  the mark of a clean shutdown is removed from the disk before `take_clean_shutdown` returns
+//! D2  the clean shutdown marker is removed from the disk before `take_clean_shutdown` returns
 //! D3  a partition directory is removed only under a name that ends in `-delete`, so that an
-//!     interrupted removal is finished at the next start, and the rest is never taken for a partition
+//!     interrupted removal is finished at the next start, and its remains are never mistaken for a
+//!     partition
 //! D4  a partition directory survives a power cut under its old name or its new one
 //!
 //! ```
@@ -32,7 +33,7 @@
 //! directory.mark_clean_shutdown(BrokerEpoch(42))?;
 //! drop(directory);
 //!
-//! // Next start: it says whose it is and how it was left.
+//! // At the next start, it knows its node and whether the shutdown was clean.
 //! let directory = LogDirectory::open(fs, Path::new("/data"))?;
 //! let properties = directory.meta_properties().into_iter();
 //! let found = properties.map(|properties| (directory.path(), properties));
@@ -189,13 +190,14 @@ impl LogDirectory {
         self.locks.extend(other.locks);
     }
 
-    /// Whether the directory was left cleanly, and in which broker epoch (`NONE` if the mark does not
-    /// have it). Removes the mark, durably.
+    /// Returns the broker epoch if the last shutdown was clean (`NONE` if the marker has no epoch),
+    /// and durably removes the clean shutdown marker.
     ///
     /// Call it before anything in the directory is opened.
     ///
     /// # Errors
-    /// When the disk fails, or the mark has an unknown version. The directory must then not be used.
+    /// When the disk fails, or the marker has an unknown version. The directory must then not be
+    /// used.
     pub fn take_clean_shutdown(&self) -> Result<Option<BrokerEpoch>, DirectoryError> {
         let file = self.path.join(CLEAN_SHUTDOWN);
         let Some(bytes) = read(&*self.fs, &file)? else {
@@ -212,7 +214,7 @@ impl LogDirectory {
         Ok(Some(clean_shutdown::parse(&bytes)))
     }
 
-    /// Marks the directory as left cleanly, durably.
+    /// Durably writes the clean shutdown marker.
     ///
     /// Call it last in a shutdown, and only if every log of the directory was closed and every
     /// checkpoint written without an error.
@@ -241,9 +243,8 @@ impl LogDirectory {
         }
     }
 
-    /// Reads a checkpoint, and logs and ignores a malformed one as Apache Kafka does. One that the disk
-    /// cannot read is an error all the same: without the log start offsets, deleted records would come
-    /// back.
+    /// Reads a checkpoint, and logs and ignores a malformed one as Apache Kafka does. An I/O error
+    /// is not ignored: without the log start offsets, deleted records would come back.
     ///
     /// # Errors
     /// When the disk fails, or the version is unknown.
@@ -284,7 +285,8 @@ impl LogDirectory {
             .map_err(DirectoryError::io("write", &file))
     }
 
-    /// Checks that the directory still exists. Used when nothing is written that would find out.
+    /// Checks that the directory still exists. For idle directories, where no write would reveal
+    /// its loss.
     ///
     /// # Errors
     /// When the directory, or the `meta.properties` of a formatted one, is gone.
@@ -331,7 +333,7 @@ impl LogDirectory {
     /// snapshot other than that of the first voters, which is written when the directory is formatted.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// When the disk fails.
     pub fn has_metadata_records(&self) -> Result<bool, DirectoryError> {
         let path = self.path.join(METADATA_LOG);
         let entries = match self.fs.read_dir(&path) {
@@ -369,10 +371,10 @@ impl LogDirectory {
         self.path.join(current_name(partition))
     }
 
-    /// Creates the directory of a partition, with its topic id. It survives a power cut once the log in
-    /// it was flushed, or [`Self::sync_partition`] was called. Until then a power cut may remove it, or
-    /// leave it [unfinished](Self::is_unfinished). If an earlier call failed half-way, this one goes on
-    /// from there.
+    /// Creates the directory of a partition, with its topic id. It survives a power cut once the
+    /// log in it was flushed, or [`Self::sync_partition`] was called. Until then a power cut may
+    /// remove it, or leave it [unfinished](Self::is_unfinished). If an earlier call failed
+    /// half-way, this one completes it.
     ///
     /// # Errors
     /// When the disk fails, or `Exists`.
@@ -433,7 +435,8 @@ impl LogDirectory {
         let opened = self.fs.open(&file, Access::Read);
         let synced = opened.and_then(|file| file.sync_data());
         if synced.is_err() {
-            // The next sync would succeed and leave it out: that of the log which is opened in here.
+            // A later sync, by the log that is opened here, would succeed without writing these
+            // bytes.
             rewrite(&*self.fs, &file).map_err(DirectoryError::io("rewrite", &file))?;
         }
         synced.map_err(DirectoryError::io("sync", &file))?;
@@ -443,7 +446,8 @@ impl LogDirectory {
         self.sync()
     }
 
-    /// Whether a power cut left the directory half made: without a topic id and without a record.
+    /// Whether a power cut left the directory half created: without a topic id and without a
+    /// record.
     ///
     /// # Errors
     /// When the disk fails.

@@ -64,25 +64,25 @@ pub trait File: Debug + Send + Sync {
     /// Writes the parts one after the other, beginning at `offset`.
     ///
     /// # Errors
-    /// The system's; the file may then hold any prefix of the bytes.
+    /// Any I/O error. The file may then hold any prefix of the bytes.
     fn write_at(&self, parts: &[IoSlice<'_>], offset: u64) -> io::Result<()>;
 
     /// Appends up to `max` bytes from `offset` to `to`; fewer only at the end of the file.
     ///
     /// # Errors
-    /// The system's.
+    /// Any I/O error.
     fn read_at(&self, to: &mut Vec<u8>, max: usize, offset: u64) -> io::Result<usize>;
 
     /// The length in bytes.
     ///
     /// # Errors
-    /// The system's.
+    /// Any I/O error.
     fn len(&self) -> io::Result<u64>;
 
     /// Whether the file has no byte.
     ///
     /// # Errors
-    /// The system's.
+    /// Any I/O error.
     fn is_empty(&self) -> io::Result<bool> {
         Ok(self.len()? == 0)
     }
@@ -90,7 +90,7 @@ pub trait File: Debug + Send + Sync {
     /// Cuts the file, or extends it with zeros, to `len`.
     ///
     /// # Errors
-    /// The system's.
+    /// Any I/O error.
     fn set_len(&self, len: u64) -> io::Result<()>;
 
     /// Reserves space for `[offset, offset + len)` without changing the length. File systems that
@@ -104,7 +104,7 @@ pub trait File: Debug + Send + Sync {
     /// ignore it.
     ///
     /// # Errors
-    /// The system's.
+    /// Any I/O error.
     fn set_modified(&self, ms: i64) -> io::Result<()> {
         let _ = ms;
         Ok(())
@@ -113,14 +113,14 @@ pub trait File: Debug + Send + Sync {
     /// Makes all written bytes survive a power cut.
     ///
     /// # Errors
-    /// The system's. All unsynced bytes must be treated as lost then.
+    /// Any I/O error. All unsynced bytes must then be treated as lost.
     fn sync_data(&self) -> io::Result<()>;
 
-    /// Writes bytes that survive a power cut when this returns. `bytes` and `offset` are whole blocks of 4096
-    /// bytes, in memory too.
+    /// Writes bytes that survive a power cut when this returns. The length and the memory address
+    /// of `bytes`, and `offset`, must be multiples of 4096.
     ///
     /// # Errors
-    /// The system's. Nobody knows then what the disk holds there.
+    /// Any I/O error. The content of that range on disk is then undefined.
     fn write_durably(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         self.write_at(&[IoSlice::new(bytes)], offset)?;
         self.sync_data()
@@ -132,7 +132,7 @@ pub trait File: Debug + Send + Sync {
         let _ = (offset, len);
     }
 
-    /// Has the system begin to write these bytes to disk, without waiting for it. They stay in memory for readers.
+    /// Starts writeback of these bytes, without waiting for it. They stay in memory for readers.
     /// This does not make them durable.
     fn begin_writing(&self, offset: u64, len: u64) {
         let _ = (offset, len);
@@ -152,13 +152,13 @@ pub trait FileSystem: Debug + Send + Sync {
     /// Opens a file.
     ///
     /// # Errors
-    /// The system's.
+    /// Any I/O error.
     fn open(&self, path: &Path, access: Access) -> io::Result<Arc<dyn File>>;
 
     /// Opens an existing file for [`File::write_durably`], and nothing else.
     ///
     /// # Errors
-    /// The system's.
+    /// Any I/O error.
     fn open_durable(&self, path: &Path) -> io::Result<Arc<dyn File>> {
         self.open(path, Access::Write)
     }
@@ -166,43 +166,43 @@ pub trait FileSystem: Debug + Send + Sync {
     /// Creates a directory and all missing ones above it.
     ///
     /// # Errors
-    /// The system's.
+    /// Any I/O error.
     fn create_dir_all(&self, path: &Path) -> io::Result<()>;
 
     /// Lists a directory in name order.
     ///
     /// # Errors
-    /// The system's.
+    /// Any I/O error.
     fn read_dir(&self, path: &Path) -> io::Result<Vec<DirEntry>>;
 
     /// The properties of the file or directory at a path.
     ///
     /// # Errors
-    /// The system's; `NotFound` if there is none.
+    /// Any I/O error; `NotFound` if the path does not exist.
     fn metadata(&self, path: &Path) -> io::Result<Metadata>;
 
     /// Renames a file or directory. A file at the new path is replaced.
     ///
     /// # Errors
-    /// The system's.
+    /// Any I/O error.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
 
     /// Removes a file.
     ///
     /// # Errors
-    /// The system's.
+    /// Any I/O error.
     fn remove_file(&self, path: &Path) -> io::Result<()>;
 
     /// Removes a directory and everything in it.
     ///
     /// # Errors
-    /// The system's.
+    /// Any I/O error.
     fn remove_dir_all(&self, path: &Path) -> io::Result<()>;
 
     /// Makes the names in a directory survive a power cut.
     ///
     /// # Errors
-    /// The system's.
+    /// Any I/O error.
     fn sync_dir(&self, path: &Path) -> io::Result<()>;
 
     /// Locks the file at `path`, which is created if it does not exist. The lock excludes other
@@ -216,7 +216,7 @@ pub trait FileSystem: Debug + Send + Sync {
     /// unknown.
     ///
     /// # Errors
-    /// The system's.
+    /// Any I/O error.
     fn space(&self, path: &Path) -> io::Result<Option<(u64, u64)>> {
         let _ = path;
         Ok(None)
@@ -227,7 +227,7 @@ pub trait FileSystem: Debug + Send + Sync {
     /// failure.
     ///
     /// # Errors
-    /// The system's. Everything unsynced must be treated as lost then.
+    /// Any I/O error. Everything unsynced must then be treated as lost.
     fn sync_volumes(&self, paths: &[&Path]) -> io::Result<bool> {
         let _ = paths;
         Ok(false)
@@ -242,7 +242,7 @@ pub trait FileSystem: Debug + Send + Sync {
     /// Reads a whole file.
     ///
     /// # Errors
-    /// The system's.
+    /// Any I/O error.
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
         let file = self.open(path, Access::Read)?;
         let len = usize::try_from(file.len()?).map_err(io::Error::other)?;
@@ -255,7 +255,7 @@ pub trait FileSystem: Debug + Send + Sync {
     /// syncs a temporary file, renames it, and syncs the directory.
     ///
     /// # Errors
-    /// The system's; the file is unchanged.
+    /// Any I/O error; the file is unchanged.
     fn replace(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
         let mut temporary = path.as_os_str().to_owned();
         temporary.push(".tmp");
@@ -271,7 +271,7 @@ pub trait FileSystem: Debug + Send + Sync {
     }
 }
 
-/// Makes `bytes` the whole content of a file, which is never empty on the way.
+/// Replaces the content of a file with `bytes`, without the file being empty in between.
 pub(crate) fn write_whole(file: &dyn File, bytes: &[u8]) -> io::Result<()> {
     let len = u64::try_from(bytes.len()).map_err(io::Error::other)?;
     let is_longer = file.len()? > len;

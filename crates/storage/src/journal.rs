@@ -1,28 +1,31 @@
 //! A journal beside the logs of a directory: one sync makes the appends of all of them durable.
 //!
-//! Syncing a log's own files costs a sync for each log, and each makes a file longer, which the file system
-//! has to write down too. So the bytes of all logs that wait are copied here behind one another, into a file
-//! that has its full length already, and one sync ends every wait. The files of the logs reach the disk
-//! later, and then the space in here is used again. If the power fails before that, the next start
-//! [writes the bytes back](Leftover::write_back) to where they belong, before any log is opened.
+//! Syncing the logs' own files costs one sync per log, and each sync must also persist a new file
+//! length. Instead, the unsynced bytes of all waiting logs are copied into one preallocated file,
+//! and one sync makes them all durable. The logs' files are synced later, and the journal's space
+//! is then reused. If the power fails before that, the next start [writes the bytes
+//! back](Leftover::write_back) to their segments, before any log is opened.
 //!
-//! Responsible for the file `ottla.journal` in a log directory. Not responsible for syncing logs: whoever
-//! drives it does that when there [is little room](Journal::is_half_full).
+//! Responsible for the file `ottla.journal` in a log directory. Not responsible for syncing logs:
+//! the caller does that when the journal [has little room left](Journal::is_half_full).
 //!
-//! J1  a log has two ends that survive a power cut. What is *promised* is in a synced commit or in a synced
-//!     file, and releases acknowledgements. What is *on file* alone governs recovery points, indexes,
-//!     producer snapshots, compaction and moves
+//! J1  a log has two end offsets that survive a power cut. Bytes before the *durable end*
+//!     ("promised" in the code) are in a synced commit or a synced file, and may be acknowledged.
+//!     Bytes before the *on-file end* are synced in the log's own files; only this end governs
+//!     recovery points, indexes, producer snapshots, compaction and moves
 //! J2  the journal holds every byte of a log between these two ends
-//! J3  the space of an entry is used again only when its bytes are on file, and a synced header says that
-//!     the journal begins behind it
-//! J4  before the files of a log change otherwise than by an append, a synced entry voids what the journal
-//!     holds of them. That entry is written when the voided bytes are on file, or are to be removed
+//! J3  the space of an entry is reused only when its bytes are synced in the log's files, and a
+//!     synced header says that the journal begins after it
+//! J4  before the files of a log change other than by an append, a synced entry voids (invalidates)
+//!     the journal's entries for them. That entry is written once the voided bytes are synced in
+//!     the log's files, or are to be removed
 //! J5  no commit is begun before the last one is synced, and none after a failure. So a power cut can only tear
 //!     the last commit, and any other unreadable one is damage
-//! J6  no lock of a log is held while the journal's disk is waited for, except by a log that voids
+//! J6  no thread holds a log's lock while it waits for the journal's disk, unless it is voiding
+//!     entries
 //! J7  a journal is deleted only if all of it was readable. An unknown format is refused; damage is reported
 //!
-//! See `docs/decisions/0003-journal.md` for what else was tried.
+//! See `docs/decisions/0003-journal.md` for the rejected alternatives.
 
 use std::{
     fmt,
@@ -64,20 +67,22 @@ use ring::Ring;
 /// The name of the file.
 pub const JOURNAL: &str = "ottla.journal";
 
-/// How a journal is used.
+/// The settings of a journal.
 #[derive(Clone, Copy, Debug)]
 pub struct JournalConfig {
-    /// The least size of the file in bytes, without its header. 0 for no journal.
+    /// The minimum size of the file in bytes, without its header. 0 disables the journal.
     pub bytes_min: u64,
-    /// The largest size. In between, it has [`BYTES_PER_LOG`] for each log.
+    /// The maximum size. Between the two limits, the file has [`BYTES_PER_LOG`] for each log.
     pub bytes_max: u64,
-    /// If more bytes of one log wait, its files are synced instead: writing them twice would cost more. But not if
-    /// that would write as many bytes again which the journal holds already.
+    /// A log with more waiting bytes than this is synced directly instead, since writing them twice
+    /// would cost more. This does not apply if the journal already holds at least as many unsynced
+    /// bytes of that log, which the sync would write again.
     pub log_bytes_max: u64,
 }
 
 impl JournalConfig {
-    /// Bytes for commits in a journal for so many logs, when this many bytes are `free`. `None` if these are too few.
+    /// The capacity in bytes of a journal for `logs` logs, on a disk with `free` bytes. `None` if
+    /// there is too little space.
     fn size(&self, logs: usize, free: u64) -> Option<u64> {
         let share = free / SHARE_MAX;
         let wanted = BYTES_PER_LOG.saturating_mul(logs as u64);
@@ -93,31 +98,31 @@ pub struct Journal {
     path: PathBuf,
     config: JournalConfig,
     stage: AtomicU8,
-    /// Bytes for commits in the newest file.
+    /// The capacity for commits of the newest file, in bytes.
     capacity: AtomicU64,
-    /// Held over writes of the journal (J5).
+    /// Held during writes to the journal (J5).
     writer: Mutex<Option<Ring>>,
-    /// Behind the newest commit.
+    /// The position after the newest commit.
     end: AtomicU64,
-    /// Where the journal begins by the newest synced header.
+    /// The start position, according to the newest synced header.
     start: AtomicU64,
-    /// Syncs that were asked for while there was no journal.
+    /// The number of syncs requested while there was no journal.
     syncs: AtomicU64,
     /// Consecutive failed attempts to write the file.
     failures: AtomicU64,
-    /// Logs of which it holds bytes that may not be on file.
+    /// Logs with bytes in the journal that may not be synced in their own files.
     members: Mutex<Vec<Arc<Member>>>,
 }
 
-/// There is no journal, and [`Journal::make`] may make one.
+/// There is no journal, and [`Journal::make`] may create one.
 const ABSENT: u8 = 0;
 const READY: u8 = 1;
-/// A write or a sync failed: nothing is written any more, and what is held still counts.
+/// A write or a sync failed: nothing more is written, but existing entries stay valid.
 const FAILED: u8 = 2;
-/// There is none, and there will be none.
+/// There is no journal, and none will be created.
 const OFF: u8 = 3;
-/// The journal is too small: it takes no more commits, what it holds still counts, and a larger one may be made once it is
-/// removed.
+/// The journal is too small: it accepts no more commits, existing entries stay valid, and a larger
+/// journal may be created once it is removed.
 const OUTGROWN: u8 = 4;
 
 impl Journal {
@@ -140,29 +145,30 @@ impl Journal {
         }
     }
 
-    /// Whether it takes commits.
+    /// Whether the journal accepts commits.
     #[must_use]
     pub fn is_ready(&self) -> bool {
         self.stage() == READY
     }
 
-    /// Counts a sync of a log in this directory. `true` if it is time to [make](Self::make) the journal: there
-    /// is none, and a sync was asked for each mebibyte that is at least to be written for it. Each failed attempt
-    /// multiplies that number by 16, up to four times.
+    /// Counts a sync of a log in this directory. Returns `true` if it is time to
+    /// [create](Self::make) the journal: there is none, and one sync was requested for each MiB of
+    /// its minimum size. Each failed attempt multiplies that number by 16, up to four times.
     pub fn count_sync(&self) -> bool {
         let failures = self.failures.load(Ordering::Relaxed).min(4);
         let worth = (self.config.bytes_min >> 20).max(1) << (4 * failures);
         self.is_absent() && (self.syncs.fetch_add(1, Ordering::Relaxed) + 1).is_multiple_of(worth)
     }
 
-    /// Whether it could be made, and was not yet.
+    /// Whether the journal can be [created](Self::make), and does not exist yet.
     #[must_use]
     pub fn is_absent(&self) -> bool {
         self.stage() == ABSENT
     }
 
-    /// Whether logs should be flushed now, so that the journal can [go on](Self::release), or, after a
-    /// failure or when it was [given up](Self::give_up), [go](Self::remove).
+    /// Whether logs should be flushed now, so that the journal can [reuse its
+    /// space](Self::release), or can be [removed](Self::remove) after it failed or was
+    /// [retired](Self::give_up).
     #[must_use]
     pub fn is_half_full(&self) -> bool {
         match self.stage() {
@@ -172,8 +178,8 @@ impl Journal {
         }
     }
 
-    /// How much time there is to flush logs, in percent: 100 as long as half of the journal is free, 0 when there
-    /// will be no room soon.
+    /// The time left for flushing logs, in percent: 100 while half of the journal is free, 0 when
+    /// it is nearly full or accepts no commits.
     #[must_use]
     pub fn leisure(&self) -> u32 {
         if !self.is_ready() {
@@ -200,7 +206,7 @@ impl Journal {
         self.capacity.load(Ordering::Acquire)
     }
 
-    /// Whether one that is made now, for so many logs, would have at least twice the size.
+    /// Whether a journal created now for `logs` logs would be at least twice as large.
     #[must_use]
     pub fn is_outgrown(&self, logs: usize) -> bool {
         self.is_ready()
@@ -209,21 +215,23 @@ impl Journal {
                 .is_ok_and(|size| size >= 2 * self.capacity())
     }
 
-    /// Takes no commit any more. What it holds still counts, and once it is [removed](Self::remove), another one may be
-    /// [made](Self::make).
+    /// Retires the journal: it accepts no more commits. Existing entries stay valid. Once it is
+    /// [removed](Self::remove), another one can be [created](Self::make).
     pub fn give_up(&self) {
-        // Not while a commit is written.
+        // Waits for a commit that is being written.
         let _writer = self.writer.lock();
         if self.is_ready() {
             self.stage.store(OUTGROWN, Ordering::Release);
         }
     }
 
-    /// Writes the file, whole: from then on a commit changes nothing but bytes. Its size is for that many `logs`. Takes
-    /// a while, with a `pause` of 100 % after each mebibyte, since others may wait for the disk.
+    /// Creates the file at its full size for `logs` logs, so that commits only overwrite bytes.
+    /// This is slow: `pause` is called with 100 (percent) after each MiB, since other threads may
+    /// be waiting for the disk.
     ///
-    /// `incarnations` are the registrations of this node under which the journal may be written back. The last
-    /// one is the present one; those before it count, too, since a power cut may take it out of the metadata.
+    /// `incarnations` are the registrations of this node under which the journal may be written
+    /// back. The last one is the current one. Earlier ones are valid too, since a power cut may
+    /// remove the current one from the metadata log.
     ///
     /// # Errors
     /// When there is no space for it, or the disk fails. It can be tried again.
@@ -272,7 +280,7 @@ impl Journal {
         );
     }
 
-    /// Bytes for commits in a file that is made now, for so many logs.
+    /// The capacity in bytes of a file created now for `logs` logs.
     fn size(&self, logs: usize) -> io::Result<u64> {
         let space = self.fs.space(self.directory())?;
         let free = space.map_or(u64::MAX, |(_, free)| free);
@@ -307,7 +315,7 @@ impl Journal {
         let header = Header {
             sequence: 0,
             capacity,
-            // Logs remember positions in an earlier one.
+            // Logs remember positions from an earlier journal file.
             start: self.end(),
             id: incarnations.last().copied().unwrap_or_default(),
             incarnations: incarnations.to_vec(),
@@ -372,15 +380,15 @@ impl Journal {
         }
     }
 
-    /// The position behind the newest commit: everything that stands before it was appended before now.
+    /// The position after the newest commit. All bytes before it were appended before this call.
     #[must_use]
     pub fn end(&self) -> u64 {
         self.end.load(Ordering::Acquire)
     }
 
-    /// Forgets what it holds of the segments of a log from `first` on and before `end` (J4).
+    /// Voids the entries for a log's segments with base offsets in `first..end` (J4).
     pub(crate) fn void(&self, member: &Member, first: i64, end: i64) -> Result<(), Fault> {
-        // Making a journal takes a while, and nothing of the log is in there before it is made.
+        // Creating a journal is slow, and until then it holds nothing of the log.
         if self.is_absent() {
             return Ok(());
         }
@@ -395,7 +403,7 @@ impl Journal {
         };
         let failed = |error| Fault::new("write to", &self.path, error);
         if !self.is_ready() || !ring.has_room(form::BLOCK, 0) {
-            // Both pass when the logs are on file.
+            // Both conditions end once the logs are synced.
             return Err(failed(io::ErrorKind::StorageFull.into()));
         }
         let entry = Entry {
@@ -417,10 +425,10 @@ impl Journal {
         Ok(())
     }
 
-    /// Uses the space of everything that is on file again.
+    /// Frees the space of all commits whose bytes are synced in the logs' own files.
     ///
     /// # Errors
-    /// When the header cannot be written. The journal takes no commit any more then.
+    /// When the header cannot be written. The journal then accepts no more commits.
     pub fn release(&self) -> Result<(), Fault> {
         let mut writer = self.writer.lock();
         let Some(ring) = writer.as_mut().filter(|_| self.is_ready()) else {
@@ -435,18 +443,19 @@ impl Journal {
         Ok(())
     }
 
-    /// The position of the oldest commit with bytes that may not be on file.
+    /// The position of the oldest commit with bytes that may not be synced in their logs' files.
     fn oldest(&self) -> Option<u64> {
         let mut members = self.members.lock();
         members.retain(|member| member.keep_listed());
         members.iter().filter_map(|member| member.oldest()).min()
     }
 
-    /// Removes the journal, durably, and for good unless it was [given up](Self::give_up). Returns `false`, and changes
-    /// nothing, if it holds bytes that may not be on file.
+    /// Durably removes the journal. No new one can be created unless it was
+    /// [retired](Self::give_up). Returns `false`, and changes nothing, if it holds bytes that may
+    /// not be synced in their logs' files.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// When the disk fails.
     pub fn remove(&self) -> Result<bool, Fault> {
         let mut writer = self.writer.lock();
         if writer.is_none() {
@@ -480,7 +489,7 @@ impl fmt::Debug for Journal {
     }
 }
 
-/// Removes a file, durably. An earlier call may have come half-way.
+/// Removes a file, durably. An earlier call may have failed half-way.
 fn remove_file(fs: &dyn FileSystem, path: &Path) -> io::Result<()> {
     match fs.remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
@@ -492,14 +501,14 @@ fn remove_file(fs: &dyn FileSystem, path: &Path) -> io::Result<()> {
 /// All segments of a log.
 pub(crate) const EVERYTHING: (i64, i64) = (i64::MIN, i64::MAX);
 
-/// Bytes of a journal for each log. The more there are, the more a log has when it is written to its file, and the
-/// fewer pages of the file are written twice.
+/// Journal bytes per log. A larger value lets a log collect more bytes between syncs of its file,
+/// so that fewer pages of the file are written twice.
 pub const BYTES_PER_LOG: u64 = 64 << 10;
 
-/// The journal gets at most one part in so many of the free space.
+/// The journal takes at most `1 / SHARE_MAX` of the free space.
 const SHARE_MAX: u64 = 8;
 
-/// Bytes that are written at once when the file is made.
+/// Bytes per write when the file is created.
 const ZEROS: usize = 1 << 20;
 
 /// Bytes that are kept free for entries that void others, so that files can change when the journal is full.

@@ -1,8 +1,9 @@
-//! A durable, ordered log of records in Apache Kafka's files, for a program of its own or for a broker.
+//! A durable, ordered log of records in Apache Kafka's file format, for standalone programs and for
+//! brokers.
 //!
-//! Every record gets the next offset, and keeps it. The log is a directory of segment files; old records go
-//! by age, by size or on demand. Nothing happens by itself: there is no thread, no clock and no network in
-//! here. One [`Log`] serves any number of threads.
+//! Every record gets the next offset, and keeps it. The log is a directory of segment files; old
+//! records are deleted by age, by size or on demand. Nothing runs in the background: this crate has
+//! no threads, clock or network. One [`Log`] can be shared by any number of threads.
 //!
 //! ```
 //! use std::{env, error::Error, fs, process, time::SystemTime};
@@ -18,7 +19,7 @@
 //!         let record = RecordDraft::new(now.wall, None, Some(order.as_bytes()));
 //!         log.append(now, &[record])?;
 //!     }
-//!     // From here on a power cut takes neither.
+//!     // From here on, both records survive a power cut.
 //!     log.flush()?;
 //!
 //!     log.replay(log.log_start_offset(), |record| {
@@ -30,48 +31,54 @@
 //! }
 //! ```
 //!
-//! The directory is the log's own, and is made if it does not exist. One process at a time can have it open,
-//! even to read: others get [`OpenError::InUse`].
+//! The directory belongs to the log alone, and is created if it does not exist. Only one process at
+//! a time can open it, even to read: others get [`OpenError::InUse`].
 //!
-//! # What lasts
+//! # Durability
 //!
-//! - [`Log::append`] writes to the files. The records outlive the process, but a power cut may take them.
+//! - [`Log::append`] writes to the files. The records survive a crash of the process, but may be
+//!   lost in a power cut.
 //! - [`Log::flush`] syncs everything that was appended before it, and returns the offset before which every
 //!   record survives a power cut. Threads that flush at the same time share a sync.
-//! - After a crash [`Log::open_dir`] reads what was written since the last checkpoint, and ends the log before
-//!   the first batch that was written in part or is damaged; [`Recovered`] reports both. [`Log::checkpoint`]
-//!   keeps that short; [`Log::close_clean`] makes the next start read nothing.
-//! - If a disk has damaged older records, intact ones may lie behind them. These are moved to files whose names
-//!   end in `.quarantined`, and new records get their offsets. So compare an offset that you remember with
-//!   [`Log::log_end_offset`] after a crash.
-//! - After a failed sync or write the log answers every call with an error until it is opened again. Its last
-//!   records may be there then, or not: look before you append them again. Only lack of space passes: an append
-//!   that found none ([`AppendError::NoSpace`]) may be tried again.
-//! - What a failed sync has lost, the system still shows until the power is cut. The next start writes it
-//!   again before it counts.
+//! - After a crash [`Log::open_dir`] reads the bytes written since the last checkpoint, and ends
+//!   the log before the first batch that was partly written or is damaged; [`Recovered`] reports
+//!   both. [`Log::checkpoint`] shortens this recovery; [`Log::close_clean`] avoids it.
+//! - If a disk has damaged older records, intact ones may lie after them. The intact records are
+//!   moved to files whose names end in `.quarantined`, and new records get their offsets. After a
+//!   crash, compare any offset that you stored with [`Log::log_end_offset`].
+//! - After a failed sync or write, every call returns an error until the log is reopened. Its last
+//!   records may or may not be there then: check before you append them again. A full disk is the
+//!   exception: an append that failed with [`AppendError::NoSpace`] can be retried.
+//! - Bytes lost by a failed sync stay readable from the page cache until the power is cut. The next
+//!   start rewrites them before it treats them as durable.
 //!
-//! An error says what could not be done to which file; its [`source`](std::error::Error::source) says why.
+//! An error names the failed operation and the file; its [`source`](std::error::Error::source)
+//! gives the cause.
 //!
-//! Records that are appended in one call stand in one batch: all of them are written, or none, and that
-//! costs little more than one record. [`BatchBuilder`] compresses a batch, for [`Log::append_control`].
+//! Records appended in one call form one batch: all or none of them are written, at little more
+//! than the cost of one record. For a compressed batch, use [`BatchBuilder`] and
+//! [`Log::append_control`].
 //!
 //! # Reading
 //!
-//! [`Log::replay`] gives every record from an offset on and returns where the next replay goes on, so a
-//! consumer needs to remember only that offset. If the records there were deleted meanwhile, it gets
-//! [`ReadError::OutOfRange`], which says where the log begins now. [`Log::replay_until`] stops when it is
-//! told to. [`Log::offset_for_timestamp`] finds the first record that is not older than a time.
+//! [`Log::replay`] passes every record from an offset on to a callback and returns the next offset
+//! to read, so a consumer needs to store only that offset. If the records there were deleted
+//! meanwhile, it gets [`ReadError::OutOfRange`], which says where the log begins now.
+//! [`Log::replay_until`] lets the callback stop early. [`Log::offset_for_timestamp`] finds the
+//! first record at or after a timestamp.
 //!
 //! # Deleting
 //!
-//! [`Log::apply_retention`], called from time to time, removes old segments: those whose newest record is older
-//! than `retention_ms` of [`LogConfig`], by default seven days, and the oldest ones while the others hold
-//! `retention_bytes`. -1 means no limit. Only whole segments go. A new one begins after `segment_bytes`, by default
-//! 1 GiB, or `segment_ms`, by default seven days: so much more a log may hold.
+//! [`Log::apply_retention`], called from time to time, removes old segments: those whose newest
+//! record is older than `retention_ms` of [`LogConfig`], by default seven days, and the oldest ones
+//! as long as the rest still hold `retention_bytes`. -1 means no limit. Only whole segments are
+//! removed. A new one begins after `segment_bytes`, by default 1 GiB, or `segment_ms`, by default
+//! seven days, so a log may exceed its retention by that much.
 //!
-//! [`Log::delete_records_before`] hides records at once. The next `apply_retention` removes the segments that have
-//! no others. The files of removed segments go with [`Log::delete_pending`], `file_delete_delay_ms` later, by default
-//! a minute, since somebody may still be reading them, or when the log is opened the next time.
+//! [`Log::delete_records_before`] hides records at once. The next `apply_retention` removes the
+//! segments that contain only hidden records. Readers may still be using the files of removed
+//! segments, so [`Log::delete_pending`] unlinks them only after `file_delete_delay_ms`, by default
+//! a minute. Opening the log unlinks them too.
 //!
 //! ```
 //! use std::{ops::ControlFlow, sync::Arc};
@@ -88,7 +95,7 @@
 //!     log.append(now, &[RecordDraft::new(now.wall, None, Some(&[job]))])?;
 //! }
 //!
-//! // Take up two jobs, and go on from there next time.
+//! // Read two jobs, and continue from `next` later.
 //! let mut jobs = Vec::new();
 //! let next = log.replay_until(Offset(90), |record| {
 //!     jobs.extend(record.value.map(<[u8]>::to_vec));
@@ -103,7 +110,7 @@
 //! }
 //! assert_eq!(recent, 100);
 //!
-//! // Records before the end of the log may go; a broker gives its high watermark instead.
+//! // Retention may delete up to the log end; a broker passes its high watermark instead.
 //! log.apply_retention(now, log.log_end_offset())?;
 //! assert!(log.size() <= 4000 && log.log_start_offset() > Offset(0));
 //! log.delete_pending(now)?;
@@ -115,8 +122,9 @@
 //!
 //! # In a broker
 //!
-//! [`directory::LogDirectory`] locks one of `log.dirs`, and keeps its identity and the checkpoints of its
-//! partitions. [`Log::open`] opens the log of one partition in it. Batches are taken as producers sent them:
+//! [`directory::LogDirectory`] locks one of `log.dirs`, and keeps its identity and the checkpoints
+//! of its partitions. [`Log::open`] opens the log of one partition in it. Batches are appended as
+//! producers sent them:
 //!
 //! ```
 //! use std::sync::Arc;
@@ -143,7 +151,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! Not responsible for requests, for replication, or for who may read.
+//! This crate does not handle requests, replication or access control.
 
 pub mod directory;
 pub mod fs;
@@ -158,7 +166,7 @@ pub use log::{
     UnverifiedBatch, Verification, VerificationGuard, close_together, next_to_clean,
     put_on_file_together,
 };
-// What a program needs beside a log, so that it can do with this crate alone.
+// Re-exports, so that programs need only this crate.
 #[doc(inline)]
 pub use ottla_records::{
     AnyBatch, BatchBuilder, BatchError, BuildError, Compression, Decompressor, Header, Headers,

@@ -11,12 +11,12 @@
 //! L4  after a failed write or sync, other than for lack of space or descriptors, the log answers every
 //!     call with that error
 //! L5  indexes, snapshots and epochs are what a scan of the segments gives
-//! L6  a call that only looks, or changes nothing on the disk, never waits for a disk that another call
-//!     waits for, unless it needs the descriptor of an unsynced file
+//! L6  a call that only reads, or changes nothing on the disk, never waits for a disk that another
+//!     call waits for, unless it needs the descriptor of an unsynced file
 //!
-//! Locks, outermost first: the turn to flush, `flushing`, `writer`, `own_directory`; then `producers` before
-//! `verifications`, or `view` before `epochs`, `recent` and those of a segment. Only the first four are held
-//! over calls of the system, and no call that only looks takes them (L6).
+//! Locks, outermost first: the turn to flush, `flushing`, `writer`, `own_directory`; then
+//! `producers` before `verifications`, or `view` before `epochs`, `recent` and those of a segment.
+//! Only the first four are held across system calls, and no read-only call takes them (L6).
 //!
 //! Spec: KIP-98, KIP-101, KIP-279, KIP-320, KIP-405 (names of offsets), KIP-890.
 
@@ -109,9 +109,9 @@ use sync::Syncs;
 
 /// The log of one partition. All methods may be called from any thread.
 ///
-/// A program with a log of its own needs [`open_dir`](Self::open_dir), [`append`](Self::append),
-/// [`flush`](Self::flush), [`replay`](Self::replay) and [`close_clean`](Self::close_clean). The other methods
-/// are for brokers, which check batches and replicate them.
+/// A standalone program needs [`open_dir`](Self::open_dir), [`append`](Self::append),
+/// [`flush`](Self::flush), [`replay`](Self::replay) and [`close_clean`](Self::close_clean). The
+/// other methods are for brokers, which check batches and replicate them.
 #[derive(Debug)]
 pub struct Log {
     fs: Arc<dyn FileSystem>,
@@ -147,14 +147,15 @@ struct Writer {
 struct Flushing {
     /// Offsets of the producer snapshots on disk.
     snapshots: Snapshots,
-    /// Whether a new version of the epochs' file was written, which must still replace the old one.
+    /// Whether a new version of the leader epoch checkpoint was written, which must still replace
+    /// the old one.
     has_new_epochs: bool,
 }
 
 /// Work that appends, retention and compaction leave to later calls.
 #[derive(Debug, Default)]
 struct PendingWork {
-    /// Producer snapshots, made when segments were closed: to be written by the next flush.
+    /// Producer snapshots taken when segments were closed. The next flush writes them.
     snapshots: Mutex<Vec<(i64, Vec<u8>)>>,
     /// Renamed files, to be unlinked by [`Log::delete_pending`].
     deletions: Mutex<Vec<PendingDeletion>>,
@@ -290,7 +291,7 @@ impl Log {
         epochs.end_offset_for(epoch, self.log_end_offset())
     }
 
-    /// Closes the files that nobody uses, after a sync if necessary. They are opened again when they are needed.
+    /// Closes unused files, after a sync if necessary. They are reopened on demand.
     pub fn release_files(&self) {
         for segment in self.view().segments.iter() {
             segment.release_files(self.fault().is_none());
@@ -301,7 +302,7 @@ impl Log {
         self.published.lock().clone()
     }
 
-    /// Takes the log out of service, unless only space or descriptors are missing.
+    /// Takes the log out of service, unless the error is a lack of space or descriptors.
     fn failed(&self, operation: &'static str, path: &Path, error: std::io::Error) -> Fault {
         let fault = Fault::new(operation, path, error);
         if !fault.is_shortage() {

@@ -83,7 +83,7 @@ impl SnapshotId {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum SnapshotError {
-    /// The file system refused.
+    /// The file system failed.
     #[error(transparent)]
     Io(#[from] io::Error),
     /// A batch is damaged.
@@ -232,7 +232,7 @@ pub fn decode(bytes: &[u8]) -> Result<Snapshot, SnapshotError> {
 /// Writes a snapshot into `directory`, completely or not at all.
 ///
 /// # Errors
-/// The file system's.
+/// Any I/O error.
 pub fn write(
     fs: &dyn FileSystem,
     directory: &Path,
@@ -251,7 +251,7 @@ pub fn write(
 /// once [`complete`] was called. Returns how many bytes it has.
 ///
 /// # Errors
-/// The file system's.
+/// Any I/O error.
 pub fn write_part(
     fs: &dyn FileSystem,
     directory: &Path,
@@ -261,16 +261,16 @@ pub fn write_part(
 ) -> io::Result<u64> {
     let part = directory.join(format!("{id}{PART_SUFFIX}"));
     let file = fs.open(&part, Access::Create)?;
-    // What an earlier attempt has left there.
+    // Discards the rest of an earlier attempt.
     file.set_len(position)?;
     file.write_at(&[IoSlice::new(bytes)], position)?;
     file.len()
 }
 
-/// Makes a snapshot of the pieces that were written.
+/// Turns the written pieces into a snapshot.
 ///
 /// # Errors
-/// The file system's.
+/// Any I/O error.
 pub fn complete(fs: &dyn FileSystem, directory: &Path, id: SnapshotId) -> io::Result<()> {
     let part = directory.join(format!("{id}{PART_SUFFIX}"));
     fs.open(&part, Access::Write)?.sync_data()?;
@@ -281,7 +281,7 @@ pub fn complete(fs: &dyn FileSystem, directory: &Path, id: SnapshotId) -> io::Re
 /// Writes the first records of a new cluster, framed, into a log directory.
 ///
 /// # Errors
-/// The file system's, or when a record is too large for a batch.
+/// Any I/O error, or when a record is too large for a batch.
 pub fn write_bootstrap(
     fs: &dyn FileSystem,
     directory: &Path,
@@ -301,7 +301,7 @@ pub fn write_bootstrap(
 /// the metadata log. Spec: KIP-853.
 ///
 /// # Errors
-/// The file system's.
+/// Any I/O error.
 pub fn write_first_voters(
     fs: &dyn FileSystem,
     directory: &Path,
@@ -347,7 +347,7 @@ pub fn voter_controls(
 /// Lists the snapshots in a directory, oldest first. Removes unfinished and deleted ones.
 ///
 /// # Errors
-/// The file system's.
+/// Any I/O error.
 pub fn list(fs: &dyn FileSystem, directory: &Path) -> io::Result<Vec<SnapshotId>> {
     let mut found = Vec::new();
     for entry in fs.read_dir(directory)? {

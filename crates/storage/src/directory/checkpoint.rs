@@ -42,8 +42,8 @@ impl OffsetCheckpoint {
 /// An offset for each partition of a checkpoint.
 pub type PartitionOffsets = BTreeMap<TopicPartition, Offset>;
 
-/// Reads an offset checkpoint. If a partition is there twice, the later line counts. `file` is named in
-/// errors.
+/// Reads an offset checkpoint. If a partition appears twice, the later line wins. `file` is named
+/// in errors.
 ///
 /// # Errors
 /// When the version is not 0, a line is malformed, or the number of entries is wrong. A file that ends

@@ -1,8 +1,8 @@
-//! `.kafka_cleanshutdown`: the mark that a directory was left cleanly, with everything on disk.
+//! `.kafka_cleanshutdown`: the marker of a clean shutdown, which left everything on disk.
 //!
-//! It is written last in a shutdown, after every flush and checkpoint. It is removed, durably, before
-//! anything in the directory is opened again. Only its presence counts; the broker epoch in it is for
-//! the controller.
+//! It is written last in a shutdown, after every flush and checkpoint. It is removed, durably,
+//! before anything in the directory is opened again. Only its presence matters; the broker epoch in
+//! it is for the controller.
 
 use ottla_types::BrokerEpoch;
 

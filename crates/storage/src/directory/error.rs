@@ -25,13 +25,13 @@ pub enum DirectoryError {
         .0.display()
     )]
     Locked(PathBuf),
-    /// A file stands where the directory should be.
+    /// The path is a file, not a directory.
     #[error("{} is not a readable log directory.", .0.display())]
     NotADirectory(PathBuf),
     /// A partition directory under the target name exists already.
     #[error("the directory {} exists already", .0.display())]
     Exists(PathBuf),
-    /// A partition directory was to be removed that is not marked as deleted.
+    /// The partition directory cannot be removed, because it is not marked as deleted.
     #[error("the directory {} is not marked as deleted", .0.display())]
     NotDeleted(PathBuf),
     /// `meta.properties` is malformed or belongs elsewhere.

@@ -44,7 +44,7 @@ pub struct Identity {
 /// The identity that the directories must have, as far as it is known before they are read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Expected {
-    /// The cluster id, if there is a choice.
+    /// The required cluster id; `None` accepts any.
     pub cluster_id: Option<String>,
     /// The configured node id.
     pub node_id: Option<BrokerId>,

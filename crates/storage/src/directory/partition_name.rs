@@ -4,7 +4,7 @@
 //! orders-3                                              current
 //! orders-3.4b0e6a8c91d24f0fb6f7a40bd1c0f4a5-future      being copied in from another directory
 //! orders-3.4b0e6a8c91d24f0fb6f7a40bd1c0f4a5-delete      to be removed
-//! orders-3.4b0e6a8c91d24f0fb6f7a40bd1c0f4a5-stray       not this broker's any more; for the operator
+//! orders-3.4b0e6a8c91d24f0fb6f7a40bd1c0f4a5-stray       no longer assigned here; kept for the operator
 //! ```
 //!
 //! A topic may itself hold dots and dashes, so names are read from the end.
@@ -22,8 +22,8 @@ pub enum Role {
     Future,
     /// A replica to be removed. The name may have only the start of its topic.
     Deleted,
-    /// A replica that is not assigned to this broker any more, kept for the operator. The name may have
-    /// only the start of its topic.
+    /// A replica that is no longer assigned to this broker, kept for the operator. The name may
+    /// have only the start of its topic.
     Stray,
 }
 

@@ -40,7 +40,7 @@ fn partition() -> TopicPartition {
     TopicPartition::new("a.b-c", 3)
 }
 
-/// What the scan finds, by name.
+/// The roles and names of the partition directories that a scan finds.
 fn found(directory: &LogDirectory) -> Vec<(Role, String)> {
     let scan = directory.scan().unwrap();
     let name = |path: &Path| path.file_name().unwrap().to_str().unwrap().to_owned();

@@ -27,12 +27,12 @@ pub struct MemoryFileSystem {
     open_files: Arc<OpenFiles>,
 }
 
-/// Which unsynced changes survive a power cut.
+/// Selects the unsynced changes that survive a power cut.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Crash {
-    /// None.
+    /// No unsynced change survives.
     LoseUnsynced,
-    /// All.
+    /// All unsynced changes survive.
     KeepAll,
     /// Any choice of name changes, independently of each other. Of each file any part of the unsynced
     /// writes: torn, with lost sectors or with zeros at the end. The number seeds the choice.
@@ -40,10 +40,10 @@ pub enum Crash {
     /// Bytes as in `Mixed`. Name changes survive in their order up to some point, as on a file system
     /// with a journal.
     Ordered(u64),
-    /// Those changes of names and bytes, in the order they were made, whose bit is set. The last bit
-    /// counts for all changes from the 64th on.
+    /// A bit mask of the surviving changes to names and bytes, in the order they happened. The last
+    /// bit covers all changes from the 64th on.
     Subset(u64),
-    /// All, but the last write is cut off behind so many units of its file.
+    /// All changes survive, but the last write is cut off after `kept` units of its file.
     Torn {
         /// The size of a unit in bytes: they reach the disk together.
         unit: usize,
@@ -62,9 +62,9 @@ pub enum Crash {
 /// Where [`enumerate_crashes`] cut the power.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CrashPoint {
-    /// How many steps were done before.
+    /// The number of steps completed before the cut.
     pub step: u64,
-    /// Which changes survived.
+    /// The changes that survived.
     pub crash: Crash,
     /// Whether the operation had run to its end.
     pub completed: bool,

@@ -4,14 +4,14 @@
 //! left. Not responsible for opening them: their owners do that when they need a file.
 //!
 //! O1  a file in use is never closed
-//! O2  whoever uses an open file touches only the [`Slots`] of its owner; the lock that all owners
-//!     share is taken only after a file was opened
+//! O2  using an open file touches only the [`Slots`] of its owner; the lock that all owners share
+//!     is taken only after a file was opened
 //! O3  a file with unsynced bytes is synced before it is closed, and its owner learns of a failure. Linux
 //!     keeps a write-back error with the cached inode, which it may evict while the file is closed
 //!
 //! The order is that of a clock algorithm. All open files are in a queue. The first one is closed,
 //! unless it was used since it was last at the front, or holds unsynced bytes: then it moves to the
-//! end. The search is bounded, so a file may be closed that had better been kept. Files with unsynced
+//! end. The search is bounded, so it may close a file that was worth keeping. Files with unsynced
 //! bytes are the last choice, since the thread that closes one waits for its disk.
 
 use std::{
@@ -191,10 +191,10 @@ impl OpenFiles {
     }
 }
 
-/// Which files must not be closed.
+/// The files that must not be closed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Protected {
-    /// Those in use.
+    /// Files in use.
     InUse,
     /// Also those that hold unsynced bytes.
     Unsynced,
@@ -373,7 +373,7 @@ mod tests {
         owners[0].set_unsynced(|| true);
         let held = owners[1].get(0);
         owners.extend(self::owners(&fs, &all, 1));
-        // All three are better not closed: the one that is only not on disk goes.
+        // All three are worth keeping: the one that is merely unsynced is closed.
         assert_eq!(open_ones(&owners), [1, 2]);
         let both = (held, owners[2].get(0));
         owners.extend(self::owners(&fs, &all, 1));

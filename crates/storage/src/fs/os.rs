@@ -79,7 +79,7 @@ impl FileSystem for OsFileSystem {
                 file,
                 is_durable: true,
             })),
-            // The file system cannot pass by the system's memory.
+            // The file system does not support direct I/O.
             Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
                 self.open(path, Access::Write)
             }
@@ -158,8 +158,8 @@ impl FileSystem for OsFileSystem {
             options.read(true).write(true).create(true).truncate(false);
             let file = with_room(|| options.open(path))?;
             try_lock(&file)?;
-            // Apache Kafka removes its lock file when it stops. Then the locked file may have no name
-            // any more, and another process may lock a new file at the path.
+            // Apache Kafka removes its lock file when it stops. Then the locked file may be
+            // unlinked, and another process may lock a new file at the path.
             let locked = file.metadata()?;
             match fs::metadata(path) {
                 Ok(named) if (named.dev(), named.ino()) == (locked.dev(), locked.ino()) => {
@@ -478,7 +478,7 @@ mod tests {
         let reader = fs::File::open(&path).unwrap();
         let mut bytes = vec![0; 1 << 20];
         let mut parts = [io::IoSliceMut::new(&mut bytes)];
-        // NOWAIT has Linux read only what is in memory.
+        // With NOWAIT, Linux reads only from the page cache.
         match rustix::io::preadv2(&reader, &mut parts, 0, ReadWriteFlags::NOWAIT) {
             Ok(count) => assert_eq!(count, 1 << 20),
             Err(error) => assert_eq!(error, Errno::OPNOTSUPP, "this file system may refuse it"),

@@ -100,7 +100,7 @@ struct Progress {
 }
 
 impl StallingFileSystem {
-    /// Stands in front of `fs`. Nothing is held up at first.
+    /// Wraps `fs`. No call is held up at first.
     #[must_use]
     pub fn new(fs: Arc<dyn FileSystem>) -> Self {
         Self {

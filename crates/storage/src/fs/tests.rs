@@ -1,4 +1,4 @@
-//! What every file system must do, tried on each.
+//! The behaviour required of every file system, tested on each.
 
 use super::*;
 
@@ -126,7 +126,7 @@ fn renames_replace_files_and_move_directories() {
         fs.rename(&b, &b).unwrap();
         assert_eq!(fs.read(&b).unwrap(), b"a");
         assert_eq!(kind(fs.metadata(&a)), Some(io::ErrorKind::NotFound));
-        // What was replaced stays readable while it is open.
+        // A replaced file stays readable while it is open.
         assert_eq!(replaced.len().unwrap(), 2);
 
         let (d, e) = (root.join("d"), root.join("e"));

@@ -1,4 +1,4 @@
-//! A commit while it is put together and written.
+//! A commit that is being assembled and written.
 
 use std::{io, sync::Arc};
 
@@ -32,7 +32,7 @@ impl<'l, 'o> Commit<'l, 'o> {
     pub(super) fn begin(ring: &mut Ring) -> Self {
         let mut bytes = std::mem::take(&mut ring.buffer);
         bytes.clear();
-        // With this capacity it never moves.
+        // With this capacity the buffer is never reallocated.
         bytes.reserve_exact(BYTES_MAX + 2 * BLOCK);
         let start = ring::align(&mut bytes);
         bytes.resize(start + COMMIT_HEADER, 0);
@@ -56,14 +56,14 @@ impl<'l, 'o> Commit<'l, 'o> {
         &self.members
     }
 
-    /// Whether what waits in a log fits too.
+    /// Whether the waiting bytes of another log fit.
     pub(super) fn has_room_for(&self, found: &Unpromised, member: &Member) -> bool {
         let headers = found.pieces().len() * (ENTRY_HEADER + member.name().len());
         let bytes = usize::try_from(found.bytes()).unwrap_or(usize::MAX);
         self.len().saturating_add(headers).saturating_add(bytes) <= BYTES_MAX
     }
 
-    /// Adds what waits in a log. If it cannot be read, the log is left out.
+    /// Adds the waiting bytes of a log. If they cannot be read, the log is left out.
     pub(super) fn add(
         &mut self,
         log: &'l Log,
@@ -136,18 +136,18 @@ impl<'l, 'o> Commit<'l, 'o> {
 }
 
 impl Waiting<'_, '_> {
-    /// The log is durable, unless it was cut off meanwhile.
+    /// Marks the log as durable, unless it was truncated meanwhile.
     pub(super) fn end(self) {
         *self.outcome = self.log.promise(&self.found);
     }
 }
 
-/// The most bytes of a commit. Logs that wait for the next one lose nothing: a disk takes about as long for
-/// both halves.
+/// The maximum size of a commit. Logs that wait for the next one lose nothing: a disk takes about
+/// as long for both halves.
 pub(super) const BYTES_MAX: usize = 4 << 20;
 
-/// Bytes of an entry beside the name and the log's bytes.
+/// The size of an entry without the name and the log's bytes.
 const ENTRY_HEADER: usize = 39;
 
-/// Memory that was used for a larger commit is given back.
+/// A larger buffer is freed after the commit.
 const KEPT_MAX: usize = 1 << 20;

@@ -1,4 +1,4 @@
-//! The bytes of a journal.
+//! The file format of a journal.
 //!
 //! ```text
 //! header     two copies, a block each; the one with the higher sequence counts
@@ -10,14 +10,14 @@
 //!   1: name i16 + bytes, topic id uuid, segment i64, position i64, length i32, bytes
 //!   2: name i16 + bytes, topic id uuid, first segment i64, end of segments i64
 //! ```
-//! All numbers are big-endian. A length counts everything from the magic on; a checksum (CRC-32C) covers
-//! what stands behind it.
+//! All numbers are big-endian. A length counts everything from the magic on; a checksum (CRC-32C)
+//! covers the bytes after it.
 
 use ottla_records::crc32c;
 use ottla_types::{Saturate, Uuid};
 use ottla_wire::{DecodeError, Reader};
 
-/// What is written begins and ends at a multiple of this: the unit in which disks write.
+/// The disk's write unit. Every write begins and ends at a multiple of it.
 pub(super) const BLOCK: usize = 4096;
 
 /// Where the commits begin.
@@ -27,9 +27,9 @@ const HEADER_MAGIC: i32 = 0x4f54_4a48;
 const COMMIT_MAGIC: i32 = 0x4f54_4a43;
 const VERSION: i32 = 1;
 
-/// Bytes before what the checksum covers.
+/// The number of leading bytes that the checksum does not cover.
 const UNCHECKED: usize = 8;
-/// Where the length stands.
+/// The position of the length field.
 const LENGTH_AT: usize = 8;
 /// Bytes of a commit before its entries.
 pub(super) const COMMIT_HEADER: usize = 36;
@@ -37,16 +37,16 @@ pub(super) const COMMIT_HEADER: usize = 36;
 const BYTES: u8 = 1;
 const VOID: u8 = 2;
 
-/// What the journal says of itself.
+/// The header of the journal file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Header {
     /// Counts the headers that were written.
     pub(crate) sequence: i64,
     /// Bytes for commits, a multiple of [`BLOCK`].
     pub(crate) capacity: u64,
-    /// The position of the first commit that counts.
+    /// The position of the first valid commit.
     pub(crate) start: u64,
-    /// Stands in each commit too.
+    /// Identifies the journal. Repeated in each commit.
     pub(crate) id: Uuid,
     /// The registrations of this node under which the journal may be written back.
     pub(crate) incarnations: Vec<Uuid>,
@@ -62,11 +62,11 @@ pub struct Entry<'a> {
     pub name: &'a str,
     /// The topic that the partition belongs to.
     pub topic_id: Uuid,
-    /// What it says.
+    /// The content of the entry.
     pub content: Content<'a>,
 }
 
-/// What an entry says.
+/// The content of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Content<'a> {
     /// Bytes of a segment.
@@ -78,11 +78,11 @@ pub enum Content<'a> {
         /// The bytes.
         bytes: &'a [u8],
     },
-    /// Earlier entries of the segments from `first` on and before `end` do not count any more.
+    /// Invalidates earlier entries for the segments with base offsets in `first..end`.
     Void {
         /// The first base offset.
         first: i64,
-        /// The base offset behind the last one.
+        /// The end of the range of base offsets, exclusive.
         end: i64,
     },
 }
@@ -200,7 +200,7 @@ pub(super) fn begin_commit(to: &mut Vec<u8>, position: u64, id: Uuid) {
     to.extend(id.0);
 }
 
-/// Fills in the length and the checksum of what begins at `from`.
+/// Fills in the length and the checksum of the header or commit that begins at `from`.
 pub(super) fn seal(bytes: &mut [u8], from: usize) {
     let Some(whole) = bytes.get_mut(from..) else {
         return;
@@ -241,8 +241,8 @@ impl CommitStart {
     }
 }
 
-/// The version in the header blocks, if it is not ours. A later version may have another checksum, so two
-/// copies that agree count without one.
+/// The version in the header blocks, if it is not ours. A later version may have another checksum,
+/// so two copies that agree are trusted without it.
 pub(super) fn unknown_version(headers: &[u8]) -> Option<i32> {
     let version = |block: &[u8]| {
         let version = i32::from_be_bytes(*block.get(LENGTH_AT + 4..)?.first_chunk()?);
@@ -262,7 +262,7 @@ pub(super) fn decode_commit(bytes: &[u8], position: u64, id: Uuid) -> Option<Ent
     (found == position && reader.uuid().ok()? == id).then_some(Entries(reader))
 }
 
-/// What stands behind the length, if the checksum is right.
+/// The bytes after the length field, if the magic and the checksum are right.
 fn checked(bytes: &[u8], magic: i32) -> Option<&[u8]> {
     let mut reader = Reader::trusted(bytes);
     let (found, crc) = (reader.i32().ok()?, reader.u32().ok()?);
@@ -276,7 +276,7 @@ fn checked(bytes: &[u8], magic: i32) -> Option<&[u8]> {
 pub struct Entries<'a>(Reader<'a>);
 
 impl<'a> Entries<'a> {
-    /// The entries in `bytes`: what stands in a commit behind its header.
+    /// The entries in `bytes`, the part of a commit after its header.
     #[must_use]
     pub fn of(bytes: &'a [u8]) -> Self {
         Self(Reader::trusted(bytes))
@@ -322,7 +322,7 @@ impl<'a> Entries<'a> {
 impl<'a> Iterator for Entries<'a> {
     type Item = Option<Entry<'a>>;
 
-    /// `Some(None)` for what is no entry; nothing follows that.
+    /// Yields `Some(None)` for an invalid entry, and then ends.
     fn next(&mut self) -> Option<Self::Item> {
         if self.0.remaining() == 0 {
             return None;

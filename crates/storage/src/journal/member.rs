@@ -1,4 +1,4 @@
-//! What a journal knows of one log.
+//! The journal's state for one log.
 
 use std::sync::Arc;
 
@@ -19,11 +19,11 @@ pub(crate) struct Member {
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Span {
-    /// The oldest commit with bytes that may not be on file.
+    /// The oldest commit with bytes that may not be synced in the log's files.
     oldest: Option<u64>,
     /// The newest commit with bytes of the log.
     newest: Option<u64>,
-    /// Whether the journal lists the log among those of which it holds something.
+    /// Whether the log is in the journal's list of members.
     is_listed: bool,
 }
 
@@ -44,7 +44,7 @@ impl Member {
         !std::mem::replace(&mut span.is_listed, true)
     }
 
-    /// Notes that all commits before `position` are on file.
+    /// Notes that the log's bytes in all commits before `position` are synced in its own files.
     pub(super) fn note_on_file(&self, position: u64) {
         let mut span = self.span.lock();
         let is_behind = span.newest.is_some_and(|newest| newest >= position);
@@ -54,8 +54,8 @@ impl Member {
             .map(|oldest| oldest.max(position));
     }
 
-    /// Notes that the journal holds nothing of the log any more. It must not be told so again: another topic
-    /// may have the name of the log's directory then.
+    /// Notes that the journal no longer holds anything of the log. The log must not be voided
+    /// again: by then another topic may have the name of its directory.
     pub(super) fn note_void(&self) {
         let mut span = self.span.lock();
         (span.oldest, span.newest) = (None, None);
@@ -65,7 +65,7 @@ impl Member {
         self.span.lock().oldest
     }
 
-    /// Whether the log stays listed: something of it may not be on file.
+    /// Whether the log stays listed, because some of its bytes may not be synced in its own files.
     pub(super) fn keep_listed(&self) -> bool {
         let mut span = self.span.lock();
         span.is_listed = span.oldest.is_some();
@@ -81,7 +81,7 @@ impl Member {
     }
 }
 
-/// A log's tie to the journal of its directory.
+/// Links a log to the journal of its directory.
 #[derive(Debug)]
 pub(crate) struct Membership {
     journal: Arc<Journal>,
@@ -105,22 +105,23 @@ impl Membership {
         &self.member
     }
 
-    /// Where the journal ends now. To be asked before the end of the log is.
+    /// The current end of the journal. Read it before the end of the log.
     pub(crate) fn position(&self) -> u64 {
         self.journal.end()
     }
 
-    /// Notes that everything is on file that stands in the journal before `position`.
+    /// Notes that the log's journal entries before `position` are synced in its own files.
     pub(crate) fn note_on_file(&self, position: u64) {
         self.member.note_on_file(position);
     }
 
-    /// Whether something that stands in the journal before `position` may not be on file.
+    /// Whether some of the log's journal entries before `position` may not be synced in its own
+    /// files.
     pub(crate) fn is_behind(&self, position: u64) -> bool {
         self.member.oldest().is_some_and(|oldest| oldest < position)
     }
 
-    /// Has the journal forget what it holds of the segments from `first` on and before `end`.
+    /// Voids the entries for the segments with base offsets in `first..end`.
     pub(crate) fn void(&self, first: i64, end: i64) -> Result<(), Fault> {
         self.journal.void(&self.member, first, end)
     }

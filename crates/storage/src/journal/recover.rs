@@ -1,8 +1,9 @@
-//! Dealing with a journal that an earlier process left.
+//! Recovery of a journal left by an earlier process.
 //!
-//! Another process, such as Apache Kafka, may have used the directory since. It passes over the journal, and has
-//! recovered the logs without it; what it wrote must not be overwritten. The metadata log tells: whoever uses the
-//! directory registers the node anew first.
+//! Another process, such as Apache Kafka, may have used the directory since. That process ignores
+//! the journal and has recovered the logs without it, so its writes must not be overwritten. The
+//! metadata log reveals this case: every process that uses the directory first registers the node
+//! again.
 
 use std::{io, path::Path, sync::Arc};
 
@@ -18,10 +19,10 @@ use crate::{
     snapshot::{self, SnapshotId},
 };
 
-/// What was done with a journal.
+/// The outcome of recovering a journal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Recovered {
-    /// What it held.
+    /// The amount of data in the journal.
     pub content: WrittenBack,
     /// Whether it was removed instead of being written back, since another process has used the directory.
     pub is_outdated: bool,
@@ -37,14 +38,15 @@ pub struct Report {
     pub damage: Option<Damage>,
 }
 
-/// Writes back what the journal in the log directory `directory` holds, and removes it. To be called before
-/// anything in there is opened. The log of the metadata lies below `metadata_directory`, and names the
+/// Writes the journal in the log directory `directory` back to its logs, and removes it. Call it
+/// before any log there is opened. The metadata log is in `metadata_directory`, and holds the
 /// registrations of this `node`. Returns `None` if there was nothing to write back.
 ///
 /// A damaged journal is recovered as far as it is readable, logged, and kept under another name.
 ///
 /// # Errors
-/// When the disk refuses, or the format is [unknown](DirectoryError::is_unknown_format). The journal is still there then.
+/// When the disk fails, or the format is [unknown](DirectoryError::is_unknown_format). The journal
+/// is still there then.
 pub fn recover(
     fs: &Arc<dyn FileSystem>,
     directory: &Path,
@@ -57,7 +59,7 @@ pub fn recover(
 /// Like [`recover`], but also returns the damage that was found.
 ///
 /// # Errors
-/// Those of [`recover`].
+/// The errors of [`recover`].
 pub fn recover_with_report(
     fs: &Arc<dyn FileSystem>,
     directory: &Path,
@@ -111,7 +113,7 @@ fn newest_registration(
     let snapshots = snapshot::list(fs, directory).map_err(failed())?;
     if let Some(id) = snapshots.last().filter(|id| **id != SnapshotId::BOOTSTRAP) {
         let bytes = fs.read(&directory.join(id.file_name())).map_err(failed())?;
-        // The node says what is wrong with it when it starts.
+        // The node reports a damaged snapshot when it starts.
         if let Ok(content) = snapshot::decode(&bytes) {
             content.records.iter().for_each(|record| take(record));
             from = id.end_offset;

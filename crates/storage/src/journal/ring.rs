@@ -1,6 +1,6 @@
 //! The file of a journal as a ring: where the next commit goes, and what is free.
 //!
-//! Positions count the bytes of all rounds, so that no two commits have the same.
+//! Positions keep growing when the ring wraps, so that each commit has a unique one.
 
 use std::{io, sync::Arc};
 
@@ -14,7 +14,7 @@ use crate::fs::File;
 pub(super) struct Ring {
     file: Arc<dyn File>,
     header: Header,
-    /// Behind the last commit.
+    /// The position after the last commit.
     end: u64,
     /// Memory for the next commit.
     pub(super) buffer: Vec<u8>,
@@ -56,7 +56,7 @@ impl Ring {
         self.file.write_durably(bytes, at)
     }
 
-    /// Gives up everything before `start`, durably.
+    /// Durably releases everything before `start`.
     pub(super) fn begin_at(&mut self, start: u64) -> io::Result<()> {
         if start == self.header.start {
             return Ok(());
@@ -77,7 +77,8 @@ impl Ring {
     }
 }
 
-/// The position of a commit of `len` bytes behind `end`: a commit does not go on at the other end of the file.
+/// The position of a commit of `len` bytes after `end`. A commit never wraps around the end of the
+/// file.
 pub(super) const fn place(end: u64, len: u64, capacity: u64) -> u64 {
     let left = capacity - end % capacity;
     if len > left { end + left } else { end }
@@ -93,8 +94,8 @@ pub(super) fn capacity(bytes: u64) -> u64 {
     bytes.next_multiple_of(BLOCK as u64).max(CAPACITY_MIN)
 }
 
-/// Moves bytes to where a file that bypasses the system's memory takes them from. Returns them with the place
-/// at which they begin.
+/// Copies bytes to a block-aligned address, as direct I/O requires. Returns their start index and
+/// the new buffer.
 fn aligned(bytes: Vec<u8>) -> (usize, Vec<u8>) {
     let mut moved = Vec::with_capacity(bytes.len() + BLOCK);
     let start = align(&mut moved);
@@ -102,7 +103,7 @@ fn aligned(bytes: Vec<u8>) -> (usize, Vec<u8>) {
     (start, moved)
 }
 
-/// Fills an empty vector up to a place in memory where a block may begin.
+/// Pads an empty vector up to a block-aligned address.
 pub(super) fn align(buffer: &mut Vec<u8>) -> usize {
     let start = buffer.as_ptr().align_offset(BLOCK);
     buffer.resize(start, 0);

@@ -51,7 +51,7 @@ struct Blocks {
     commits: Vec<FoundCommit>,
     /// File offsets of commits that are recognizable, but not intact.
     broken: BTreeSet<u64>,
-    /// Those of `broken` that appear to void earlier entries.
+    /// The entries of `broken` that appear to void earlier entries.
     voids: BTreeSet<u64>,
     /// Whether any byte is not zero.
     is_used: bool,

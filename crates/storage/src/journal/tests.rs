@@ -13,7 +13,7 @@ mod unreadable;
 
 const TOPIC: TopicId = Uuid([1; 16]);
 const NODE: Uuid = Uuid([9; 16]);
-/// Makes a journal of the least size.
+/// Gives a journal of the minimum size.
 const SMALLEST: u64 = 1;
 
 /// A log directory with a journal.
@@ -48,7 +48,7 @@ impl Home {
         }
     }
 
-    /// The log of a partition that is made as a broker does it.
+    /// Creates the log of a partition as a broker does.
     fn make(&self, name: &str) -> Log {
         let path = Path::new("/data").join(name);
         self.fs.create_dir_all(&path).unwrap();

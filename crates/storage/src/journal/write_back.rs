@@ -1,6 +1,6 @@
 //! Writing the bytes of a journal back to the files they were meant for, after a crash.
 //!
-//! It may be interrupted, and begins anew then: the journal is removed when everything is on file.
+//! An interrupted write-back starts again: the journal is removed only after all files are synced.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -25,25 +25,25 @@ use crate::{
 
 mod doubtful;
 
-/// A journal that an earlier process left, because it did not end in good order.
+/// A journal left by an earlier process that did not shut down cleanly.
 #[derive(Debug)]
 pub struct Leftover {
     fs: Arc<dyn FileSystem>,
     directory: PathBuf,
     incarnations: Vec<Uuid>,
-    /// By the names of their directories.
+    /// Keyed by directory name.
     logs: BTreeMap<String, Pieces>,
     pub(super) damage: Option<Cause>,
 }
 
-/// What the journal has of one log.
+/// The journal's bytes for one log.
 #[derive(Debug, Default)]
 struct Pieces {
     topic_id: TopicId,
     all: Vec<Piece>,
 }
 
-/// Bytes of a segment that stand in the journal.
+/// Bytes of a segment that are in the journal.
 #[derive(Clone, Copy, Debug)]
 struct Piece {
     segment: i64,
@@ -66,12 +66,12 @@ impl Piece {
     }
 }
 
-/// What was written back.
+/// The amount of data that was written back.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct WrittenBack {
-    /// Logs that the journal had bytes of.
+    /// The number of logs with bytes in the journal.
     pub logs: usize,
-    /// These bytes.
+    /// The total number of those bytes.
     pub bytes: u64,
 }
 
@@ -79,7 +79,7 @@ impl Leftover {
     /// The journal in a log directory; `None` if there is none.
     ///
     /// # Errors
-    /// When the disk refuses, or the journal has an [unknown format](DirectoryError::UnknownFormat).
+    /// When the disk fails, or the journal has an [unknown format](DirectoryError::UnknownFormat).
     pub fn find(
         fs: &Arc<dyn FileSystem>,
         directory: &Path,
@@ -114,14 +114,14 @@ impl Leftover {
         self.logs.is_empty()
     }
 
-    /// Whether the journal belongs to what the node did under this registration. If another one is the
-    /// newest, somebody else changed the logs since.
+    /// Whether the journal was written under this registration of the node. If the newest
+    /// registration is a different one, another process has changed the logs since.
     #[must_use]
     pub fn is_of(&self, incarnation: Uuid) -> bool {
         self.incarnations.contains(&incarnation)
     }
 
-    /// What it holds.
+    /// The amount of data in the journal.
     #[must_use]
     pub fn content(&self) -> WrittenBack {
         let pieces = self.logs.values().flat_map(|pieces| &pieces.all);
@@ -135,7 +135,7 @@ impl Leftover {
     /// Removes the journal. A damaged one is logged and renamed instead.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// When the disk fails.
     pub fn discard(self) -> Result<(), DirectoryError> {
         self.remove_or_keep().map(drop)
     }
@@ -153,12 +153,12 @@ impl Leftover {
         Damage::keep(&*self.fs, &self.directory, cause).map(Some)
     }
 
-    /// Writes everything back to the files it was meant for, durably, and removes the journal. To be called
-    /// before a log of the directory is opened. Of a damaged journal the readable part is written, and the
-    /// file is logged and renamed.
+    /// Writes everything back to the files it was meant for, durably, and removes the journal. Call
+    /// it before a log of the directory is opened. If the journal is damaged, its readable part is
+    /// written, and the file is logged and renamed.
     ///
     /// # Errors
-    /// When the disk refuses. The journal is still there then.
+    /// When the disk fails. The journal is still there then.
     pub fn write_back(self) -> Result<WrittenBack, DirectoryError> {
         let content = self.content();
         self.write_logs()?;
@@ -205,7 +205,7 @@ impl Leftover {
                 if matches!(entry.content, Content::Void { .. }) {
                     continue;
                 }
-                // A topic was deleted, and made again under its name.
+                // A topic was deleted, and recreated under the same name.
                 *pieces = Pieces {
                     topic_id: entry.topic_id,
                     all: Vec::new(),
@@ -236,7 +236,7 @@ impl Leftover {
         Ok(())
     }
 
-    /// Writes the bytes of one log, and adds what is to be synced to `written`.
+    /// Writes the bytes of one log, and adds the files to sync to `written`.
     fn write_log(
         &self,
         journal: &dyn File,
@@ -325,5 +325,5 @@ fn write_pieces(journal: &dyn File, segment: &dyn File, pieces: &[Piece]) -> io:
 /// How many adjacent pieces are written at once. Few have more than 128 KiB.
 const WRITTEN_TOGETHER: usize = 64;
 
-/// From so many files on, the whole volume is synced at once.
+/// With at least this many files, the whole volume is synced at once.
 const WORTH_A_VOLUME: usize = 16;

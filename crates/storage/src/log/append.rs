@@ -88,9 +88,9 @@ impl Log {
             .unwrap_or(Err(AppendError::Empty))
     }
 
-    /// Appends batches from producers one after the other, and returns the outcome of each, in order. A
-    /// refused batch does not keep the others out. Batches share a write where they can; if that write
-    /// fails, all of them fail.
+    /// Appends batches from producers one after the other, and returns the outcome of each, in
+    /// order. A refused batch does not affect the others. Batches share a write where they can; if
+    /// that write fails, all of them fail.
     pub fn append_each_as_leader<'b, B>(
         &self,
         now: Now,
@@ -244,8 +244,7 @@ impl Log {
         verifications.check(&producers, header, verification)
     }
 
-    /// The earlier batch that a producer sends again with this one, as things are once `change` is
-    /// made.
+    /// The earlier batch that this one duplicates, assuming that `change` is applied.
     pub(super) fn duplicate_of(
         &self,
         change: &Change,
@@ -433,8 +432,8 @@ impl From<ProducerBatch> for Appended {
     }
 }
 
-/// Adds an index entry for every batch that lies `index_interval_bytes` behind the last one that got an
-/// entry. Returns whether there was one.
+/// Adds an index entry for every batch that lies `index_interval_bytes` after the last one that got
+/// an entry. Returns whether there was one.
 fn index(
     writer: &mut Writer,
     segment: &Segment,

@@ -81,7 +81,7 @@ impl AsRef<[u8]> for PooledBuffer {
 impl Drop for PooledBuffer {
     fn drop(&mut self) {
         let buffer = std::mem::take(&mut self.0);
-        // A thread that ends has no pool any more, and the buffer is freed.
+        // A thread that is exiting has no pool, so the buffer is freed.
         let _is_kept = POOL
             .try_with(|pool| pool.borrow_mut().put_back(buffer))
             .is_ok();

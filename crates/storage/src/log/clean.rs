@@ -1,9 +1,9 @@
 //! Compaction: of the records with the same key only the last one is kept.
 //!
-//! A compaction has two passes. The survey reads the dirty part of the log and notes the last offset of
-//! each key, until the offset map is full. The rewrite goes over all segments from the first one to
-//! where the survey ended, in groups that fit one segment, and replaces each group by a segment without
-//! the superseded records. A batch that loses no record is copied as it is.
+//! A compaction has two passes. The survey reads the dirty part of the log and notes the last
+//! offset of each key, until the offset map is full. The rewrite processes all segments from the
+//! first one to where the survey ended, in groups that fit one segment, and replaces each group by
+//! a segment without the superseded records. A batch that loses no record is copied as it is.
 //!
 //! C1  offsets never change, nor do the last offset and the sequence numbers of a batch
 //! C2  records at or past the first uncleanable offset are not touched
@@ -52,8 +52,8 @@ pub use offset_map::{OffsetMap, OffsetMapFull};
 use rewrite::Rewrite;
 use transactions::Transactions;
 
-/// Called with the number of bytes after every stretch that was read or written. It may wait, to limit
-/// the rate; with `false` it stops the compaction.
+/// Called with the number of bytes after every chunk that was read or written. It may sleep to
+/// limit the rate, or return `false` to stop the compaction.
 pub type Throttle<'a> = dyn FnMut(u64) -> bool + 'a;
 
 /// The memory and the limits of a compaction.
@@ -106,7 +106,7 @@ pub struct Cleaned {
 }
 
 impl Cleaned {
-    /// The outcome as long as nothing was done.
+    /// The outcome before any work is done.
     const fn from(first_dirty: Offset) -> Self {
         Self {
             end: first_dirty,
@@ -126,14 +126,14 @@ impl Cleaned {
     }
 }
 
-/// Why a log was not compacted, or only in part. The log is intact all the same.
+/// Why a log was not compacted, or only in part. The log is intact in either case.
 #[derive(Clone, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum CleanError {
     /// The compaction was told to stop, or the log was truncated, closed or lost segments meanwhile.
     #[error("the cleaning was interrupted")]
     Interrupted,
-    /// A segment is damaged, or the disk failed. Only after lack of space it makes sense to try again.
+    /// A segment is damaged, or the disk failed. A retry helps only after a lack of space.
     #[error(transparent)]
     Storage(#[from] StorageError),
 }
@@ -151,8 +151,8 @@ impl CleanError {
 }
 
 impl Log {
-    /// Compacts the part of the log that [`Log::dirtiness`] found. One call at a time. Closed segments
-    /// are made durable first.
+    /// Compacts the part of the log that [`Log::dirtiness`] found. Calls must not overlap. Closed
+    /// segments are made durable first.
     ///
     /// # Errors
     /// [`CleanError`]; some groups of segments may be compacted then, which does no harm.

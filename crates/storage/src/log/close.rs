@@ -12,15 +12,15 @@ use super::{Fault, Log, StorageError};
 use crate::fs::FileSystem;
 
 impl Log {
-    /// Flushes everything, writes indexes and producers, and refuses every append afterwards. If the
-    /// next [`OpenState`](super::OpenState) calls the log clean, opening it reads no record. A log that
-    /// did not change since it was opened is closed without a sync.
+    /// Flushes everything, writes indexes and producers, and refuses every append afterwards. If
+    /// the next [`OpenState`](super::OpenState) has `clean` set, opening it reads no record. A log
+    /// that did not change since it was opened is closed without a sync.
     ///
-    /// A log that was opened with [`Log::open_dir`] notes in its directory that it was left clean, and
-    /// lets others open the directory.
+    /// A log that was opened with [`Log::open_dir`] writes a clean shutdown marker to its
+    /// directory, and unlocks it.
     ///
     /// # Errors
-    /// [`StorageError`]; the log must not be called clean then.
+    /// [`StorageError`]; the log must not be opened as clean then.
     pub fn close_clean(&self) -> Result<Offset, StorageError> {
         let mut flushing = self.flushing.lock();
         self.end_appends()?;
@@ -38,9 +38,9 @@ impl Log {
         Ok(trimmed.map_err(|error| self.failed("cut", &self.dir, error))?)
     }
 
-    /// Begins to close the log together with others: writes, without a sync, the files that others rely
-    /// on. When the volume was synced, [`Self::end_closing`] writes those others. Returns `false` if
-    /// the log had to be closed alone, and is.
+    /// First step of closing several logs together: writes, without a sync, the files that other
+    /// files rely on. After the volume is synced, [`Self::end_closing`] writes the dependent files.
+    /// Returns `false` if the log had to be closed on its own, which is then done.
     fn begin_closing(&self) -> Result<bool, StorageError> {
         let mut flushing = self.flushing.lock();
         self.end_appends()?;
@@ -78,11 +78,11 @@ impl Log {
     }
 }
 
-/// Closes logs as [`Log::close_clean`] does, on so many threads. Returns the outcome for each log, in
-/// order.
+/// Closes logs as [`Log::close_clean`] does, on `threads` threads. Returns the outcome for each
+/// log, in order.
 ///
-/// Many logs are written first and synced together, where the file system can sync a whole volume. That
-/// takes a sync for the files that others rely on, and one for those others.
+/// Many logs are written first and synced together, where the file system can sync a whole volume.
+/// That takes one sync for the files that other files rely on, and one for the dependent files.
 #[must_use = "a log that was not closed must not be called clean"]
 pub fn close_together(
     fs: &dyn FileSystem,
@@ -144,7 +144,7 @@ fn close_with_volume(
     Some(closed.collect())
 }
 
-/// After a failed sync nobody knows what was lost, so no log counts as closed.
+/// After a failed sync it is unknown which bytes were lost, so no log counts as closed.
 fn refuse(logs: &[&Log], error: std::io::Error) -> Vec<Result<Offset, StorageError>> {
     let Some(first) = logs.first() else {
         return Vec::new();

@@ -21,7 +21,7 @@ pub struct LogConfig {
     pub segment_index_bytes: u64,
     /// `index.interval.bytes`: bytes between two entries of an index.
     pub index_interval_bytes: u64,
-    /// `retention.ms`, negative for ever.
+    /// `retention.ms`, negative for no limit.
     pub retention_ms: i64,
     /// `retention.bytes`, negative for no limit.
     pub retention_bytes: i64,

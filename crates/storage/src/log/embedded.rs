@@ -1,6 +1,6 @@
-//! The calls of a program that keeps a log of its own and is no broker.
+//! The API for standalone programs that keep a log without being a broker.
 //!
-//! Each does in one call what a broker does in several, with more to say about each.
+//! Each method combines several of the more detailed calls that a broker uses.
 
 use std::{ops::ControlFlow, path::PathBuf, sync::Arc};
 
@@ -16,12 +16,12 @@ use super::{
 use crate::fs::{FileSystem, OsFileSystem};
 
 impl Log {
-    /// Opens the log in a directory that is the program's own, and makes it if it does not exist. Nobody
-    /// else can open it until the log is closed or dropped, or the process ends.
+    /// Opens a standalone log in `dir`, which is created if it does not exist. The directory stays
+    /// locked until the log is closed or dropped, or the process ends.
     ///
-    /// After [`close_clean`](Log::close_clean) no record is read. After a crash the log is read from its
-    /// last checkpoint on, and ends before the first batch that is not whole; [`Recovered`] tells what was
-    /// cut off.
+    /// After [`close_clean`](Log::close_clean) no record is read. After a crash the log is read
+    /// from its last checkpoint on, and ends before the first batch that is incomplete or damaged;
+    /// [`Recovered`] tells what was cut off.
     ///
     /// # Errors
     /// [`OpenError::InUse`] when the directory is open already; [`OpenError::Storage`] when the disk fails.
@@ -49,11 +49,11 @@ impl Log {
         Ok((log.own(own)?, recovered))
     }
 
-    /// Appends records as one batch, not compressed, in the latest leader epoch. They are there after
-    /// a power cut once [`Log::flush`] says so.
+    /// Appends records as one batch, not compressed, in the latest leader epoch. They survive a
+    /// power cut after the next successful [`Log::flush`].
     ///
     /// # Errors
-    /// [`AppendError`]; the log is as it was.
+    /// [`AppendError`]; the log is unchanged.
     pub fn append(&self, now: Now, records: &[RecordDraft<'_>]) -> Result<Appended, AppendError> {
         if records.is_empty() {
             return Err(AppendError::Empty);
@@ -67,8 +67,8 @@ impl Log {
         self.append_control(now, &batch, epoch)
     }
 
-    /// Gives every record from `from` up to the end of the log to `each`, but for markers of
-    /// transactions. Returns the end, from which the next replay can go on.
+    /// Calls `each` for every record from `from` to the end of the log, except transaction markers.
+    /// Returns the end offset, at which the next replay can continue.
     ///
     /// # Errors
     /// [`ReadError::OutOfRange`] if `from` lies outside the log.
@@ -83,8 +83,8 @@ impl Log {
         })
     }
 
-    /// Like [`Log::replay`], but stops behind the record for which `each` returns [`ControlFlow::Break`].
-    /// Returns the offset from which the next replay can go on.
+    /// Like [`Log::replay`], but stops after the record for which `each` returns
+    /// [`ControlFlow::Break`]. Returns the offset at which the next replay can continue.
     ///
     /// # Errors
     /// [`ReadError::OutOfRange`] if `from` lies outside the log.
@@ -113,8 +113,8 @@ impl Log {
     }
 }
 
-/// Gives the records of a batch that do not lie before `from` to `each`. Returns the offset behind the
-/// batch, or behind the record at which `each` broke off.
+/// Calls `each` for the records of a batch at or after `from`. Returns the offset after the batch,
+/// or after the record at which `each` stopped.
 fn give(
     batch: &AnyBatch<'_>,
     from: Offset,

@@ -1,9 +1,9 @@
-//! Which leader epoch began at which offset: `leader-epoch-checkpoint`.
+//! The first offset of each leader epoch: `leader-epoch-checkpoint`.
 //!
 //! E1  epochs and start offsets both rise strictly
-//! E2  the file has every epoch of the batches that are not read when the log is opened after a crash.
-//!     Those behind the recovery point and behind the last entry of an offset index are read, and
-//!     correct the file
+//! E2  the file has every epoch of the batches that are not read when the log is opened after a
+//!     crash. Batches after the recovery point and after the last entry of an offset index are
+//!     read, and correct the file
 //!
 //! So a new epoch costs no sync: the file is written with the indexes, and before them.
 //!
@@ -241,7 +241,7 @@ pub(super) struct SavedEpochs {
 }
 
 impl SavedEpochs {
-    /// Of a log that was just opened, whose file holds `on_disk`.
+    /// The epochs of a newly opened log, whose file holds `on_disk`.
     pub(super) fn new(epochs: Epochs, on_disk: &Epochs) -> Self {
         let difference = on_disk.first_difference(&epochs);
         Self {
@@ -266,8 +266,8 @@ pub(crate) struct EpochRun {
 }
 
 impl Log {
-    /// Notes that `epoch` begins at the end of the log: behind an append that is under way, if it is of an
-    /// earlier epoch. Nothing is written before there is a record of the epoch.
+    /// Notes that `epoch` begins at the end of the log, after an append that is under way, if it is
+    /// of an earlier epoch. Nothing is written before there is a record of the epoch.
     ///
     /// # Errors
     /// [`StorageError`] when the log is closed or out of service.
@@ -396,7 +396,7 @@ mod tests {
         let same = [(2, 10), (4, 50), (5, 100)];
         assert_eq!(corrected(found(4, 60, 99)), same);
         assert_eq!(corrected(found(-1, 0, 300)), same);
-        // One that is missing, in the middle, at the end and at the start.
+        // A missing epoch: in the middle, at the end and at the start.
         let with = |place: usize, entry| {
             let mut all = same.to_vec();
             all.insert(place, entry);
@@ -405,7 +405,7 @@ mod tests {
         assert_eq!(corrected(found(3, 40, 45)), with(1, (3, 40)));
         assert_eq!(corrected(found(6, 120, 120)), with(3, (6, 120)));
         assert_eq!(corrected(found(1, 4, 8)), with(0, (1, 4)));
-        // Ones that began later than the file says, or never.
+        // Epochs that began later than the file says, or never.
         assert_eq!(corrected(found(4, 60, 110)), [(2, 10), (4, 50)]);
         assert_eq!(corrected(found(6, 90, 90)), [(2, 10), (4, 50), (6, 90)]);
         assert_eq!(corrected(found(4, 30, 40)), [(2, 10), (4, 30), (5, 100)]);

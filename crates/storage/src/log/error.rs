@@ -1,4 +1,4 @@
-//! What can go wrong with a partition log.
+//! Errors of a partition log.
 
 use std::{
     io,
@@ -107,7 +107,7 @@ pub enum StorageError {
         path: PathBuf,
         /// The first damaged byte.
         position: u64,
-        /// What is wrong there.
+        /// The damage found there.
         #[source]
         source: BatchError,
     },
@@ -188,7 +188,7 @@ pub enum AppendError {
     OffsetsOutOfOrder {
         /// First offset of the batch.
         first: Offset,
-        /// The least offset that is allowed there.
+        /// The lowest offset that is allowed there.
         end: Offset,
     },
     /// There is no space on the disk. The append may be tried again.
@@ -235,7 +235,7 @@ pub enum ReadError {
     Corrupt {
         /// An offset in the batch.
         at: Offset,
-        /// What is wrong with it.
+        /// The damage found in the batch.
         #[source]
         source: BatchError,
     },

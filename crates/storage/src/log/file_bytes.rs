@@ -46,7 +46,7 @@ impl FileBytes for LogBytes {
     fn read_at(&self, to: &mut Vec<u8>, max: usize, position: u64) -> io::Result<usize> {
         let before = to.len();
         let read = self.file.read_at(to, max, position)?;
-        // Checked after the copy: a truncation that begins now does not change it any more.
+        // Checked after the copy, which a later truncation can no longer change.
         self.check_uncut().inspect_err(|_| to.truncate(before))?;
         Ok(read)
     }

@@ -1,4 +1,4 @@
-//! Flushing and checkpoints: what survives a power cut, and how little is read after one.
+//! Flushes make records survive a power cut; checkpoints limit how much is read after one.
 
 use std::sync::{Arc, atomic::Ordering};
 
@@ -96,7 +96,7 @@ impl Log {
         Ok(self.recovery_point())
     }
 
-    /// The offset from which on the log would be read if the process crashed now. It rises with every
+    /// The offset at which recovery would begin if the process crashed now. It rises with every
     /// checkpoint, and with flushes after a segment was closed.
     #[must_use]
     pub fn recovery_point(&self) -> Offset {
@@ -135,7 +135,8 @@ impl Log {
         self.release_own_directory();
         self.service.check_readable()?;
         if let Err(fault) = self.void(EVERYTHING) {
-            // Nobody flushes this log any more, and the journal stays until everything in it is on file.
+            // This log is never flushed again, and the journal cannot be removed until all its
+            // bytes are synced in their logs.
             self.flush_batches()?;
             return Err(fault.into());
         }
@@ -182,7 +183,7 @@ impl Log {
         at: Offset,
         producers: &[u8],
     ) -> Result<(), StorageError> {
-        // Nobody can have written before offset 0.
+        // No producer can have written before offset 0.
         if at > Offset(0) && !flushing.snapshots.contains(at.0) {
             self.write_snapshot(flushing, at.0, producers)?;
             self.drop_stray_snapshots(flushing, at.0)?;

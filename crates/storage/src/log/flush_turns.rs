@@ -2,7 +2,7 @@
 
 use parking_lot::{Condvar, Mutex};
 
-/// Whose turn it is to flush.
+/// Lets one thread flush at a time.
 #[derive(Debug, Default)]
 pub(super) struct FlushTurns {
     is_taken: Mutex<bool>,

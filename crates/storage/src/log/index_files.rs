@@ -1,12 +1,13 @@
 //! Writing the index files of a segment.
 //!
-//! When a log is opened after a power cut, each segment is read from the last entry of its offset index
-//! on. For the batches before that entry the other index files are believed. So at every moment
+//! When a log is opened after a power cut, each segment is read from the last entry of its offset
+//! index on. For the batches before that entry the other index files are trusted. So at every
+//! moment
 //!
 //! X1  the time index on disk has all its entries for the batches before the last entry of the offset
 //!     index on disk
-//! X2  an index file on disk is a prefix of the right index, or has an entry out of order, or belongs
-//!     to a segment whose offset index has an odd length
+//! X2  an index file on disk is a prefix of the correct index, or has an entry out of order, or
+//!     belongs to a segment whose offset index has an odd length
 //!
 //! In segments before the recovery point the entries are not read one by one, so an entry out of order
 //! would not be found. While the index files of such a segment are written, its offset index is one
@@ -15,7 +16,7 @@
 //! The entries of the last segment are written to its files long before they are synced, for tools that
 //! read the files of a log in use. A power cut may keep any of these entries, so
 //!
-//! X3  no entry of a batch behind the newest producer snapshot is believed. The snapshot is written
+//! X3  no entry of a batch after the newest producer snapshot is trusted. The snapshot is written
 //!     when the entries before it were synced
 
 use std::{

@@ -31,22 +31,22 @@ use crate::fs::FileSystem;
 
 mod segments;
 
-/// What the caller kept about a log since it was last open.
+/// The state of a log that the caller stored when the log was last open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OpenState {
     /// Whether the log was closed with [`Log::close_clean`], or by a clean stop of Apache Kafka.
     pub clean: bool,
-    /// The recovery point that was kept, 0 if none was: [`Log::recovery_point`], or any offset up to
-    /// which the log was flushed.
+    /// The recovery point that was stored, or 0: [`Log::recovery_point`], or any offset up to which
+    /// the log was flushed.
     pub recovery_point: Offset,
-    /// The log start offset that was kept, 0 if none was.
+    /// The log start offset that was stored, or 0.
     pub log_start_offset: Offset,
     /// The current time.
     pub now: Now,
 }
 
 impl Default for OpenState {
-    /// Nothing was kept: the whole log is read.
+    /// No stored state: the whole log is read.
     fn default() -> Self {
         Self {
             clean: false,
@@ -57,7 +57,7 @@ impl Default for OpenState {
     }
 }
 
-/// What was found and repaired when a log was opened.
+/// The damage that was found and repaired when a log was opened.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Recovered {
     /// Bytes of records that were read.
@@ -75,11 +75,11 @@ pub struct Recovered {
 pub struct Cut {
     /// The end of the log from now on.
     pub end: Offset,
-    /// What was wrong with the first batch that was cut off.
+    /// The error of the first batch that was cut off.
     pub error: Option<BatchError>,
     /// Bytes that were cut off, whole segments included.
     pub bytes: u64,
-    /// Whole segments that were removed because they lay behind the damage.
+    /// Whole segments that were removed because they came after the damage.
     pub segments: usize,
     /// How many of the bytes were kept in files whose names end in `.quarantined`, because there were
     /// intact batches among them. Less than `bytes` if there was no space.
@@ -89,10 +89,10 @@ pub struct Cut {
 impl Log {
     /// Opens the log in `dir`, which is created if it does not exist.
     ///
-    /// After a clean stop no record is read. After any other, everything from the recovery point on is
-    /// read, and the log ends before the first batch that is damaged or incomplete. If intact batches
-    /// lie behind that one, the bytes are kept in files whose names end in `.quarantined`. A recovery
-    /// point that was kept must be lowered to the end of the log before anything is appended.
+    /// After a clean stop no record is read. Otherwise everything from the recovery point on is
+    /// read, and the log ends before the first batch that is damaged or incomplete. If intact
+    /// batches follow that one, the bytes are kept in files whose names end in `.quarantined`. A
+    /// stored recovery point must be lowered to the end of the log before anything is appended.
     ///
     /// # Errors
     /// [`StorageError`] when the disk fails, or a file has an unknown version (a [`Fault`] of the kind
@@ -160,7 +160,7 @@ pub(super) struct Opening {
     epochs: Epochs,
     epochs_on_disk: Epochs,
     pub(super) end: Offset,
-    /// The offset of the newest producer snapshot that can be believed.
+    /// The offset of the newest producer snapshot that can be trusted.
     pub(super) trusted_before: Offset,
     /// Snapshots past the recovery point. Their content may be wrong. But they were written after the
     /// batches before them were synced, so they show that there were such batches.
@@ -250,8 +250,8 @@ impl Opening {
         Ok(())
     }
 
-    /// Reads the batches at the start of the log for which no epoch is known. That happens when records
-    /// were deleted, the epochs before them with them, and a power cut took the new log start offset.
+    /// Reads the batches at the start of the log for which no epoch is known. That happens when
+    /// records and their epochs were deleted, and the new log start offset was lost in a power cut.
     fn find_first_epochs(&mut self, log_start: Offset) -> Result<(), StorageError> {
         // Epochs that recovery found begin where it began to read, which may be late.
         let known = match self.epochs_on_disk.entries() {

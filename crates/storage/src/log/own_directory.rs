@@ -1,4 +1,4 @@
-//! The directory of a log that belongs to a program and to no broker.
+//! The directory of a standalone log, outside any broker.
 //!
 //! A broker locks its log directories, and keeps checkpoints for all partitions in each. A log that is
 //! opened alone does both for itself, with the same files, beside its segments.
@@ -24,14 +24,14 @@ use crate::{
     fs::FileSystem,
 };
 
-/// Why a directory was not opened as a log of its own.
+/// Why a directory could not be opened as a standalone log.
 #[derive(Clone, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum OpenError {
     /// Another log has the directory open, in this process or in another.
     #[error("{} is already open, in this process or in another", .0.display())]
     InUse(PathBuf),
-    /// The directory is a broker's: one of its partitions, or one of its log directories.
+    /// The directory belongs to a broker: one of its partitions, or one of its log directories.
     #[error("{} belongs to a broker", .0.display())]
     OfBroker(PathBuf),
     /// The disk failed.
@@ -48,7 +48,7 @@ pub(super) struct OwnDirectory {
 }
 
 impl OwnDirectory {
-    /// Makes the directory if it does not exist, and locks it.
+    /// Creates the directory if it does not exist, and locks it.
     pub(super) fn open(fs: &Arc<dyn FileSystem>, path: &Path) -> Result<Self, OpenError> {
         let refused = |error| OpenError::from_directory(path, error);
         if fs.metadata(&path.join(PARTITION_METADATA)).is_ok() {
@@ -70,7 +70,7 @@ impl OwnDirectory {
         })
     }
 
-    /// How the log was left. To be asked once, before the log is opened.
+    /// The state in which the log was left. Call it once, before the log is opened.
     pub(super) fn take_state(&self) -> Result<OpenState, OpenError> {
         let clean = self.directory.take_clean_shutdown();
         let clean = clean.map_err(|error| OpenError::from_directory(self.directory.path(), error));
@@ -105,7 +105,7 @@ impl OwnDirectory {
 }
 
 impl Log {
-    /// Has the log keep its own checkpoints from now on.
+    /// From now on the log writes its own checkpoints, in `directory`.
     pub(super) fn own(mut self, directory: OwnDirectory) -> Result<Self, StorageError> {
         self.own_directory = Some(Box::new(Mutex::new(Some(directory))));
         self.write_own_checkpoints()?;

@@ -103,7 +103,7 @@ impl ProducerState {
     }
 }
 
-/// Who appends a batch. That decides what is checked.
+/// The source of a batch, which determines the checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum AppendOrigin {
     /// A producer: epoch and sequence numbers are checked.
@@ -128,7 +128,7 @@ impl Change {
         touched.map(|(_, state)| state)
     }
 
-    /// Whether the batch repeats one of those that made this change.
+    /// Whether the batch repeats one of the batches in this change.
     pub(crate) fn repeats(&self, header: &BatchHeader) -> bool {
         header.has_producer_id()
             && self
@@ -174,7 +174,7 @@ impl Producers {
         self.states.insert(id.0, state);
     }
 
-    /// The earlier batch that this one repeats, as things are once `change` is committed.
+    /// The earlier batch that this one repeats, assuming that `change` is committed.
     pub(crate) fn duplicate_of(
         &self,
         change: &Change,
@@ -305,7 +305,7 @@ impl Producers {
 #[derive(Debug)]
 pub(super) struct ProducerTable {
     producers: Mutex<Producers>,
-    /// Transactions that wait for the coordinator's word.
+    /// Transactions that wait for the coordinator's answer.
     pub(super) verifications: Mutex<Verifications>,
     /// Whether a transaction is open or its marker perhaps not replicated. While none is, the last stable
     /// offset is known without a lock.

@@ -1,6 +1,8 @@
-//! The part of a log that survives a power cut in the journal of its directory, and is not on file yet.
+//! The part of a log that is durable in the journal of its directory, but not yet synced in its own
+//! files.
 //!
-//! Responsible for telling the journal which bytes wait, and for having it forget them before files change.
+//! Responsible for giving the journal the bytes that wait for a sync, and for voiding them before
+//! files change.
 
 use std::{
     io,
@@ -74,12 +76,12 @@ impl Piece {
 }
 
 impl Log {
-    /// The log's tie to the journal, made by `make` at the first call.
+    /// The log's membership in the journal, created by `make` at the first call.
     pub(crate) fn join(&self, make: impl FnOnce() -> Membership) -> &Membership {
         self.journal.get_or_init(|| Box::new(make()))
     }
 
-    /// What a power cut would take.
+    /// The bytes that a power cut would lose.
     pub(crate) fn unpromised(&self) -> Result<Unpromised, StorageError> {
         // In this order: a truncation after the count is seen by `promise`.
         let truncations = self.published.truncation_count();
@@ -106,7 +108,7 @@ impl Log {
         })
     }
 
-    /// Takes up that these bytes survive a power cut now. `None` if the log was truncated meanwhile.
+    /// Records that these bytes survive a power cut now. `None` if the log was truncated meanwhile.
     pub(crate) fn promise(&self, found: &Unpromised) -> Option<Offset> {
         let view = self.published.lock();
         if self.published.truncation_count() != found.truncations {
@@ -123,26 +125,29 @@ impl Log {
         Some(end)
     }
 
-    /// Whether something that stands in the journal before `position` may not be on file.
+    /// Whether some of the log's journal entries before `position` may not be synced in its own
+    /// files.
     #[must_use]
     pub fn is_behind_journal(&self, position: u64) -> bool {
         let journal = self.journal.get();
         journal.is_some_and(|journal| journal.is_behind(position))
     }
 
-    /// Has the journal of the log directory forget this log, which is put on file before. Appends wait until then.
-    /// If none follows, nothing of the log will be written back over what comes into its place.
+    /// Syncs the log, and voids its entries in the journal of the log directory. Appends wait
+    /// meanwhile. Unless another append follows, recovery will not write this log's bytes over a
+    /// log that replaces it.
     ///
     /// # Errors
-    /// [`StorageError`]. While the journal has no room for that, there is no space; it can be tried again.
+    /// [`StorageError`]. If the journal has no room for the voiding entry, the error is a lack of
+    /// space, and the call can be retried.
     pub fn withdraw_from_journal(&self) -> Result<(), StorageError> {
         let _flushing = self.flushing.lock();
         let _writer = self.lock_writer()?;
         self.leave_journal()
     }
 
-    /// Has the journal forget everything of this log, which is put on file before. To be called before its
-    /// files are changed, under the writer's lock: nothing of it gets into the journal again until then.
+    /// Syncs the log, and voids all its journal entries. Call it before the log's files are
+    /// changed, and hold the writer's lock until then, so that no new entry is added.
     pub(super) fn leave_journal(&self) -> Result<(), StorageError> {
         if self.tie_to_journal().is_some() {
             self.flush_batches()?;
@@ -150,7 +155,8 @@ impl Log {
         Ok(self.void(EVERYTHING)?)
     }
 
-    /// Has the journal forget the segments from `first` on and before `end`: closed ones, which are on file.
+    /// Voids the journal's entries for the segments with base offsets in `first..end`. These must
+    /// be closed and synced.
     pub(super) fn void(&self, (first, end): (i64, i64)) -> Result<(), Fault> {
         match self.tie_to_journal() {
             Some(journal) => journal.void(first, end),
@@ -163,10 +169,11 @@ impl Log {
         self.tie_to_journal().is_some()
     }
 
-    /// The tie to the journal, if a commit may hold bytes of this log that are not promised any more.
+    /// The log's membership in the journal, if a commit may hold bytes of this log that are no
+    /// longer promised.
     fn tie_to_journal(&self) -> Option<&Membership> {
-        // A commit ties the log before it looks at the view. So either that commit finds what was published
-        // before this call, or this call finds the tie.
+        // A commit registers the log before it reads the view. So either that commit sees
+        // everything published before this call, or this call sees the membership.
         drop(self.view());
         self.journal.get().map(|journal| &**journal)
     }

@@ -1,7 +1,7 @@
-//! What readers see of a log.
+//! The state of a log that readers see.
 //!
-//! Readers take the list of segments and the end of the log as one [`View`], which is replaced as a whole.
-//! Whoever asks for one number gets it without a lock.
+//! Readers take the list of segments and the end of the log as one [`View`], which is replaced as a
+//! whole. Single values are read without a lock.
 //!
 //! V1  a view is consistent in itself: all its segments hold whole batches up to its end
 //! V2  the numbers are those of the newest view; they change under its lock, except that the durable, the
@@ -41,7 +41,7 @@ pub(super) struct Published {
     pub(super) lowest_truncation: AtomicI64,
 }
 
-/// What readers see: always consistent in itself.
+/// A consistent snapshot of the log for readers.
 #[derive(Clone, Debug)]
 pub(super) struct View {
     /// In offset order, never empty. The last one is appended to.
@@ -52,7 +52,7 @@ pub(super) struct View {
 }
 
 impl Published {
-    /// Of a log that was just opened, and is on disk up to `durable_end`.
+    /// The state of a newly opened log that is on disk up to `durable_end`.
     pub(super) fn new(view: View, log_start: Offset, durable_end: Offset) -> Self {
         let size = view.segments.iter().map(|segment| segment.size()).sum();
         Self {
@@ -100,7 +100,7 @@ impl Published {
         self.append_positions.lock().clear();
     }
 
-    /// Shows a log that ends earlier, and returns what was seen before.
+    /// Publishes the truncated view, and returns the previous one.
     pub(super) fn truncate(&self, view: &mut MutexGuard<'_, View>, kept: View) -> View {
         let end = kept.end.0;
         let size = kept.segments.iter().map(|segment| segment.size()).sum();
@@ -115,7 +115,7 @@ impl Published {
         old
     }
 
-    /// Shows an empty log that begins at the end of `empty`, and returns what was seen before.
+    /// Publishes an empty log that begins at the end of `empty`, and returns the previous view.
     pub(super) fn restart(&self, view: &mut MutexGuard<'_, View>, empty: View) -> View {
         let at = empty.end.0;
         let old = self.truncate(view, empty);

@@ -1,4 +1,4 @@
-//! Putting many logs on file with one sync of their volume.
+//! Syncing many logs with one sync of their volume.
 
 use std::path::Path;
 
@@ -7,7 +7,7 @@ use ottla_types::Offset;
 use super::{Fault, Log, StorageError, View};
 use crate::fs::FileSystem;
 
-/// How far a log had come before its volume was synced.
+/// The end of a log before its volume was synced.
 struct Mark {
     view: View,
     truncations: u64,
@@ -15,9 +15,9 @@ struct Mark {
     position: u64,
 }
 
-/// Puts everything on file that was appended to these logs before the call, while others go on appending.
-/// Returns the end of the durable part of each, in order, or `None` if the file system cannot sync a whole
-/// volume.
+/// Syncs everything that was appended to these logs before the call, with one sync of their volume.
+/// Other threads may keep appending. Returns the end of the durable part of each, in order, or
+/// `None` if the file system cannot sync a whole volume.
 pub fn put_on_file_together(
     fs: &dyn FileSystem,
     logs: &[&Log],
@@ -46,8 +46,8 @@ pub fn put_on_file_together(
 
 impl Log {
     fn mark(&self) -> Mark {
-        // In this order: what stands in the journal by now is in the view, and a truncation after the count
-        // is noticed.
+        // In this order: everything in the journal by now is in the view, and a truncation after
+        // the count is noticed.
         let position = self.journal.get().map_or(0, |journal| journal.position());
         let truncations = self.published.truncation_count();
         Mark {
@@ -57,14 +57,14 @@ impl Log {
         }
     }
 
-    /// Has the system begin to write what is not on file yet, without waiting for it. `next` gets the number of
+    /// Starts writeback of the unsynced bytes, without waiting for it. `next` gets the number of
     /// bytes that are left, and returns how many are written next.
     pub fn begin_writing(&self, mut next: impl FnMut(u64) -> u64) {
         let view = self.view();
         let first = view.floor(self.on_file_end_offset().plus(-1));
         for (index, segment) in view.segments.iter().enumerate().skip(first) {
             let (mut from, to) = (segment.synced(), view.size_of(index));
-            // What cannot be opened now is written when it is synced.
+            // A file that cannot be opened now is written when it is synced.
             let Some(file) = (from < to).then(|| segment.log().ok()).flatten() else {
                 continue;
             };
@@ -76,7 +76,7 @@ impl Log {
         }
     }
 
-    /// Takes up that everything is on file that the log had at the mark.
+    /// Records that the log is synced up to the mark.
     fn note_synced(&self, mark: &Mark) {
         let view = self.published.lock();
         if self.published.truncation_count() != mark.truncations {

@@ -256,8 +256,8 @@ impl Segment {
         Ok(data)
     }
 
-    /// Remembers where the last whole batch of `data` ends. Of more than [`MOST_STEPS`] it is not found: to
-    /// look into the index costs less then.
+    /// Remembers where the last whole batch of `data` ends. It gives up after [`MOST_STEPS`]
+    /// batches: an index lookup costs less then.
     fn note_read(&self, position: u64, data: &[u8], wanted: &SegmentRead) {
         let mut end = None;
         let mut rest = data;
@@ -402,8 +402,8 @@ impl Extent {
         }
     }
 
-    /// Returns the size of the first batch. It is an error if the file ends before the batch does: whoever reads on
-    /// until the end of the log would never get there.
+    /// Returns the size of the first batch. It is an error if the file ends before the batch does:
+    /// otherwise a reader would never reach the end of the log.
     fn check_first(self, size: u64) -> Result<u64, ScanError> {
         if size <= self.len() || self.len() == 0 {
             return Ok(size);
@@ -425,8 +425,8 @@ impl Extent {
 /// Enough bytes for the header of a batch of any format.
 const HEADER_BYTES: u64 = 61;
 
-/// How many consumers may read a segment without that each looks for its next batch: 200 bytes for a segment
-/// that is read.
+/// The number of consumers per segment whose next position is cached. It costs 200 bytes for each
+/// segment that is read.
 const MOST_READERS: usize = 8;
 
 /// How many batches of a read are stepped over to find its end.

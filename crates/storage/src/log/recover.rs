@@ -49,7 +49,7 @@ pub(crate) struct RecoveredSegment {
 }
 
 impl Recovery<'_> {
-    /// Reads the segment from the last index entry on that can be believed.
+    /// Reads the segment from the last index entry on that can be trusted.
     pub(crate) fn run(&self, listing: &Listing) -> Result<RecoveredSegment, Fault> {
         let path = files::path(self.dir, self.base, Kind::Log);
         let failed = |error| Fault::new("read", &path, error);

@@ -17,10 +17,10 @@ use super::{
     segment::Segment,
 };
 
-/// Segments that may be removed: so many from the first one on.
+/// The segments that may be removed, counted from the first one.
 struct Removable {
     count: usize,
-    /// Whether the one that was appended to is among them.
+    /// Whether the active segment is among them.
     has_last: bool,
     /// The end of the log when they were counted.
     end: Offset,
@@ -210,7 +210,7 @@ impl Log {
         Ok(removable.count)
     }
 
-    /// Has the journal forget the first segments, which are closed.
+    /// Voids the journal's entries for the first `count` segments, which are closed.
     fn void_first(&self, count: usize) -> Result<(), StorageError> {
         let view = self.view();
         let kept = view.segments.get(count).map_or(0, |kept| kept.base());

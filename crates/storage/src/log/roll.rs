@@ -189,7 +189,7 @@ impl Log {
         let view = self.view();
         let old = view.active();
         let path = files::path(&self.dir, base.0, Kind::Log);
-        // Loaded now, because the last entry of the old segment's time index is made from it.
+        // Loaded now, because the last entry of the old segment's time index is derived from it.
         old.largest_timestamp()
             .map_err(|error| Fault::new("read", &old.path(Kind::TimeIndex), error))?;
         old.trim()

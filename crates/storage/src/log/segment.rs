@@ -30,7 +30,7 @@ pub(crate) struct Segment {
     fs: Arc<dyn FileSystem>,
     dir: Arc<Path>,
     base: i64,
-    /// Made when the first file is opened.
+    /// Created when the first file is opened.
     files: OnceLock<Arc<Slots>>,
     /// Bytes of complete batches.
     size: AtomicU64,
@@ -140,7 +140,7 @@ impl Segment {
         }
     }
 
-    /// A segment without a batch, and without a file until [`Segment::create_file`] makes it.
+    /// A segment without a batch, and without a file until [`Segment::create_file`] creates it.
     pub(crate) fn empty(
         fs: &Arc<dyn FileSystem>,
         dir: &Arc<Path>,
@@ -151,8 +151,8 @@ impl Segment {
         Self::new(fs, dir, base, SegmentParts::empty(created_ms))
     }
 
-    /// Makes the file of an empty segment, `first_len` bytes long, and leaves it to the caller to keep it
-    /// open. A file that an earlier attempt left there is emptied.
+    /// Creates the file of an empty segment, `first_len` bytes long, and leaves it to the caller to
+    /// keep it open. A file that an earlier attempt left there is emptied.
     pub(crate) fn create_file(&self, first_len: u64) -> io::Result<Arc<dyn File>> {
         let file = self.fs.open(&self.path(Kind::Log), Access::Create)?;
         if !file.is_empty()? {
@@ -221,7 +221,7 @@ impl Segment {
         self.checkpointed.store(size, Ordering::Release);
     }
 
-    /// Takes back what was promised and checkpointed of bytes that are cut off.
+    /// Lowers the promised and the checkpointed size after a truncation.
     pub(crate) fn lower_promised(&self, size: u64) {
         self.promised.fetch_min(size, Ordering::AcqRel);
         self.checkpointed.fetch_min(size, Ordering::AcqRel);

@@ -7,10 +7,10 @@ use std::sync::{
 
 use super::{Fault, StorageError};
 
-/// A log is in service from its opening on. Neither end of it is ever taken back.
+/// A log is in service once it is opened. Closing and failure are both final.
 #[derive(Debug, Default)]
 pub(super) struct Service {
-    /// Set under `flushing` and `writer`: whoever holds one of them after that changes no file any more.
+    /// Set under `flushing` and `writer`: a thread that takes one of them later changes no file.
     is_closed: AtomicBool,
     fault: OnceLock<Box<Fault>>,
 }
@@ -20,7 +20,8 @@ impl Service {
         self.fault.get().map(|fault| &**fault)
     }
 
-    /// Ends service for good, because nobody knows what the disk holds. The first fault is kept.
+    /// Takes the log out of service permanently, because the state of the disk is unknown. The
+    /// first fault is kept.
     pub(super) fn latch(&self, fault: &Fault) {
         self.fault.get_or_init(|| Box::new(fault.clone()));
     }

@@ -1,4 +1,4 @@
-//! What the files of a log say to somebody who may not open it: opening repairs, and writes.
+//! Reads facts from a log's files without opening the log, which would repair and write them.
 
 use std::{io, path::Path};
 
@@ -16,7 +16,7 @@ use crate::{
     fs::{Access, FileSystem},
 };
 
-/// The highest numbers that a log has seen.
+/// The highest leader epoch and producer id in a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LogSummary {
     /// Leader epoch of its last records; `None` if they are from before leader epochs.
@@ -30,7 +30,7 @@ impl LogSummary {
     /// segment. A damaged end is left out, as it is by a start.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// When the disk fails.
     pub fn read(fs: &dyn FileSystem, directory: &Path) -> Result<Self, DirectoryError> {
         Self::of_files(fs, directory).map_err(DirectoryError::io("read", directory))
     }

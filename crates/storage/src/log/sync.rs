@@ -14,16 +14,16 @@ use crate::{
     fs::{Access, File},
 };
 
-/// Which names a power cut may still undo, and whether the log syncs at all.
+/// Tracks the names that a power cut may still undo, and whether the log syncs at all.
 #[derive(Debug)]
 pub(super) struct Syncs {
-    /// Whether files were made, renamed or removed since the log's directory was synced.
+    /// Whether files were created, renamed or removed since the log's directory was synced.
     has_new_names: AtomicBool,
-    /// Whether the parent of the log's directory was not synced since that was made.
+    /// Whether the parent of the log's directory was not synced since the directory was created.
     is_directory_new: AtomicBool,
     /// Whether the first segment has its name on disk.
     has_named_segment: AtomicBool,
-    /// Whether the log is closed together with others, by somebody who syncs the whole volume.
+    /// Whether the log is closed together with others, by a caller that syncs the whole volume.
     is_left_to_volume: AtomicBool,
 }
 
@@ -37,7 +37,7 @@ impl Syncs {
         }
     }
 
-    /// Notes that a file was made, renamed or removed.
+    /// Notes that a file was created, renamed or removed.
     pub(super) fn note_new_name(&self) {
         self.has_new_names.store(true, Ordering::Release);
     }
@@ -47,7 +47,7 @@ impl Syncs {
         self.has_new_names.load(Ordering::Acquire) || self.is_directory_new.load(Ordering::Acquire)
     }
 
-    /// Has the log sync nothing from now on.
+    /// Turns the log's own syncs off.
     pub(super) fn leave_to_volume(&self) {
         self.is_left_to_volume.store(true, Ordering::Release);
     }
@@ -94,8 +94,8 @@ impl Log {
         }
     }
 
-    /// Sees to it that the first segment has its name before a second one is made: if a power cut left only
-    /// the second, the log would seem to begin with it.
+    /// Ensures that the name of the first segment is durable before a second one is created: if a
+    /// power cut left only the second, the log would seem to begin with it.
     pub(super) fn sync_first_segment_name(&self) -> Result<(), Fault> {
         if !self.syncs.has_named_segment.load(Ordering::Acquire) {
             self.sync_dir(&self.dir)?;

@@ -26,8 +26,9 @@ impl Log {
     /// Removes everything from `offset` on. A batch that holds `offset` is removed whole, so the log
     /// may end before it. Returns the end of the log. The records do not come back after a power cut.
     ///
-    /// The recovery point and the log start offset that the caller kept must be lowered to the new end
-    /// before anything is appended. Otherwise new records would count as durable, or as deleted.
+    /// The recovery point and the log start offset that the caller stored must be lowered to the
+    /// new end before anything is appended. Otherwise new records would count as durable, or as
+    /// deleted.
     ///
     /// # Errors
     /// [`StorageError`].
@@ -59,8 +60,8 @@ impl Log {
         Ok(cut.kept.end)
     }
 
-    /// Removes everything, and begins an empty log at `offset`. The recovery point and the log start
-    /// offset that the caller kept must be lowered to it before anything is appended.
+    /// Removes everything, and begins an empty log at `offset`. The recovery point and the log
+    /// start offset that the caller stored must be lowered to it before anything is appended.
     ///
     /// # Errors
     /// [`StorageError`].
@@ -78,8 +79,8 @@ impl Log {
     /// the next [`apply_retention`](Log::apply_retention). `offset` must not be past the high
     /// watermark. Returns the log start offset.
     ///
-    /// In a log that was opened with [`Log::open_dir`] the records stay deleted. Otherwise the caller
-    /// keeps the log start offset, for the next [`OpenState`](super::OpenState).
+    /// In a log that was opened with [`Log::open_dir`] the records stay deleted. Otherwise the
+    /// caller must store the log start offset, for the next [`OpenState`](super::OpenState).
     ///
     /// # Errors
     /// [`StorageError`] when the log is closed or out of service, or its own directory cannot be written to.
@@ -263,7 +264,7 @@ impl Log {
         old.segments
     }
 
-    /// Removes the files of `old` segments and makes the one of `new`.
+    /// Removes the files of `old` segments and creates that of `new`.
     fn replace_files(
         &self,
         flushing: &mut Flushing,
@@ -282,12 +283,12 @@ impl Log {
     }
 }
 
-/// What is left of a log whose end is cut off.
+/// The remains of a log after a truncation.
 struct Truncation {
     kept: View,
     /// The last segment that is kept, perhaps in part.
     segment: Arc<Segment>,
-    /// What its indexes keep.
+    /// The index entries that it keeps.
     entries: KeptEntries,
     /// The segments behind it.
     gone: Vec<Arc<Segment>>,
@@ -380,8 +381,9 @@ impl Segment {
     /// The largest timestamp of the batches before `position`, of which `indexed` is the last in the time
     /// index.
     ///
-    /// The index has no entry for later batches once its last entry, made when the segment was closed,
-    /// is removed: not even for those before the last entry of the offset index, if that was rebuilt.
+    /// The index has no entry for later batches once its last entry, added when the segment was
+    /// closed, is removed: not even for those before the last entry of the offset index, if that
+    /// was rebuilt.
     fn largest_before(
         &self,
         position: u64,

@@ -1,10 +1,10 @@
-//! Making up for a failed sync at the next start.
+//! Recovery from a failed sync at the next start.
 //!
-//! When a sync fails, Linux takes the pages for clean: they are lost, but it shows them until the power is cut,
-//! and the next sync succeeds without writing them. A process that starts meanwhile would count their records,
-//! and put acknowledged ones behind a gap. So the log that fails leaves a mark in its directory, and
-//! [`Log::open`] writes again what was not on disk for certain. The mark itself needs no sync: what takes it
-//! away takes the false pages too.
+//! When a sync fails, Linux marks the pages as clean: they are lost, but stay readable until the
+//! power is cut, and the next sync succeeds without writing them. A process that starts meanwhile
+//! would trust their records, and append acknowledged ones after a gap. So the failing log leaves a
+//! marker file in its directory, and [`Log::open`] rewrites everything that may not be on disk. The
+//! marker needs no sync: any event that loses it also drops the stale pages.
 
 use std::{
     io::{self, IoSlice},
@@ -21,12 +21,13 @@ use super::{
 };
 use crate::fs::{Access, File, FileSystem};
 
-/// The name of the mark.
+/// The name of the marker file.
 pub(crate) const UNSYNCED: &str = "ottla.unsynced";
 const CHUNK: usize = 1 << 20;
 
 impl Log {
-    /// Takes the log out of service after a sync that failed: written bytes are lost, and nobody knows how many.
+    /// Takes the log out of service after a failed sync, which has lost an unknown number of
+    /// written bytes.
     pub(super) fn latch_unsynced(&self, fault: &Fault) {
         if let Err(error) = self.fs.open(&self.dir.join(UNSYNCED), Access::Create) {
             tracing::error!(
@@ -72,7 +73,7 @@ pub(super) fn write_again(
     fs.remove_file(&mark).map_err(failed)
 }
 
-/// Writes what a file shows over itself, for the next sync to take.
+/// Rewrites a file with its cached content, so that the next sync writes it.
 pub(crate) fn rewrite(fs: &dyn FileSystem, path: &Path) -> io::Result<Arc<dyn File>> {
     let file = fs.open(path, Access::Write)?;
     let mut at = 0;
@@ -80,7 +81,7 @@ pub(crate) fn rewrite(fs: &dyn FileSystem, path: &Path) -> io::Result<Arc<dyn Fi
         let mut bytes = Vec::new();
         let read = file.read_at(&mut bytes, CHUNK, at)?;
         if read == 0 {
-            // That the file was cut off may be lost as well.
+            // A truncation of the file may have been lost as well.
             file.set_len(at)?;
             return Ok(file);
         }

@@ -17,7 +17,7 @@ use super::{Log, error::AppendError, producers::Producers};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VerificationGuard(u64);
 
-/// Which proof an append needs that the transaction of its batch is open.
+/// The proof that an append needs that its batch's transaction is open.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Verification {
     /// None: `transaction.partition.verification.enable` is off.
@@ -60,8 +60,9 @@ struct PendingVerification {
 }
 
 impl Log {
-    /// Returns a guard, to be taken before the coordinator is asked about the transaction of `first`.
-    /// `None` if the transaction is open in this log already, so that nobody needs to be asked.
+    /// Returns a guard, to be taken before the coordinator is asked about the transaction of
+    /// `first`. `None` if the transaction is open in this log already, so that no verification is
+    /// needed.
     pub fn start_verification(
         &self,
         now: Now,

@@ -1,4 +1,4 @@
-//! What the fuzz targets of this crate run.
+//! The bodies of this crate's fuzz targets.
 
 use std::{io::IoSlice, sync::Arc};
 
@@ -13,9 +13,9 @@ use ottla_types::Offset;
 /// A directory with one segment and its indexes as they may be after anything: the log opens, its
 /// batches follow each other up to its end, and it opens again to the same with nothing to repair.
 ///
-/// The first byte says whether the stop was clean (bit 0), whether checksums are made right (bit 1)
-/// and the recovery point; two bytes how long the segment is; what is left is shared among the
-/// offset index, the time index and the epochs.
+/// The first byte says whether the stop was clean (bit 0), whether checksums are corrected (bit 1)
+/// and the recovery point; two bytes how long the segment is; the rest is shared among the offset
+/// index, the time index and the epochs.
 pub(crate) fn segment_recovery(data: &[u8]) {
     let Some(([flags, high, low], data)) = data.split_first_chunk::<3>() else {
         return;
@@ -63,8 +63,8 @@ pub(crate) fn segment_recovery(data: &[u8]) {
 
 /// A journal as it may be after anything: what it holds is found, and is no more than there are bytes.
 ///
-/// The first byte says whether checksums are made right (bit 0); another how long the header is; the commits
-/// follow it.
+/// The first byte says whether checksums are corrected (bit 0); another how long the header is; the
+/// commits follow it.
 pub(crate) fn journal(data: &[u8]) {
     let Some(([flags, length], data)) = data.split_first_chunk::<2>() else {
         return;
@@ -91,7 +91,7 @@ pub(crate) fn journal(data: &[u8]) {
     }
 }
 
-/// Makes the checksum of a part of a journal right. Returns the length of that part.
+/// Corrects the checksum of a part of a journal. Returns the length of that part.
 fn seal_part(bytes: &mut [u8]) -> Option<usize> {
     let length = i32::from_be_bytes(*bytes.get(8..)?.first_chunk()?);
     let length = usize::try_from(length).ok()?;
@@ -129,7 +129,7 @@ fn open(fs: &MemoryFileSystem, start: OpenState) -> Offset {
     end
 }
 
-/// Makes the checksums of the v2 batches right, so that what lies behind them is reached.
+/// Corrects the checksums of the v2 batches, so that the code after the checksum test is reached.
 fn seal(log: &mut [u8]) {
     let mut at = 0;
     while let Some(Ok(batch)) = any_batches(&log[at..]).next() {

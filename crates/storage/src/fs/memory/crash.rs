@@ -105,7 +105,7 @@ impl State {
         if let Some((_, start, end)) = self.last_write() {
             for unit in [SECTOR, PAGE] {
                 let units = start / unit + 1..=(end - 1) / unit;
-                // Of a long write some places do.
+                // For a long write, a sample of positions is enough.
                 let every = units.clone().count().div_ceil(PLACES_MAX).max(1);
                 let units = units.step_by(every);
                 let zeroed = [Crash::Zeroed { unit, kept: 0 }].into_iter();

@@ -1,4 +1,4 @@
-//! Which batches and records a compaction keeps.
+//! Selects the batches and records that a compaction keeps.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ pub(super) struct Filter<'a> {
     producers: BTreeMap<i64, LastBatch>,
 }
 
-/// What happens to a batch.
+/// The decision about a batch.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Decision {
     /// Whether the batch stays even if no record of it does.
@@ -122,7 +122,7 @@ impl<'a> Filter<'a> {
             }
     }
 
-    /// Whether this batch alone tells the last sequence number, or the epoch, of its producer.
+    /// Whether this batch alone records the last sequence number, or the epoch, of its producer.
     fn is_last_of_producer(&self, header: &BatchHeader) -> bool {
         if !header.has_producer_id() {
             return false;

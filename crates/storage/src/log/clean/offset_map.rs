@@ -1,9 +1,10 @@
 //! The last offset of each key, in bounded memory.
 //!
-//! A key is represented by 128 bits of a seeded hash, not by its bytes. If two keys had the same hash,
-//! one of them would lose its record. Among n keys the chance of that is about n^2 / 2^129: below
-//! 10^-24 for the five million keys of the default buffer. Every process draws a new seed, so nobody
-//! can prepare such keys. Apache Kafka uses MD5, of the same width and without a seed.
+//! A key is represented by 128 bits of a seeded hash, not by its bytes. If two keys had the same
+//! hash, one of them would lose its record. Among n keys the chance of that is about n^2 / 2^129:
+//! below 10^-24 for the five million keys of the default buffer. Every process draws a new seed, so
+//! clients cannot craft colliding keys. Apache Kafka uses MD5, of the same width and without a
+//! seed.
 //!
 //! O1  an entry once put is found until [`OffsetMap::clear`]
 //! O2  a refused put changes nothing

@@ -37,7 +37,7 @@ pub(super) struct Output<'a> {
     written: u64,
     /// Bytes that the system was asked to write to disk.
     written_back: u64,
-    /// By how many bytes the segment may still become larger than the group was.
+    /// The number of bytes by which the segment may still outgrow the group.
     room: u64,
     /// Bytes written since the caller last asked.
     untold: u64,
@@ -248,7 +248,7 @@ impl<'a> Output<'a> {
 }
 
 impl Log {
-    /// Makes an empty file whose name ends in `.cleaned`.
+    /// Creates an empty file whose name ends in `.cleaned`.
     fn create_cleaned(&self, base: i64, kind: Kind) -> Result<Arc<dyn File>, CleanError> {
         // While this lock is held, the log cannot be closed and its directory cannot become another
         // log's.

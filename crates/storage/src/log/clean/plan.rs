@@ -1,4 +1,4 @@
-//! Which segments are rewritten into one.
+//! Groups the segments that are rewritten into one.
 
 use std::ops::Range;
 

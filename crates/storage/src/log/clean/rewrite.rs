@@ -1,4 +1,4 @@
-//! The second pass: writes each group of segments anew, without superseded records.
+//! The second pass: rewrites each group of segments without superseded records.
 
 use std::sync::Arc;
 
@@ -39,13 +39,13 @@ pub(super) struct Rewrite<'a> {
     throttle: &'a mut Throttle<'a>,
     cleaned: &'a mut Cleaned,
     decompressor: Decompressor,
-    /// Which records of the current batch stay.
+    /// For each record of the current batch, whether it is kept.
     kept: Vec<bool>,
     /// Scratch space for looking up the keys of a batch.
     homes: Vec<usize>,
 }
 
-/// What to do with a batch.
+/// The part of a batch that is kept.
 enum Remainder {
     All,
     Some(Vec<u8>),

@@ -50,7 +50,8 @@ impl Log {
         Ok(())
     }
 
-    /// Reports `bytes` that were read or written, and checks whether the compaction is to go on.
+    /// Reports `bytes` that were read or written, and checks whether the compaction should
+    /// continue.
     pub(super) fn go_on(&self, throttle: &mut Throttle<'_>, bytes: u64) -> Result<(), CleanError> {
         self.service.check_open()?;
         match throttle(bytes) {

@@ -81,7 +81,7 @@ impl Log {
         Ok(())
     }
 
-    /// Has the journal forget these segments, which are on file.
+    /// Voids the journal's entries for these segments, which are already synced.
     fn void_closed(&self, segments: &[Arc<Segment>]) -> Result<(), Fault> {
         match (segments.first(), segments.last()) {
             (Some(first), Some(last)) => self.void((first.base(), last.base() + 1)),

@@ -1,8 +1,8 @@
-//! Which transactions were aborted, and which markers are still needed, while a compaction reads
+//! Tracks aborted transactions and the markers that are still needed, while a compaction reads
 //! batches in order.
 //!
-//! A marker is kept as long as a batch of its transaction is there, even an empty one. A reader that
-//! found the batch without the marker would take the transaction for an open one.
+//! A marker is kept as long as a batch of its transaction is there, even an empty one. Without the
+//! marker, readers would treat the transaction as still open.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -13,18 +13,19 @@ use super::super::index::TxnEntry;
 /// The transactions of the batches that were read so far.
 #[derive(Debug, Default)]
 pub(super) struct Transactions {
-    /// Aborted transactions that begin further on, by first offset.
+    /// Aborted transactions that the compaction has not reached yet, ordered by first offset.
     ahead: VecDeque<TxnEntry>,
-    /// Aborted transactions that began, by producer, and whether one of their batches was read.
+    /// Aborted transactions that the compaction has reached, by producer, and whether one of their
+    /// batches was read.
     aborted: BTreeMap<i64, (TxnEntry, bool)>,
     /// Producers with a committed transaction of which a batch was read.
     committed: BTreeSet<i64>,
 }
 
-/// What a transaction marker is needed for.
+/// Whether a transaction marker is still needed.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum MarkerUse {
-    /// For nothing: no batch of its transaction is left.
+    /// The marker can be removed: its transaction has no batches left.
     Emptied,
     /// It ends a transaction that has batches.
     Needed {
@@ -91,7 +92,7 @@ impl Transactions {
         }
     }
 
-    /// Moves the aborted transactions that begin at or before `offset` to those that began.
+    /// Moves the aborted transactions that begin at or before `offset` from `ahead` to `aborted`.
     fn reach(&mut self, offset: i64) {
         while let Some(entry) = self
             .ahead

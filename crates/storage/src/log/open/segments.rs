@@ -37,7 +37,8 @@ impl Opening {
         };
         if !self.start.clean {
             let first = bases.first().copied().unwrap_or_default();
-            // The snapshot at the first segment is always believed: no batch is left that tells the same.
+            // The snapshot at the first segment is always trusted: no batch is left to rebuild it
+            // from.
             let trusted_before = self.start.recovery_point.0.max(first);
             self.doubtful_snapshots = self
                 .listing

@@ -150,7 +150,7 @@ fn deleted_records_stay_deleted() {
     let log = open(&fs);
     assert_eq!(offsets(&log), (4..10).collect::<Vec<_>>());
 
-    // Even of a log that begins anew, or ends before them.
+    // Even of a log that was reset, or ends before them.
     log.truncate_to(at(1), Offset(2)).unwrap();
     log.append(at(1), &[draft("c")]).unwrap();
     drop(log);

@@ -16,7 +16,7 @@ mod history;
 
 use history::{Batch, Clean, History, Role, Row};
 
-/// Who appends.
+/// The source of an append.
 #[derive(Clone, Copy, Debug)]
 enum From {
     /// Clients.

@@ -1,4 +1,4 @@
-//! Whoever only looks at a log never waits for a disk that another call waits for.
+//! Read-only calls never wait for a disk that another call waits for.
 
 use std::thread;
 

@@ -1,4 +1,4 @@
-//! What compaction keeps of batches: producers, transactions, compression, timestamps.
+//! Tests of how compaction treats producers, transactions, compression and timestamps.
 
 use ottla_records::{AnyHeader, BatchHeader, TimestampType};
 
@@ -167,7 +167,7 @@ fn a_marker_stays_as_long_as_an_empty_batch_of_its_transaction() {
         assert_eq!(aborted.len(), 1);
         assert!(from_batches_alone(&fs).producer(ProducerId(1)).is_some());
     }
-    // Both producers write again, so their old batches are not needed any more.
+    // Both producers write again, so their old batches are no longer needed.
     in_transaction(&log, 1, 1, &[("b", Some("1"))]);
     end_transaction(&log, 1, 0, true).unwrap();
     in_transaction(&log, 2, 1, &[("c", Some("1"))]);
