@@ -1,5 +1,5 @@
-//! Inputs and outputs of the state machine: an [`Input`] reports what has happened, an [`Output`] orders the
-//! shell to do something.
+//! Inputs and outputs of the state machine: an [`Input`] reports an event, an [`Output`] asks the
+//! caller for an action.
 
 use ottla_types::{BrokerId, LeaderEpoch, Offset, RequestToken};
 
@@ -16,21 +16,23 @@ pub struct RequestId(pub u64);
 /// Where a request is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Destination {
-    /// A node by its id. The shell knows its endpoint from the voter set, or from a response that named it.
+    /// A node by its id. The caller knows its endpoint from the voter set, or from a response that
+    /// named it.
     Node(BrokerId),
-    /// One of the bootstrap servers, whose ids are not known; the shell takes the next one each time.
+    /// One of the bootstrap servers, whose ids are not known; the caller takes the next one each
+    /// time.
     Bootstrap,
 }
 
-/// What happened.
+/// An event that the caller reports to the state machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
     /// Time passed: [`crate::Raft::next_deadline`] was reached.
     Tick,
     /// The state of the last [`Output::PersistElection`] is on the disk.
     ElectionPersisted,
-    /// A batch of `epoch` was appended, and the log ends at `end` now. Reported for every batch, in order:
-    /// those that an [`Output`] ordered, and those that the controller appends.
+    /// A batch of `epoch` was appended, and the log ends at `end` now. Reported for every batch, in
+    /// order: those that an [`Output`] asked for, and those that the controller appends.
     Appended {
         /// Offset after the batch.
         end: Offset,
@@ -46,7 +48,7 @@ pub enum Input {
     },
     /// The log is durable up to `end`.
     Synced {
-        /// First offset that a power cut may take.
+        /// First offset that a power cut may lose.
         end: Offset,
     },
     /// The log was cut back, as [`Output::Truncate`] asked: it ends at `end`.
@@ -57,10 +59,10 @@ pub enum Input {
     /// None of the records in the response to `id` could be appended, since they are damaged or of too high
     /// an epoch.
     AppendRefused {
-        /// The fetch.
+        /// The id of the fetch request.
         id: RequestId,
     },
-    /// Snapshots were made or dropped, and perhaps records before them.
+    /// Snapshots were created or deleted, and perhaps records before them.
     SnapshotsChanged {
         /// First offset of the log.
         log_start: Offset,
@@ -71,36 +73,36 @@ pub enum Input {
     },
     /// A part of a snapshot was stored; the file holds `position` bytes now.
     SnapshotPartStored {
-        /// Which snapshot.
+        /// The snapshot being downloaded.
         snapshot: SnapshotId,
-        /// Bytes held.
+        /// The number of bytes stored so far.
         position: u64,
     },
     /// The log was emptied and restarted at the end of this snapshot, durably; `voters` is the set
     /// that the snapshot holds, if it holds one.
     SnapshotInstalled {
-        /// Which snapshot.
+        /// The installed snapshot.
         snapshot: SnapshotId,
         /// Voter set in it.
         voters: Option<Vec<ReplicaKey>>,
     },
-    /// A peer asks.
+    /// A request from a peer has arrived.
     Request {
-        /// Comes back with the answer.
+        /// Identifies the request in the matching [`Output::Respond`].
         token: RequestToken,
-        /// What it asks.
+        /// The peer's request.
         request: Request,
     },
     /// A peer answered.
     Response {
-        /// Which request.
+        /// The id of the answered request, from [`Output::Send`].
         id: RequestId,
         /// Its answer.
         response: Response,
     },
     /// A request got no answer (disconnected, refused, `BROKER_NOT_AVAILABLE`).
     RequestFailed {
-        /// Which request.
+        /// The id of the failed request, from [`Output::Send`].
         id: RequestId,
     },
     /// Give up leadership: the controller failed, or the node shuts down. The only voter goes on leading, since no
@@ -108,7 +110,7 @@ pub enum Input {
     Resign,
 }
 
-/// What the shell has to do, in the order given.
+/// An action that the caller must carry out. Outputs must be carried out in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
     /// Write and sync the election state, then report [`Input::ElectionPersisted`]. There is no further
@@ -123,17 +125,17 @@ pub enum Output {
     },
     /// This node follows `leader`.
     BecameFollower {
-        /// Epoch.
+        /// The leader's epoch.
         epoch: LeaderEpoch,
-        /// Whom it follows.
+        /// The leader that this node follows.
         leader: BrokerId,
     },
     /// No leader of `epoch` is known.
     BecameUnattached {
-        /// Epoch.
+        /// The current epoch.
         epoch: LeaderEpoch,
     },
-    /// This node led `epoch` and does so no more; what it appended may be lost unless committed.
+    /// This node no longer leads `epoch`. Its uncommitted records may be lost.
     Resigned {
         /// The epoch it led.
         epoch: LeaderEpoch,
@@ -146,56 +148,56 @@ pub enum Output {
         leader: BrokerId,
         /// All voters.
         voters: Vec<BrokerId>,
-        /// Those who voted for it.
+        /// The voters that voted for this node.
         granting_voters: Vec<BrokerId>,
     },
     /// Append the records that came with the answer to `id`, batch by batch, if the log ends at
     /// `at`; stop at a batch of an epoch above `max_epoch`.
     AppendFetched {
-        /// The fetch.
+        /// The id of the fetch request.
         id: RequestId,
         /// Where the records must begin.
         at: Offset,
         /// The last epoch that may be appended.
         max_epoch: LeaderEpoch,
     },
-    /// Make the log durable up to its end and tell [`Input::Synced`].
+    /// Make the log durable up to its end, then report [`Input::Synced`].
     SyncLog,
-    /// Cut the log back to `to`, then tell [`Input::Truncated`].
+    /// Truncate the log to `to`, then report [`Input::Truncated`].
     Truncate {
         /// New end.
         to: Offset,
     },
-    /// Store the bytes that came with the answer to `id` at `position`, then tell
+    /// Store the bytes that came with the answer to `id` at `position`, then report
     /// [`Input::SnapshotPartStored`].
     StoreSnapshotPart {
-        /// The fetch.
+        /// The id of the FetchSnapshot request.
         id: RequestId,
-        /// Which snapshot.
+        /// The snapshot being downloaded.
         snapshot: SnapshotId,
         /// Where the part goes.
         position: u64,
     },
-    /// The snapshot is complete: sync it, empty the log, restart it there, load it, then tell
+    /// The snapshot is complete: sync it, empty the log, restart it there, load it, then report
     /// [`Input::SnapshotInstalled`].
     InstallSnapshot {
-        /// Which snapshot.
+        /// The snapshot to install.
         snapshot: SnapshotId,
     },
     /// Records before this offset are committed.
     HighWatermark(Offset),
     /// Send a request.
     Send {
-        /// Comes back with the answer.
+        /// Identifies the request in [`Input::Response`] or [`Input::RequestFailed`].
         id: RequestId,
-        /// Whom to.
+        /// The node to send the request to.
         to: Destination,
-        /// What.
+        /// The request to send.
         request: Request,
     },
     /// Answer a request.
     Respond {
-        /// Which.
+        /// The token from [`Input::Request`].
         token: RequestToken,
         /// The answer.
         response: Response,

@@ -1,13 +1,14 @@
 //! The KRaft quorum as one node sees it: elections with pre-vote, replication by fetching,
 //! snapshots, the high watermark.
 //!
-//! Responsible for who leads, for what is committed, and for the order of disk writes and messages.
-//! Not responsible for records, files or sockets: the state machine deals in offsets and epochs, and its
-//! caller (the shell, `crates/node/src/quorum`) appends, reads, syncs and sends. Of the records it knows only
-//! the voter sets.
+//! Responsible for electing the leader, for deciding which records are committed, and for the order
+//! of disk writes and messages. Not responsible for records, files or sockets: the state machine
+//! deals in offsets and epochs, and its caller (in Ottla, `crates/node/src/quorum`) appends, reads,
+//! syncs and sends. The only record contents that it knows are the voter sets.
 //!
 //! Q1  a node votes at most once in an epoch, and only for a candidate whose log is as up to date as its own
-//! Q2  no vote, answer or append is ordered before the election state that it depends on is on the disk
+//! Q2  no vote, answer or append is output before the election state that it depends on is on the
+//!     disk
 //! Q3  records count as replicated on a node, the leader included, only once its log is synced past them
 //! Q4  only records of the leader's own epoch move the high watermark
 //! Q5  a leader never leads the same epoch again after a restart
@@ -32,7 +33,7 @@
 //!     seed: 1,
 //! });
 //!
-//! // The shell's loop: carry out each order, and report the result.
+//! // The caller's loop: carry out each output, and report the result.
 //! let mut log_end = 0;
 //! let mut committed = Offset(0);
 //! while let Some(output) = raft.poll_output() {

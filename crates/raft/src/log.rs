@@ -1,4 +1,4 @@
-//! What the state machine knows of the log: offsets, epochs and snapshots, never records.
+//! The state machine's view of the log: offsets, epochs and snapshots, never records.
 
 use ottla_types::{LeaderEpoch, Offset};
 
@@ -29,7 +29,7 @@ pub struct EpochStart {
     pub start: Offset,
 }
 
-/// What is on the disk when the state machine starts; the log must be synced up to its end.
+/// The state of the log when the state machine starts. The log must be synced up to its end.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogState {
     /// First offset.
@@ -38,7 +38,7 @@ pub struct LogState {
     pub end: Offset,
     /// Epochs of the records, ascending in both fields.
     pub epochs: Vec<EpochStart>,
-    /// The oldest snapshot kept, if any but the empty one at offset 0.
+    /// The oldest snapshot. `None` if there is none, or only the empty one at offset 0.
     pub oldest_snapshot: Option<SnapshotId>,
     /// The latest snapshot kept.
     pub latest_snapshot: Option<SnapshotId>,
@@ -158,7 +158,8 @@ impl LogView {
         });
     }
 
-    /// A snapshot was made or old ones and the records before them were dropped.
+    /// Records that a snapshot was created, or that old snapshots and the records before them were
+    /// deleted.
     pub(crate) fn snapshots_changed(
         &mut self,
         start: Offset,
@@ -195,7 +196,7 @@ impl LogView {
                 epoch: entry.epoch,
                 end,
             },
-            // All records are of later epochs. Before the first of them is the snapshot, if there is one.
+            // All records are of later epochs. They follow the snapshot, if there is one.
             None => EpochEnd {
                 epoch: self
                     .oldest_snapshot
@@ -234,7 +235,7 @@ impl LogView {
         }
     }
 
-    /// Where to truncate when the leader's log has `leader.epoch` end at `leader.end`.
+    /// The offset to truncate to, given the end of an epoch in the leader's log.
     pub(crate) fn truncation_target(&self, leader: EpochEnd) -> Offset {
         let local = self.end_of_epoch(leader.epoch);
         let target = if local.epoch == leader.epoch {

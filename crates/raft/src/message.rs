@@ -19,9 +19,9 @@ use crate::{
 pub struct VoteRequest {
     /// Epoch to be elected in; with `pre_vote` the sender's current one.
     pub epoch: LeaderEpoch,
-    /// Who asks.
+    /// The candidate that asks for the vote.
     pub replica: ReplicaKey,
-    /// Who is asked, when the sender says so.
+    /// The voter that the request is meant for, if the sender names it.
     pub voter: Option<ReplicaKey>,
     /// Epoch of the sender's last record.
     pub last_epoch: LeaderEpoch,
@@ -38,7 +38,7 @@ pub struct BeginQuorumEpochRequest {
     pub leader: BrokerId,
     /// Its epoch.
     pub epoch: LeaderEpoch,
-    /// Who is told, when the sender says so.
+    /// The voter that the request is meant for, if the sender names it.
     pub voter: Option<ReplicaKey>,
 }
 
@@ -56,7 +56,7 @@ pub struct EndQuorumEpochRequest {
 /// Asks for records, and reports how far the sender has synced its log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FetchRequest {
-    /// Who asks; id `NONE` for a reader that is no replica.
+    /// The fetching replica; its id is `NONE` for a reader that is not a replica.
     pub replica: ReplicaKey,
     /// The sender's epoch.
     pub epoch: LeaderEpoch,
@@ -64,8 +64,8 @@ pub struct FetchRequest {
     pub offset: Offset,
     /// Epoch of the sender's last record.
     pub last_epoch: LeaderEpoch,
-    /// High watermark that the sender knows. `None` if a higher one alone is no reason to answer before
-    /// `max_wait`.
+    /// High watermark that the sender knows. With `None`, the leader does not answer before
+    /// `max_wait` merely because its high watermark is higher.
     pub high_watermark: Option<Offset>,
     /// How long the answer may wait for records.
     pub max_wait: Duration,
@@ -74,11 +74,11 @@ pub struct FetchRequest {
 /// Asks for a part of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FetchSnapshotRequest {
-    /// Who asks.
+    /// The fetching replica.
     pub replica: ReplicaKey,
     /// The sender's epoch.
     pub epoch: LeaderEpoch,
-    /// Which snapshot.
+    /// The requested snapshot.
     pub snapshot: SnapshotId,
     /// First byte wanted.
     pub position: u64,
@@ -109,7 +109,7 @@ pub struct Outcome {
 /// Answer to [`FetchRequest`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchResponse {
-    /// How it went.
+    /// The error code, and the leader and epoch that the responder knows.
     pub outcome: Outcome,
     /// The leader's high watermark; `NONE` until it knows one.
     pub high_watermark: Offset,
@@ -120,27 +120,28 @@ pub struct FetchResponse {
     pub diverging: Option<EpochEnd>,
     /// Set if the follower must load this snapshot first, since the records after its log end are gone.
     pub snapshot: Option<SnapshotId>,
-    /// Offset of the first record in the response, if it has any. The machine that answers a fetch leaves the
-    /// records to its shell, which reads them from here up to the log end, committed or not, as many bytes as
-    /// the request allows.
+    /// Offset of the first record in the response, if it has any. The machine that answers a fetch
+    /// leaves the records to its caller, which reads them from here up to the log end, committed or
+    /// not, as many bytes as the request allows.
     pub records_from: Option<Offset>,
 }
 
 /// Answer to [`FetchSnapshotRequest`].
 ///
-/// The machine that answers leaves the bytes to its shell. If there is no error, the shell adds the bytes at
-/// `position`, or replaces the error with `SNAPSHOT_NOT_FOUND` or `POSITION_OUT_OF_RANGE`.
+/// The machine that answers leaves the bytes to its caller. If there is no error, the caller adds
+/// the bytes at `position`, or replaces the error with `SNAPSHOT_NOT_FOUND` or
+/// `POSITION_OUT_OF_RANGE`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchSnapshotResponse {
-    /// How it went.
+    /// The error code, and the leader and epoch that the responder knows.
     pub outcome: Outcome,
-    /// Which snapshot.
+    /// The snapshot that the part belongs to.
     pub snapshot: SnapshotId,
-    /// Its size in bytes; 0 until the shell adds it.
+    /// Its size in bytes; 0 until the caller adds it.
     pub size: u64,
     /// First byte of the part.
     pub position: u64,
-    /// Bytes in the part; 0 until the shell adds them.
+    /// Bytes in the part; 0 until the caller adds them.
     pub length: u64,
 }
 
@@ -159,7 +160,7 @@ pub enum Response {
 }
 
 impl Response {
-    /// How it went.
+    /// The error code, and the leader and epoch that the responder knows.
     #[must_use]
     pub const fn outcome(&self) -> &Outcome {
         match self {

@@ -22,10 +22,10 @@ mod voting;
 
 pub use leading::ReplicaStatus;
 
-/// What the machine starts from.
+/// The initial state of a [`Raft`] machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RaftStart {
-    /// Now.
+    /// The current time.
     pub now: Mono,
     /// Id of this node, and directory id of its metadata log.
     pub local: ReplicaKey,
@@ -33,7 +33,7 @@ pub struct RaftStart {
     pub voters: Vec<ReplicaKey>,
     /// Voter sets in the log after that, with the offsets of their records, ascending.
     pub voter_changes: Vec<(Offset, Vec<ReplicaKey>)>,
-    /// What `quorum-state` says; the default when there is none.
+    /// The content of `quorum-state`; the default if there is no such file.
     pub election: ElectionState,
     /// The log, durable up to its end.
     pub log: LogState,
@@ -64,14 +64,14 @@ pub struct Raft {
     jitter: Jitter,
     now: Mono,
     election: ElectionState,
-    /// The election state that the shell is writing, until it reports that it is on the disk.
+    /// The election state that the caller is writing, until it reports that it is on the disk.
     persisting: Option<ElectionState>,
     log: LogView,
     sync_queued: bool,
     high_watermark: Option<Offset>,
     role: Role,
     peers: Peers,
-    /// Index, among the other voters, of the one that was asked last who leads.
+    /// Index, among the other voters, of the one that was last asked for the leader.
     last_asked: usize,
     outputs: VecDeque<Output>,
     halted: bool,
@@ -128,7 +128,7 @@ impl Raft {
         self.proceed();
     }
 
-    /// Processes one input. [`Raft::poll_output`] returns the orders that result from it.
+    /// Processes one input. [`Raft::poll_output`] returns the outputs that result from it.
     pub fn handle(&mut self, now: Mono, input: Input) {
         if self.halted {
             return;
@@ -174,7 +174,7 @@ impl Raft {
         self.proceed();
     }
 
-    /// The next order. The shell carries it out before it polls again.
+    /// The next output. The caller carries it out before it polls again.
     ///
     /// `None` if there is none, and while an election state is being written.
     pub fn poll_output(&mut self) -> Option<Output> {
@@ -265,7 +265,7 @@ impl Raft {
         matches!(&self.role, Role::Resigned(resigned) if !resigned.to_tell.is_empty())
     }
 
-    /// Whether this node has all that its leader had committed when it last answered.
+    /// Whether this node has all records that its leader had committed when it last answered.
     #[must_use]
     pub fn is_caught_up(&self) -> bool {
         match &self.role {
@@ -292,11 +292,13 @@ impl Raft {
         self.halted
     }
 
-    /// Checks what must hold after every input: the high watermark lies within the log, what is
-    /// synced too; a leader is the one that its election state names, and a follower follows it.
+    /// Checks the invariants that hold after every input: the high watermark and the synced end lie
+    /// within the log; a leader is the one that its election state names, and a follower follows
+    /// that leader.
     ///
     /// # Panics
-    /// When it does not hold: a bug of this crate, or of a shell that reported something that did not happen.
+    /// When it does not hold: a bug of this crate, or of a caller that reported something that did
+    /// not happen.
     pub fn check_invariants(&self) {
         let end = self.log.end();
         assert!(self.log.synced() <= end, "synced past the log end");
@@ -319,7 +321,8 @@ impl Raft {
         }
     }
 
-    /// Whether an order no longer applies, since the role or the log has changed while it was queued.
+    /// Whether an output no longer applies, since the role or the log has changed while it was
+    /// queued.
     fn is_obsolete(&self, output: &Output) -> bool {
         let work = match &self.role {
             Role::Follower(follower) => follower.work,
@@ -519,8 +522,8 @@ impl Raft {
         }
     }
 
-    /// Stops the state machine for good. Queued orders are dropped: they may depend on committed records that
-    /// are lost.
+    /// Stops the state machine for good. Queued outputs are dropped: they may depend on committed
+    /// records that are lost.
     fn halt(&mut self, fault: Fault) {
         self.outputs.clear();
         self.persisting = None;

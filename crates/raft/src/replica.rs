@@ -29,14 +29,15 @@ impl ReplicaKey {
     }
 }
 
-/// What a node keeps on disk of elections, in the file `quorum-state`: its epoch, the leader, its vote.
+/// The election state that a node stores in the file `quorum-state`: its epoch, the leader, and its
+/// vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ElectionState {
     /// Epoch.
     pub epoch: LeaderEpoch,
     /// Leader of the epoch, once known.
     pub leader: Option<BrokerId>,
-    /// Who got this node's vote in the epoch.
+    /// The candidate that this node voted for in the epoch.
     pub voted: Option<ReplicaKey>,
 }
 

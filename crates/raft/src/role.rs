@@ -56,7 +56,7 @@ impl Election {
         self.count(Ballot::Granted) > self.ballots.len() / 2
     }
 
-    /// Whether it cannot be won any more, whatever the voters answer that have not answered yet.
+    /// Whether the election can no longer be won, however the remaining voters answer.
     pub(crate) fn is_lost(&self) -> bool {
         self.ballots.len() - self.count(Ballot::Rejected) <= self.ballots.len() / 2
     }
@@ -90,7 +90,7 @@ pub(crate) struct Leader {
     pub(crate) parked: BTreeMap<RequestToken, ParkedFetch>,
 }
 
-/// What the leader knows of a replica from its fetches.
+/// The progress of a replica, as the leader knows it from its fetches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Progress {
     /// End of its log, which it has synced up to there.
@@ -118,7 +118,7 @@ pub(crate) struct Follower {
     pub(crate) work: Work,
 }
 
-/// What a follower waits for before it fetches again.
+/// The work that a follower must finish before it fetches again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Work {
     Nothing,

@@ -9,8 +9,8 @@ use ottla_types::SplitMix64;
 pub struct Timing {
     /// `controller.quorum.election.timeout.ms`: an election timer runs between once and twice this.
     pub election_timeout: Duration,
-    /// `controller.quorum.fetch.timeout.ms`: how long a follower does without an answer of its leader.
-    /// A leader that did not hear from a majority for one and a half times this resigns.
+    /// `controller.quorum.fetch.timeout.ms`: how long a follower waits for an answer from its
+    /// leader. A leader that did not hear from a majority for one and a half times this resigns.
     pub fetch_timeout: Duration,
     /// `controller.quorum.election.backoff.max.ms`: the longest wait of a successor of a leader that left.
     pub election_backoff_max: Duration,
@@ -18,7 +18,7 @@ pub struct Timing {
     pub request_timeout: Duration,
     /// `controller.quorum.retry.backoff.ms`: pause before a failed request is repeated.
     pub retry_backoff: Duration,
-    /// How long a leader may keep a fetch that has nothing to get.
+    /// How long a leader may delay a fetch for which it has no new records.
     pub fetch_max_wait: Duration,
 }
 

@@ -21,7 +21,7 @@ pub struct EpochEnd {
     pub end: Offset,
 }
 
-/// What a follower starts from.
+/// The initial state of a [`Follower`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FollowerStart {
     /// Leader to fetch from.
@@ -43,7 +43,7 @@ pub struct FollowerStart {
     pub sync_before_fetch: bool,
 }
 
-/// What the next fetch asks for.
+/// The parameters of the next fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchPosition {
     /// Leader to ask.
@@ -58,7 +58,7 @@ pub struct FetchPosition {
     pub log_start: Offset,
 }
 
-/// What to do after a refused fetch.
+/// The caller's next step after a refused fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reaction {
     /// Fetch the same again at once.
@@ -137,8 +137,8 @@ impl Follower {
         self.log_end
     }
 
-    /// Whether something is committed that is not here, as far as is known: until the leader has answered, it
-    /// may be.
+    /// Whether this follower may lack committed records. True until the leader has reported its
+    /// high watermark.
     #[must_use]
     pub fn is_behind(&self) -> bool {
         self.leader_high_watermark
@@ -151,9 +151,9 @@ impl Follower {
         self.sync_before_fetch && self.synced_end < self.log_end
     }
 
-    /// What to fetch next; `None` while this follower waits for a truncation, a sync, the bounds of the
-    /// leader's log, or metadata. If the position is not in the leader's log, the leader answers where the
-    /// logs diverge.
+    /// The position of the next fetch; `None` while this follower waits for a truncation, a sync,
+    /// the bounds of the leader's log, or metadata. If the position is not in the leader's log, the
+    /// leader answers where the logs diverge.
     #[must_use]
     pub fn next_fetch(&self) -> Option<FetchPosition> {
         if self.state != State::Fetching || self.needs_sync() {
@@ -225,8 +225,8 @@ impl Follower {
         self.state = State::Fetching;
     }
 
-    /// The truncation has failed, or the leader has not said where its log starts and ends: the next fetch
-    /// leads to it again.
+    /// The truncation has failed, or the leader has not said where its log starts and ends.
+    /// Fetching resumes, and will run into the same condition again.
     pub fn not_truncated(&mut self) {
         if matches!(self.state, State::Truncating | State::AskingBounds) {
             self.state = State::Fetching;
@@ -293,14 +293,15 @@ impl Follower {
     }
 }
 
-/// What to do after the leader's answer to [`Reaction::AskBounds`].
+/// The caller's next step after the leader's answer to [`Reaction::AskBounds`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OutOfRange {
     /// The leader's log is shorter: truncate to its end, then call [`Follower::truncated`].
     TruncateTo(Offset),
     /// The leader's log starts later: empty the log, let it begin there, then call [`Follower::restarted`].
     RestartAt(Offset),
-    /// The fetch offset is within the leader's log by now, or is not asked about any more.
+    /// The fetch offset is within the leader's log by now, or this follower no longer waits for the
+    /// bounds.
     FetchAgain,
 }
 

@@ -13,7 +13,7 @@ pub struct IsrProposal {
     pub partition_epoch: i32,
 }
 
-/// What follows from the refusal of a proposal.
+/// The consequence of a refused proposal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum IsrRefusal {
     /// The proposal is dropped. The committed set remains, and there may be a new proposal.
@@ -23,7 +23,7 @@ pub enum IsrRefusal {
     AwaitMetadata,
     /// The same proposal should be sent again.
     Retry(IsrProposal),
-    /// The refused proposal was not open any more.
+    /// The refusal is for a proposal that was already answered or replaced.
     Stale,
 }
 

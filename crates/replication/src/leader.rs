@@ -53,10 +53,10 @@ impl Default for Settings {
     }
 }
 
-/// What a leader starts from.
+/// The initial state of a [`Leader`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeaderStart {
-    /// When it was made leader.
+    /// The time at which this broker became the leader.
     pub now: Mono,
     /// This broker.
     pub local: BrokerId,
@@ -413,21 +413,21 @@ impl Leader {
         self.waits.forget(token)
     }
 
-    /// The requests that have ended to wait since the last call, with their result: `Ok`,
-    /// `NOT_ENOUGH_REPLICAS_AFTER_APPEND` if the in-sync set has shrunk below the minimum meanwhile, or
-    /// `NOT_LEADER_OR_FOLLOWER`.
+    /// The requests that have finished waiting since the last call, with their result: `Ok`,
+    /// `NOT_ENOUGH_REPLICAS_AFTER_APPEND` if the in-sync set has shrunk below the minimum
+    /// meanwhile, or `NOT_LEADER_OR_FOLLOWER`.
     pub fn completed(&mut self) -> Vec<(RequestToken, Result<(), ErrorCode>)> {
         self.waits.drain()
     }
 
-    /// This broker leads the partition no more: all waiting requests fail, and the high watermark stays where
-    /// it is.
+    /// This broker no longer leads the partition: all waiting requests fail, and the high watermark
+    /// stays where it is.
     pub fn resign(&mut self) {
         self.resigned = true;
         self.waits.fail_all(ErrorCode::NOT_LEADER_OR_FOLLOWER);
     }
 
-    /// Which change of the in-sync set to propose, if any; at most one is open at a time.
+    /// The change of the in-sync set to propose, if any. At most one proposal is open at a time.
     ///
     /// A follower joins if its log end has reached the high watermark and the start of this epoch, it is
     /// eligible, and its fetches bear the broker epoch of its current registration. A member leaves if it is
@@ -463,8 +463,9 @@ impl Leader {
         Some(proposal)
     }
 
-    /// The controller has refused the proposal that was based on `partition_epoch`. The high watermark may
-    /// have moved, since it does not wait for the proposed members any more: see [`Leader::high_watermark`].
+    /// The controller has refused the proposal that was based on `partition_epoch`. The high
+    /// watermark may have moved, since it no longer waits for the proposed members: see
+    /// [`Leader::high_watermark`].
     pub fn isr_refused(&mut self, partition_epoch: i32, code: ErrorCode) -> IsrRefusal {
         let refusal = self.in_sync.refused(partition_epoch, code);
         self.advance();
@@ -519,7 +520,7 @@ impl Leader {
         self.update_followers(replicas);
     }
 
-    /// Removes followers that are no replicas any more, and adds new ones.
+    /// Removes followers that are no longer replicas, and adds new ones.
     fn update_followers(&mut self, replicas: &[BrokerId]) {
         self.followers.retain(|broker, _| replicas.contains(broker));
         for broker in replicas {

@@ -1,8 +1,9 @@
 //! Replication of one partition: the state machine of its leader, and that of a follower.
 //!
-//! Responsible for the in-sync set, the high watermark, the waits of `acks=all`, where a follower
-//! truncates, and how fast replicas may catch up. Not responsible for records, sockets, files or the choice
-//! of leaders: this crate deals in offsets and epochs, and never learns which topic it works for.
+//! Responsible for the in-sync set, the high watermark, `acks=all` requests that wait for
+//! replication, the truncation of followers, and replication throttles. Not responsible for
+//! records, sockets, files or the choice of leaders: this crate deals in offsets and epochs, and
+//! never learns which topic it works for.
 //!
 //! ```
 //! use ottla_replication::{Leader, LeaderStart, Settings};

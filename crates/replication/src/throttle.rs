@@ -1,18 +1,19 @@
 //! Holds back replication that would exceed a number of bytes per second.
 //!
-//! Responsible for measuring what has passed, and for when more may. Not responsible for which replicas are
-//! throttled, nor for sending: an answer is let through whole, and paid for afterwards.
+//! Responsible for measuring the transferred bytes, and for deciding when more may be sent. Not
+//! responsible for choosing the throttled replicas, nor for sending: a response is let through
+//! whole, and counted afterwards.
 //!
-//! T1  more passes only when all that was measured has taken its time at the rate: over a long time the rate
-//!     holds, however large the answers are
-//! T2  time without traffic is made up for only within the window: `replication.quota.window.num` samples,
-//!     each of `replication.quota.window.size.seconds`
+//! T1  more bytes pass only after the time that the measured bytes take at the rate: the long-term
+//!     rate holds, however large the responses are
+//! T2  idle time is credited only within the window: `replication.quota.window.num` samples, each
+//!     of `replication.quota.window.size.seconds`
 
 use std::{collections::VecDeque, time::Duration};
 
 use ottla_types::{Mono, Saturate as _};
 
-/// What has passed lately.
+/// Measures recently transferred bytes, to limit their rate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Throttle {
     samples: VecDeque<Sample>,
@@ -27,7 +28,8 @@ struct Sample {
 }
 
 impl Throttle {
-    /// A throttle that has seen nothing yet, and keeps that many samples of that length.
+    /// A throttle without traffic so far, which keeps up to `most_samples` samples of
+    /// `sample_length` each.
     #[must_use]
     pub fn new(most_samples: u32, sample_length: Duration) -> Self {
         Self {
@@ -37,7 +39,7 @@ impl Throttle {
         }
     }
 
-    /// Notes bytes that have passed.
+    /// Records transferred bytes.
     pub fn passed(&mut self, now: Mono, bytes: u64) {
         if bytes == 0 {
             return;
@@ -56,7 +58,8 @@ impl Throttle {
         }
     }
 
-    /// Until when nothing more may pass at `rate` bytes per second; `None` if something may now.
+    /// The time until which traffic must pause to keep to `rate` bytes per second; `None` if it may
+    /// continue now.
     pub fn exceeded_until(&mut self, now: Mono, rate: u64) -> Option<Mono> {
         let window = self.sample_length.saturating_mul(self.most_samples);
         loop {
@@ -81,7 +84,7 @@ fn time_of(bytes: u64, rate: u64) -> Duration {
     Duration::try_from_secs_f64(bytes as f64 / rate as f64).unwrap_or(LONGEST)
 }
 
-/// As good as for ever, and can be added to any time.
+/// Practically infinite, but can be added to any time without overflow.
 const LONGEST: Duration = Duration::from_secs(1 << 32);
 
 #[cfg(test)]

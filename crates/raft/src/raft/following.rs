@@ -60,8 +60,9 @@ impl Raft {
         }
     }
 
-    /// Learns the leader that a response of the current epoch names. Returns false if the response needs no
-    /// further processing, since this node has changed its role, or cannot believe the response.
+    /// Learns the leader that a response of the current epoch names. Returns false if the response
+    /// needs no further processing, since this node has changed its role, or cannot trust the
+    /// response.
     fn learn_leader(&mut self, from: Destination, response: &Response) -> bool {
         let Some(leader) = response.outcome().leader else {
             return true;

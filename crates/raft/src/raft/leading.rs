@@ -1,4 +1,4 @@
-//! What a leader does: serves fetches, counts replicas, moves the high watermark, resigns.
+//! The leader role: serves fetches, counts replicas, moves the high watermark, resigns.
 
 use std::time::Duration;
 
@@ -13,18 +13,18 @@ use crate::{
     role::{Leader, ParkedFetch, Progress, Role},
 };
 
-/// What a leader knows of a replica, for DescribeQuorum.
+/// The state of a replica as its leader knows it, for DescribeQuorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplicaStatus {
-    /// Which replica.
+    /// The node id and directory id of the replica.
     pub replica: ReplicaKey,
     /// Whether it is a voter.
     pub is_voter: bool,
-    /// Its log end; `None` of a voter that has not fetched yet.
+    /// Its log end; `None` for a voter that has not fetched yet.
     pub log_end: Option<Offset>,
-    /// When it last fetched; of the leader itself, now.
+    /// When it last fetched; the current time for the leader itself.
     pub last_fetch: Option<Mono>,
-    /// When it last had all that the leader had; of the leader itself, now.
+    /// When it was last caught up with the leader; the current time for the leader itself.
     pub last_caught_up: Option<Mono>,
 }
 

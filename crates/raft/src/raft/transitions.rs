@@ -1,4 +1,4 @@
-//! Transitions between the roles: what each of them persists, and which orders it gives.
+//! Transitions between the roles: the state that each one persists, and its outputs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,7 +35,8 @@ impl Raft {
         }
     }
 
-    /// Stays in the current epoch without following anybody. An election timer that runs already is kept.
+    /// Stays in the current epoch without following a leader. An election timer that runs already
+    /// is kept.
     pub(super) fn wait_for_election(&mut self) {
         let fresh = self.election_deadline();
         let election_deadline = self.is_voter().then(|| match &self.role {

@@ -108,7 +108,7 @@ impl Raft {
                 let granting = election.voters_with(Ballot::Granted);
                 self.become_leader(granting);
             }
-            // A candidate that lost waits for its timer: somebody else may be winning.
+            // A candidate that lost waits for its timer: another candidate may be winning.
             Role::Unattached(_)
             | Role::Prospective(_)
             | Role::Candidate(_)

@@ -1,4 +1,4 @@
-//! What the fuzz target of this crate runs.
+//! The body of this crate's fuzz target.
 
 #[allow(dead_code, reason = "other tests ask more of it")]
 #[path = "../simulation/mod.rs"]

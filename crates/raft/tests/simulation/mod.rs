@@ -56,7 +56,7 @@ struct Node {
     disk: Disk,
     /// Requests it is to answer: who asked, and under which id.
     asked: BTreeMap<RequestToken, (i32, u64, RequestId)>,
-    /// What came with an answer.
+    /// The records that came with each answer.
     received: BTreeMap<RequestId, Vec<Record>>,
     bootstrap: usize,
 }
@@ -127,7 +127,7 @@ impl World {
         world
     }
 
-    /// Has the bytes decide what would be random, as long as there are some.
+    /// Takes random choices from these bytes, until they run out.
     pub(crate) fn choose(&mut self, choices: &[u8]) {
         self.random.chosen = choices.iter().copied().collect();
     }
@@ -621,7 +621,7 @@ impl World {
                 holders > self.voters.len() / 2,
                 "node {id}: {mark} is committed on {holders} voters"
             );
-            // What moves a watermark is always a record of the leader's own epoch.
+            // Only a record of the leader's own epoch moves the high watermark.
             let epoch = reached.last().map_or(0, |record| record.0);
             self.committed_by.insert(epoch, reached.len());
             self.committed = reached;

@@ -299,7 +299,7 @@ fn a_follower_that_caught_up_joins_and_holds_the_watermark_at_once() {
     assert_eq!(leader.propose_isr(now), None);
 }
 
-/// The controller may accept what this leader would not propose any more.
+/// The controller may accept a proposal that this leader would no longer send.
 #[test]
 fn a_proposed_member_holds_the_watermark_until_the_proposal_is_settled() {
     let mut leader = leader_of_three(kafka());

@@ -1,4 +1,4 @@
-//! What the fuzz target of this crate runs.
+//! The body of this crate's fuzz target.
 
 use std::time::Duration;
 
@@ -36,7 +36,7 @@ struct Replica {
     /// How many records survive a power cut.
     synced: usize,
     role: Role,
-    /// What the controller has not answered.
+    /// The proposal that the controller has not answered yet.
     proposal: Option<IsrProposal>,
 }
 
@@ -47,7 +47,7 @@ struct World {
     leader: BrokerId,
     /// The partition's record of the metadata log.
     decided: LeaderUpdate,
-    /// What could be read so far.
+    /// The records that consumers could read so far.
     shown: Vec<Record>,
 }
 
@@ -324,7 +324,7 @@ impl Replica {
         }
     }
 
-    /// What a leader answers to the fetch of a follower.
+    /// The leader's answer to the fetch of a follower.
     fn answer(
         &mut self,
         now: Mono,
