@@ -123,7 +123,8 @@ impl Coordinator {
         }
     }
 
-    /// Deletes groups, except those that have `failed` before. Share groups have no state any more.
+    /// Deletes groups, except those that have `failed` before. The state of share groups has
+    /// already been deleted.
     pub(crate) fn delete_groups(
         &mut self,
         now: Now,
@@ -231,7 +232,7 @@ impl Coordinator {
         }
     }
 
-    /// Whether an offset has expired. Those of subscribed topics do not.
+    /// Whether an offset has expired. Offsets of subscribed topics never expire.
     fn has_expired(&self, now: WallMs, id: &str, topic: &str, value: &CommittedOffset) -> bool {
         if self.is_subscribed(id, topic) {
             return false;

@@ -127,7 +127,7 @@ impl Coordinator {
         }
         for group in effects.removed {
             let id = Arc::clone(&group.id);
-            // A later append has made a group of another protocol of it.
+            // A later append has converted the group to another protocol.
             if !matches!(self.kind(&id), GroupKind::Missing | GroupKind::Classic) {
                 continue;
             }
@@ -136,8 +136,8 @@ impl Coordinator {
                     vacant.insert(group);
                     self.reopen_classic_group(now, &id);
                 }
-                // A group of the same id was created meanwhile. It takes over whether the log has a record of
-                // it.
+                // A group of the same id was created meanwhile. It inherits `created_by`, which
+                // tells whether the log has a record of the group.
                 Entry::Occupied(mut anew) => anew.get_mut().created_by = group.created_by,
             }
         }

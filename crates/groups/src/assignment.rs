@@ -1,5 +1,5 @@
-//! How a member of a consumer or streams group gets from what it has to its target assignment. What it has are
-//! partitions or tasks.
+//! The steps from a member's current partitions (or tasks) to its target assignment, in consumer
+//! and streams groups.
 //!
 //! ```text
 //!                   must give up some                has confirmed it
@@ -12,7 +12,7 @@
 //!     +-----------------------------------+
 //! ```
 //!
-//! The epoch of the member changes on all ways but the first.
+//! The epoch of the member changes on all transitions but the first.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -5,7 +5,7 @@
 //! groups, nor for authorisation: the caller has checked that members may see the topics that they name.
 //!
 //! K1  the state of a group changes by its records only, whether they are decided or loaded
-//! K2  a member gets a partition only when no member has it any more, and none has yet to revoke it
+//! K2  a member gets a partition only when no other member owns it or has yet to revoke it
 //! K3  a member moves to a new epoch only when it has revoked what the target assignment takes from it
 //! K4  a group has one protocol: its records of the old and of the new one change in the same append
 //!

@@ -1,7 +1,8 @@
 //! The coordinator of the groups of one partition of `__consumer_offsets`.
 //!
-//! Responsible for passing requests to the groups, and for what becomes of appends. Not responsible for the log,
-//! for time, or for connections: it is given times, and answers by request token.
+//! Responsible for passing requests to the groups, and for handling the outcome of appends. Not
+//! responsible for the log, for time, or for connections: it is given times, and answers by request
+//! token.
 //!
 //! C1  an answer that depends on an append is given after the append is committed
 //! C2  every request is answered once
@@ -27,7 +28,7 @@ use crate::{
     topics::Topics,
 };
 
-/// Which protocol a group uses.
+/// The protocol that a group uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum GroupKind {
     /// There is no such group.
@@ -53,7 +54,7 @@ pub(crate) struct IncomingCall<'a> {
     pub(crate) call: Call<'a>,
 }
 
-/// Coordinator of all groups, and keeper of their offsets, of one partition.
+/// The coordinator of the groups of one partition of `__consumer_offsets`, and of their offsets.
 ///
 /// Its caller first replays the records of the partition with [`load`](Self::load), then calls
 /// [`loaded`](Self::loaded). After every call it carries out what [`poll_output`](Self::poll_output) returns,
@@ -98,7 +99,8 @@ pub(crate) struct AllGroups<'a> {
 }
 
 impl Coordinator {
-    /// A coordinator that has not loaded anything. `seed` must be random, since member ids are made from it.
+    /// A coordinator that has not loaded anything. `seed` must be random, since member ids are
+    /// derived from it.
     #[must_use]
     pub fn new(config: GroupConfig, seed: u64) -> Self {
         Self {
@@ -348,7 +350,7 @@ impl Coordinator {
         self.timers.next()
     }
 
-    /// The next order, oldest first.
+    /// Takes the oldest output.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.journal.outputs.pop_front()
     }
@@ -365,8 +367,8 @@ impl Coordinator {
         }
     }
 
-    /// The broker leads the partition no more: answers all waiting and all later requests with
-    /// NOT_COORDINATOR.
+    /// Stops the coordinator, when the broker no longer leads the partition: answers all waiting
+    /// and all later requests with NOT_COORDINATOR.
     pub fn unload(&mut self) {
         self.phase = Phase::Unloaded;
         let now = Now::default();
@@ -393,7 +395,7 @@ impl Coordinator {
         self.timers.clear();
     }
 
-    /// Which protocol a group uses, with all changes under way.
+    /// The protocol that a group uses, including uncommitted changes.
     pub(crate) fn kind(&self, group: &str) -> GroupKind {
         if self.groups.contains_key(group) {
             GroupKind::Classic

@@ -25,11 +25,11 @@ impl Default for GroupEpoch {
     }
 }
 
-/// The group epoch for which the latest target assignment was made.
+/// The group epoch for which the latest target assignment was computed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TargetEpoch {
     pub(crate) number: i32,
-    /// When it was made. 0 if the next one may be made at any time.
+    /// When it was computed. 0 if the next one may be computed at any time.
     pub(crate) made_at: WallMs,
 }
 

@@ -99,12 +99,13 @@ fn check_epoch(
     }
 }
 
-/// Which offsets a fetch sees.
+/// The offsets that a fetch sees.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum View {
     /// The committed ones.
     Committed,
-    /// Those that are being appended too. Offsets that an open transaction may change are refused.
+    /// Also the offsets that are being appended. Offsets that an open transaction may change are
+    /// refused.
     Latest,
 }
 

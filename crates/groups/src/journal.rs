@@ -32,7 +32,7 @@ pub struct Transaction {
     pub producer_epoch: ProducerEpoch,
 }
 
-/// An order to the shell.
+/// An action that the caller must carry out.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Output {
     /// Append the records, as one batch, to the coordinator's partition. Report back with
@@ -101,7 +101,8 @@ pub(crate) struct Rejoin {
     pub(crate) token: RequestToken,
 }
 
-/// Changes of groups and offsets that were made when an append was ordered, and are undone if it fails.
+/// Changes of groups and offsets that were made when an append was requested, and are undone if it
+/// fails.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Effects {
     /// Offsets that it writes or deletes.
@@ -123,7 +124,7 @@ pub(crate) struct Pending {
     pub(crate) after: Vec<(RequestToken, GroupReply)>,
 }
 
-/// An append that is about to be ordered.
+/// An append that is about to be requested.
 pub(crate) struct Write {
     pub(crate) records: Result<Vec<KeyValue>, EncodeError>,
     pub(crate) transaction: Option<Transaction>,
@@ -220,7 +221,7 @@ pub(crate) struct Context<'a> {
 }
 
 impl Context<'_> {
-    /// Orders an append, and starts the timer for its commit.
+    /// Requests an append, and starts the timer for its commit.
     pub(crate) fn append(&mut self, write: Write) -> WriteId {
         let id = self.journal.append(write);
         let deadline = self.now.mono + self.config.offset_commit_timeout;

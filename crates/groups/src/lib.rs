@@ -17,7 +17,7 @@
 //! let mut coordinator = Coordinator::new(GroupConfig::default(), 42);
 //! coordinator.loaded(Now::default());
 //!
-//! // A client that is no member of a group commits an offset.
+//! // A client that is not a member of a group commits an offset.
 //! let request = GroupRequest::OffsetCommit(OffsetCommitRequest {
 //!     group_id: "reports".into(),
 //!     topics: vec![OffsetCommitRequestTopic {

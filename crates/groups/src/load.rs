@@ -103,7 +103,7 @@ impl Coordinator {
         self.share_groups_loaded(now);
         let (groups, mut cx) = self.split_all(now);
         groups.streams.loaded(&mut cx);
-        // `load` has made classic groups for the offsets of groups of other types.
+        // `load` has created classic groups for the offsets of groups of other types.
         let consumer_groups = &self.consumer_groups;
         let (share_groups, streams_groups) = (&self.share_groups, &self.streams_groups);
         self.groups.retain(|id, _| {

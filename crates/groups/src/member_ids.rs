@@ -3,7 +3,7 @@
 
 use ottla_types::{SplitMix64, Uuid};
 
-/// Makes member ids from a seed, which must be random and differ between coordinators.
+/// Generates member ids from a seed, which must be random and differ between coordinators.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct MemberIds {
     numbers: SplitMix64,

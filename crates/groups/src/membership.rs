@@ -154,8 +154,8 @@ impl Group {
             }
             GroupState::CompletingRebalance => {
                 let member = self.members.get_mut(id)?;
-                // The member has repeated its SyncGroup: it does not wait for an answer to the first one any
-                // more.
+                // The member has repeated its SyncGroup: it no longer waits for an answer to the
+                // first one.
                 if let Some(former) = member.awaiting_sync.replace(call.token) {
                     let reply = sync_refused(ErrorCode::REBALANCE_IN_PROGRESS);
                     cx.journal.reply(former, GroupReply::SyncGroup(reply));

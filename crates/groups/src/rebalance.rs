@@ -16,7 +16,7 @@ use crate::{
 };
 
 impl Group {
-    /// Starts the session of a member anew: it times out after `timeout_ms`.
+    /// Restarts the session of a member: it times out after `timeout_ms`.
     pub(crate) fn start_session_timer(&self, cx: &mut Context<'_>, member: &str, timeout_ms: i32) {
         let key = session_key(self, member);
         cx.timers.set(key, cx.now.mono + millis(timeout_ms));
@@ -76,7 +76,7 @@ impl Group {
         None
     }
 
-    /// All members have to join again, since their requests were refused. Starts their sessions anew.
+    /// All members have to join again, since their requests were refused. Restarts their sessions.
     pub(crate) fn rejoin_all(&mut self, cx: &mut Context<'_>) {
         for member in self.members.keys() {
             self.renew_session(cx, member);
@@ -168,8 +168,8 @@ impl Group {
         }
     }
 
-    /// Makes sure that the group's leader has joined, and elects another if not. Returns false if nobody has
-    /// joined.
+    /// Makes sure that the group's leader has joined, and elects another if not. Returns false if
+    /// no member has joined.
     fn elect_joined_leader(&mut self) -> bool {
         let Some(leader) = &self.leader else {
             return false;

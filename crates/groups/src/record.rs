@@ -1,5 +1,6 @@
-//! The records of `__consumer_offsets`. The key begins with its type, the value with its version, two bytes
-//! each. Those of consumer, share and streams groups are in the `change.rs` of their folders.
+//! The records of `__consumer_offsets`. The key begins with its type, the value with its version,
+//! two bytes each. The records of consumer, share and streams groups are in the `change.rs` of
+//! their folders.
 
 use std::borrow::Cow;
 

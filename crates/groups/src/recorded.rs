@@ -1,7 +1,7 @@
 //! Groups whose state is made of records, as consumer, share and streams groups are.
 //!
-//! Responsible for what becomes of their records: they are loaded, appended, committed, or fail. Also for the
-//! timers of their members. Not responsible for what the records say.
+//! Responsible for the life cycle of their records: they are loaded, appended, committed, or fail.
+//! Also for the timers of their members. Not responsible for what the records say.
 
 use std::{collections::BTreeMap, fmt::Debug, sync::Arc, time::Duration};
 
@@ -329,8 +329,8 @@ impl<S: GroupState> RecordedGroups<S> {
         }
     }
 
-    /// The append `write` has failed. Members whose removal it contained are here again, and are removed anew
-    /// shortly.
+    /// The append `write` has failed. Members whose removal it contained are restored, and are
+    /// removed again shortly.
     pub(crate) fn revert(&mut self, cx: &mut Context<'_>, id: &str, write: WriteId) {
         if let Some(group) = self.0.get_mut(id) {
             group.timeline.revert(write);

@@ -233,7 +233,7 @@ fn each<T>(ids: &[Cow<'static, str>], refusal: impl Fn(Cow<'static, str>) -> T) 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Refusal {
     pub(crate) code: ErrorCode,
-    /// For whoever reads the client's log.
+    /// The reason, for the client's log.
     pub(crate) message: Option<String>,
 }
 

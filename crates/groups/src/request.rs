@@ -103,19 +103,19 @@ pub enum GroupReply {
     OffsetDelete(OffsetDeleteResponse<'static>),
     /// ListGroups.
     ListGroups(ListGroupsResponse<'static>),
-    /// DescribeGroups. Authorised operations are the caller's to add.
+    /// DescribeGroups. The caller adds the authorised operations.
     DescribeGroups(DescribeGroupsResponse<'static>),
     /// DeleteGroups.
     DeleteGroups(DeleteGroupsResponse<'static>),
     /// ConsumerGroupHeartbeat.
     ConsumerGroupHeartbeat(ConsumerGroupHeartbeatResponse<'static>),
-    /// ConsumerGroupDescribe. Authorised operations are the caller's to add, and groups with topics that the
-    /// client may not describe are its to refuse.
+    /// ConsumerGroupDescribe. The caller adds the authorised operations, and refuses groups with
+    /// topics that the client may not describe.
     ConsumerGroupDescribe(ConsumerGroupDescribeResponse<'static>),
     /// ShareGroupHeartbeat.
     ShareGroupHeartbeat(ShareGroupHeartbeatResponse<'static>),
-    /// ShareGroupDescribe. Authorised operations are the caller's to add, and groups with topics that the
-    /// client may not describe are its to refuse.
+    /// ShareGroupDescribe. The caller adds the authorised operations, and refuses groups with
+    /// topics that the client may not describe.
     ShareGroupDescribe(ShareGroupDescribeResponse<'static>),
     /// One group of a DescribeShareGroupOffsets. It says which partitions to describe: the caller asks their
     /// share coordinators, and fills in start offsets and lags. Partitions without a topic id do not exist.
@@ -126,8 +126,8 @@ pub enum GroupReply {
     DeleteShareGroupOffsets(DeleteShareGroupOffsetsResponse<'static>),
     /// StreamsGroupHeartbeat.
     StreamsGroupHeartbeat(StreamsGroupHeartbeatResponse<'static>),
-    /// StreamsGroupDescribe. Authorised operations are the caller's to add, and groups with topics that the
-    /// client may not describe are its to refuse.
+    /// StreamsGroupDescribe. The caller adds the authorised operations, and refuses groups with
+    /// topics that the client may not describe.
     StreamsGroupDescribe(StreamsGroupDescribeResponse<'static>),
 }
 

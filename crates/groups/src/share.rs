@@ -102,7 +102,7 @@ impl Coordinator {
         let (groups, mut cx) = self.split_all(now);
         groups.share.loaded(&mut cx);
         let retry = cx.config.share.initialize_retry_interval;
-        // The coordinator before may have called the share coordinators just now.
+        // The previous coordinator may have called the share coordinators just now.
         for group in groups.share.iter().filter(|group| group.is_busy()) {
             let key = TimerKey::ShareState(Arc::clone(&group.id));
             cx.timers.set(key, now.mono + retry);

@@ -1,9 +1,9 @@
 //! Streams groups, in which the broker assigns the tasks of a Kafka Streams application (KIP-1071).
 //!
-//! Responsible for members, epochs, the topology with the topics that it needs, target assignments and their
-//! reconciliation. Not responsible for creating topics: it orders that, and sees from the cluster's topics
-//! when it is done. Nor for authorisation: the caller has checked that members may see the topics that they
-//! name.
+//! Responsible for members, epochs, the topology with the topics that it needs, target assignments
+//! and their reconciliation. Not responsible for creating topics: it asks the caller to do that,
+//! and sees from the cluster's topics when it is done. Nor for authorisation: the caller has
+//! checked that members may see the topics that they name.
 //!
 //! W1  the state of a group changes by its records only, whether they are decided or loaded
 //! W2  a task is active at one member at most, with those that still have to give it up

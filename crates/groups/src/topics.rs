@@ -21,7 +21,7 @@ impl Topic {
     /// A topic with one partition per entry of `racks`. An entry holds the racks of the partition's replicas
     /// in any order, without those of brokers that have no rack.
     ///
-    /// Spec: KIP-1101 (a group is assigned anew when racks change).
+    /// Spec: KIP-1101 (a group gets a new assignment when racks change).
     #[must_use]
     pub fn new<R: AsRef<str>>(name: impl Into<Arc<str>>, id: TopicId, racks: &[Vec<R>]) -> Self {
         let name = name.into();

@@ -77,7 +77,7 @@ struct World {
     topics: Topics,
     metadata_end: i64,
     clients: Vec<Consumer>,
-    /// The consumer that waits for the answer to a request. Nobody does after the answer was lost.
+    /// The consumer that waits for the answer to a request. It is `None` after the answer was lost.
     open: BTreeMap<RequestToken, Option<usize>>,
     next_token: u64,
     pending: BTreeMap<WriteId, Vec<KeyValue>>,
@@ -309,7 +309,8 @@ impl World {
         members
     }
 
-    /// No two members read from one partition. Who was removed from the group may not know it yet.
+    /// No two members read from one partition. A member that was removed from the group may not
+    /// know it yet.
     fn check_owners(&mut self) {
         let members = self.members();
         let mut owners = BTreeMap::new();
@@ -326,7 +327,7 @@ impl World {
         }
     }
 
-    /// Everybody does what a consumer does, and nothing fails.
+    /// All clients act as normal consumers, and nothing fails.
     fn settle(&mut self) {
         for _ in 0..ROUNDS {
             for client in 0..CLIENTS {

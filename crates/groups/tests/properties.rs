@@ -70,7 +70,7 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// What one client knows of itself. The last two are static members.
+/// The state of one client. The last two clients are static members.
 #[derive(Clone, Default)]
 struct Client {
     member_id: String,
@@ -78,7 +78,7 @@ struct Client {
     members: Vec<String>,
 }
 
-/// Whose a request is, and of which generation.
+/// The client and the generation of a request.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Asked {
     client: usize,
@@ -117,7 +117,7 @@ impl World {
     }
 
     fn run(&mut self, step: &Step) {
-        // A group that is gone counts its generations anew.
+        // A deleted group restarts its generations.
         if matches!(step, Step::Delete | Step::Settle { fails: true, .. }) {
             self.protocols.clear();
         }
@@ -217,7 +217,7 @@ impl World {
         );
     }
 
-    /// A leader gives everybody its own name, with the generation.
+    /// A leader assigns each member its own name, with the generation.
     fn sync(&mut self, client: usize) {
         let me = self.clients[client].clone();
         let assignments = me.members.iter().map(|member| SyncGroupRequestAssignment {
@@ -301,7 +301,7 @@ impl World {
         self.now = Now { mono, wall };
     }
 
-    /// Another coordinator takes over what is in the log. Nobody is left without an answer.
+    /// Another coordinator takes over from the log. Every request gets an answer.
     fn change_leader(&mut self) {
         self.drain();
         self.coordinator.unload();
@@ -361,7 +361,7 @@ impl World {
                 }
             }
             GroupReply::SyncGroup(sync) => {
-                // Nobody is given what belongs to another generation.
+                // No member gets the assignment of another generation.
                 let text = String::from_utf8(sync.assignment.to_vec()).unwrap();
                 if let Some((_, generation)) = text.rsplit_once(" in ") {
                     assert_eq!(sync.error_code, ErrorCode::NONE);
@@ -436,7 +436,7 @@ proptest! {
         for step in &steps {
             world.run(step);
         }
-        // Time for everything that is under way to end, then everybody does what a client does.
+        // Lets all pending work end; then all members act as normal clients.
         world.run(&Step::SettleAll);
         world.run(&Step::Advance { ms: 30_000 });
         for _ in 0..3 {

@@ -164,7 +164,7 @@ impl World {
             Step::Delete => self.delete(),
             Step::Move => {
                 let before = self.describe();
-                // Nobody makes calls for a coordinator that has lost its partition.
+                // No calls are sent for a coordinator that has lost its partition.
                 self.cluster.share_calls.clear();
                 self.cluster.change_leader();
                 assert_eq!(self.describe(), before);
@@ -293,7 +293,7 @@ impl World {
         }
     }
 
-    /// Everybody does what it should, and nothing fails.
+    /// All clients and share coordinators work normally, and nothing fails.
     fn settle(&mut self) {
         for _ in 0..ROUNDS {
             for client in 0..CLIENTS {

@@ -81,7 +81,7 @@ struct Client {
     owned: BTreeSet<Task>,
     /// The tasks that it was given, until it has given up and taken up the difference.
     given: Option<BTreeSet<Task>>,
-    /// What it last told the coordinator to have, if the answer has come.
+    /// The tasks that it last reported to the coordinator, if the answer has come.
     reported: Option<BTreeSet<Task>>,
     waiting: Option<RequestToken>,
 }
@@ -278,7 +278,8 @@ impl World {
         reply.groups.remove(0)
     }
 
-    /// No task is active twice, nor twice in one process. Who was removed from the group may not know it yet.
+    /// No task is active twice, nor twice in one process. A member that was removed from the group
+    /// may not know it yet.
     fn check_owners(&mut self) {
         let group = self.describe();
         let members: BTreeSet<_> = group.members.iter().map(|m| &*m.member_id).collect();
@@ -303,7 +304,7 @@ impl World {
         }
     }
 
-    /// Everybody does what it should, and nothing fails.
+    /// All clients work normally, and nothing fails.
     fn settle(&mut self) {
         for _ in 0..ROUNDS {
             for client in 0..CLIENTS {

@@ -1,4 +1,4 @@
-//! What the coordinator orders, command by command.
+//! Transcripts of the coordinator's outputs, command by command.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod script;

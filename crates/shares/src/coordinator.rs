@@ -3,8 +3,8 @@
 //! Responsible for the order of appends and replies, for timeouts, and for how much of the log is needed. The
 //! rules for a single share partition are in `coordinator/state.rs`.
 //!
-//! C1  a request is decided on the state after all earlier ones, committed or not; its reply waits until what it
-//!     rests on is committed
+//! C1  a request is decided on the state after all earlier ones, committed or not; its reply waits
+//!     until the state that it depends on is committed
 //! C2  every request gets one reply
 //! C3  if an append fails, its change is undone, and later requests that were decided on it are refused; a later
 //!     snapshot may still have the change
@@ -58,7 +58,7 @@ pub type KeyValue = (Vec<u8>, Option<Vec<u8>>);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WriteId(pub u64);
 
-/// An order to the shell.
+/// An action that the caller must carry out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
     /// Append the records, as one batch, to the coordinator's partition. Call
@@ -306,7 +306,8 @@ impl Coordinator {
         self.outputs.push_back(Output::Append { write, records });
     }
 
-    /// Reports the offset of the first record of `write`. Without it the log is deleted later.
+    /// Reports the offset of the first record of `write`. Without this call, the deletion of old
+    /// records is delayed.
     pub fn appended(&mut self, write: WriteId, offset: Offset) {
         if let Some(pending) = self.writes.get_mut(&write) {
             pending.offset = Some(offset);
@@ -354,8 +355,8 @@ impl Coordinator {
         }
     }
 
-    /// Reports that the records of `write` are not in the log. The requests that rest on them are refused
-    /// (C3).
+    /// Reports that the records of `write` are not in the log. The requests that depend on them are
+    /// refused (C3).
     pub fn failed(&mut self, _now: Now, write: WriteId, code: ErrorCode) {
         let Some(PendingWrite {
             changes, waiting, ..
@@ -403,8 +404,8 @@ impl Coordinator {
         }
     }
 
-    /// Refuses requests that have waited too long for a commit, makes snapshots of idle share partitions, and
-    /// orders the deletion of records that are not needed any more.
+    /// Refuses requests that have waited too long for a commit, takes snapshots of idle share
+    /// partitions, and requests the deletion of records that are no longer needed.
     pub fn tick(&mut self, now: Now) {
         let is_late = |waiting: &mut Waiting| waiting.deadline <= now.mono;
         let waiting = self.writes.values_mut();

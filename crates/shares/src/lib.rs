@@ -2,11 +2,13 @@
 //!
 //! Three state machines without I/O, clock or threads:
 //!
-//! - [`SharePartition`]: a partition as one group shares it, on the partition's leader. Who has acquired
-//!   which records, until when, and which records are finished.
+//! - [`SharePartition`]: the delivery state of one partition for one group, on the partition's
+//!   leader. It tracks which member has acquired which records and until when, and which records
+//!   are finished.
 //! - [`ShareSessions`]: the share sessions of one broker.
-//! - [`Coordinator`]: keeps the state of share partitions in one partition of `__share_group_state`, so that
-//!   the next leader of a partition goes on where the last one stopped.
+//! - [`Coordinator`]: keeps the state of share partitions in one partition of
+//!   `__share_group_state`, so that the next leader of a partition continues where the last one
+//!   stopped.
 //!
 //! Not responsible for the members of a share group and their assignment, nor for reading the log, nor for
 //! carrying requests to the share coordinator.

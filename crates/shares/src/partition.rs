@@ -65,11 +65,12 @@ impl Default for ShareConfig {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct StateWriteId(pub u64);
 
-/// An order to the shell.
+/// An action that the caller must carry out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PartitionOutput {
-    /// Have the share coordinator store the changes (WriteShareGroupState). Retry while the coordinator is not
-    /// available, then call [`stored`](SharePartition::stored) or [`failed`](SharePartition::failed).
+    /// Send the changes to the share coordinator (WriteShareGroupState). Retry while the
+    /// coordinator is not available, then call [`stored`](SharePartition::stored) or
+    /// [`failed`](SharePartition::failed).
     WriteState {
         /// Id of the write.
         write: StateWriteId,
@@ -167,7 +168,7 @@ impl SharePartition {
         }
     }
 
-    /// Changes the settings. Locks that are held keep their end.
+    /// Changes the settings. Existing locks keep their deadline.
     pub fn set_config(&mut self, config: ShareConfig) {
         self.config = config;
     }
@@ -369,7 +370,7 @@ impl SharePartition {
         self.lock_check = Some(earlier);
     }
 
-    /// Orders the next write, unless one is on its way (P3).
+    /// Requests the next write, unless one is on its way (P3).
     fn write_state(&mut self) {
         if self.write.is_some() || !std::mem::take(&mut self.write_due) {
             return;

@@ -6,7 +6,7 @@ use ottla_types::{ErrorCode, LeaderEpoch, Offset, PartitionIndex, RequestToken, 
 
 use crate::batch::StateBatch;
 
-/// A partition as one group shares it.
+/// Identifies a share partition: a partition together with the group that consumes it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SharePartitionKey {
     /// The share group.
@@ -17,7 +17,7 @@ pub struct SharePartitionKey {
     pub partition: PartitionIndex,
 }
 
-/// The facts that a coordinator needs beside a request.
+/// The context of a request to the coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Call {
     /// Returned with the reply.
@@ -26,15 +26,16 @@ pub struct Call {
     pub partition_exists: bool,
 }
 
-/// A request to a share coordinator, about one share partition. Kafka's requests are about several: each is
-/// handled, and fails, alone.
+/// A request to a share coordinator, about one share partition. One Kafka request can name several
+/// share partitions; each is handled separately and gets its own error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// Begins anew, from `start_offset` (InitializeShareGroupState). The reply is [`Reply::Done`].
+    /// Resets the state to `start_offset` (InitializeShareGroupState). The reply is
+    /// [`Reply::Done`].
     Initialize {
         /// The share partition.
         key: SharePartitionKey,
-        /// Leaders with a lower state epoch may not write any more.
+        /// Leaders with a lower state epoch may no longer write.
         state_epoch: i32,
         /// `NONE` to let the leader choose.
         start_offset: Offset,
@@ -44,7 +45,7 @@ pub enum Request {
     Read {
         /// The share partition.
         key: SharePartitionKey,
-        /// Leaders with a lower epoch may not write any more. `NONE` changes nothing.
+        /// Leaders with a lower epoch may no longer write. `NONE` changes nothing.
         leader_epoch: LeaderEpoch,
     },
     /// Stores changes (WriteShareGroupState). The reply is [`Reply::Done`].
@@ -81,7 +82,7 @@ impl Request {
     }
 }
 
-/// Changes of a share partition's state, which its leader has the share coordinator store.
+/// Changes of a share partition's state, which its leader sends to the share coordinator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StateWrite {
     /// State epoch that the leader has read.
@@ -99,7 +100,7 @@ pub struct StateWrite {
 /// The state with which a leader begins.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoredState {
-    /// Rises whenever the state is initialized anew.
+    /// Rises whenever the state is initialized again.
     pub state_epoch: i32,
     /// All records below it are finished. `NONE` if no leader has written yet: the leader then begins where
     /// the group's setting `share.auto.offset.reset` says.

@@ -1,5 +1,5 @@
-//! What share partitions and their coordinator order, command by command; and their answers beside those of
-//! Apache Kafka.
+//! Transcripts of the outputs of share partitions and their coordinator, command by command, and a
+//! comparison of their answers with those of Apache Kafka.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod script;

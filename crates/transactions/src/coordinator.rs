@@ -6,9 +6,9 @@
 //! C1  a new state applies once its record is committed; until then the transactional id is pending, and
 //!     requests that would change it are refused with `CONCURRENT_TRANSACTIONS`
 //! C2  every request gets one reply
-//! C3  markers are ordered after the prepared state is committed, and the complete state is appended after
-//!     all markers are written
-//! C4  after a load, the markers of all prepared transactions are ordered again
+//! C3  markers are requested after the prepared state is committed, and the complete state is
+//!     appended after all markers are written
+//! C4  after a load, the markers of all prepared transactions are requested again
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -64,7 +64,7 @@ pub type KeyValue = (Vec<u8>, Option<Vec<u8>>);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WriteId(pub u64);
 
-/// An order to the shell.
+/// An action that the caller must carry out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
     /// Append the records, as one batch, to the coordinator's partition. Call
@@ -414,7 +414,8 @@ impl Coordinator {
         }
     }
 
-    /// Makes a committed state the current one, and orders the markers of a prepared transaction (C3, C4).
+    /// Makes a committed state the current one, and requests the markers of a prepared transaction
+    /// (C3, C4).
     fn apply(&mut self, now: Now, id: Arc<str>, transaction: Transaction) {
         let check = now.mono + self.config.expiration_check_interval;
         self.expiration_check.get_or_insert(check);

@@ -2,8 +2,9 @@
 //! partitions of each transaction, and commits or aborts it.
 //!
 //! Responsible for the transactional ids of one partition of `__transaction_state`, and for their
-//! records. Not responsible for appending these records, for authorisation, or for writing markers to
-//! the partitions of a transaction: the caller does that when the coordinator orders it.
+//! records. Not responsible for appending these records, for authorisation, or for writing markers
+//! to the partitions of a transaction: the caller does that when the coordinator returns the
+//! matching [`Output`].
 //!
 //! ```
 //! use ottla_transactions::{

@@ -1,4 +1,5 @@
-//! Requests to a transaction coordinator, its replies, and the markers it orders.
+//! Requests to a transaction coordinator, its replies, and the markers that it asks the caller to
+//! write.
 
 use std::sync::Arc;
 
@@ -6,7 +7,7 @@ use ottla_types::{ErrorCode, ProducerId, RequestToken, TopicPartition, WallMs};
 
 use crate::transaction::{Producer, Transaction, TransactionState, TransactionVersion};
 
-/// What a coordinator needs with a request, apart from the request itself.
+/// The context of a request to the coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Call {
     /// Returned with the answer.

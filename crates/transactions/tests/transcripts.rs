@@ -1,4 +1,5 @@
-//! What the coordinator orders, command by command; and its replies beside those of Apache Kafka.
+//! Transcripts of the coordinator's outputs, command by command, and a comparison of its replies
+//! with those of Apache Kafka.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod script;

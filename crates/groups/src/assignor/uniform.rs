@@ -47,8 +47,9 @@ fn assign_to_equals(topics: &BTreeMap<TopicId, i32>, members: &[Subscriber<'_>])
                 room -= 1;
             }
         }
-        // The extra place goes to a later member, which may have a partition to keep in it, unless all later
-        // members have one already.
+        // If this member does not fill its extra place, a later member gets it, so that it can keep
+        // one more of its partitions. That is not possible if all later members have an extra place
+        // already.
         if is_longer && room > 0 && members.len() - at - 1 > longer {
             room -= 1;
             longer += 1;
@@ -56,7 +57,7 @@ fn assign_to_equals(topics: &BTreeMap<TopicId, i32>, members: &[Subscriber<'_>])
         assigned.push((kept, room));
     }
 
-    // Partitions that nobody had come first, then those that were taken from a member.
+    // Assign partitions without a previous owner first, then those that a member had to give up.
     let had: Assigned = released.iter().copied().collect();
     let fresh = all().filter(|p| !taken.contains(p) && !had.contains(p));
     let mut free: Vec<_> = fresh.collect();
@@ -90,8 +91,8 @@ impl<'a> Balancer<'a> {
                 by_topic.entry(*topic).or_default().push(at);
             }
         }
-        // Topics with many partitions per subscriber come first, since the others can level them out. The
-        // quotients are compared as fractions: a/b > c/d if a*d > c*b.
+        // Topics with many partitions per subscriber are assigned first, so that the rest can even
+        // out the numbers. The quotients are compared as fractions: a/b > c/d if a*d > c*b.
         let mut subscribers: Vec<_> = by_topic.into_iter().collect();
         let size = |topic: &TopicId| partitions_of(topics, *topic).count();
         subscribers.sort_by(|(a, of_a), (b, of_b)| {
@@ -179,8 +180,8 @@ impl<'a> Balancer<'a> {
     }
 }
 
-/// How many partitions a subscriber has. Of equal ones, the first was the one with fewer partitions before this
-/// topic.
+/// How many partitions a subscriber has. Ties are broken by the number of partitions before this
+/// topic, the fewest first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Load {
     count: usize,

@@ -1,8 +1,8 @@
 //! Members of a consumer group that still use the classic protocol.
 //!
-//! They join, sync and send heartbeats as ever, but nobody waits for the others: a JoinGroup is answered at once,
-//! with the epoch of the member as its generation. A member that has to give up partitions, or gets new ones, is
-//! told of a rebalance by its heartbeat, and joins again.
+//! They join, sync and send heartbeats as usual, but do not wait for each other: a JoinGroup is
+//! answered at once, with the epoch of the member as its generation. A member that has to give up
+//! partitions, or gets new ones, is told of a rebalance by its heartbeat, and joins again.
 
 use std::sync::Arc;
 
@@ -149,7 +149,7 @@ impl Coordinator {
         let deadline = now.mono + millis(found.metadata.rebalance_timeout_ms);
         let key = group.timer(member, next);
         match next {
-            // A member that joins again has to sync anew.
+            // A member that joins again has to sync again.
             MemberTimer::Sync => {
                 cx.timers.cancel(&group.timer(member, MemberTimer::Rejoin));
                 cx.timers.set(key, deadline);

@@ -160,7 +160,8 @@ impl Coordinator {
                 return Err(refusal);
             }
         };
-        // The order comes before the answer, as long as the caller knows whose request it was.
+        // The job is output before the answer, while the caller still knows which client sent the
+        // request.
         if let Some(job) = edit.regex_job(call.token) {
             self.journal.outputs.push_back(Output::MatchRegexes(job));
         }
@@ -189,7 +190,7 @@ impl Coordinator {
         }
     }
 
-    /// Starts the session of a member anew.
+    /// Restarts the session of a member.
     pub(super) fn renew_member(&mut self, now: Now, group: &str, member: &Arc<str>) {
         let (groups, mut cx) = self.split_all(now);
         if let Some(group) = groups.consumer.get(group) {

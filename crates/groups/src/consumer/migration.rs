@@ -27,7 +27,8 @@ use crate::{
 };
 
 impl Coordinator {
-    /// Makes a consumer group of a classic one. The caller appends the changes, and closes the classic group.
+    /// Converts a classic group to a consumer group. The caller appends the changes, and closes the
+    /// classic group.
     pub(super) fn upgrade(&mut self, now: Now, id: &str) -> Result<(), Refusal> {
         let Some(classic) = self.groups.get(id) else {
             return Err(Refusal::group_not_found("consumer", id));
@@ -63,7 +64,8 @@ impl Coordinator {
         let members = classic.members.values();
         let members = members.map(|member| self.convert_member(classic, member));
         let mut members = members.collect::<Result<Vec<_>, _>>()?;
-        // During a rebalance members still have partitions of the generation before. Nobody else may have them.
+        // During a rebalance members still have partitions of the generation before. No other
+        // member may be assigned those.
         let owned = members.iter().flat_map(|member| &member.owned);
         let owned: BTreeSet<_> = owned.copied().collect();
         for member in &mut members {
@@ -146,7 +148,7 @@ impl Coordinator {
             && members.len() - leaving.len() <= self.config.max_size
     }
 
-    /// Makes a classic group of a consumer group without the members `leaving`.
+    /// Converts a consumer group to a classic group, without the members `leaving`.
     pub(super) fn downgrade(
         &mut self,
         now: Now,
@@ -222,7 +224,8 @@ impl Edit<'_> {
                 continue;
             };
             let subscription = classic.protocols.first().map_or(&[][..], |p| &p.metadata);
-            // What it has, not what it is to have: the group may be upgraded again before the member joins.
+            // The current assignment, not the target: the group may be upgraded again before the
+            // member joins.
             let owned: BTreeSet<_> = member.current.held().copied().collect();
             let assignment = write_assignment(subscription, owned.into_iter(), self.topics);
             let converted = ClassicMember {

@@ -71,7 +71,7 @@ impl Edit<'_> {
         next
     }
 
-    /// Whether a member waits for partitions that nobody has any more.
+    /// Whether a member waits for partitions that no longer have an owner.
     pub(super) fn can_get_more(&self, member: &Member) -> bool {
         let subscribed = self.topic_ids_of(&member.metadata);
         let target = member.target.iter().flat_map(|target| target.iter());

@@ -20,7 +20,7 @@ use crate::{
     topics::Topics,
 };
 
-/// An order to match the regular expressions of a group against the names of all topics.
+/// A job that matches the regular expressions of a group against the names of all topics.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RegexJob {
     group: Arc<str>,
@@ -38,8 +38,8 @@ pub struct RegexMatches {
 }
 
 impl RegexJob {
-    /// The heartbeat that caused the job. It is answered after the job was ordered. The result may contain only
-    /// topics that its sender may describe.
+    /// The heartbeat that caused the job. It is answered after the job was output. The result may
+    /// contain only topics that its sender may describe.
     #[must_use]
     pub const fn token(&self) -> RequestToken {
         self.token
@@ -86,7 +86,8 @@ impl Coordinator {
 }
 
 impl Edit<'_> {
-    /// Orders a job if expressions are new, if topics were created, or if the last job is long ago.
+    /// Creates a job if expressions are new, if topics were created, or if the last job is long
+    /// ago.
     pub(super) fn regex_job(&mut self, token: RequestToken) -> Option<RegexJob> {
         let state = self.state();
         let runs = self.group.progress.regex_runs;

@@ -19,8 +19,8 @@ use crate::{
 };
 
 impl Edit<'_> {
-    /// Makes a target assignment for the current group epoch, unless there is one, or the last one is too
-    /// recent.
+    /// Computes a target assignment for the current group epoch, unless there is one, or the last
+    /// one is too recent.
     pub(super) fn update_target(&mut self) {
         if !self.is_target_due() {
             return;
@@ -86,7 +86,7 @@ pub(super) fn chosen_assignor(config: &ConsumerGroupConfig, state: &State) -> As
             .filter_map(|m| m.metadata.assignor.as_deref());
         wishes.filter(|name| *name == assignor.name()).count()
     };
-    // Of equal ones, `max_by_key` returns the last; the first one in the configuration must win.
+    // On a tie, `max_by_key` returns the last; the first one in the configuration must win.
     let chosen = config.assignors.iter().rev().max_by_key(votes);
     chosen.copied().unwrap_or(Assignor::Uniform)
 }

@@ -1,7 +1,7 @@
 //! Calls to the share coordinators, which keep the state of share partitions.
 //!
-//! Responsible for one call per group, from the append of the record that announces it to its answer. What an
-//! answer changes is decided in `initialize.rs`, `offsets.rs` and `delete.rs`.
+//! Responsible for one call per group, from the append of the record that announces it to its
+//! answer. The effect of an answer is decided in `initialize.rs`, `offsets.rs` and `delete.rs`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -30,9 +30,9 @@ pub struct ShareCallId {
     number: u64,
 }
 
-/// A call to the share coordinators. Its partitions may have different coordinators: the shell finds them by
-/// the key `group:topicId:partition`, and splits the request. It drops the calls of a coordinator that was
-/// unloaded.
+/// A call to the share coordinators. Its partitions may have different coordinators: the caller
+/// finds them by the key `group:topicId:partition`, and splits the request. It drops the calls of a
+/// coordinator that was unloaded.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareStateCall {
     /// Comes back with the answer.
@@ -187,9 +187,10 @@ impl Coordinator {
         self.journal.reply(token, reply);
     }
 
-    /// The share coordinators have answered a call. `results` has a result for each partition of the request,
-    /// in any order; one that is missing counts as failed. After `group.share.initialize.retry.interval.ms`
-    /// the answer is of no use any more, and the shell should have given up.
+    /// The share coordinators have answered a call. `results` has a result for each partition of
+    /// the request, in any order; one that is missing counts as failed. After
+    /// `group.share.initialize.retry.interval.ms` the answer is no longer useful, and the caller
+    /// should have given up.
     pub fn share_state_answered(
         &mut self,
         now: Now,
@@ -228,7 +229,8 @@ impl Coordinator {
         Some(call)
     }
 
-    /// The time for the share coordinators is up, be it for a call from here or from the coordinator before.
+    /// The share coordinators have not answered in time, either a call of this coordinator or one
+    /// of the previous coordinator.
     pub(crate) fn share_state_overdue(&mut self, now: Now, id: &str) {
         let Some(group) = self.share_groups.get_mut(id) else {
             return;

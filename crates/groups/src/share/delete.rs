@@ -30,8 +30,8 @@ impl GroupDeletion {
 }
 
 impl Coordinator {
-    /// Has the states of the share groups in `request` deleted. Returns the groups that cannot be deleted
-    /// now, or `None` if the request has to wait.
+    /// Starts to delete the state of the share groups in `request`. Returns the groups that cannot
+    /// be deleted now, or `None` if the request has to wait.
     pub(crate) fn begin_deleting_share_groups(
         &mut self,
         incoming: IncomingCall<'_>,

@@ -98,8 +98,8 @@ impl Edit<'_> {
         partitions.collect()
     }
 
-    /// Makes a target assignment for the current group epoch, unless there is one, or the last one is too
-    /// recent.
+    /// Computes a target assignment for the current group epoch, unless there is one, or the last
+    /// one is too recent.
     pub(super) fn update_target(&mut self) {
         let State { epoch, target, .. } = self.state();
         let interval = self.settings.assignment_interval;

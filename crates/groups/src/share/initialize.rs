@@ -68,8 +68,8 @@ impl Coordinator {
         self.prepare_share_call(group, partitions.collect(), purpose, request)
     }
 
-    /// The share coordinators have initialised partitions, but for `failures`. Those are tried again with the
-    /// next heartbeat of a member.
+    /// The share coordinators have initialised partitions, except for `failures`, which are retried
+    /// with the next heartbeat of a member.
     pub(super) fn end_initialization(
         &mut self,
         now: Now,
@@ -92,7 +92,8 @@ impl Coordinator {
         }
     }
 
-    /// Nobody knows what has become of the initialisation that the coordinator before had begun.
+    /// Abandons an initialisation that the previous coordinator started, since its outcome is
+    /// unknown.
     pub(super) fn give_up_initialization(&mut self, now: Now, group: &str) {
         if let Some(mut edit) = self.edit_share_group(now, group) {
             edit.change_partitions(|stored| stored.initializing = TopicPartitions::default());
@@ -153,7 +154,8 @@ impl Edit<'_> {
         missing
     }
 
-    /// Changes the list of partitions with a state. Those of deleted topics leave it.
+    /// Changes the list of partitions with a state. Partitions of deleted topics are removed from
+    /// it.
     pub(super) fn change_partitions(&mut self, change: impl FnOnce(&mut SharePartitions)) {
         let mut stored = (*self.state().partitions).clone();
         change(&mut stored);

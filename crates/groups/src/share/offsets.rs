@@ -158,7 +158,7 @@ impl Coordinator {
         Ok(())
     }
 
-    /// Offsets may be changed only if nobody uses the group, and no other change is under way.
+    /// Offsets may be changed only if the group has no members, and no other change is under way.
     fn check_idle(&self, id: &str) -> Result<(), Refusal> {
         let group = self.share_groups.get(id);
         let Some(group) = group.filter(|_| self.kind(id) == GroupKind::Share) else {
@@ -251,7 +251,7 @@ impl Coordinator {
         Ok(())
     }
 
-    /// The share coordinators have deleted the state of topics, but for `failures`.
+    /// The share coordinators have deleted the state of topics, except for `failures`.
     pub(super) fn share_offsets_deleted(
         &mut self,
         now: Now,

@@ -48,7 +48,7 @@ impl Edit<'_> {
         self.group.timeline.change(change);
     }
 
-    /// The topology with the topics that exist; made anew only if one of them has changed.
+    /// The topology with the topics that exist; recomputed only if one of them has changed.
     pub(super) fn configuration(&mut self) -> Option<(Arc<Topology>, Arc<Configuration>)> {
         let topology = Arc::clone(self.state().topology.as_ref()?);
         let cached = self.group.progress.configuration.as_ref();
@@ -106,8 +106,8 @@ impl Edit<'_> {
         }
     }
 
-    /// Makes a target assignment for the current group epoch, unless there is one, or the last one is too
-    /// recent.
+    /// Computes a target assignment for the current group epoch, unless there is one, or the last
+    /// one is too recent.
     pub(super) fn update_target(&mut self) {
         let interval = self.settings.assignment_interval;
         if !self.is_delayed && !self.state().target.is_recent(self.now.wall, interval) {
@@ -115,7 +115,7 @@ impl Edit<'_> {
         }
     }
 
-    /// Makes a target assignment for the current group epoch, unless there is one.
+    /// Computes a target assignment for the current group epoch, unless there is one.
     pub(super) fn make_target(&mut self) {
         if !self.lacks_target() {
             return;

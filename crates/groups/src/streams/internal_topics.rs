@@ -1,4 +1,4 @@
-//! Internal topics of an application that do not exist yet: the shell creates them.
+//! Internal topics of an application that do not exist yet: the caller creates them.
 
 use std::sync::Arc;
 
@@ -8,19 +8,20 @@ use ottla_types::{Mono, RequestToken};
 use super::{configure::TopicFault, edit::Edit, topology::InternalTopic};
 use crate::{config::millis, coordinator::Coordinator, journal::Output};
 
-/// The state of the order to create internal topics.
+/// The state of the request to create internal topics.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Creation {
-    /// When it was given; `None` if it has to be given again.
+    /// When it was sent; `None` if it has to be sent again.
     ordered_at: Option<Mono>,
     /// Why the topics were not created.
     pub(super) fault: Option<String>,
 }
 
 impl Coordinator {
-    /// The internal topics of a streams group were not created, for example since the client may not create
-    /// topics. Its members are told the reason, and the order is given again with the next heartbeat. If the
-    /// topics were created, [`topics_changed`](Self::topics_changed) says so.
+    /// The internal topics of a streams group were not created, for example since the client may
+    /// not create topics. Its members are told the reason, and the creation is requested again with
+    /// the next heartbeat. If the topics were created, [`topics_changed`](Self::topics_changed)
+    /// says so.
     pub fn internal_topics_failed(&mut self, group: &str, reason: &str) {
         if let Some(group) = self.streams_groups.get_mut(group) {
             group.progress.creation = Creation {
@@ -32,7 +33,7 @@ impl Coordinator {
 }
 
 impl Edit<'_> {
-    /// The order to create the topics that are missing, unless it was given a moment ago.
+    /// The output that creates the missing topics, unless it was sent a moment ago.
     pub(super) fn order_topics(&mut self, token: RequestToken) -> Option<Output> {
         let configuration = self.configuration()?.1;
         let Err(TopicFault::MissingInternal(missing)) = &configuration.tasks else {

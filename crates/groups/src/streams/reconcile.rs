@@ -1,7 +1,8 @@
 //! Reconciliation: how a member gets from the tasks that it has to its target assignment.
 //!
-//! A member gives up tasks before it gets new ones. An active task is free for it when no other member has it
-//! active, and when its own process has no copy of it any more; a standby task waits for its own process only.
+//! A member gives up tasks before it gets new ones. An active task is free for it when no other
+//! member has it active, and when its own process no longer has a copy of it; a standby task waits
+//! for its own process only.
 
 use std::{collections::BTreeSet, sync::Arc};
 

@@ -136,7 +136,7 @@ impl Edit<'_> {
         statuses
     }
 
-    /// Which partitions can be queried at which member.
+    /// The partitions that can be queried at each member's endpoint.
     fn endpoints(&self) -> Vec<EndpointToPartitions<'static>> {
         let Some(topology) = &self.state().topology else {
             return Vec::new();
@@ -161,8 +161,8 @@ impl Edit<'_> {
 }
 
 impl Heartbeat<'_> {
-    /// Whether the member reports other tasks than it has: an earlier answer was lost. Apache Kafka 4.3 does
-    /// not tell them again, so that the tasks have no owner until the member joins anew.
+    /// Whether the member reports other tasks than it has: an earlier answer was lost. Apache Kafka
+    /// 4.3 does not tell them again, so that the tasks have no owner until the member joins again.
     fn has_missed_tasks(&self, current: &CurrentAssignment) -> bool {
         let owned = self.owned.as_ref();
         owned.is_some_and(|owned| !owned.iter().eq(current.assigned.keys()))

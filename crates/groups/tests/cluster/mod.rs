@@ -19,7 +19,8 @@ pub(crate) struct Cluster {
     /// Partition counts.
     pub(crate) topics: BTreeMap<&'static str, usize>,
     metadata_end: i64,
-    /// Answers that nobody has taken yet. Those to earlier requests are lost when the coordinator changes.
+    /// Answers that were not taken yet. Answers to earlier requests are lost when the coordinator
+    /// changes.
     answers: BTreeMap<RequestToken, GroupReply>,
     open: Vec<RequestToken>,
     next_token: u64,

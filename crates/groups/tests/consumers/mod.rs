@@ -26,7 +26,7 @@ pub(crate) enum Protocol {
     Consumer,
 }
 
-/// What a classic consumer sends next.
+/// The request that a classic consumer sends next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
     Join,
@@ -46,7 +46,7 @@ pub(crate) struct Consumer {
     pub(crate) owned: BTreeSet<Partition>,
     /// The partitions that it was given, until it has given up and taken up the difference.
     pub(crate) given: Option<BTreeSet<Partition>>,
-    /// What it last told the coordinator to have, if the answer has come.
+    /// The partitions that it last reported to the coordinator, if the answer has come.
     reported: Option<BTreeSet<Partition>>,
     by_regex: bool,
     stage: Stage,
@@ -80,7 +80,7 @@ impl Consumer {
         }
     }
 
-    /// Takes up the partitions that it was given. Returns whether there was something to do.
+    /// Accepts the partitions that it was given. Returns whether there was something to do.
     pub(crate) fn adopt(&mut self) -> bool {
         let Some(given) = self.given.take() else {
             return false;

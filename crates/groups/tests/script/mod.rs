@@ -43,7 +43,7 @@ pub(crate) struct Script {
     /// Changes of the metadata log.
     metadata_end: i64,
     regex_job: Option<RegexJob>,
-    /// What the share coordinators were last asked to do.
+    /// The last call to the share coordinators.
     share_call: Option<ShareStateCall>,
 }
 

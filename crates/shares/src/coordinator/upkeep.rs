@@ -34,8 +34,9 @@ impl Coordinator {
         }
     }
 
-    /// Makes snapshots of the share partitions that no request has changed for long, since their old ones keep
-    /// the log from being deleted. While nobody writes, one is enough.
+    /// Takes snapshots of the share partitions that no request has changed for a long time, since
+    /// their old snapshots keep the log from being deleted. While there are no writes, one snapshot
+    /// each is enough.
     pub(super) fn snapshot_idle(&mut self, now: Now) {
         let was_active = std::mem::take(&mut self.is_active);
         let mut snapshots = Vec::new();
@@ -58,7 +59,7 @@ impl Coordinator {
         self.append_unasked(snapshots);
     }
 
-    /// Orders the deletion of the records before the oldest snapshot that a load needs (C4).
+    /// Requests the deletion of the records before the oldest snapshot that a load needs (C4).
     pub(super) fn prune(&mut self, now: Mono) {
         let live = self
             .entries

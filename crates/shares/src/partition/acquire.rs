@@ -1,7 +1,8 @@
 //! How members acquire records: which ones, how many, and with which delivery count.
 //!
-//! A record that makes its consumers fail takes the records along that are delivered with it. So the batches
-//! that were delivered often are delivered in smaller and smaller parts, and the last attempt is one record.
+//! A record that crashes its consumers also fails the records that are delivered with it. So the
+//! batches that were delivered often are delivered in smaller and smaller parts, and the last
+//! attempt is one record.
 
 use std::{ops::Range, sync::Arc};
 
@@ -28,7 +29,7 @@ pub struct AcquireLimits {
     pub mode: AcquireMode,
     /// MaxRecords.
     pub max_records: i32,
-    /// BatchSize: an acquired range ends with a log batch once it has so many records.
+    /// BatchSize: an acquired range ends with a log batch once it has this many records.
     pub batch_size: i32,
 }
 
@@ -161,9 +162,9 @@ impl SharePartition {
         selection.ranges
     }
 
-    /// Takes up a batch of the log, as far as it is new and there is room, and finishes the records that hold
-    /// nothing for a consumer. `read_end` is the end of the batch before it. Returns up to where records of
-    /// the batch may be acquired now.
+    /// Starts to track a batch of the log, as far as it is new and there is room, and finishes the
+    /// records that hold nothing for a consumer. `read_end` is the end of the batch before it.
+    /// Returns the offset up to which records of the batch may be acquired now.
     fn admit(
         &mut self,
         read_end: Offset,

@@ -1,4 +1,4 @@
-//! What the fuzz target of this crate runs.
+//! The body of this crate's fuzz target.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -490,7 +490,8 @@ impl World {
         }
     }
 
-    /// Nothing fails any more, and one member accepts whatever it gets: all records are finished.
+    /// Runs without further failures while one member accepts every record, so that all records are
+    /// finished.
     fn settle(&mut self) {
         self.commit_all();
         for round in 0.. {

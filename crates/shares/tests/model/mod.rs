@@ -1,4 +1,4 @@
-//! A share partition with an entry for each record: slow, and simple enough to be believed.
+//! A share partition with an entry for each record: slow, and simple enough to be trusted.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -261,7 +261,7 @@ impl Model {
                     continue;
                 };
                 if record.state != State::Available {
-                    // What is isolated is one piece.
+                    // Isolated records are delivered as one contiguous range.
                     if most.is_some() && !acquired.is_empty() {
                         break 'read;
                     }

@@ -77,7 +77,7 @@ impl Keeper {
         }
     }
 
-    /// Has the coordinator load these records.
+    /// Reloads the coordinator from these records.
     pub(crate) fn replace_log(&mut self, log: Vec<KeyValue>) {
         let (ShareKey::ShareSnapshot(ShareSnapshotKey {
             group_id, topic_id, ..

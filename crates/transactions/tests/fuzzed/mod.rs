@@ -1,4 +1,4 @@
-//! What the fuzz target of this crate runs.
+//! The body of this crate's fuzz target.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -324,7 +324,7 @@ impl World {
         }
     }
 
-    /// Nothing fails any more, and nobody writes: all transactions end.
+    /// Runs without further failures or writes, so that all transactions end.
     fn settle(&mut self) {
         for _ in 0..8 {
             self.advance(Duration::from_secs(10));

@@ -201,7 +201,7 @@ fn request(words: &[&str]) -> Request {
     let option = |key: &str, default: i32| options.get(key).map_or(default, |v| v.parse().unwrap());
     let plain: Vec<_> = words.iter().filter(|word| !word.contains('=')).collect();
     let transactional_id: Arc<str> = plain.get(1).map_or("", |id| id.trim_matches('"')).into();
-    // What the version of the request says of the client.
+    // The transaction version that the version of the request implies.
     let version = |first: i32, default: i32| {
         let follows = option("v", default) >= first;
         TransactionVersion(if follows { 2 } else { 0 })
