@@ -37,15 +37,15 @@ use crate::{
     threads::Threads,
 };
 
-/// How to start a node.
+/// The options for starting a node.
 #[derive(Debug)]
 pub struct Options {
-    /// Its configuration.
+    /// The configuration of the node.
     pub config: BrokerConfig,
     /// Id of the cluster (`CLUSTER_ID`): empty log directories are formatted with it, others must have it.
     pub cluster_id: Option<String>,
-    /// Levels of the loggers, which clients can read and change. The logging backend of the process must use the same
-    /// value.
+    /// Levels of the loggers, which clients can read and change. The logging backend of the process
+    /// must share this `Loggers` instance.
     pub loggers: Arc<Loggers>,
 }
 
@@ -261,7 +261,7 @@ fn wait_for_start(
     dispatch: &Dispatch,
     is_stopped: impl Fn() -> bool,
 ) -> Result<bool, StartError> {
-    // The clock has begun with the start.
+    // The monotonic clock began at 0 when the node started.
     let deadline = match dispatch.node.config().value("server.max.startup.time.ms") {
         Some(&Value::Long(ms)) => Mono(0) + Duration::from_millis(ms.saturate()),
         _ => Mono(u64::MAX),

@@ -1,9 +1,10 @@
 //! The threads that wait for disks. Each log directory has its own, so that a slow disk delays only its own
 //! partitions.
 //!
-//! If a log directory has a journal, partitions with new records are collected while the journal is synced, and share
-//! its next sync. Syncs have their own threads, since producers with acks=all wait for them. So do the loads of
-//! coordinators, which read whole partitions, and the creation of logs, for which clients wait that create topics.
+//! If a log directory has a journal, partitions with new records are collected while the journal is
+//! synced, and share its next sync. Syncs have their own threads, since producers with acks=all
+//! wait for them. So do the loads of coordinators, which read whole partitions, and the creation of
+//! logs, since clients that create topics wait for it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -20,8 +20,8 @@ const MIN_REMOVAL_INTERVAL_MS: i64 = 1000;
 const MAX_REMOVAL_INTERVAL_MS: i64 = 60_000;
 /// New index entries are written to their files after this time, together with those of other partitions.
 const INDEX_WRITE_DELAY: Duration = Duration::from_millis(500);
-/// Logs get no checkpoint as long as a start after a crash would read at most so many bytes in their directory: a disk
-/// reads them in about a tenth of a second.
+/// Logs get no checkpoint as long as a start after a crash would read at most this many bytes in
+/// their directory: a disk reads them in about a tenth of a second.
 const MAX_RECOVERED: u64 = 128 << 20;
 
 /// A task for the housekeeper thread of a log directory.
@@ -178,7 +178,7 @@ struct Schedule {
     next: Mono,
 }
 
-/// What other threads send to the timer thread.
+/// The channels on which the timer thread receives messages.
 #[derive(Debug)]
 pub(crate) struct TimerInbox {
     /// When the node must be ticked next.
@@ -310,7 +310,7 @@ impl TimerThread {
         }
     }
 
-    /// Has the housekeeper of each log directory write the new index entries of its partitions.
+    /// Asks the housekeeper of each log directory to write the new index entries of its partitions.
     fn write_indexes(&mut self) {
         let mut by_directory = BTreeMap::<Uuid, Partitions>::new();
         for partition in self.index_writes.drain(..) {

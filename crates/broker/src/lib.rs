@@ -1,10 +1,11 @@
-//! The process around a [`Node`](ottla_node::Node): its sockets, threads, clocks and source of random numbers.
+//! Runs a [`Node`](ottla_node::Node) in a process, and provides its sockets, threads, clocks and
+//! random numbers. Use [`Broker`] to embed a node in a program.
 //!
 //! Responsible for starting and stopping in an order that loses no data, for carrying out the
-//! [`Output`](ottla_node::Output)s of the node, and for its threads: the runtime of the connections, the metadata
-//! quorum, the publication of metadata images, the timers, the replica fetchers, the log cleaners, and for each log
-//! directory those that wait for its disk.
-//! Not responsible for the content of requests.
+//! [`Output`](ottla_node::Output)s of the node, and for its threads: the runtime of the
+//! connections, the metadata quorum, the publication of metadata images, the timers, the replica
+//! fetchers, the log cleaners, and for each log directory the threads that do its disk I/O. Not
+//! responsible for the content of requests.
 //!
 //! B1  no client is served before the broker is registered and unfenced, and its logs are open
 //! B2  a disk that is slow or hangs delays only its own partitions

@@ -21,8 +21,8 @@ use crate::{
 
 /// How long a stop waits for the tasks of the listeners, which finish the requests of their connections.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
-/// The minimum of threads for connections. Those beyond the number of processors are idle unless other ones wait for
-/// a disk.
+/// The minimum number of threads for connections. Threads beyond the number of processors are used
+/// only while others wait for a disk.
 const MIN_CONNECTION_THREADS: usize = 4;
 /// Further threads, which serve connections while other ones wait for a disk.
 const SPARE_CONNECTION_THREADS: usize = 8;

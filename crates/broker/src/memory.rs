@@ -16,7 +16,7 @@ const LARGEST_DEFAULTS: MemoryBounds = MemoryBounds {
 };
 /// How often the memory of the connections is compared with its peak.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
-/// A smaller peak is left to the allocator.
+/// After a smaller peak, no memory is returned to the operating system.
 const LEAST_PEAK: usize = 16 << 20;
 
 /// Bytes for the buffers of all connections.
@@ -75,8 +75,9 @@ pub(crate) async fn give_back_after_peaks(requests: BufferPool, responses: Respo
     }
 }
 
-/// Has glibc return the memory that it keeps for later allocations. A start needs more memory than the running node, to
-/// read the metadata and to open the logs. Does nothing with another C library.
+/// Asks glibc to return the memory that it keeps for later allocations. A start needs more memory
+/// than the running node, to read the metadata and to open the logs. Does nothing with another C
+/// library.
 pub(crate) fn give_back() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     #[expect(

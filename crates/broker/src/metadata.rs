@@ -19,7 +19,7 @@ const RESIGNATION_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum number of messages in one turn. The records of a turn share one sync.
 const MAX_BATCH: usize = 256;
 
-/// What other threads send to the metadata thread.
+/// A message to the metadata thread.
 #[derive(Debug)]
 pub(crate) enum MetadataMessage {
     /// A command for the controller.
@@ -34,7 +34,8 @@ pub(crate) enum MetadataMessage {
     ShutDown,
 }
 
-/// What the metadata thread and the publisher thread need from the broker.
+/// The channels and the runtime that the metadata thread and the publisher thread get from the
+/// broker.
 #[derive(Debug)]
 pub(crate) struct MetadataInbox {
     pub(crate) messages: Receiver<MetadataMessage>,

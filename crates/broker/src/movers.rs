@@ -16,9 +16,9 @@ use crate::{
     StartError, clock::Clock, dispatch::Dispatch, error::with_causes, rate::Rate, threads::Threads,
 };
 
-/// After so many steps with one partition, a thread goes on with the next one.
+/// After this many steps with one partition, a thread goes on with the next one.
 const STEPS_PER_TURN: u32 = 16;
-/// How long a move sleeps that waits for the controller, or for free disk space.
+/// How long a move sleeps while it waits for the controller, or for free disk space.
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 /// How long a thread sleeps when there is nothing to move, unless it is woken.
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);

@@ -1,8 +1,8 @@
 //! Waits until the threads of the log directories have created the logs of new partitions.
 //!
-//! The response to CreateTopics is sent when the logs of the topic are created. A disk that hangs must not delay the
-//! responses for other topics: if no log is finished for [`HANG_TIMEOUT`], nobody waits for the directories with
-//! pending logs, until they have created all of them.
+//! The response to CreateTopics is sent when the logs of the topic are created. A disk that hangs
+//! must not delay the responses for other topics: if no log is finished for [`HANG_TIMEOUT`], the
+//! directories with pending logs are not waited for until they have created all of them.
 
 use std::{collections::BTreeSet, mem, time::Duration};
 
@@ -37,8 +37,8 @@ impl NewLogs {
         &self.logs_created
     }
 
-    /// Has the threads of the log directories create the missing logs, and waits for them; with `waits_for_all` also
-    /// for disks that hang.
+    /// Asks the threads of the log directories to create the missing logs, and waits for them; with
+    /// `waits_for_all` also for disks that hang.
     pub(crate) fn create(&mut self, dispatch: &Dispatch, waits_for_all: bool) {
         let node = &dispatch.node;
         let mut pending = node.directories_with_creations();
@@ -65,7 +65,7 @@ impl NewLogs {
         }
     }
 
-    /// Log directories without pending logs do not count as hanging any more.
+    /// Stops treating log directories without pending logs as hanging.
     pub(crate) fn forget_recovered(&mut self, dispatch: &Dispatch) {
         if self.hanging.is_empty() {
             return;

@@ -37,7 +37,8 @@ use crate::sockets::{self, names};
 /// The largest response to ApiVersions, the first request. Later responses may have any size that the protocol allows,
 /// since a follower must be able to copy any batch.
 const FIRST_RESPONSE_MAX_BYTES: usize = 1 << 20;
-/// A connection that the node closes after waiting this long for the peer has timed out. Before, it was not needed.
+/// If the node closes a connection after waiting at least this long for the peer, that counts as a
+/// timeout. An earlier close means that the connection was not needed.
 const LEAST_TIMEOUT: Duration = Duration::from_secs(1);
 /// Above this number of known peers, those without a connection are forgotten.
 const MAX_KNOWN_PEERS: usize = 1024;

@@ -1,10 +1,11 @@
 //! The thread that publishes new metadata images.
 //!
-//! For each image, it has the logs of new partitions created and those of deleted ones removed, makes the image
-//! visible to the request handlers, and then passes the controller's replies on. So a client that has its response
-//! finds the change on this node. The logs of a large topic take seconds, during which the metadata thread must go on.
-//! The thread does not wait for disks that hang. If a disk is full, it tries again periodically to create the logs.
-//! It also applies changed limits of connections.
+//! For each image, it triggers the creation of new partitions' logs and the removal of deleted
+//! ones, makes the image visible to the request handlers, and then passes the controller's replies
+//! on. So a client that has its response finds the change on this node. The logs of a large topic
+//! take seconds, during which the metadata thread must go on. The thread does not wait for disks
+//! that hang. If a disk is full, it tries again periodically to create the logs. It also applies
+//! changed limits of connections.
 
 use std::{
     sync::{
@@ -35,7 +36,7 @@ use crate::{
 /// How often the creation of logs is tried again while the disk is full.
 const SPACE_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What the metadata thread sends to the publisher thread.
+/// A message from the metadata thread to the publisher thread.
 #[derive(Debug)]
 enum PublisherMessage {
     /// An output of the quorum.
@@ -148,7 +149,7 @@ impl PublisherThread {
         }
     }
 
-    /// Has the logs of new partitions created, then publishes the image.
+    /// Waits for the creation of the logs of new partitions, then publishes the image.
     fn publish(&mut self, image: Image, out: &mut Vec<Output>) {
         let publication = self.node.prepare(self.clock.now(), image, out);
         self.new_logs.create(&self.dispatch, self.started.is_some());

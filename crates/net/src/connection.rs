@@ -1,4 +1,4 @@
-//! One connection: reads frames, has the service handle them, and sends the answers.
+//! One connection: reads frames, passes them to the service, and sends the answers.
 
 use std::{
     future::poll_fn,
@@ -27,7 +27,7 @@ use crate::{
     workers::Workers,
 };
 
-/// What a connection starts with.
+/// The parts from which a connection is built.
 pub(crate) struct Parts<S> {
     pub(crate) service: Arc<S>,
     pub(crate) stream: TcpStream,
@@ -69,7 +69,7 @@ pub(crate) struct Connection<S: Service> {
     _permit: Permit,
 }
 
-/// What a connection still accepts from its peer.
+/// The input that a connection still accepts from its peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Intake {
     /// Bytes and requests.
@@ -205,7 +205,8 @@ impl<S: Service> Connection<S> {
             && (!self.answers.is_empty() || self.service.may_delay(&self.context, frame))
     }
 
-    /// Has the task woken when there is memory for a delayed request. Returns false if there is some already.
+    /// Registers the task to be woken when there is memory for a delayed request. Returns false if
+    /// there is some already.
     fn wait_for_memory(&mut self, is_parked_delayed: bool, cx: &Context<'_>) -> bool {
         let is_head_delayed = || {
             self.inbox
@@ -332,7 +333,8 @@ impl<S: Service> Connection<S> {
         count
     }
 
-    /// Has the service handle the first frame of the inbox, and those that start together with it.
+    /// Passes the first frame of the inbox to the service, with the frames that may start together
+    /// with it.
     fn start(&mut self, turn: &mut Turn, replies: &mut Vec<Reply<S::Parked>>) {
         let count = self.startable(turn);
         let (id, first) = (self.registration.id(), self.queue.next_sequence());
@@ -385,7 +387,7 @@ impl<S: Service> Connection<S> {
         }
     }
 
-    /// Has the service resume a parked request.
+    /// Passes a parked request back to the service, which resumes it.
     fn resume(&mut self, index: usize, parked: S::Parked, cause: Resume, now: Mono) {
         let sequence = self.queue.sequence(index);
         self.context

@@ -27,7 +27,7 @@ pub(crate) struct Inbox {
 /// The first frame of an inbox.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Head {
-    /// A whole frame of so many bytes, without its prefix.
+    /// A whole frame of this many bytes, without its prefix.
     Frame(usize),
     /// The beginning of a frame, or nothing.
     Partial,
@@ -158,8 +158,8 @@ impl Inbox {
         }
     }
 
-    /// Makes the buffer large enough for `needed` bytes from the head on, or, while little of them
-    /// has arrived, some times as large as what has.
+    /// Makes the buffer large enough for `needed` bytes from the head on. While few of them have
+    /// arrived, it grows only to [`GROWTH`] times the buffered bytes.
     fn reach(&mut self, needed: usize, waker: &Waker) -> Option<()> {
         if needed <= self.buffer.capacity() {
             self.buffer.drain(..self.start);
@@ -203,14 +203,15 @@ impl Drop for Inbox {
 /// Bytes of the length before each frame.
 const PREFIX: usize = 4;
 
-/// Frames above this are read one at a time. Half a slab: below, a read brings several.
+/// Frames above this are read one at a time. It is half a slab: below that size, one read can
+/// return several frames.
 const LARGE: usize = SLAB / 2;
 
 /// A waiting connection's buffer is exchanged for a fitted one when less than this part is used.
 const SPARSE: usize = 16;
 
-/// A buffer grows to so many times what has arrived. Below [`SPARSE`], so that what was grown is
-/// not exchanged at once.
+/// A buffer grows to this multiple of the received bytes. It is below [`SPARSE`], so that a grown
+/// buffer is not replaced at once.
 const GROWTH: usize = 4;
 
 #[cfg(test)]

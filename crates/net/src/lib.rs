@@ -7,8 +7,8 @@
 //! N1  an idle connection holds no buffer; one in the middle of a frame holds a small multiple of the bytes
 //!     received
 //! N2  answers are sent in the order of their requests
-//! N3  a request starts only when no earlier one waits for its answer, except a Produce after others of its
-//!     kind that do not hold it up
+//! N3  a request starts only when no earlier one waits for its answer, except a Produce after other
+//!     Produce requests that allow it
 //! N4  there is no task, channel or timer per request
 //! N5  while a peer does not read its answers, its requests are not read
 //! N6  a service that waits for a disk delays only the connections whose requests need that disk

@@ -24,7 +24,7 @@ pub struct Limits {
     /// to one connection at a time, so that frames are completed one after the other
     /// (`queued.max.request.bytes`).
     pub receive_bytes: usize,
-    /// How long a stopping server waits for answers to leave.
+    /// How long a stopping server waits for pending answers to be sent.
     pub drain: Duration,
 }
 

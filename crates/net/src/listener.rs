@@ -60,7 +60,7 @@ impl Listener {
     ///
     /// # Errors
     ///
-    /// What the system says: the address is in use, not of this machine, or not permitted.
+    /// The operating system's error if the address is in use, not local, or not permitted.
     pub fn bind(name: &str, address: SocketAddr, options: &BindOptions) -> io::Result<Self> {
         let domain = Domain::for_address(address);
         let socket = Socket::new(domain, Type::STREAM, Some(Protocol::TCP))?;

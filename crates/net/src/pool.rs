@@ -82,7 +82,8 @@ impl BufferPool {
         Some(self.lend(kept.unwrap_or_else(|| Vec::with_capacity(capacity))))
     }
 
-    /// The connection needs no large buffer any more: ends its exemption from the bound, or its wait.
+    /// Ends the exemption from the bound, or the wait, of a connection that no longer needs a large
+    /// buffer.
     pub(crate) fn leave(&self, id: u64) {
         let mut free = self.shared.free.lock();
         free.waiting.remove(&id);

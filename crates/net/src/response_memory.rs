@@ -174,7 +174,8 @@ impl MemoryShare {
         }
     }
 
-    /// Has `waker` woken when the bound is no longer exceeded. Returns false if that is so already.
+    /// Registers `waker` to be woken when the bound is no longer exceeded. Returns false if that is
+    /// so already.
     pub(crate) fn wait(&mut self, waker: &Waker) -> bool {
         let mut waiting = self.memory.shared.waiting.lock();
         if !self.is_full() {

@@ -54,7 +54,8 @@ struct Shared<S> {
 }
 
 impl<S: Service> Server<S> {
-    /// A server without listeners. `wakers` are those that the service wakes its requests with.
+    /// A server without listeners. `wakers` must be the registry through which the service wakes
+    /// its parked requests.
     #[must_use]
     pub fn new(service: Arc<S>, wakers: Wakers, limits: Limits, quota: ConnectionQuota) -> Self {
         let memory = ResponseMemory::new(usize::MAX);

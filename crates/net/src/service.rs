@@ -18,7 +18,7 @@ pub trait Service: Send + Sync + 'static {
     /// The clock on which the deadlines of parked requests are measured.
     fn now(&self) -> Mono;
 
-    /// A connection was accepted.
+    /// Creates the session of a newly accepted connection.
     fn opened(&self, peer: &Peer) -> Self::Session;
 
     /// Handles a request. `frame` is without its length prefix, and may be empty.
@@ -106,7 +106,7 @@ pub enum Reply<P> {
     Close,
     /// The request waits: it is resumed when its token is woken or `deadline` passes.
     Parked {
-        /// What the service needs to resume it.
+        /// The state that the service needs to resume the request.
         parked: P,
         /// When it is resumed at the latest; at once if this has passed already.
         deadline: Option<Mono>,

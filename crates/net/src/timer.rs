@@ -14,7 +14,7 @@ use tokio::time::{Instant, Sleep, sleep_until};
 #[derive(Debug, Default)]
 pub(crate) struct Timer {
     sleep: Option<Pin<Box<Sleep>>>,
-    /// What `sleep` is set for, if it runs.
+    /// The deadline of `sleep`, if it is running.
     set_for: Option<Mono>,
 }
 

@@ -25,7 +25,7 @@ pub struct Wakers {
 }
 
 impl Wakers {
-    /// A registry without connections. Make one before the service and the server, which both
+    /// A registry without connections. Create one before the service and the server, which both
     /// need it.
     #[must_use]
     pub fn new() -> Self {
@@ -91,7 +91,7 @@ pub(crate) fn token(connection_id: u64, sequence: u64) -> RequestToken {
     RequestToken((connection_id << SEQUENCE_BITS) | (sequence & SEQUENCE_MASK))
 }
 
-/// How far the sequence number of a token is behind `first`, modulo the numbers there are.
+/// Distance from `first` to the token's sequence number, which wraps around.
 pub(crate) fn sequence_distance(first: u64, token: RequestToken) -> u64 {
     token.0.wrapping_sub(first) & SEQUENCE_MASK
 }
@@ -140,13 +140,15 @@ pub(crate) struct Mailbox {
 struct Mail {
     tokens: Vec<RequestToken>,
     waker: Option<Waker>,
-    /// Whether the task of the connection runs, and will [ask](Mailbox::leave) for further tokens before it waits.
+    /// Whether the connection's task is running, and will [check](Mailbox::leave) for tokens before
+    /// it sleeps.
     is_attended: bool,
 }
 
 impl Mailbox {
-    /// Moves the woken tokens to `into`, and keeps `waker` for later ones. Until the next call of
-    /// [`Self::leave`], further tokens wake nobody: often the task itself causes them, when it waits for a disk.
+    /// Moves the woken tokens to `into`, and keeps `waker` for later ones. Tokens do not wake the
+    /// task until [`Self::leave`] is called, since it often produces them itself, when it waits for
+    /// a disk.
     pub(crate) fn collect(&self, waker: &Waker, into: &mut Vec<RequestToken>) {
         let mut mail = self.mail.lock();
         mail.is_attended = true;
@@ -157,7 +159,8 @@ impl Mailbox {
         }
     }
 
-    /// Has the next token wake the task, unless one has come since [`Self::collect`]. Returns whether the task may wait.
+    /// Turns wake-ups on again. Returns false if a token has arrived since [`Self::collect`]: then
+    /// the task must not sleep.
     pub(crate) fn leave(&self) -> bool {
         let mut mail = self.mail.lock();
         mail.is_attended = !mail.tokens.is_empty();

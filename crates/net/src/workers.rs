@@ -349,7 +349,7 @@ fn watch(calls: &Weak<Calls>, runtime: &Handle) {
             thread::park_timeout(match (calm_rounds >= IDLE, is_second_look) {
                 (false, _) => ROUND,
                 (true, false) => CALM_ROUND,
-                // Whether the calls under way last.
+                // Check soon whether the running calls take long.
                 (true, true) => ROUND / PARTS,
             });
         }

@@ -124,7 +124,7 @@ impl Bench {
         self.events.recv_timeout(PATIENCE).expect("an event")
     }
 
-    /// An event that nobody has asked for yet, if there is one.
+    /// The next unread event, if there is one.
     pub(crate) fn event_so_far(&self) -> Option<Event> {
         self.events.try_recv().ok()
     }

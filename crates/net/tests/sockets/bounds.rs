@@ -1,4 +1,4 @@
-//! What a connection may use, and what happens beyond.
+//! The resource limits of a connection, and the behaviour beyond them.
 
 use std::{collections::BTreeMap, io::Write, net::IpAddr, thread, time::Duration};
 

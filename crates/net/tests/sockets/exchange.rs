@@ -253,7 +253,7 @@ fn check_mix(seed: u64) {
         let mut waiting = Vec::new();
         while parking > 0 {
             let event = bench.event_so_far().unwrap_or_else(|| {
-                // Whatever waits may be what the next event waits for.
+                // The next event may depend on any waiting request.
                 waiting
                     .drain(..)
                     .rev()

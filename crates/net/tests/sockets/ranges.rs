@@ -199,7 +199,7 @@ fn bytes_that_may_be_others_now_end_the_connection() {
     }
 }
 
-/// What still comes before the connection ends.
+/// The bytes that still arrive before the connection ends.
 fn until_end(client: &mut Client) -> Vec<u8> {
     let mut received = Vec::new();
     match client.stream.read_to_end(&mut received) {

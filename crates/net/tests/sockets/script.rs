@@ -10,7 +10,7 @@ use ottla_net::{ConnectionContext, Peer, Reply, Resume, Service, Wakers};
 use ottla_types::{Mono, RequestToken};
 use ottla_wire::{Frame, Writer};
 
-/// What a frame says: two bytes of API key, one of these, then a text.
+/// The command in a frame. A frame holds two bytes of API key, a verb, then a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd)]
 pub(crate) enum Verb {
     Echo = 0,
@@ -55,14 +55,14 @@ const VERBS: [Verb; 14] = [
     Verb::HoldOthers,
 ];
 
-/// What the service did.
+/// An action of the service.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Event {
     Opened,
     Handled(String),
     Parked(String, RequestToken),
     Resumed(String, Resume),
-    /// With so many requests that wait.
+    /// With this many waiting requests.
     Closed(usize),
 }
 
