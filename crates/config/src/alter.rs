@@ -12,16 +12,16 @@ use crate::{
     validate::base_name,
 };
 
-/// What to do with a key.
+/// The operation on a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AlterOp {
-    /// Give it the value.
+    /// Sets the value.
     Set,
-    /// Give it back its default.
+    /// Restores the default.
     Delete,
-    /// Add items to its list.
+    /// Adds items to a list.
     Append,
-    /// Take items from its list.
+    /// Removes items from a list.
     Subtract,
 }
 
@@ -41,9 +41,9 @@ impl fmt::Display for AlterOp {
 pub struct Alteration {
     /// The key.
     pub key: String,
-    /// What to do.
+    /// The operation.
     pub op: AlterOp,
-    /// What to do it with.
+    /// The new value, or the list items to add or remove.
     pub value: Option<String>,
 }
 

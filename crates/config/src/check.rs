@@ -213,7 +213,7 @@ pub enum OffsetReset {
     Earliest,
     /// After the last record.
     Latest,
-    /// At the first record that is no older than so many milliseconds.
+    /// At the first record that is no older than this many milliseconds.
     ByDuration(i64),
 }
 

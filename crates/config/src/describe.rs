@@ -36,14 +36,14 @@ pub struct Described {
     pub synonyms: Vec<Synonym>,
 }
 
-/// A place that gives a value.
+/// One source of a value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Synonym {
-    /// The key there.
+    /// The name of the key in that source.
     pub name: String,
-    /// The value there; `None` when secret.
+    /// The value in that source; `None` when secret.
     pub value: Option<String>,
-    /// The place.
+    /// The source.
     pub source: ConfigSource,
 }
 
@@ -52,7 +52,7 @@ pub struct Synonym {
 pub struct DescribedType(pub Option<Type>);
 
 impl DescribedType {
-    /// Number in answers.
+    /// The number of the type in DescribeConfigs responses.
     #[must_use]
     pub const fn code(self) -> i8 {
         match self.0 {
@@ -73,7 +73,7 @@ pub enum ConfigSource {
     AllBrokers,
     /// File, environment or command line of the broker.
     Static,
-    /// The table.
+    /// The built-in default.
     Default,
     /// A logger of the broker.
     BrokerLogger,
@@ -84,7 +84,7 @@ pub enum ConfigSource {
 }
 
 impl ConfigSource {
-    /// Number in answers.
+    /// The number of the source in DescribeConfigs responses.
     #[must_use]
     pub const fn code(self) -> i8 {
         match self {

@@ -30,7 +30,7 @@ pub enum ConfigError {
         key: String,
         /// The value as it was given.
         value: String,
-        /// What is wrong with it.
+        /// The reason why the value is invalid.
         reason: Reason,
     },
     /// A list that must have items has none.
@@ -151,7 +151,7 @@ pub enum ConfigError {
     /// Items are added to or taken from a key that is not a list.
     #[error("Can't {op} to key {key} because its type is not LIST.")]
     NotAList {
-        /// What was to be done.
+        /// The refused operation.
         op: AlterOp,
         /// The key.
         key: String,
@@ -159,7 +159,7 @@ pub enum ConfigError {
     /// Items are added to or taken from a broker key that is not a list.
     #[error("Config value {} is not allowed for config key: {key}", .op.to_string().to_lowercase())]
     NotABrokerList {
-        /// What was to be done.
+        /// The refused operation.
         op: AlterOp,
         /// The key.
         key: String,
@@ -184,7 +184,8 @@ pub enum ConfigError {
         "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list."
     )]
     RemoteCompacted,
-    /// Nothing is copied to remote storage any more, but the local retention is shorter than the total one.
+    /// Copying to remote storage is disabled, but the local retention is shorter than the total
+    /// one.
     #[error(
         "When `remote.log.copy.disable` is set to true, the `{local}` and `{total}` must be set to the identical value because there will be no more logs copied to the remote storage."
     )]
@@ -318,15 +319,15 @@ impl ConfigError {
 /// Bound of the number of threads in one change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum ThreadBound {
-    /// At least half of what there is.
+    /// The new number must be at least half of the current one.
     #[error("value should be at least half the current value {0}")]
     Half(i32),
-    /// At most double of what there is.
+    /// The new number must be at most double the current one.
     #[error("value should not be greater than double the current value {0}")]
     Double(i32),
 }
 
-/// What is wrong with one value.
+/// The reason why a value is invalid.
 #[derive(Debug, Clone, PartialEq, Error)]
 #[non_exhaustive]
 pub enum Reason {

@@ -28,8 +28,8 @@ pub struct Key {
     /// Keys that can supply the value, in order of precedence. For a topic or group key these are broker
     /// keys. Empty for a broker key without synonyms.
     pub synonyms: &'static [&'static str],
-    /// The protection that the key asks for, if this version does not have it: a node does not start with
-    /// such a key, since its operator would believe to be protected.
+    /// The protection that the key asks for, if this version does not have it: a node does not
+    /// start with such a key, since its operator would wrongly assume that the node is protected.
     pub missing_protection: Option<&'static str>,
     /// One line of documentation.
     pub doc: &'static str,
@@ -135,7 +135,7 @@ impl fmt::Display for Type {
     }
 }
 
-/// What holds when a key is not given.
+/// The value of a key that is not set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DefaultValue {
     /// The key must be given.

@@ -1,10 +1,10 @@
 //! Configuration of a node, its topics, groups and client metrics subscriptions, as in Apache Kafka 4.3.
 //!
-//! Every key has one row in a table: type, default, check, whether it can change while the node runs,
-//! documentation.
-//! From the tables come the typed values ([`BrokerConfig`], [`TopicConfig`]), the checks of changes
-//! ([`validate_topic`] and its siblings), the answers to DescribeConfigs ([`describe_topic`] and its
-//! siblings) and the reference page ([`documentation()`]).
+//! Every key has one row in a table: type, default, check, whether it can change while the node
+//! runs, documentation. The tables produce the typed values ([`BrokerConfig`], [`TopicConfig`]),
+//! the checks of changes ([`validate_topic`] and the other `validate_*` functions), the answers to
+//! DescribeConfigs ([`describe_topic`] and the other `describe_*` functions) and the reference page
+//! ([`documentation()`]).
 //!
 //! Not responsible for what a setting does, nor for input: the caller reads the file, the environment and the
 //! command line into [`Sources`]. Loading accesses the file system only for `config.providers` and to find

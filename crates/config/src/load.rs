@@ -47,7 +47,7 @@ impl Sources {
     /// Merges the sources. The environment takes precedence over the file, and the command line over both.
     ///
     /// # Errors
-    /// The first thing that is wrong, in Apache Kafka's order and words.
+    /// The first error, in Apache Kafka's order of checks and with its message.
     pub fn load(self) -> Result<Loaded, ConfigError> {
         let environment::Settings {
             keys,

@@ -1,7 +1,7 @@
 //! Settings that ask for a protection which this version does not have, such as an authorizer.
 //!
-//! Their operator would take the node for protected. Therefore a node does not start with such a setting, and
-//! refuses it as dynamic configuration.
+//! The operator would wrongly assume that the node is protected. Therefore a node does not start
+//! with such a setting, and refuses it as dynamic configuration.
 
 use thiserror::Error;
 
@@ -18,7 +18,7 @@ use crate::{
 pub struct MissingProtection {
     /// The key.
     pub key: String,
-    /// What it asks for.
+    /// The protection that the key asks for.
     pub protection: &'static str,
 }
 

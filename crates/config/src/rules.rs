@@ -112,7 +112,7 @@ pub enum Requirement {
         "All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : {missing}"
     )]
     CordonedUnknown {
-        /// What is missing.
+        /// The entries that are not log directories.
         missing: String,
     },
     /// A node with the broker role only is to join the voters.
@@ -240,7 +240,7 @@ fn replication(config: &BrokerConfig) -> Result<(), ConfigError> {
     }
 }
 
-/// Which replica consumers read from is a broker's choice; a controller never looks at the class.
+/// Only brokers choose the replica that consumers read from; a controller never looks at the class.
 fn selector(config: &BrokerConfig) -> Result<(), ConfigError> {
     let class: Option<String> = config.values().get("replica.selector.class");
     match class {

@@ -188,7 +188,7 @@ fn converted(key: &Key, synonym: &str, value: &Value) -> Value {
     }
 }
 
-/// What happens to old records.
+/// The `cleanup.policy` of a topic: how old records are removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CleanupPolicy {
     /// Old segments are deleted.

@@ -16,7 +16,7 @@ use crate::{
 /// Checks the values of a topic that is created or altered.
 ///
 /// # Errors
-/// The first thing that is wrong, in Apache Kafka's words.
+/// The first error, with Apache Kafka's message.
 pub fn validate_topic(node: &BrokerConfig, configs: &ConfigMap) -> Result<(), ConfigError> {
     check_names(Scope::Topic, configs)?;
     let topic = TopicConfig::resolve(node, configs)?;
@@ -77,7 +77,7 @@ fn check_remote(node: &BrokerConfig, topic: &TopicConfig) -> Result<(), ConfigEr
 /// Checks the values of a group.
 ///
 /// # Errors
-/// The first thing that is wrong, in Apache Kafka's words.
+/// The first error, with Apache Kafka's message.
 pub fn validate_group(node: &BrokerConfig, configs: &ConfigMap) -> Result<(), ConfigError> {
     check_names(Scope::Group, configs)?;
     let value = |key: &'static Key| match configs.get(key.name) {
@@ -143,7 +143,7 @@ fn check_bounds(node: &BrokerConfig, name: &'static str, value: i64) -> Result<(
 /// Checks the values of a client metrics subscription.
 ///
 /// # Errors
-/// The first thing that is wrong, in Apache Kafka's words.
+/// The first error, with Apache Kafka's message.
 pub fn validate_client_metrics(name: &str, configs: &ConfigMap) -> Result<(), ConfigError> {
     if name.is_empty() {
         return Err(ConfigError::NoSubscriptionName);
@@ -199,7 +199,7 @@ fn is_balanced(pattern: &str) -> bool {
 /// Checks dynamic configuration of this broker, or of all when not `per_broker`.
 ///
 /// # Errors
-/// The first thing that is wrong, in Apache Kafka's words.
+/// The first error, with Apache Kafka's message.
 pub fn validate_dynamic_broker(
     node: &BrokerConfig,
     per_broker: bool,
@@ -312,7 +312,7 @@ const HEARTBEATS: &[(&str, &str)] = &[
     ),
 ];
 
-/// What clients are told apart by.
+/// The client attributes that a client metrics subscription can match.
 const MATCH_ATTRIBUTES: &[&str] = &[
     "client_id",
     "client_instance_id",

@@ -1,4 +1,4 @@
-//! What Apache Kafka 4.3.1 answers to DescribeConfigs and says of configurations, answered and said alike.
+//! Compares DescribeConfigs answers and configuration errors with those of Apache Kafka 4.3.1.
 //!
 //! `data/describe.tsv` is what a node with `data/node.properties` answered after the changes below: name, value,
 //! source, read-only, secret, type, synonyms.

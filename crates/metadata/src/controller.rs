@@ -92,7 +92,7 @@ pub struct Decision<R> {
 
 /// A request to the controller.
 pub trait Command {
-    /// What it answers.
+    /// The type of the reply.
     type Reply;
 
     /// Decides on the command, and adds its records to the draft.

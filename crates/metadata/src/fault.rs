@@ -40,7 +40,7 @@ pub enum ReplayFault {
         /// Number of directories.
         directories: usize,
     },
-    /// A leader recovery state outside the table.
+    /// An unknown leader recovery state.
     #[error("unknown leader recovery state {0}")]
     UnknownRecoveryState(i8),
     /// A record about a broker that is not registered.
@@ -56,12 +56,12 @@ pub enum ReplayFault {
         /// Epoch in the record.
         given: BrokerEpoch,
     },
-    /// A fencing or shutdown change outside the table.
+    /// An unknown value for a fencing or shutdown change.
     #[error("unknown {field} change {value} of broker {broker}")]
     UnknownBrokerChange {
         /// The broker.
         broker: BrokerId,
-        /// Which field.
+        /// The name of the field.
         field: &'static str,
         /// Its value.
         value: i8,

@@ -7,7 +7,7 @@
 
 use std::{fmt, str::FromStr};
 
-/// A level of the `metadata.version` feature. Levels outside the table are values like any other.
+/// A level of the `metadata.version` feature. Unknown levels are valid values too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MetadataVersion(pub i16);
 
@@ -59,7 +59,7 @@ impl MetadataVersion {
         (Self::MINIMUM.0..=Self::LATEST.0.saturating_add(1)).map(Self)
     }
 
-    /// Kafka's name, as `4.3-IV0`; `None` for a level outside the table.
+    /// Kafka's name, as `4.3-IV0`; `None` for an unknown level.
     #[must_use]
     pub fn name(self) -> Option<&'static str> {
         self.row().map(|row| row.0)

@@ -1,4 +1,4 @@
-//! What an operator should know about a configuration that is accepted.
+//! Warnings about a configuration that is accepted.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -10,12 +10,12 @@ use crate::{
     validate::base_name,
 };
 
-/// Something that an operator should know about a configuration that is accepted. Keys that came as
-/// environment variables bear the name of the variable.
+/// A warning about a configuration that is accepted. Keys that came as environment variables are
+/// shown with the name of the variable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Warning {
-    /// No table knows the key.
+    /// The key is unknown.
     UnknownKey {
         /// The key.
         key: String,
@@ -25,7 +25,7 @@ pub enum Warning {
         /// The key.
         key: String,
     },
-    /// A key of an authorizer, without one.
+    /// An authorizer key is set, but no authorizer is configured.
     NoAuthorizer {
         /// The key.
         key: String,
@@ -105,7 +105,7 @@ impl Warning {
         (!variables.is_empty()).then_some(Self::OverriddenFile { variables })
     }
 
-    /// What is to be said about `config`. `variables` has the variable of each key that came from one.
+    /// The warnings about `config`. `variables` has the variable of each key that came from one.
     pub(super) fn of(config: &BrokerConfig, variables: &BTreeMap<String, String>) -> Vec<Self> {
         let given_as = |key: &str| variables.get(key).map_or(key, String::as_str).to_owned();
         let has_authorizer = config

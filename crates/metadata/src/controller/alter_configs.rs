@@ -23,7 +23,7 @@ pub struct IncrementalAlterConfigs {
     pub resources: Vec<(ConfigResource, Vec<ConfigChange>)>,
     /// Resources that the node which received the request has refused already. The reply begins with them.
     pub refused: Vec<(ConfigResource, Refusal)>,
-    /// Only says what would happen.
+    /// Checks the changes without applying them.
     pub validate_only: bool,
 }
 
@@ -32,27 +32,27 @@ pub struct IncrementalAlterConfigs {
 pub struct ConfigChange {
     /// The key.
     pub name: String,
-    /// What to do.
+    /// The operation.
     pub operation: ConfigOperation,
-    /// What to do it with.
+    /// The new value, or the list items to add or remove.
     pub value: Option<String>,
 }
 
-/// What to do with a key.
+/// The operation on a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConfigOperation {
-    /// Give it the value.
+    /// Sets the value.
     Set,
-    /// Give it back its default.
+    /// Restores the default.
     Delete,
-    /// Add the items to its list.
+    /// Adds items to a list.
     Append,
-    /// Take the items from its list.
+    /// Removes items from a list.
     Subtract,
 }
 
 impl ConfigOperation {
-    /// The operation of Kafka's number, if it is one.
+    /// Converts the number of the Kafka protocol; `None` if it is unknown.
     #[must_use]
     pub fn from_number(number: i8) -> Option<Self> {
         match number {
@@ -75,7 +75,7 @@ pub struct AlterConfigs {
     pub resources: Vec<(ConfigResource, ConfigEntries)>,
     /// Resources that the node which received the request has refused already. The reply begins with them.
     pub refused: Vec<(ConfigResource, Refusal)>,
-    /// Only says what would happen.
+    /// Checks the changes without applying them.
     pub validate_only: bool,
 }
 

@@ -14,7 +14,7 @@ use crate::{Partition, Refusal};
 pub struct CreatePartitions {
     /// The topics.
     pub topics: Vec<MorePartitions>,
-    /// Only says what would happen.
+    /// Checks the request without adding partitions.
     pub validate_only: bool,
 }
 

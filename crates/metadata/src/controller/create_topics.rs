@@ -22,7 +22,7 @@ use crate::{
 pub struct CreateTopics {
     /// The topics.
     pub topics: Vec<NewTopic>,
-    /// Only says what would happen.
+    /// Checks the request without creating topics.
     pub validate_only: bool,
 }
 
@@ -35,7 +35,7 @@ pub struct NewTopic {
     pub num_partitions: i32,
     /// Replicas of each partition; -1 for the default, or when assignments are given.
     pub replication_factor: i16,
-    /// Which brokers hold which partition. Empty: the controller chooses.
+    /// The brokers of each partition. If empty, the controller chooses them.
     pub assignments: Vec<ManualAssignment>,
     /// Configuration overrides; a null value is refused.
     pub configs: Vec<(String, Option<String>)>,

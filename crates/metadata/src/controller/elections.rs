@@ -48,7 +48,7 @@ impl BrokerChange {
     }
 }
 
-/// Which replicas may be elected.
+/// The kind of an election, which determines the replicas that may win.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ElectionKind {
     /// The preferred replica.
@@ -61,7 +61,7 @@ pub enum ElectionKind {
 /// topics, partitions that need no election are left out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ElectLeaders {
-    /// Which leader is wanted.
+    /// The kind of election.
     pub kind: ElectionKind,
     /// The partitions by topic, or `None` for all that need an election.
     pub topics: Option<Vec<(String, Vec<PartitionIndex>)>>,

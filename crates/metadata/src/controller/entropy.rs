@@ -37,7 +37,7 @@ impl Entropy {
         usize::try_from(wide >> 64).unwrap_or(0)
     }
 
-    /// A fresh id of the kind that Kafka makes.
+    /// A fresh id of the kind that Kafka generates.
     pub(crate) fn uuid(&mut self) -> Uuid {
         loop {
             let halves = u128::from(self.next()) << 64 | u128::from(self.next());

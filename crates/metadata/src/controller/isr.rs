@@ -67,7 +67,7 @@ pub struct IsrOutcome {
 pub struct AlteredPartition {
     /// Its leader, `None` while no replica can lead.
     pub leader: Option<BrokerId>,
-    /// In which epoch.
+    /// The epoch of the leader.
     pub leader_epoch: LeaderEpoch,
     /// The committed in-sync set.
     pub isr: Vec<BrokerId>,

@@ -20,7 +20,7 @@ use crate::{
     image::{LEADER_UNCHANGED, leader_number, numbers},
 };
 
-/// Which replicas may win an election.
+/// The kind of an election, which determines the replicas that may win.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Election {
     /// The preferred replica if it can lead; otherwise as [`Election::Online`].
@@ -31,7 +31,7 @@ pub(crate) enum Election {
     Unclean,
 }
 
-/// What a change of a partition depends on, apart from the partition itself.
+/// The inputs of a partition change, apart from the partition itself.
 pub(crate) struct Rules<'a> {
     pub(crate) version: MetadataVersion,
     /// Whether eligible leader replicas are kept.

@@ -1,4 +1,4 @@
-//! Which topic names are allowed.
+//! Validation of topic names.
 
 use ottla_types::ErrorCode;
 

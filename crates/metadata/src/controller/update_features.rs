@@ -15,7 +15,7 @@ use crate::{
 pub struct UpdateFeatures {
     /// The new levels.
     pub updates: Vec<FeatureUpdate>,
-    /// Only says what would happen.
+    /// Checks the updates without applying them.
     pub validate_only: bool,
 }
 
@@ -39,12 +39,12 @@ pub enum FeatureUpdateKind {
     SafeDowngrade,
     /// To a lower level, even if metadata is lost.
     UnsafeDowngrade,
-    /// A number outside the table.
+    /// Any other value.
     Unknown,
 }
 
 impl FeatureUpdateKind {
-    /// The kind of Kafka's number.
+    /// Converts the number of the Kafka protocol.
     #[must_use]
     pub fn from_number(number: i8) -> Self {
         match number {

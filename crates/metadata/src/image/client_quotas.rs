@@ -6,7 +6,8 @@ use ottla_protocol::metadata::{ClientQuotaRecord, MetadataRecord, client_quota_r
 
 use crate::VersionedRecord;
 
-/// Who a quota is for: entity type (`user`, `client-id`, `ip`) to name, `None` for the default.
+/// The clients that a quota applies to: a map from entity type (`user`, `client-id`, `ip`) to name,
+/// with `None` for the default.
 pub type QuotaEntity = BTreeMap<String, Option<String>>;
 
 /// All quotas. An entity without values is not in it.

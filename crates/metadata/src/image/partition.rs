@@ -20,7 +20,7 @@ pub enum LeaderRecoveryState {
 }
 
 impl LeaderRecoveryState {
-    /// Kafka's number.
+    /// The number of the state in the Kafka protocol.
     #[must_use]
     pub fn number(self) -> i8 {
         match self {
@@ -29,7 +29,7 @@ impl LeaderRecoveryState {
         }
     }
 
-    /// The state of Kafka's number, if it is one.
+    /// Converts the number of the Kafka protocol; `None` if it is unknown.
     #[must_use]
     pub fn from_number(number: i8) -> Option<Self> {
         match number {

@@ -41,7 +41,7 @@ impl TopicPartitions {
         entries.map(|(index, partition)| (*index, &**partition))
     }
 
-    /// Those from `first` on, each with its index.
+    /// The partitions from `first` on, each with its index.
     pub fn iter_from(
         &self,
         first: PartitionIndex,

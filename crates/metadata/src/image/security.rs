@@ -22,9 +22,9 @@ pub struct AccessControlEntry {
     pub resource_name: String,
     /// 3 literal, 4 prefixed.
     pub pattern_type: i8,
-    /// Who, as `User:name`.
+    /// The principal, as `User:name`.
     pub principal: String,
-    /// From where, `*` for anywhere.
+    /// The client host, `*` for any.
     pub host: String,
     /// The operation.
     pub operation: i8,
@@ -182,11 +182,11 @@ impl ScramCredentials {
 /// A delegation token. Its secret is not stored, since it can be computed from the id and the cluster's key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DelegationToken {
-    /// Whose token it is, as `User:name`.
+    /// The owner of the token, as `User:name`.
     pub owner: String,
-    /// Who asked for it.
+    /// The principal that requested the token.
     pub requester: String,
-    /// Who may renew it.
+    /// The principals that may renew the token.
     pub renewers: Vec<String>,
     /// When it was issued, in milliseconds since the epoch.
     pub issue_timestamp: i64,

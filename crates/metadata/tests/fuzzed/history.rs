@@ -1,4 +1,4 @@
-//! What must hold whatever is asked of the controller.
+//! Invariants that must hold after any sequence of controller commands.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -155,7 +155,8 @@ pub(crate) fn check_unclean_restart(world: &World, broker: BrokerId) {
     }
 }
 
-/// Every broker is back: a partition needs an unclean election only if nobody is known to have all its records.
+/// Every broker is back: a partition needs an unclean election only if no replica is known to have
+/// all its records.
 pub(crate) fn check_available(world: &World) {
     for (topic, index, partition) in world.image().topics().partitions() {
         let is_known = !partition.isr.is_empty() || !partition.eligible_leader_replicas.is_empty();

@@ -1,4 +1,4 @@
-//! What the fuzz target of this crate runs.
+//! The body of this crate's fuzz target.
 
 mod history;
 #[path = "../support/mod.rs"]
