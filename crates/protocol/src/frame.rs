@@ -30,8 +30,8 @@ pub trait Response {
     /// If a field is set that `version` cannot express.
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError>;
 
-    /// Sets for how long the client is held back because of a quota. Has no effect on a response that
-    /// cannot say it.
+    /// Sets how long the client is throttled because of a quota. Does nothing for responses without
+    /// a throttle time.
     fn set_throttle_time_ms(&mut self, _milliseconds: i32) {}
 }
 
@@ -83,7 +83,7 @@ pub fn encode_response<R: Response>(
 /// [`FrameSplitter`](crate::FrameSplitter) returns it.
 ///
 /// Pass the returned reader to the `decode` of the message that the header's API key and version
-/// name. Both can be ones that [`ApiKey::versions`] does not have.
+/// name. Either may be unknown to [`ApiKey::versions`].
 ///
 /// # Errors
 /// If the header is incomplete or malformed.

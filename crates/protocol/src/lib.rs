@@ -128,9 +128,9 @@
 //! version of its request decodes it at version 0, and asks again at a version that both support, or at
 //! version 0 if the broker gave none, as those before Kafka 2.4 do.
 //!
-//! [`parse_request`] accepts every API and version, because a broker has to respond to some that it does not
-//! support: compare them with [`ApiKey::versions`] before you decode the body. To refuse a request with bytes
-//! behind its last field, call [`Reader::finish`] afterwards.
+//! [`parse_request`] accepts every API and version, because a broker has to respond to some that it
+//! does not support: compare them with [`ApiKey::versions`] before you decode the body. To refuse a
+//! request with bytes after its last field, call [`Reader::finish`] afterwards.
 //!
 //! A field that the version does not have is left out if the protocol allows that. Otherwise encoding
 //! fails with an [`EncodeError`] that names the field.

@@ -65,7 +65,7 @@ impl AnyHeader {
         }
     }
 
-    /// Who set the timestamps; `None` in format version 0, which has no timestamps.
+    /// The source of the timestamps; `None` in format version 0, which has no timestamps.
     #[must_use]
     pub const fn timestamp_type(&self) -> Option<TimestampType> {
         match self {

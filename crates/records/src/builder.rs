@@ -347,7 +347,7 @@ impl BatchBuilder {
         self
     }
 
-    /// Who sets the timestamps: the leader if [`log_append_time`](Self::log_append_time) was
+    /// The source of the timestamps: the leader if [`log_append_time`](Self::log_append_time) was
     /// called, else the producer.
     #[must_use]
     pub const fn timestamp_type(&self) -> TimestampType {

@@ -22,7 +22,7 @@ pub const MAGIC_OFFSET: usize = 16;
 /// Position of the first byte that the checksum covers.
 pub(crate) const CRC_COVERS_FROM: usize = 21;
 
-/// Who set the timestamps of the records in a batch.
+/// The source of the timestamps of the records in a batch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum TimestampType {
     /// The producer. Each record has its own timestamp.
@@ -184,7 +184,7 @@ impl BatchHeader {
         Compression::from_attributes(self.attributes)
     }
 
-    /// Who set the timestamps of the records.
+    /// The source of the timestamps of the records.
     #[must_use]
     pub const fn timestamp_type(&self) -> TimestampType {
         if self.attributes & LOG_APPEND_TIME_BIT == 0 {

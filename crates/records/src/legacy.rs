@@ -112,7 +112,7 @@ impl LegacyHeader {
         }
     }
 
-    /// Who set the timestamp; `None` in format version 0, which has no timestamps.
+    /// The source of the timestamp; `None` in format version 0, which has no timestamps.
     #[must_use]
     pub const fn timestamp_type(&self) -> Option<TimestampType> {
         if self.magic == 0 {

@@ -88,8 +88,9 @@ impl ErrorCode {
         self.0 == 0
     }
 
-    /// What a coordinator tells its client after an append to the coordinator's own partition has failed with
-    /// this code. Codes about that partition would mean nothing to the client.
+    /// The code that a coordinator returns to its client after an append to the coordinator's own
+    /// partition has failed with this code. Codes about that partition would mean nothing to the
+    /// client.
     #[must_use]
     pub const fn to_coordinator_error(self) -> Self {
         match self {

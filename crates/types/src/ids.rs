@@ -79,7 +79,7 @@ impl Offset {
 }
 
 /// Identifies a request that a state machine answers later. The machine returns the token with its
-/// answer; whoever passed the request in knows which connection the token stands for.
+/// answer; the caller knows which connection the token stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestToken(pub u64);
 

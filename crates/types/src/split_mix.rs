@@ -2,8 +2,8 @@
 
 /// The SplitMix64 generator, for jitter, for ids that only have to be unique, and for tests.
 ///
-/// Not for secrets: whoever sees one number can compute all that follow. The state has 64 bits, so
-/// an id made from two numbers has no more than 64 bits of entropy either.
+/// Not for secrets: one number is enough to compute all that follow. The state has 64 bits, so an
+/// id made from two numbers has no more than 64 bits of entropy either.
 ///
 /// ```
 /// use ottla_types::SplitMix64;

@@ -48,7 +48,7 @@ impl Sub<Duration> for Mono {
 
 /// Wall-clock time in milliseconds since the Unix epoch, the form of all of Kafka's timestamps.
 ///
-/// Record timestamps and retention use it. It jumps when somebody sets the clock.
+/// Record timestamps and retention use it. It jumps when the system clock is set.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WallMs(pub i64);
 
@@ -75,7 +75,7 @@ pub struct Now {
 
 impl From<SystemTime> for Now {
     /// Takes both times from the wall clock. For programs without a monotonic clock at hand; their
-    /// timeouts end early or late when somebody sets the clock.
+    /// timeouts end early or late when the system clock is set.
     fn from(time: SystemTime) -> Self {
         let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
         Self {

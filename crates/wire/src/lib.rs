@@ -21,7 +21,7 @@
 //! The messages that are made of these types are in `ottla-protocol`: this crate knows no API, no
 //! version and no schema.
 //!
-//! Whatever the bytes are, reading them never panics. The guarantees:
+//! Reading never panics, on any input. The guarantees:
 //!
 //! - W1: a [`Reader`] never returns bytes outside the slice that it was given.
 //! - W2: the values that a [`Reader`] decodes never take more memory than its budget.

@@ -36,7 +36,7 @@ impl Form {
     }
 }
 
-/// Which sections of tagged fields are accepted.
+/// The rules for accepting a section of tagged fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TagRules {
     /// Tags must ascend, and at most [`MAX_UNKNOWN_TAGS`](crate::MAX_UNKNOWN_TAGS) may be unknown.
@@ -109,7 +109,7 @@ impl<'a> Reader<'a> {
         self.rest
     }
 
-    /// Which sections of tagged fields this reader accepts.
+    /// The rules by which this reader accepts sections of tagged fields.
     #[inline]
     #[must_use]
     pub fn tag_rules(&self) -> TagRules {
@@ -255,8 +255,8 @@ fixed_width! {
 
 /// Other primitive types.
 ///
-/// Each method fails with [`DecodeErrorKind::Truncated`] at the end of the bytes. Those that read a
-/// varint also fail with [`DecodeErrorKind::VarintTooLong`], those that read a length with
+/// Each method fails with [`DecodeErrorKind::Truncated`] at the end of the bytes. Methods that read
+/// a varint also fail with [`DecodeErrorKind::VarintTooLong`], those that read a length with
 /// [`DecodeErrorKind::InvalidLength`], and those that read a value that is not nullable with
 /// [`DecodeErrorKind::UnexpectedNull`].
 #[allow(clippy::missing_errors_doc, reason = "said once for the block")]

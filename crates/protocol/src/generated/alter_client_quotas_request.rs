@@ -156,7 +156,7 @@ impl<'a> EntryData<'a> {
 /// A struct within [`AlterClientQuotasRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct EntityData<'a> {
-    /// What the quota applies to: `user`, `client-id` or `ip`.
+    /// The entity type of the quota: `user`, `client-id` or `ip`.
     pub entity_type: Cow<'a, str>,
     pub entity_name: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.

@@ -14,7 +14,7 @@ pub struct BrokerHeartbeatResponse<'a> {
     pub is_caught_up: bool,
     /// Whether the broker is fenced; a fenced broker leads no partition.
     pub is_fenced: bool,
-    /// Whether the broker may shut down, since it leads no partition any more.
+    /// Whether the broker may shut down, since it no longer leads a partition.
     pub should_shut_down: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

@@ -3,7 +3,7 @@
 #[allow(unused_imports, reason = "one list for all messages")]
 use super::super::prelude::*;
 
-/// What changed of a broker's registration: fencing, shutdown, directories.
+/// A change to a broker's registration: fencing, shutdown, directories.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BrokerRegistrationChangeRecord<'a> {
     pub broker_id: i32,

@@ -3,7 +3,7 @@
 #[allow(unused_imports, reason = "one list for all messages")]
 use super::super::prelude::*;
 
-/// What a member of a classic consumer group is assigned.
+/// The assignment of a member of a classic consumer group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerProtocolAssignment<'a> {
     pub assigned_partitions: Vec<TopicPartition<'a>>,

@@ -3,7 +3,7 @@
 #[allow(unused_imports, reason = "one list for all messages")]
 use super::super::prelude::*;
 
-/// What a member of a classic consumer group subscribes to and owns.
+/// The subscribed topics and owned partitions of a member of a classic consumer group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerProtocolSubscription<'a> {
     pub topics: Vec<Cow<'a, str>>,

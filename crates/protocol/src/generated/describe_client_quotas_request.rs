@@ -89,7 +89,7 @@ impl Request for DescribeClientQuotasRequest<'_> {
 /// A struct within [`DescribeClientQuotasRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ComponentData<'a> {
-    /// What the quota applies to: `user`, `client-id` or `ip`.
+    /// The entity type of the quota: `user`, `client-id` or `ip`.
     pub entity_type: Cow<'a, str>,
     pub match_type: i8,
     pub match_: Option<Cow<'a, str>>,

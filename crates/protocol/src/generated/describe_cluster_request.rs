@@ -7,7 +7,7 @@ use super::super::prelude::*;
 #[derive(Clone, Debug, PartialEq)]
 pub struct DescribeClusterRequest<'a> {
     pub include_cluster_authorized_operations: bool,
-    /// Which endpoints are meant: 1 those of the brokers, 2 those of the controllers.
+    /// The type of the endpoints: 1 brokers, 2 controllers.
     pub endpoint_type: i8,
     /// Whether to include brokers that are registered but fenced.
     pub include_fenced_brokers: bool,

@@ -12,7 +12,7 @@ pub struct DescribeClusterResponse<'a> {
     pub error_code: ErrorCode,
     /// Explanation of the error for people.
     pub error_message: Option<Cow<'a, str>>,
-    /// Which endpoints are meant: 1 those of the brokers, 2 those of the controllers.
+    /// The type of the endpoints: 1 brokers, 2 controllers.
     pub endpoint_type: i8,
     pub cluster_id: Cow<'a, str>,
     pub controller_id: i32,

@@ -102,7 +102,7 @@ pub struct DescribedGroup<'a> {
     pub error_message: Option<Cow<'a, str>>,
     pub group_id: Cow<'a, str>,
     pub group_state: Cow<'a, str>,
-    /// What the group is used for: `consumer`, `connect`, or a name of the application's own.
+    /// The protocol type of the group: `consumer`, `connect`, or a name of the application's own.
     pub protocol_type: Cow<'a, str>,
     pub protocol_data: Cow<'a, str>,
     pub members: Vec<DescribedGroupMember<'a>>,

@@ -6,7 +6,7 @@ use super::super::prelude::*;
 /// Value of a coordinator's record: a classic group with its members and assignment.
 #[derive(Clone, Debug, PartialEq)]
 pub struct GroupMetadataValue<'a> {
-    /// What the group is used for: `consumer`, `connect`, or a name of the application's own.
+    /// The protocol type of the group: `consumer`, `connect`, or a name of the application's own.
     pub protocol_type: Cow<'a, str>,
     pub generation: i32,
     pub protocol: Option<Cow<'a, str>>,

@@ -14,7 +14,7 @@ pub struct JoinGroupRequest<'a> {
     pub member_id: Cow<'a, str>,
     /// `group.instance.id` of a static member; null for a dynamic one.
     pub group_instance_id: Option<Cow<'a, str>>,
-    /// What the group is used for: `consumer`, `connect`, or a name of the application's own.
+    /// The protocol type of the group: `consumer`, `connect`, or a name of the application's own.
     pub protocol_type: Cow<'a, str>,
     pub protocols: Vec<JoinGroupRequestProtocol<'a>>,
     pub reason: Option<Cow<'a, str>>,

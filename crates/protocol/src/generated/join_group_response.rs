@@ -11,7 +11,7 @@ pub struct JoinGroupResponse<'a> {
     /// 0 for success.
     pub error_code: ErrorCode,
     pub generation_id: i32,
-    /// What the group is used for: `consumer`, `connect`, or a name of the application's own.
+    /// The protocol type of the group: `consumer`, `connect`, or a name of the application's own.
     pub protocol_type: Option<Cow<'a, str>>,
     pub protocol_name: Option<Cow<'a, str>>,
     pub leader: Cow<'a, str>,

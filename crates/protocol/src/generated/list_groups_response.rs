@@ -103,7 +103,7 @@ impl Response for ListGroupsResponse<'_> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct ListedGroup<'a> {
     pub group_id: Cow<'a, str>,
-    /// What the group is used for: `consumer`, `connect`, or a name of the application's own.
+    /// The protocol type of the group: `consumer`, `connect`, or a name of the application's own.
     pub protocol_type: Cow<'a, str>,
     pub group_state: Cow<'a, str>,
     pub group_type: Cow<'a, str>,

@@ -3,7 +3,7 @@
 #[allow(unused_imports, reason = "one list for all messages")]
 use super::super::prelude::*;
 
-/// What changed of a partition; only the changed fields are set.
+/// A change to a partition; only the changed fields are set.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionChangeRecord<'a> {
     pub partition_id: i32,

@@ -8,7 +8,7 @@ use super::super::prelude::*;
 pub struct ProduceRequest<'a> {
     /// Null if the records belong to no transaction.
     pub transactional_id: Option<Cow<'a, str>>,
-    /// Who must have the records before the broker responds: 1 the leader, -1 all in-sync replicas; with 0 there is no response.
+    /// The replicas that must have the records before the broker responds: 1 the leader, -1 all in-sync replicas; with 0 there is no response.
     pub acks: i16,
     /// How long the broker may wait before it responds.
     pub timeout_ms: i32,

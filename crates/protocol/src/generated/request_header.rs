@@ -3,7 +3,7 @@
 #[allow(unused_imports, reason = "one list for all messages")]
 use super::super::prelude::*;
 
-/// What precedes the body of every request.
+/// The header that precedes the body of every request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RequestHeader<'a> {
     /// Number of the API, as in `ApiKey`.

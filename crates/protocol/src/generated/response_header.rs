@@ -3,7 +3,7 @@
 #[allow(unused_imports, reason = "one list for all messages")]
 use super::super::prelude::*;
 
-/// What precedes the body of every response.
+/// The header that precedes the body of every response.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ResponseHeader<'a> {
     /// The number that the client chose for the request.

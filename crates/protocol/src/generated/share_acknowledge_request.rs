@@ -243,7 +243,7 @@ impl<'a> AcknowledgePartition<'a> {
 pub struct AcknowledgementBatch<'a> {
     pub first_offset: i64,
     pub last_offset: i64,
-    /// What becomes of the records: 0 gap, 1 accept, 2 release, 3 reject, 4 renew. One entry for the whole batch, or one for each offset.
+    /// The acknowledgement of the records: 0 gap, 1 accept, 2 release, 3 reject, 4 renew. One entry for the whole batch, or one for each offset.
     pub acknowledge_types: Vec<i8>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,

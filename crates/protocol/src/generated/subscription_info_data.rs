@@ -3,7 +3,7 @@
 #[allow(unused_imports, reason = "one list for all messages")]
 use super::super::prelude::*;
 
-/// What a member of a classic Kafka Streams group tells its assignor.
+/// The data that a member of a classic Kafka Streams group sends to its assignor.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SubscriptionInfoData<'a> {
     pub version: i32,

@@ -11,7 +11,7 @@ pub struct SyncGroupRequest<'a> {
     pub member_id: Cow<'a, str>,
     /// `group.instance.id` of a static member; null for a dynamic one.
     pub group_instance_id: Option<Cow<'a, str>>,
-    /// What the group is used for: `consumer`, `connect`, or a name of the application's own.
+    /// The protocol type of the group: `consumer`, `connect`, or a name of the application's own.
     pub protocol_type: Option<Cow<'a, str>>,
     pub protocol_name: Option<Cow<'a, str>>,
     pub assignments: Vec<SyncGroupRequestAssignment<'a>>,

@@ -10,7 +10,7 @@ pub struct SyncGroupResponse<'a> {
     pub throttle_time_ms: i32,
     /// 0 for success.
     pub error_code: ErrorCode,
-    /// What the group is used for: `consumer`, `connect`, or a name of the application's own.
+    /// The protocol type of the group: `consumer`, `connect`, or a name of the application's own.
     pub protocol_type: Option<Cow<'a, str>>,
     pub protocol_name: Option<Cow<'a, str>>,
     pub assignment: Cow<'a, [u8]>,

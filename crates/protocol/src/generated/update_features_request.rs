@@ -104,7 +104,7 @@ pub struct FeatureUpdateKey<'a> {
     /// The new level of the feature; 0 removes it.
     pub max_version_level: i16,
     pub allow_downgrade: bool,
-    /// Which changes are allowed: 1 upgrades, 2 safe downgrades, 3 unsafe downgrades.
+    /// The allowed changes: 1 upgrades, 2 safe downgrades, 3 unsafe downgrades.
     pub upgrade_type: i8,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
