@@ -41,7 +41,7 @@ pub(crate) enum Parsed {
     Wrong(String),
 }
 
-/// The option by which a `-daemon` tells the process that it starts.
+/// The option that `-daemon` passes to the process that it starts.
 pub(crate) const DETACHED: &str = "-detached";
 
 pub(crate) fn parse(arguments: Vec<OsString>) -> Parsed {

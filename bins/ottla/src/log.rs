@@ -1,7 +1,7 @@
 //! The server's log: lines on standard error in Apache Kafka's form, `[time] LEVEL message (logger)`.
 //!
-//! Responsible for the form of the lines, for writing them, and for the bound on their number. Which loggers
-//! write which levels is kept by the node, where clients can change it ([`Loggers`]).
+//! Responsible for the form of the lines, for writing them, and for the bound on their number. The
+//! node keeps the level of each logger, which clients can change ([`Loggers`]).
 
 mod levels;
 mod limits;
@@ -173,7 +173,7 @@ impl Visit for Text {
             "message" => write!(self.0, "{value:?}"),
             name => write!(self.0, " {name}={value:?}"),
         };
-        // A string takes everything.
+        // Writing to a string cannot fail.
         written.unwrap_or_default();
     }
 }

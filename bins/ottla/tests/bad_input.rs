@@ -116,7 +116,7 @@ fn idle_and_half_open_connections_cost_little_and_block_nobody() {
     last.call(0, &ApiVersionsRequest::default());
     let each = server.memory().saturating_sub(before) / u64::try_from(idle.len()).unwrap();
     assert!(each < 40 << 10, "{each} bytes for each connection");
-    // Those that sent nothing, or half a length, can still go on.
+    // Connections that sent nothing, or half a length, still work.
     for connection in idle.iter_mut().take(IDLE) {
         connection.call(0, &ApiVersionsRequest::default());
     }
@@ -132,8 +132,8 @@ fn idle_and_half_open_connections_cost_little_and_block_nobody() {
     server.stop();
 }
 
-/// What is expected of each input: Apache's answer, a close where this broker does not serve the API,
-/// or a difference that is documented.
+/// The expected outcome of each input: Apache's answer, a close where this broker does not serve
+/// the API, or a difference that is documented.
 fn expected(served: &BTreeMap<String, i64>) -> BTreeMap<&'static str, String> {
     let mut expected: BTreeMap<&str, String> = columns(APACHE)
         .map(|(name, outcome)| (name, outcome.to_owned()))

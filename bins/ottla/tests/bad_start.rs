@@ -1,5 +1,5 @@
-//! What a server cannot start with: it says why in one line, ends with exit code 1 and leaves what it
-//! found as it was.
+//! Inputs that keep a server from starting: it says why in one line, exits with code 1 and changes
+//! no files.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod server;
@@ -17,8 +17,8 @@ fn used_directory() -> TempDir {
     Server::start_new().stop()
 }
 
-/// Starts a server in `directory` and checks that it says `reason` in its only error line, and that no
-/// file but `.lock` is made, changed or removed.
+/// Starts a server in `directory` and checks that it says `reason` in its only error line, and that
+/// no file but `.lock` is created, changed or removed.
 fn check_refused(directory: &Path, listener: &str, reason: &str) {
     let before = contents(directory);
     let output = server::fail_to_start(directory, listener);

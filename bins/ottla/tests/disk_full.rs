@@ -1,8 +1,8 @@
 //! A server whose disk is full: it refuses writes, lets read, goes on when there is space, and starts at
 //! zero free bytes. Apache Kafka ends in each of these.
 //!
-//! The disk is a small tmpfs in a mount namespace of its own. Where that cannot be made, the tests say
-//! that they were skipped.
+//! The disk is a small tmpfs in a mount namespace of its own. Where that cannot be created, the
+//! tests say that they were skipped.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::{
@@ -346,8 +346,8 @@ impl Client {
         panic!("a full disk takes everything");
     }
 
-    /// Makes room for a little and fills the disk again, until that was between two checkpoints: one
-    /// that would say the same as the last is not written.
+    /// Frees a little space and fills the disk again, until that happens between two checkpoints: a
+    /// checkpoint equal to the previous one is not written.
     fn produce_until_checkpoints_fail(&mut self, disk: &Disk, server: &Server) -> i64 {
         let mut taken = 0;
         for _ in 0..100 {
@@ -450,7 +450,7 @@ fn a_journal_that_has_no_room_is_missed_in_one_line() {
     let mut server = Server::start(&disk);
     let mut client = Client::of(&server);
     client.create_topic(TOPIC);
-    // The node tries to make the journal with every 64th sync.
+    // The node tries to create the journal with every 64th sync.
     for _ in 0..200 {
         assert_eq!(client.produce(), OK);
     }

@@ -36,7 +36,7 @@ impl Server {
         Self(process)
     }
 
-    /// What it says until a line holds `text`, that line included.
+    /// Reads the server's stderr up to and including the first line that contains `text`.
     fn said_until(&mut self, text: &str) -> Vec<String> {
         let mut said = Vec::new();
         // Not more than the lines, so that the next call goes on behind them.

@@ -48,7 +48,7 @@ fn of_option(error: &ParseError) -> Exception {
 
 /// Prints an exception as Java does when nothing catches it, and returns the exit code.
 fn uncaught(io: &Io, exception: &Exception) -> i32 {
-    // A reader that is gone has no use for the rest.
+    // If the reader of the output has gone, the rest is not needed.
     drop(io.out.flush());
     io.err
         .line(format_args!("Exception in thread \"main\" {exception}"));
@@ -80,7 +80,7 @@ fn dump_all(parsed: &Parsed, io: &Io) -> Result<(), Exception> {
 /// Writes a line that may stay in a buffer.
 fn print(out: &Sink, line: std::fmt::Arguments<'_>) {
     let line = format!("{line}\n");
-    // A reader that is gone has no use for the rest.
+    // If the reader of the output has gone, the rest is not needed.
     drop(out.bytes(line.as_bytes()));
 }
 

@@ -1,7 +1,8 @@
 //! Kafka's command-line tools, with the options, output and exit codes of Apache Kafka 4.3.1.
 //!
-//! Each tool is a function of its arguments and an [`Io`]; it returns the exit code. Nothing here ends
-//! the process or touches its streams, so tools can be tested, and a binary can hold them all.
+//! Each tool is a function of its arguments and an [`Io`]; it returns the exit code. Nothing here
+//! ends the process or touches its streams, so tools can be tested, and one binary can contain them
+//! all.
 //!
 //! ```
 //! use ottla_cli::{Io, tool_for};

@@ -136,7 +136,7 @@ pub(crate) fn invalid(key: &str, value: &str, why: &str) -> Exception {
     ))
 }
 
-/// Why a client cannot be made.
+/// Why a client cannot be created.
 #[derive(Debug)]
 pub(crate) enum Unusable {
     /// A setting that is refused.

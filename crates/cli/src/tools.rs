@@ -14,7 +14,7 @@ pub const KAFKA_VERSION: &str = "4.3.1";
 pub struct Tool {
     /// Its name as a sub-command.
     pub name: &'static str,
-    /// What it does, in a few words.
+    /// A short description of the tool.
     pub about: &'static str,
     /// Runs it with the arguments after its name; the result is the exit code.
     pub run: fn(Vec<OsString>, Io) -> i32,

@@ -1,4 +1,4 @@
-//! `dump-log` on files that are made here.
+//! `dump-log` on files that the tests create.
 
 use std::{error::Error, fs};
 

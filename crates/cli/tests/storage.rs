@@ -1,4 +1,4 @@
-//! `storage` on directories that are made here.
+//! `storage` on directories that the tests create.
 
 use std::{error::Error, fs, path::Path};
 

@@ -26,7 +26,7 @@ pub use topics::{
 
 /// Describes and changes a cluster. Clones share their connections.
 ///
-/// Each call is sent to a broker that answers, and repeated after errors that may pass, until
+/// Each call is sent to a broker that answers, and repeated after transient errors, until
 /// [`ClientConfig::api_timeout`] has passed.
 #[derive(Clone, Debug)]
 pub struct Admin {

@@ -1,4 +1,4 @@
-//! The brokers of one cluster: connections to them, made as they are needed, and their metadata.
+//! The brokers of one cluster: connections to them, opened on demand, and their metadata.
 
 mod connections;
 
@@ -54,7 +54,7 @@ impl Cluster {
         }
     }
 
-    /// The configuration that the handle was made with.
+    /// The configuration that the handle was created with.
     #[must_use]
     pub const fn config(&self) -> &ClientConfig {
         &self.config

@@ -90,8 +90,7 @@ pub struct ClientConfig {
     /// `request.timeout.ms`: how long the client waits for a connection, and for each response.
     /// Default: 30 s.
     pub request_timeout: Duration,
-    /// `default.api.timeout.ms`: how long a call is repeated after errors that may pass. Default:
-    /// 60 s.
+    /// `default.api.timeout.ms`: how long a call is repeated after transient errors. Default: 60 s.
     pub api_timeout: Duration,
     /// `retry.backoff.ms`: pause before a request is repeated. Default: 100 ms.
     pub retry_backoff: Duration,

@@ -69,14 +69,14 @@ pub struct ConsumerConfig {
     /// `auto.commit.interval.ms`: how often positions are committed; `None` means
     /// `enable.auto.commit=false`. Default: 5 s.
     pub auto_commit: Option<Duration>,
-    /// `session.timeout.ms`: the group removes the member if it hears nothing for so long. Default:
-    /// 45 s.
+    /// `session.timeout.ms`: the group removes the member if it gets no heartbeat for this long.
+    /// Default: 45 s.
     pub session_timeout: Duration,
     /// `heartbeat.interval.ms`: how often the member reports to its group. Default: 3 s.
     pub heartbeat_interval: Duration,
     /// `max.poll.interval.ms`: how long members may take to rejoin their group. Default: 5 minutes.
     pub max_poll_interval: Duration,
-    /// `fetch.min.bytes`: brokers wait for so many bytes before they respond. Default: 1.
+    /// `fetch.min.bytes`: brokers wait for this many bytes before they respond. Default: 1.
     pub fetch_min_bytes: i32,
     /// `fetch.max.bytes`: size of a response, unless its first batch is larger. Default: 50 MiB.
     pub fetch_max_bytes: i32,
@@ -236,15 +236,15 @@ impl Consumer {
         }
     }
 
-    /// Goes on reading `partition` at `offset`. Has no effect on partitions that the consumer does
-    /// not read.
+    /// Continues reading `partition` at `offset`. Has no effect on partitions that the consumer
+    /// does not read.
     pub fn seek(&mut self, partition: &TopicPartition, offset: i64) {
         if let Some(position) = self.positions.get_mut(partition) {
             *position = Position::At(Place::at(offset));
         }
     }
 
-    /// Goes on reading `partition` at the offset that `spec` stands for. Has no effect on
+    /// Continues reading `partition` at the offset that `spec` stands for. Has no effect on
     /// partitions that the consumer does not read.
     pub fn seek_to(&mut self, partition: &TopicPartition, spec: OffsetSpec) {
         if let Some(position) = self.positions.get_mut(partition) {
@@ -256,7 +256,7 @@ impl Consumer {
     /// The positions of the partitions move past the returned records.
     ///
     /// # Errors
-    /// Errors that may pass are not returned: the consumer tries again. The others are:
+    /// Transient errors are not returned: the consumer tries again. The others are:
     /// - [`ClientError::Api`] if a broker or the group refuses the consumer, for example because it
     ///   may not read a topic.
     /// - [`ClientError::NoOffset`] if a partition has no committed offset, with
@@ -546,8 +546,8 @@ impl Consumer {
         Ok(())
     }
 
-    /// After an error that may pass, waits for a moment and has the metadata requested again.
-    /// Returns the other errors.
+    /// After a transient error, waits for a moment and schedules a metadata refresh. Returns the
+    /// other errors.
     async fn pause(&mut self, error: ClientError, deadline: Instant) -> Result<(), ClientError> {
         if !error.is_transient() {
             return Err(error);

@@ -46,7 +46,7 @@
 //! # Groups
 //!
 //! Consumers with the same `group_id` share the partitions of the topics that they subscribe to,
-//! and go on from the offsets that the group has committed:
+//! and continue from the offsets that the group has committed:
 //!
 //! ```no_run
 //! # use std::time::Duration;

@@ -22,7 +22,7 @@ pub use partitioner::partition_for_key;
 use crate::{ClientConfig, ClientError, Cluster, clock, cluster::Topics};
 use ottla_types::ErrorCode;
 
-/// Which brokers must have a record before it counts as written.
+/// The brokers that must have a record before it counts as written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Acks {
     /// None. The broker does not respond, so lost records go unnoticed, and offsets are unknown.
@@ -76,7 +76,7 @@ pub struct ProducerConfig {
     /// `compression.<type>.level`: the compression level, in the numbers of the codec. Default:
     /// `None`, which is the codec's default.
     pub compression_level: Option<i32>,
-    /// `batch.size`: a batch of so many bytes is sent at once. Default: 16 KiB.
+    /// `batch.size`: a batch of this many bytes is sent at once. Default: 16 KiB.
     pub batch_size: usize,
     /// `linger.ms`: how long a smaller batch waits for more records. Default: 5 ms.
     pub linger: Duration,
@@ -89,7 +89,7 @@ pub struct ProducerConfig {
     /// `max.in.flight.requests.per.connection`: how many requests a broker may have that it has not
     /// responded to. Default: 5.
     pub max_in_flight: usize,
-    /// `retries`: how often a batch is sent again after errors that may pass. Default: no limit.
+    /// `retries`: how often a batch is sent again after transient errors. Default: no limit.
     pub retries: u32,
     /// `delivery.timeout.ms`: how long the producer tries to write a record. Default: 2 minutes.
     pub delivery_timeout: Duration,

@@ -25,7 +25,7 @@ pub(crate) const SILENCE: Duration = Duration::from_millis(300);
 /// One connection.
 pub(crate) struct Connection(TcpStream);
 
-/// What a connection gave.
+/// The result of reading from a connection.
 pub(crate) enum Received {
     Frame(Vec<u8>),
     Closed,
@@ -91,7 +91,7 @@ impl Connection {
     }
 }
 
-/// What a server made of one input.
+/// The reaction of a server to one input.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Outcome {
     /// The connection was closed without an answer.

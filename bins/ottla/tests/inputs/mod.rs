@@ -1,4 +1,4 @@
-//! Inputs no broker should get, and what a server makes of each.
+//! Invalid inputs, and the reaction of a server to each.
 //!
 //! The tests compare a live broker with `apache-4.3.1.txt`, which the example `bad-input` wrote while
 //! it talked to Apache Kafka. Every input goes out on a connection of its own.
@@ -38,7 +38,7 @@ pub(crate) struct Line {
     patience: Duration,
 }
 
-/// What goes out on one connection.
+/// The bytes that are sent on one connection.
 struct Input {
     version: i16,
     bytes: Vec<u8>,
@@ -89,7 +89,7 @@ pub(crate) fn lines(server: &str) -> Vec<Line> {
     lines
 }
 
-/// Makes the topics that the inputs speak of, and waits until there is a coordinator of groups.
+/// Creates the topics that the inputs name, and waits until there is a coordinator of groups.
 pub(crate) fn prepare(server: &str) {
     make_topics(server);
     let mut connection = Connection::open(server);

@@ -352,7 +352,7 @@ fn seal(mut bytes: Vec<u8>) -> Vec<u8> {
     bytes
 }
 
-/// A record whose value is so many zeros.
+/// A record whose value is this many zeros.
 fn one_large_record(zeros: usize) -> Vec<u8> {
     let value = varint(zeros);
     let fields = 4 + value.len() + zeros + 1;

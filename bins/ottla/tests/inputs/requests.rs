@@ -439,7 +439,7 @@ fn groups() -> Vec<Line> {
         ..FindCoordinatorRequest::default()
     };
     vec![
-        // The first answer makes the offsets topic, which is no part of what is tried.
+        // The first request creates the offsets topic, which is not part of the test.
         line("find coordinator: unknown kind", 4, &find("bad-input", 7)),
         line("join: no group", 9, &join("", 10_000)),
         line("join: session of 0 ms", 9, &join("bad-input", 0)),

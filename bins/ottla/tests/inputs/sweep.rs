@@ -1,5 +1,5 @@
-//! What is wrong with a request whatever its API: versions nobody knows, bodies cut short, too long,
-//! or of any bytes.
+//! Malformed requests for every API: unknown versions, and bodies that are cut short, too long, or
+//! arbitrary bytes.
 
 use ottla_protocol::{ApiKey, messages::*};
 use ottla_wire::Writer;
@@ -24,7 +24,7 @@ pub(crate) fn lines() -> Vec<Line> {
 
 type Bodies = fn(ApiKey, i16, &[u8]) -> Vec<Vec<u8>>;
 
-/// Name of a damage, and the bodies it makes of a whole one.
+/// The name of each kind of damage, and the damaged bodies that it derives from a valid one.
 const KINDS: &[(&str, Bodies)] = &[
     ("cut short", cut_short),
     ("bytes left over", left_over),

@@ -78,7 +78,7 @@ fn read_described(path: &str) -> Result<BTreeMap<String, DescribedTopic>, Failur
     Ok(described)
 }
 
-/// What will be written, after all checks.
+/// The data to write once all checks have passed.
 struct Plan {
     directories: Directories,
     identity: Identity,

@@ -294,7 +294,7 @@ impl Plan<'_> {
         Ok(0)
     }
 
-    /// Checks all directories. Those that are formatted must belong to this cluster and node.
+    /// Checks all directories. Formatted directories must belong to this cluster and node.
     fn survey(&self, io: &Io) -> Result<Survey, Failure> {
         let (mut empty, mut broken) = (Vec::new(), Vec::new());
         let mut formatted: BTreeMap<String, MetaProperties> = BTreeMap::new();

@@ -117,7 +117,7 @@ fn printing_order(mut names: Vec<String>) -> Vec<String> {
     names
 }
 
-/// Which topics and partitions are printed.
+/// The filters that select the topics and partitions to print.
 struct Filters {
     overrides: bool,
     under_replicated: bool,

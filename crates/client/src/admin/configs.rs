@@ -55,16 +55,15 @@ pub struct ConfigEntry {
     pub read_only: bool,
     /// Whether the value is a secret, which brokers do not reveal.
     pub is_sensitive: bool,
-    /// The places where the value can be set and was, the most specific first: key, value and
-    /// source of each.
+    /// All sources of the value, highest precedence first, each as key, value and source.
     pub synonyms: Vec<(String, Option<String>, i8)>,
 }
 
 impl ConfigEntry {
-    /// The [`source`](Self::source) of values that nobody has set.
+    /// The [`source`](Self::source) of values that were not set anywhere.
     pub const DEFAULT_SOURCE: i8 = 5;
 
-    /// Whether the value is Kafka's default, because nobody has set another.
+    /// Whether the value is Kafka's default, because no other was set.
     #[must_use]
     pub const fn is_default(&self) -> bool {
         self.source == Self::DEFAULT_SOURCE

@@ -63,7 +63,7 @@ impl Connections {
         tokio::spawn(async move {
             tokio::select! {
                 result = connect => drop(outcome.send_replace(Some(result.map(Arc::new)))),
-                // The cluster handle was dropped: nobody wants the connection any more.
+                // The cluster handle was dropped: the connection is no longer needed.
                 () = outcome.closed() => {}
             }
         });

@@ -78,7 +78,7 @@ fn empty(members: &[Member]) -> Assignment {
 }
 
 /// The present owner of each partition. If two members claim a partition, the one with the later
-/// generation owns it; if their generations are equal, nobody does.
+/// generation owns it; if their generations are equal, neither does.
 fn owners(
     members: &[Member],
     topics: &BTreeMap<Arc<str>, usize>,

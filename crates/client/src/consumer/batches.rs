@@ -18,7 +18,8 @@ use crate::ClientError;
 pub struct ConsumedRecord<'a> {
     /// The record.
     pub record: RecordView<'a>,
-    /// Who set the timestamp; `None` for records in the oldest format, which has no timestamps.
+    /// The source of the timestamp; `None` for records in the oldest format, which has no
+    /// timestamps.
     pub timestamp_type: Option<TimestampType>,
     /// Epoch of the leader that appended the record to its log, if the format has it.
     pub leader_epoch: Option<LeaderEpoch>,

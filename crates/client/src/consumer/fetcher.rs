@@ -235,7 +235,7 @@ impl Fetcher {
     ) -> Result<Option<PartitionBatches>, ClientError> {
         if !data.error_code.is_none() {
             if self.followers.remove(partition).is_some() {
-                // The leader may know better.
+                // The leader may not have this error.
                 self.back_off();
                 return Ok(None);
             }
@@ -276,8 +276,8 @@ impl Fetcher {
         Ok(Some(batches))
     }
 
-    /// The new position of a partition after an error code, if it changes. Fails if the error
-    /// cannot pass.
+    /// The new position of a partition after an error code, if it changes. Fails if the error is
+    /// permanent.
     fn after_error(
         &mut self,
         partition: &TopicPartition,

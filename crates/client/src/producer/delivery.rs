@@ -30,7 +30,7 @@ impl Delivery {
     /// # Errors
     /// - [`ClientError::Api`] if the broker refuses the record.
     /// - [`ClientError::Timeout`] if the record could not be written within `delivery.timeout.ms`.
-    /// - Any other error that cannot pass, or the last one after `retries` attempts.
+    /// - Any other permanent error, or the last one after `retries` attempts.
     pub async fn wait(self) -> Result<RecordMetadata, ClientError> {
         loop {
             let done = self.outcome.done.notified();

@@ -169,7 +169,8 @@ fn dispatch(shared: &Arc<Shared>, leader: i32, batches: Vec<Drained>) {
         match shared.cluster.connect(leader).await {
             Ok(connection) => send(&shared, leader, connection, batches),
             Err(error) => {
-                // What was never sent has not used up an attempt: another broker may be about to lead.
+                // Unsent batches do not use up a retry: another broker may be about to become the
+                // leader.
                 let unsent = batches.into_iter().map(|mut drained| {
                     drained.batch.attempts = drained.batch.attempts.saturating_sub(1);
                     drained
@@ -343,7 +344,7 @@ fn refusal(partition: &PartitionProduceResponse<'_>, code: ErrorCode) -> ClientE
     ClientError::api_with(code, first.or(partition.error_message.as_deref()))
 }
 
-/// Splits a batch that is too large, puts it back if the error may pass, or else fails it.
+/// Splits a batch that is too large, puts it back if the error is transient, or else fails it.
 fn failed(shared: &Shared, drained: Drained, error: &ClientError, correlation: i32) {
     let Drained {
         topic,

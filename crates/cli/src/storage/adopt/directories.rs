@@ -37,7 +37,7 @@ pub(super) struct Directories {
     pub(super) metadata_path: PathBuf,
 }
 
-/// What is in the log directories.
+/// The content of the log directories.
 #[derive(Debug, Default)]
 pub(super) struct Found {
     pub(super) partitions: Vec<FoundPartition>,

@@ -1,6 +1,7 @@
 //! The producer ids of transactional ids.
 //!
-//! A transactional producer keeps its id for weeks without writing, so that no log of a topic may know it.
+//! A transactional producer keeps its id for weeks without writing, so the id may be missing from
+//! the logs of all topics.
 
 use std::{io, path::Path};
 

@@ -54,7 +54,7 @@ pub(super) struct Joined {
     pub(super) revoked: bool,
 }
 
-/// Joins the group, repeatedly until it succeeds or an error cannot pass.
+/// Joins the group, repeatedly until it succeeds or an error is permanent.
 pub(super) async fn run(mut plan: Plan) -> Result<Joined, ClientError> {
     let group = plan.config.group_id.clone().unwrap_or_default();
     let backoff = plan.cluster.config().retry_backoff;
