@@ -15,7 +15,7 @@ use std::{
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use tempfile::TempDir;
 
-use crate::{BenchError, client::Client, clock, error::While};
+use crate::{BenchError, args::Args, client::Client, clock, error::While};
 
 /// A server that can be started.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,7 +38,7 @@ pub enum Contestant {
         /// Other settings, as `key=value`.
         settings: Vec<String>,
     },
-    /// Apache Kafka, by the path of the kit's script.
+    /// Apache Kafka, by the path of the script that starts it ([`kafka_script`]).
     Kafka(PathBuf),
 }
 
@@ -93,7 +93,7 @@ impl Contestant {
                 settings,
                 ..
             } => start_ottla(binary, *durability, settings, directory)?,
-            Self::Kafka(kit) => start_kafka(kit, directory)?,
+            Self::Kafka(script) => start_kafka(script, directory)?,
         };
         running.wait_ready()?;
         Ok(running)
@@ -194,18 +194,34 @@ pub const KAFKA_HEAP: &str = "-Xms1g -Xmx1g";
 pub const KAFKA_JVM: &str = "-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 \
     -XX:InitiatingHeapOccupancyPercent=35 -XX:+ExplicitGCInvokesConcurrent";
 
-fn start_kafka(kit: &Path, directory: TempDir) -> Result<Running, BenchError> {
-    let mut up = Command::new(kit);
+/// Takes the options that select Apache Kafka, and returns the path of the script that starts it.
+///
+/// `--kafka` selects `interop/kafka_node.py`, which downloads Apache Kafka on first use. `--kafka-kit SCRIPT` selects
+/// another script with the same commands, and takes precedence.
+pub fn kafka_script(args: &mut Args) -> Option<PathBuf> {
+    let bundled = args
+        .flag("kafka")
+        .then(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../interop/kafka_node.py"));
+    args.text("kafka-kit").map(PathBuf::from).or(bundled)
+}
+
+fn start_kafka(script: &Path, directory: TempDir) -> Result<Running, BenchError> {
+    let mut up = Command::new(script);
     up.env("KAFKA_HEAP_OPTS", KAFKA_HEAP)
         .env("KAFKA_OPTS", KAFKA_JVM);
     let bootstrap = output(up.arg("up").arg("--dir").arg(directory.path()))?;
     let address = bootstrap
         .parse()
-        .map_err(|_| BenchError::Unsupported("starting: the kit names no address"))?;
-    let pid = output(Command::new(kit).arg("pid").arg(directory.path()).arg("1"))?;
+        .map_err(|_| BenchError::Unsupported("starting: Kafka's script names no address"))?;
+    let pid = output(
+        Command::new(script)
+            .arg("pid")
+            .arg(directory.path())
+            .arg("1"),
+    )?;
     let pid = pid
         .parse()
-        .map_err(|_| BenchError::Unsupported("starting: the kit names no process"))?;
+        .map_err(|_| BenchError::Unsupported("starting: Kafka's script names no process"))?;
     Ok(Running {
         address,
         pid,
@@ -219,9 +235,9 @@ fn output(command: &mut Command) -> Result<String, BenchError> {
     let output = command
         .stderr(Stdio::inherit())
         .output()
-        .during("running the kit")?;
+        .during("running Kafka's script")?;
     if !output.status.success() {
-        return Err(BenchError::Unsupported("starting: the kit failed"));
+        return Err(BenchError::Unsupported("starting: Kafka's script failed"));
     }
     Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }

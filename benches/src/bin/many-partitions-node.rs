@@ -18,13 +18,13 @@ use ottla_benches::{
     args::Args,
     client::Client,
     clock,
-    contestant::{KAFKA_HEAP, KAFKA_JVM, free_port, ottla_overrides},
+    contestant::{KAFKA_HEAP, KAFKA_JVM, free_port, kafka_script, ottla_overrides},
     usage::Usage,
 };
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 
 const USAGE: &str = "many-partitions-node [--partitions 10000] [--idle-seconds 30] [--dir DIR] \
-                     (--kafka-kit KIT | -- OTTLA_BINARY [MORE SERVER OPTIONS])";
+                     (--kafka | --kafka-kit SCRIPT | -- OTTLA_BINARY [MORE SERVER OPTIONS])";
 
 /// The maximum time for a start, a stop or a creation.
 const PATIENCE: Duration = Duration::from_secs(600);
@@ -50,7 +50,7 @@ fn run() -> Result<(), Failure> {
     let parent = args
         .text("dir")
         .map_or_else(std::env::temp_dir, PathBuf::from);
-    let kit = args.text("kafka-kit").map(PathBuf::from);
+    let kit = kafka_script(&mut args);
     let command = args.finish()?;
     let directory = tempfile::TempDir::with_prefix_in("ottla-many-", parent)?;
     let mut server = match kit {
@@ -151,7 +151,7 @@ impl Server {
             command.args(args).stderr(Stdio::inherit());
             let output = command.output()?;
             if !output.status.success() {
-                return Err("the kit failed".into());
+                return Err("Kafka's script failed".into());
             }
             Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
         };

@@ -20,7 +20,7 @@ use std::{
 
 use ottla_benches::{
     args::Args,
-    contestant::{Contestant, Durability, Running},
+    contestant::{Contestant, Durability, Running, kafka_script},
     load::{self, Plan},
     usage::Usage,
 };
@@ -30,11 +30,12 @@ use crate::{
     table::{Row, print_table},
 };
 
-const USAGE: &str = "compare [--ottla BINARY] [--before BINARY] [--kafka-kit KIT] [--rounds 3] [--seconds 4]
+const USAGE: &str = "compare [--ottla BINARY] [--before BINARY] [--kafka | --kafka-kit SCRIPT] [--rounds 3] [--seconds 4]
         [--warm-up 2] [--jvm-warm-up 8] [--only NAME,NAME] [--limit-mib 2048] [--touch-mib 4096] [--dir DIR]
         [--set KEY=VALUE,KEY=VALUE] [--suite acks-all]
 without --ottla it takes the ottla beside itself, if there is one; the null broker always stands beside it;
---before is another build of ottla, --set gives settings to the ottla that syncs";
+--before is another build of ottla, --set gives settings to the ottla that syncs;
+--kafka adds Apache Kafka, and downloads it on first use (needs Python 3, a JDK and Maven)";
 
 fn main() -> ExitCode {
     match run() {
@@ -136,9 +137,10 @@ fn options(args: &mut Args) -> Result<Options, Box<dyn Error>> {
             None => {}
         }
     }
-    match args.text("kafka-kit").map(PathBuf::from) {
-        Some(kit) if kit.exists() => contestants.push(Contestant::Kafka(kit)),
-        _ => println!("skipped: kafka, no --kafka-kit"),
+    match kafka_script(args) {
+        Some(script) if script.exists() => contestants.push(Contestant::Kafka(script)),
+        Some(script) => println!("skipped: kafka, {} is not there", script.display()),
+        None => println!("skipped: kafka, no --kafka"),
     }
     let only = args.text("only");
     let mut workloads = match args.text("suite").as_deref() {
