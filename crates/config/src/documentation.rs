@@ -12,13 +12,14 @@ use crate::{
 pub fn documentation() -> String {
     let mut page = String::from(
         "# Configuration\n\n\
-         Every key, generated from the tables of `ottla-config`. Keys marked † are accepted but listed only\n\
-         where they are set.\n\
+         All configuration keys, generated from the tables of `ottla-config`. Keys marked † are accepted, but\n\
+         DescribeConfigs lists them only when they are set. The column \"change\" is Kafka's update mode, and\n\
+         \"key of the node\" names the broker key that supplies the default.\n\
          \n\
-         **Stops the start** stands at keys that ask for a protection which Ottla does not have yet. A node does\n\
-         not start with them, unless they have their default value, and refuses them as dynamic configuration:\n\
-         nobody should take it for protected. The same holds for keys of TLS and SASL that are set for one\n\
-         listener (`listener.name.NAME.ssl...`). Those that are set for all listeners are warned of.\n\
+         **Stops the start** marks keys that require a feature which Ottla does not have yet. With any value but\n\
+         the default, the node refuses to start and rejects the key as dynamic configuration, so that no node runs\n\
+         unprotected by mistake. The same applies to TLS and SASL keys for one listener\n\
+         (`listener.name.NAME.ssl...`). Without a listener prefix, these keys only log a warning.\n\
          \n\
          **No effect** marks keys that are validated and described, but change nothing. Setting one logs a warning.\n\
          \n\

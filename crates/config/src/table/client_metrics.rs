@@ -4,9 +4,9 @@ use super::rows;
 
 rows! {
     List "metrics" = "", Items, Medium ClusterWide,
-        "Prefixes of the metric names asked of clients; `*` for all, empty for none.";
+        "Name prefixes of the metrics that clients push; `*` for all, empty for none.";
     Int "interval.ms" = "300000", Unchecked, Medium ClusterWide,
-        "How often clients push.";
+        "Interval at which clients push their metrics.";
     List "match" = "", Items, Medium ClusterWide,
-        "Which clients are asked, `attribute=pattern`, all of which must match.";
+        "Selectors of the clients that push metrics, `attribute=pattern`; all must match.";
 }

@@ -10,11 +10,11 @@ rows! {
     List "metric.reporters" = "org.apache.kafka.common.metrics.JmxReporter", Items, Low ClusterWide,
         "Classes that export metrics.";
     String "metrics.recording.level" = "INFO", Unchecked, Low ReadOnly,
-        "How much is measured: INFO, DEBUG or TRACE.";
+        "Level of detail of metrics: INFO, DEBUG or TRACE.";
     List "kafka.metrics.reporters" = "", Items, Low ReadOnly,
-        "Classes that export metrics of the older kind.";
+        "Classes that export Kafka's Yammer metrics.";
     Int "kafka.metrics.polling.interval.secs" = "10", AtLeast(1), Low ReadOnly,
-        "How often reporters of the older kind are called.";
+        "Polling interval of the reporters in `kafka.metrics.reporters`.";
     Int "telemetry.max.bytes" = "1048576", AtLeast(1), Low ReadOnly,
         "Largest push of client metrics, after compression.";
     Int "quota.window.num" = "11", AtLeast(1), Low ReadOnly,
@@ -22,17 +22,17 @@ rows! {
     Int "replication.quota.window.num" = "11", AtLeast(1), Low ReadOnly,
         "Samples kept to measure replication throttles.";
     Int "alter.log.dirs.replication.quota.window.num" = "11", AtLeast(1), Low ReadOnly,
-        "Samples kept to measure the throttle of moves between directories.";
+        "Number of samples for throttling moves between log directories.";
     Int "controller.quota.window.num" = "11", AtLeast(1), Low ReadOnly,
-        "Samples kept to measure the quota of metadata changes.";
+        "Number of samples for the controller mutation quota.";
     Int "quota.window.size.seconds" = "1", AtLeast(1), Low ReadOnly,
         "Length of one client quota sample.";
     Int "replication.quota.window.size.seconds" = "1", AtLeast(1), Low ReadOnly,
         "Length of one replication throttle sample.";
     Int "alter.log.dirs.replication.quota.window.size.seconds" = "1", AtLeast(1), Low ReadOnly,
-        "Length of one sample of the throttle of moves between directories.";
+        "Length of each sample for throttling moves between log directories.";
     Int "controller.quota.window.size.seconds" = "1", AtLeast(1), Low ReadOnly,
-        "Length of one sample of the quota of metadata changes.";
+        "Length of each sample for the controller mutation quota.";
     Class "client.quota.callback.class" = null, Unchecked, Low ReadOnly, lacks "client quotas",
         "Plugin that decides client quotas.";
 }

@@ -20,13 +20,13 @@ rows! {
     String "remote.log.metadata.manager.listener.name" = null, NonEmpty, Medium ReadOnly,
         "Listener through which the remote metadata plugin reaches the cluster.";
     Int "remote.log.metadata.custom.metadata.max.bytes" = "128", AtLeast(0), Low ReadOnly,
-        "Most bytes of its own metadata a storage plugin may attach to one segment.";
+        "Maximum size of the custom metadata that a remote storage plugin attaches to a segment.";
     Long "remote.log.index.file.cache.total.size.bytes" = "1073741824", AtLeast(1), Low ClusterWide,
         "Disk space that cached indexes of remote segments may take.";
     Long "remote.log.index.file.cache.ttl.ms" = "900000", AtLeast(-1), Low ReadOnly hidden,
         "How long an unused index stays in the remote index cache.";
     Int "remote.log.manager.thread.pool.size" = "2", AtLeast(1), Medium ReadOnly,
-        "Threads shared by tiering tasks; kept for old files, the three pools below replace it.";
+        "Threads shared by tiered storage tasks; superseded by the copier, expiration and follower thread pools.";
     Int "remote.log.manager.copier.thread.pool.size" = "10", AtLeast(1), Medium ClusterWide,
         "Threads that copy segments to remote storage.";
     Int "remote.log.manager.expiration.thread.pool.size" = "10", AtLeast(1), Medium ClusterWide,
@@ -34,13 +34,13 @@ rows! {
     Int "remote.log.manager.follower.thread.pool.size" = "2", AtLeast(1), Medium ClusterWide,
         "Threads that track remote progress for followed partitions.";
     Long "remote.log.manager.task.interval.ms" = "30000", AtLeast(1), Low ReadOnly,
-        "Pause between two runs of the copy and expiration tasks of a partition.";
+        "Interval between runs of the copy and expiration tasks of a partition.";
     Long "remote.log.manager.task.retry.backoff.ms" = "500", AtLeast(1), Low ReadOnly hidden,
-        "First pause before a failed remote call is tried again.";
+        "Initial delay before a failed remote call is tried again.";
     Long "remote.log.manager.task.retry.backoff.max.ms" = "30000", AtLeast(1), Low ReadOnly hidden,
-        "Longest pause before a failed remote call is tried again.";
+        "Maximum delay before a failed remote call is tried again.";
     Double "remote.log.manager.task.retry.jitter" = "0.2", Ratio(0.0, 0.5), Low ReadOnly hidden,
-        "Random share added to or taken from the retry pause.";
+        "Random variation, as a fraction, of the delay before a failed remote storage call is retried.";
     Int "remote.log.reader.threads" = "10", AtLeast(1), Medium ClusterWide,
         "Threads that read records back from remote storage.";
     Int "remote.log.reader.max.pending.tasks" = "100", AtLeast(1), Medium ReadOnly,
@@ -52,17 +52,17 @@ rows! {
     Long "remote.log.manager.copy.max.bytes.per.second" = "9223372036854775807", AtLeast(1), Medium ClusterWide,
         "Bandwidth limit for copying to remote storage.";
     Int "remote.log.manager.copy.quota.window.num" = "11", AtLeast(1), Medium ReadOnly,
-        "Samples kept to measure the copy bandwidth.";
+        "Number of samples for the quota on copying to remote storage.";
     Int "remote.log.manager.copy.quota.window.size.seconds" = "1", AtLeast(1), Medium ReadOnly,
-        "Length of one copy bandwidth sample.";
+        "Length of each sample for the quota on copying to remote storage.";
     Long "remote.log.manager.fetch.max.bytes.per.second" = "9223372036854775807", AtLeast(1), Medium ClusterWide,
         "Bandwidth limit for reading from remote storage.";
     Int "remote.log.manager.fetch.quota.window.num" = "11", AtLeast(1), Medium ReadOnly,
-        "Samples kept to measure the read bandwidth.";
+        "Number of samples for the quota on reading from remote storage.";
     Int "remote.log.manager.fetch.quota.window.size.seconds" = "1", AtLeast(1), Medium ReadOnly,
-        "Length of one read bandwidth sample.";
+        "Length of each sample for the quota on reading from remote storage.";
     Int "remote.fetch.max.wait.ms" = "500", AtLeast(1), Medium ClusterWide,
-        "Longest a fetch waits for remote data.";
+        "Maximum time that a fetch waits for remote storage.";
     Long "remote.list.offsets.request.timeout.ms" = "30000", AtLeast(1), Medium ClusterWide,
-        "Longest an offset lookup waits for remote indexes.";
+        "Maximum time that ListOffsets waits for remote storage.";
 }

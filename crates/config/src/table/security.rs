@@ -4,7 +4,7 @@ use super::rows;
 
 rows! {
     Long "connections.max.reauth.ms" = "0", Unchecked, Medium ReadOnly, lacks "authentication",
-        "How long a SASL session lasts before it must authenticate again; 0 for ever.";
+        "Time after which a SASL connection must authenticate again; 0 for never.";
     Int "sasl.server.max.receive.size" = "524288", Unchecked, Medium ReadOnly,
         "Largest SASL token accepted.";
     String "security.providers" = null, Unchecked, Low ReadOnly,
@@ -18,7 +18,7 @@ rows! {
     Boolean "ssl.allow.dn.changes" = "false", Unchecked, Low ReadOnly,
         "Whether a reloaded key store may carry another distinguished name.";
     Boolean "ssl.allow.san.changes" = "false", Unchecked, Low ReadOnly,
-        "Whether a reloaded key store may carry other alternative names.";
+        "Whether a reloaded key store may have different subject alternative names.";
     String "ssl.protocol" = "TLSv1.3", Unchecked, Medium PerBroker,
         "TLS version preferred when a connection is made.";
     String "ssl.provider" = null, Unchecked, Medium PerBroker,
@@ -34,9 +34,9 @@ rows! {
     Password "ssl.key.password" = null, Unchecked, Medium PerBroker,
         "Password of the private key.";
     Password "ssl.keystore.key" = null, Unchecked, Medium PerBroker,
-        "Private key in PEM form, given directly.";
+        "Private key as inline PEM text.";
     Password "ssl.keystore.certificate.chain" = null, Unchecked, Medium PerBroker,
-        "Certificate chain in PEM form, given directly.";
+        "Certificate chain as inline PEM text.";
     String "ssl.truststore.type" = "JKS", Unchecked, Medium PerBroker,
         "Format of the trust store: JKS, PKCS12 or PEM.";
     String "ssl.truststore.location" = null, Unchecked, Medium PerBroker,
@@ -44,7 +44,7 @@ rows! {
     Password "ssl.truststore.password" = null, Unchecked, Medium PerBroker,
         "Password of the trust store file.";
     Password "ssl.truststore.certificates" = null, Unchecked, Medium PerBroker,
-        "Trusted certificates in PEM form, given directly.";
+        "Trusted certificates as inline PEM text.";
     String "ssl.keymanager.algorithm" = "SunX509", Unchecked, Medium PerBroker,
         "Java key manager algorithm.";
     String "ssl.trustmanager.algorithm" = "PKIX", Unchecked, Medium PerBroker,
@@ -62,49 +62,49 @@ rows! {
     List "sasl.enabled.mechanisms" = "GSSAPI", Items, Medium PerBroker,
         "SASL mechanisms clients may use.";
     Class "sasl.server.callback.handler.class" = null, Unchecked, Medium ReadOnly,
-        "Class that checks credentials on the server side.";
+        "Class that verifies the SASL credentials of incoming connections.";
     List "sasl.kerberos.principal.to.local.rules" = "DEFAULT", Items, Medium PerBroker,
         "Rules that turn a Kerberos principal into a short name.";
     Password "sasl.jaas.config" = null, Unchecked, Medium PerBroker,
         "Login module and credentials of one mechanism, in JAAS form; needs a listener prefix.";
     Class "sasl.client.callback.handler.class" = null, Unchecked, Medium ReadOnly,
-        "Class that supplies credentials on the client side.";
+        "Class that supplies SASL credentials for outgoing connections.";
     Class "sasl.login.class" = null, Unchecked, Medium ReadOnly,
-        "Class that logs in.";
+        "Class that performs the SASL login.";
     Class "sasl.login.callback.handler.class" = null, Unchecked, Medium ReadOnly,
-        "Class that supplies credentials to the login.";
+        "Class that supplies credentials to the SASL login.";
     String "sasl.kerberos.service.name" = null, Unchecked, Medium PerBroker,
         "Kerberos service name of the brokers.";
     String "sasl.kerberos.kinit.cmd" = "/usr/bin/kinit", Unchecked, Medium PerBroker,
         "Path of the kinit command.";
     Double "sasl.kerberos.ticket.renew.window.factor" = "0.8", Unchecked, Medium PerBroker,
-        "Share of a ticket's life after which it is renewed.";
+        "Fraction of a Kerberos ticket's lifetime after which it is renewed.";
     Double "sasl.kerberos.ticket.renew.jitter" = "0.05", Unchecked, Medium PerBroker,
-        "Random share added to the renewal time of a ticket.";
+        "Random fraction added to the renewal time of a Kerberos ticket.";
     Long "sasl.kerberos.min.time.before.relogin" = "60000", Unchecked, Medium PerBroker,
-        "Shortest pause between two Kerberos logins.";
+        "Minimum interval between Kerberos logins.";
     Double "sasl.login.refresh.window.factor" = "0.8", Unchecked, Medium PerBroker,
-        "Share of a token's life after which it is refreshed.";
+        "Fraction of an OAuth token's lifetime after which it is refreshed.";
     Double "sasl.login.refresh.window.jitter" = "0.05", Unchecked, Medium PerBroker,
-        "Random share added to the refresh time of a token.";
+        "Random fraction added to the refresh time of an OAuth token.";
     Short "sasl.login.refresh.min.period.seconds" = "60", Unchecked, Medium PerBroker,
-        "Shortest pause between two token refreshes.";
+        "Minimum interval between refreshes of an OAuth token.";
     Short "sasl.login.refresh.buffer.seconds" = "300", Unchecked, Medium PerBroker,
-        "How long before its end a token is refreshed at the latest.";
+        "Minimum remaining lifetime at which an OAuth token is refreshed.";
     Int "sasl.login.connect.timeout.ms" = null, Unchecked, Low ReadOnly,
         "How long connecting to the identity provider may take.";
     Int "sasl.login.read.timeout.ms" = null, Unchecked, Low ReadOnly,
         "How long reading from the identity provider may take.";
     Long "sasl.login.retry.backoff.max.ms" = "10000", Unchecked, Low ReadOnly,
-        "Longest pause before the identity provider is tried again.";
+        "Maximum delay before the identity provider is tried again.";
     Long "sasl.login.retry.backoff.ms" = "100", Unchecked, Low ReadOnly,
-        "First pause before the identity provider is tried again.";
+        "Initial delay before the identity provider is tried again.";
     Class "sasl.oauthbearer.jwt.retriever.class" = "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever", Unchecked, Medium ReadOnly,
         "Class that fetches OAuth tokens.";
     Class "sasl.oauthbearer.jwt.validator.class" = "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator", Unchecked, Medium ReadOnly,
         "Class that checks OAuth tokens.";
     String "sasl.oauthbearer.scope" = null, Unchecked, Medium ReadOnly,
-        "Scope asked of the identity provider.";
+        "OAuth scope requested from the identity provider.";
     String "sasl.oauthbearer.client.credentials.client.id" = null, Unchecked, Medium ReadOnly,
         "OAuth client id.";
     Password "sasl.oauthbearer.client.credentials.client.secret" = null, Unchecked, Medium ReadOnly,
@@ -118,13 +118,13 @@ rows! {
     String "sasl.oauthbearer.assertion.claim.iss" = null, Unchecked, Medium ReadOnly,
         "Issuer claim of OAuth assertions.";
     Boolean "sasl.oauthbearer.assertion.claim.jti.include" = "false", Unchecked, Medium ReadOnly,
-        "Whether OAuth assertions carry an id of their own.";
+        "Whether OAuth assertions include a unique id (the `jti` claim).";
     Int "sasl.oauthbearer.assertion.claim.nbf.seconds" = "60", Between(0, 3_600), Low ReadOnly,
-        "How far back the validity of OAuth assertions begins.";
+        "Seconds before its creation from which an OAuth assertion is valid (the `nbf` claim).";
     String "sasl.oauthbearer.assertion.claim.sub" = null, Unchecked, Medium ReadOnly,
         "Subject claim of OAuth assertions.";
     String "sasl.oauthbearer.assertion.file" = null, Unchecked, Medium ReadOnly,
-        "File with a ready OAuth assertion.";
+        "File with a pre-generated OAuth assertion.";
     String "sasl.oauthbearer.assertion.private.key.file" = null, Unchecked, Medium ReadOnly,
         "File with the key that signs OAuth assertions.";
     Password "sasl.oauthbearer.assertion.private.key.passphrase" = null, Unchecked, Medium ReadOnly,
@@ -132,19 +132,19 @@ rows! {
     String "sasl.oauthbearer.assertion.template.file" = null, Unchecked, Medium ReadOnly,
         "File with further headers and claims of OAuth assertions.";
     String "sasl.oauthbearer.scope.claim.name" = "scope", Unchecked, Low ReadOnly,
-        "Name of the claim that holds the scope.";
+        "Name of the OAuth token claim that holds the scope.";
     String "sasl.oauthbearer.sub.claim.name" = "sub", Unchecked, Low ReadOnly,
-        "Name of the claim that holds the subject.";
+        "Name of the OAuth token claim that holds the subject.";
     String "sasl.oauthbearer.token.endpoint.url" = null, Unchecked, Medium ReadOnly,
-        "Where OAuth tokens are asked for.";
+        "URL from which OAuth tokens are requested.";
     String "sasl.oauthbearer.jwks.endpoint.url" = null, Unchecked, Medium ReadOnly,
-        "Where the keys that verify OAuth tokens come from.";
+        "URL of the keys (JWKS) that verify OAuth tokens.";
     Long "sasl.oauthbearer.jwks.endpoint.refresh.ms" = "3600000", Unchecked, Low ReadOnly,
-        "How often those keys are fetched again.";
+        "Interval between downloads of the keys that verify OAuth tokens.";
     Long "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms" = "100", Unchecked, Low ReadOnly,
-        "First pause before fetching those keys is tried again.";
+        "Initial delay before retrying a download of the keys that verify OAuth tokens.";
     Long "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms" = "10000", Unchecked, Low ReadOnly,
-        "Longest pause before fetching those keys is tried again.";
+        "Maximum delay before retrying a download of the keys that verify OAuth tokens.";
     Int "sasl.oauthbearer.clock.skew.seconds" = "30", Unchecked, Low ReadOnly,
         "How far the clock of the identity provider may be off.";
     List "sasl.oauthbearer.expected.audience" = "", Items, High ReadOnly,
@@ -154,9 +154,9 @@ rows! {
     Password "delegation.token.secret.key" = null, Unchecked, Medium ReadOnly,
         "Secret that signs delegation tokens, the same on every node; not set turns tokens off.";
     Long "delegation.token.max.lifetime.ms" = "604800000", AtLeast(1), Medium ReadOnly,
-        "Longest life of a delegation token, renewals included.";
+        "Maximum lifetime of a delegation token, including renewals.";
     Long "delegation.token.expiry.time.ms" = "86400000", AtLeast(1), Medium ReadOnly,
-        "Life of a delegation token between renewals.";
+        "How long a delegation token is valid before it must be renewed.";
     Long "delegation.token.expiry.check.interval.ms" = "3600000", AtLeast(1), Low ReadOnly,
-        "How often expired delegation tokens are looked for.";
+        "Interval between checks for expired delegation tokens.";
 }

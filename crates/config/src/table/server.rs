@@ -14,37 +14,37 @@ rows! {
     Int "background.threads" = "10", AtLeast(1), High ClusterWide,
         "Threads for housekeeping.";
     Int "request.timeout.ms" = "30000", Unchecked, High ReadOnly,
-        "How long the node waits for the answer to a request it sent.";
+        "Timeout of requests that this node sends to other nodes.";
     Long "socket.connection.setup.timeout.ms" = "10000", Unchecked, Medium ReadOnly,
-        "How long an outgoing connection may take to establish, first attempt.";
+        "Initial timeout for connecting to another node.";
     Long "socket.connection.setup.timeout.max.ms" = "30000", Unchecked, Medium ReadOnly,
-        "Upper bound of the outgoing connection timeout as attempts fail.";
+        "Upper limit to which `socket.connection.setup.timeout.ms` grows after failed attempts.";
     List "config.providers" = "", Items, Low ClusterWide,
-        "Names of the providers that resolve `${name:path:key}` at start. `config.providers.NAME.class` is `org.apache.kafka.common.config.provider.` and `FileConfigProvider`, `DirectoryConfigProvider` (both: `.param.allowed.paths`, files up to 4 MiB) or `EnvVarConfigProvider` (`.param.allowlist.pattern`). An unresolved reference stops the start.";
+        "Names of the providers that resolve `${name:path:key}` at startup. Set `config.providers.NAME.class` to one of these classes in `org.apache.kafka.common.config.provider`: `FileConfigProvider` or `DirectoryConfigProvider` (restricted by `.param.allowed.paths`; files up to 4 MiB), or `EnvVarConfigProvider` (restricted by `.param.allowlist.pattern`). An unresolved reference stops the start.";
     String "authorizer.class.name" = "", Unchecked, Low ReadOnly, lacks "access control",
-        "Authorizer; empty means every request is allowed.";
+        "Class that authorizes requests; empty allows every request.";
     List "early.start.listeners" = null, Items, High ReadOnly,
         "Listeners opened before the authorizer is ready; by default those of the controller.";
     String "broker.rack" = null, Unchecked, Medium ReadOnly,
         "Rack or zone of this node, used for placement and for reading from the nearest replica.";
     Boolean "controlled.shutdown.enable" = "true", Unchecked, Medium ReadOnly,
-        "Whether leaderships are moved away before the node stops.";
+        "Whether a broker hands over its partition leaderships before it stops.";
     Boolean "delete.topic.enable" = "true", Unchecked, High ReadOnly,
         "Whether topics may be deleted.";
     String "compression.type" = "producer", OneOf(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"]), High ClusterWide,
-        "Codec batches are stored with; `producer` keeps what the client sent.";
+        "Codec of stored batches; `producer` keeps the producer's codec.";
     Int "compression.gzip.level" = "-1", GzipLevel, Medium ClusterWide,
-        "Effort when the node itself compresses with gzip.";
+        "Compression level for batches that the broker compresses with gzip.";
     Int "compression.lz4.level" = "9", Between(1, 17), Medium ClusterWide,
-        "Effort when the node itself compresses with lz4.";
+        "Compression level for batches that the broker compresses with lz4. Ottla uses the fast mode at every level.";
     Int "compression.zstd.level" = "3", Between(-131_072, 22), Medium ClusterWide,
-        "Effort when the node itself compresses with zstd.";
+        "Compression level for batches that the broker compresses with zstd.";
     Int "max.incremental.fetch.session.cache.slots" = "1000", AtLeast(0), Medium ReadOnly,
-        "Incremental fetch sessions kept for clients and followers.";
+        "Maximum number of incremental fetch sessions, for consumers and followers together.";
     Int "fetch.max.bytes" = "57671680", AtLeast(1_024), Medium ReadOnly,
-        "Ceiling of one fetch answer, whatever the client asks for.";
+        "Maximum bytes of records in a fetch response, even if the client asks for more.";
     Int "max.request.partition.size.limit" = "2000", AtLeast(1), Medium ReadOnly,
-        "Most partitions in one answer to DescribeTopicPartitions.";
+        "Maximum number of partitions in a DescribeTopicPartitions response.";
     Boolean "unstable.api.versions.enable" = "false", Unchecked, High ReadOnly hidden,
         "Offer API versions that are not final yet.";
     Boolean "unstable.feature.versions.enable" = "false", Unchecked, High ReadOnly hidden,
