@@ -65,7 +65,7 @@ pub use state::{Cut, StateId, StateIdError};
 
 /// A sequence of actions that use a disk, and what must be on the disk after a power cut.
 pub trait Scenario: Send + Sync {
-    /// What must be on the disk, and what may be.
+    /// The data that must be on the disk, and the data that may be.
     type Promise: Clone + Default + Send + Sync + 'static;
 
     /// Name of the scenario.
@@ -110,9 +110,9 @@ pub struct Options {
     pub seed: u64,
     /// The approximate number of states for each step.
     pub states_per_step: usize,
-    /// The scenario continues from one of so many states.
+    /// The scenario continues from one in this many states.
     pub recrash_every: u64,
-    /// One of so many calls to the disk is tested with an error.
+    /// One in this many calls to the disk is tested with an error.
     pub fail_every: usize,
     /// Number of threads.
     pub threads: usize,
@@ -188,13 +188,14 @@ pub fn scenarios(seed: u64) -> Vec<Box<dyn Explore>> {
     all
 }
 
-/// One of so many seeds is also used for a scenario that writes index entries early.
+/// One in this many seeds is also used for a scenario that writes index entries early.
 const EARLY_INDEX_EVERY: u64 = 4;
 
-/// One of so many seeds is also used for compaction. That scenario has many more states than the others.
+/// One in this many seeds is also used for compaction. That scenario has many more states than the
+/// others.
 const COMPACTION_EVERY: u64 = 16;
 
-/// One of so many seeds is also used for logs with a journal.
+/// One in this many seeds is also used for logs with a journal.
 const JOURNAL_EVERY: u64 = 8;
 
 /// The scenarios with random actions, as determined by `seed`.

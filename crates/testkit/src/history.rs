@@ -157,7 +157,7 @@ pub struct Record {
 /// A period without faults, in which the cluster must make progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Peace {
-    /// Its begin.
+    /// The start of the period.
     pub from: Mono,
     /// Its end.
     pub until: Mono,
@@ -310,7 +310,7 @@ pub enum Anomaly {
     },
 }
 
-/// What makes no progress.
+/// The operation that makes no progress.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum Stuck {
     /// A record is not acknowledged in time.

@@ -16,7 +16,7 @@ const STATES: u64 = 20_000;
 /// The minimum number of states with `--long`.
 const STATES_LONG: u64 = 1_000_000;
 
-/// One of so many calls is tested with a disk error. With `--long`, each one is.
+/// One in this many calls is tested with a disk error. With `--long`, each one is.
 const FAIL_EVERY: usize = 5;
 
 /// Seeds of random scenarios that have once found a bug. They are tested first.

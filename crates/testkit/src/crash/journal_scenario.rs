@@ -37,16 +37,16 @@ pub(super) enum Action {
     Release,
     /// Flushes the logs with old journal entries, and releases the space.
     FlushAndRelease,
-    /// Removes the journal once all logs are flushed, so that the next commit makes another, as a node does for a larger
-    /// one.
+    /// Removes the journal once all logs are flushed, so that the next commit creates another, as a
+    /// node does for a larger one.
     ReplaceJournal,
     BeginEpoch(TopicIndex),
     Roll(TopicIndex),
-    /// Removes so many records from the end.
+    /// Removes this many records from the end.
     Truncate(TopicIndex, i64),
-    /// Removes all records, and restarts the log so many offsets after its end.
+    /// Removes all records, and restarts the log this many offsets after its end.
     Restart(TopicIndex, i64),
-    /// Deletes records from the beginning, except the last ones of this number.
+    /// Deletes records from the beginning, keeping this many at the end.
     DeleteBefore(TopicIndex, i64),
     ApplyRetention(TopicIndex),
     Compact(TopicIndex),
@@ -61,7 +61,7 @@ pub(super) enum Action {
     KillAndOpen,
 }
 
-/// What the log directory must contain after a power cut.
+/// The required content of the log directory after a power cut.
 #[derive(Clone, Debug, Default)]
 pub(super) struct JournalPromise {
     pub(super) topics: BTreeMap<&'static str, Topic>,

@@ -8,7 +8,7 @@ use ottla_storage::Log;
 
 use super::contents::Record;
 
-/// What a log must contain after a power cut.
+/// The required content of a log after a power cut.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LogPromise {
     /// Whether the directory of the partition must exist, since its log was flushed.

@@ -40,11 +40,11 @@ pub(super) enum Action {
     /// Writes index entries to their files.
     WriteIndex,
     Roll,
-    /// Removes so many records from the end.
+    /// Removes this many records from the end.
     Truncate(i64),
-    /// Removes all records, and restarts the log so many offsets after its end.
+    /// Removes all records, and restarts the log this many offsets after its end.
     Restart(i64),
-    /// Deletes records from the beginning, except the last ones of this number.
+    /// Deletes records from the beginning, keeping this many at the end.
     DeleteBefore(i64),
     ApplyRetention,
     /// Removes the files of deleted segments.

@@ -48,7 +48,7 @@ pub(super) fn check(disk: &Disk, promise: &NodePromise, setup: Setup) {
     serve(&mut node, promise);
 }
 
-/// One of so many states is tested with a second start.
+/// One in this many states is tested with a second start.
 const SECOND_START_EVERY: u64 = 7;
 
 fn verify(node: &mut TestNode, promise: &NodePromise) {

@@ -105,8 +105,9 @@ fn produce(client: &mut Client<'_>, topic: &str, value: &str) -> ErrorCode {
     answers.first().copied().expect("an answer")
 }
 
-/// Produces to each topic. Partitions in the working directory must accept the records. Those in the other one must
-/// accept them too, until one of its logs has failed; then all of them must return an error.
+/// Produces to each topic. Partitions in the working directory must accept the records. Partitions
+/// in the other directory must accept them too, until one of its logs has failed; then all of them
+/// must return an error.
 fn produce_to_each(client: &mut Client<'_>, round: usize) {
     for topic in TOPICS {
         // The metadata has the new directory of a partition before the move is complete.

@@ -14,7 +14,8 @@ use super::{
 };
 use crate::{Sequence, config};
 
-/// What the responses of the node have promised to clients, and the requests without a response.
+/// The guarantees that the node's responses have given to clients, and the requests without a
+/// response.
 #[derive(Clone, Debug, Default)]
 pub(super) struct NodePromise {
     pub(super) topics: BTreeMap<String, Topic>,

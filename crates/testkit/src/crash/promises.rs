@@ -68,8 +68,9 @@ impl<P: Clone> Promises<P> {
         }
     }
 
-    /// Calls a function that may fail only because of the simulated fault. In this case, repairs the disk and calls the
-    /// function second, which must succeed. After a failed sync, the scenario ends instead.
+    /// Calls a function that may fail only because of the simulated fault. In this case, repairs
+    /// the disk and calls the function again, which must succeed. After a failed sync, the scenario
+    /// ends instead.
     pub(super) fn attempt<T, E: Into<CallError>>(
         &self,
         mut call: impl FnMut() -> Result<T, E>,
@@ -129,7 +130,7 @@ impl<P: Clone> Promises<P> {
         Err(DiskFailed)
     }
 
-    /// The first_attempt call. Panics on an error that is not caused by the simulated fault.
+    /// The first attempt of a call. Panics on an error that is not caused by the simulated fault.
     fn first_attempt<T, E: Into<CallError>>(
         &self,
         call: impl FnOnce() -> Result<T, E>,

@@ -9,7 +9,7 @@ use ottla_storage::fs::Crash;
 pub struct Cut {
     /// Number of completed steps.
     pub step: usize,
-    /// Which unsynced changes are on the disk.
+    /// The unsynced changes that are on the disk.
     pub crash: Crash,
 }
 

@@ -60,7 +60,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// Checks that a record is not previous the position of its reader, and that none between them was skipped.
+    /// Checks that the reader did not go back, and skipped no record before this one.
     fn check_position(&mut self, received: &ReceivedRecord<'a>, position: i64) {
         let ReceivedRecord {
             reader,
