@@ -1,11 +1,6 @@
 //! The iteration order of a Java `HashMap`, in which some tools print.
 
-/// `String.hashCode`.
-pub(crate) fn string_hash(text: &str) -> i32 {
-    text.encode_utf16().fold(0i32, |hash, unit| {
-        hash.wrapping_mul(31).wrapping_add(i32::from(unit))
-    })
-}
+use ottla_types::java::bucket_index;
 
 /// The keys of a `HashMap`. Buckets are lists here; in Java a bucket with more than eight keys may become a
 /// tree, which is not imitated.
@@ -32,15 +27,14 @@ impl<K: PartialEq> JavaMap<K> {
 
     /// `put`, by the key's `hashCode`.
     pub(crate) fn put(&mut self, hash: i32, key: K) {
-        let spread = hash ^ (hash.cast_unsigned() >> 16).cast_signed();
-        let index = index(spread, self.buckets.len());
+        let index = bucket_index(hash, self.buckets.len());
         let Some(bucket) = self.buckets.get_mut(index) else {
             return;
         };
         if bucket.iter().any(|(_, other)| *other == key) {
             return;
         }
-        bucket.push((spread, key));
+        bucket.push((hash, key));
         self.len += 1;
         if self.len > self.buckets.len() * 3 / 4 {
             self.grow();
@@ -55,9 +49,9 @@ impl<K: PartialEq> JavaMap<K> {
     fn grow(&mut self) {
         let size = self.buckets.len() * 2;
         let old = std::mem::replace(&mut self.buckets, empty(size));
-        for (spread, key) in old.into_iter().flatten() {
-            if let Some(bucket) = self.buckets.get_mut(index(spread, size)) {
-                bucket.push((spread, key));
+        for (hash, key) in old.into_iter().flatten() {
+            if let Some(bucket) = self.buckets.get_mut(bucket_index(hash, size)) {
+                bucket.push((hash, key));
             }
         }
     }
@@ -67,14 +61,10 @@ fn empty<K>(size: usize) -> Vec<Vec<(i32, K)>> {
     std::iter::repeat_with(Vec::new).take(size).collect()
 }
 
-/// `size` is a power of two.
-fn index(spread: i32, size: usize) -> usize {
-    let spread = usize::try_from(spread.cast_unsigned()).unwrap_or_default();
-    spread & (size - 1)
-}
-
 #[cfg(test)]
 mod tests {
+    use ottla_types::java::string_hash;
+
     use super::*;
 
     fn order(names: &[&'static str]) -> Vec<&'static str> {
@@ -83,13 +73,6 @@ mod tests {
             map.put(string_hash(name), *name);
         }
         map.into_keys().collect()
-    }
-
-    #[test]
-    fn strings_hash_as_in_java() {
-        assert_eq!(string_hash("alpha"), 92_909_918);
-        assert_eq!(string_hash(""), 0);
-        assert_eq!(string_hash("polygenelubricants"), i32::MIN);
     }
 
     #[test]

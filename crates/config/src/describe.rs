@@ -1,12 +1,15 @@
 //! The answers to DescribeConfigs: every key with its value, the source of the value, and its synonyms.
 //!
 //! Spec: KIP-226 (sources and synonyms), KIP-569 (types and documentation).
+//!
+//! Keys are listed in the order of the Java `HashMap` from which Apache Kafka answers, since its tools print that order.
+
+use ottla_types::java::sort_like_hash_map;
 
 use crate::{
     ConfigMap,
     broker::BrokerConfig,
     key::{DefaultValue, Key, Scope, Type},
-    listing::in_listing_order,
     stored::resolve_group_lenient,
     table::{find, is_dynamic_only, keys},
     topic::inherited,
@@ -179,7 +182,7 @@ pub fn describe_broker(node: &BrokerConfig, names: Option<&[&str]>) -> Vec<Descr
     others.sort_unstable();
     others.dedup();
     all.extend(others);
-    let mut all = in_listing_order(all, |name| name);
+    sort_like_hash_map(&mut all, |name| name);
     all.retain(|name| is_wanted(names, name));
     all.into_iter().map(|name| broker_key(node, name)).collect()
 }
@@ -220,7 +223,9 @@ fn resource(
 ) -> Vec<Described> {
     let known = keys(scope).iter().copied();
     let listed = known.filter(|key| !key.hidden || overrides.contains_key(key.name));
-    in_listing_order(listed.collect(), |key| key.name)
+    let mut listed: Vec<_> = listed.collect();
+    sort_like_hash_map(&mut listed, |key| key.name);
+    listed
         .into_iter()
         .filter(|key| is_wanted(names, key.name))
         .map(|key| resource_key(scope, node, key, overrides.get(key.name)))

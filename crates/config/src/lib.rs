@@ -37,7 +37,6 @@ mod effect;
 mod error;
 mod key;
 mod listeners;
-mod listing;
 mod load;
 mod properties;
 mod protection;

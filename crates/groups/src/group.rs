@@ -21,11 +21,10 @@ use ottla_protocol::messages::{
     ConsumerProtocolSubscription, GroupMetadataValue, JoinGroupResponse,
     join_group_response::JoinGroupResponseMember,
 };
-use ottla_types::{ErrorCode, WallMs};
+use ottla_types::{ErrorCode, WallMs, java::sort_like_hash_map};
 use ottla_wire::{DecodeError, EncodeError, Reader};
 
 use crate::{
-    java_order::java_hash_order,
     journal::{Context, WriteId},
     member::{Member, Parked},
     record::{KeyValue, group_record},
@@ -388,8 +387,10 @@ impl Group {
                 None => votes.push((vote, 1)),
             }
         }
+        // Apache Kafka breaks ties by the order of its map.
+        sort_like_hash_map(&mut votes, |(name, _)| name);
         let mut best: Option<(&str, usize)> = None;
-        for (name, count) in java_hash_order(votes, |(name, _)| name) {
+        for (name, count) in votes {
             if best.is_none_or(|(_, most)| count > most) {
                 best = Some((name, count));
             }

@@ -56,7 +56,6 @@ mod coordinator;
 mod epochs;
 mod fetch;
 mod group;
-mod java_order;
 mod join;
 mod journal;
 mod load;

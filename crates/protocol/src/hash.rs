@@ -1,15 +1,13 @@
 //! The hash functions on which clients and brokers must agree: they choose the partition of a key
 //! and the coordinator of a group.
 
-use ottla_types::{Saturate as _, Uuid};
+use ottla_types::{Saturate as _, Uuid, java};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The hash that Java's `String.hashCode` returns for `text`.
 #[must_use]
 pub fn java_string_hash(text: &str) -> i32 {
-    text.encode_utf16().fold(0_i32, |hash, unit| {
-        hash.wrapping_mul(31).wrapping_add(i32::from(unit))
-    })
+    java::string_hash(text)
 }
 
 /// The partition of `__consumer_offsets` whose leader coordinates the group `id`, or the partition

@@ -1,8 +1,8 @@
 //! The small types that all Ottla crates share: ids, offsets, epochs, error codes, times.
 //!
-//! Also here, for the same reason: numeric casts that clamp ([`Saturate`]) and a sequence of
-//! pseudo-random numbers ([`SplitMix64`]). Nothing in this crate decodes messages, does I/O or
-//! reads a clock.
+//! Also here, for the same reason: numeric casts that clamp ([`Saturate`]), [Java's hash functions](java)
+//! and a sequence of pseudo-random numbers ([`SplitMix64`]). Nothing in this crate decodes messages,
+//! does I/O or reads a clock.
 //!
 //! ```
 //! use ottla_types::{ErrorCode, Offset, Uuid};
@@ -20,6 +20,7 @@
 mod cast;
 mod error_code;
 mod ids;
+pub mod java;
 mod split_mix;
 mod time;
 mod uuid;

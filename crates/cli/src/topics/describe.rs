@@ -6,15 +6,10 @@ use ottla_client::{
     Admin, ConfigEntry, ConfigResource, DescribedPartition, DescribedTopic, Reassignment,
     TopicListing,
 };
-use ottla_types::{ErrorCode, Uuid};
+use ottla_types::{ErrorCode, Uuid, java::string_hash};
 
 use super::commands::{ensure_found, keep_matching, listed, number, text};
-use crate::{
-    Sink,
-    exception::Exception,
-    java_map::{JavaMap, string_hash},
-    options::Parsed,
-};
+use crate::{Sink, exception::Exception, java_map::JavaMap, options::Parsed};
 
 /// Default number of partitions in one response (`--partition-size-limit-per-response`).
 const PAGE: i32 = 2000;
