@@ -23,7 +23,6 @@ mod partition;
 mod partitions;
 mod producer_ids;
 mod security;
-mod shared_map;
 mod topics;
 
 use std::sync::Arc;

@@ -21,6 +21,9 @@ mod cast;
 mod error_code;
 mod ids;
 pub mod java;
+// Shared by the crates of this workspace, and not part of the public API.
+#[doc(hidden)]
+pub mod shared_map;
 mod split_mix;
 mod time;
 mod uuid;

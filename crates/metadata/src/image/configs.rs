@@ -3,9 +3,8 @@
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
 use ottla_protocol::metadata::{ConfigRecord, MetadataRecord};
-use ottla_types::BrokerId;
+use ottla_types::{BrokerId, shared_map::SharedMap};
 
-use super::shared_map::SharedMap;
 use crate::VersionedRecord;
 
 /// Kind of a resource with a configuration, as Kafka's number. Unknown numbers are allowed.

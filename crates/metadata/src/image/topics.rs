@@ -6,9 +6,9 @@ use ottla_protocol::metadata::{
     ClearElrRecord, MetadataRecord, PartitionChangeRecord, PartitionRecord, RemoveTopicRecord,
     TopicRecord,
 };
-use ottla_types::{PartitionIndex, TopicId};
+use ottla_types::{PartitionIndex, TopicId, shared_map::SharedMap};
 
-use super::{partition::Partition, partitions::TopicPartitions, shared_map::SharedMap};
+use super::{partition::Partition, partitions::TopicPartitions};
 use crate::{MetadataVersion, ReplayFault, VersionedRecord};
 
 /// One topic. Shared between images until it changes.

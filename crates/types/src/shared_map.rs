@@ -12,12 +12,12 @@ use std::{borrow::Borrow, fmt, slice, sync::Arc};
 const MAX_ENTRIES: usize = 16;
 
 #[derive(Clone)]
-pub(super) struct SharedMap<K, V> {
+pub struct SharedMap<K, V> {
     root: Arc<Node<K, V>>,
     len: usize,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 enum Node<K, V> {
     Leaf(Vec<(K, V)>),
     Branch(Vec<Child<K, V>>),
@@ -26,15 +26,15 @@ enum Node<K, V> {
 type Child<K, V> = (K, Arc<Node<K, V>>);
 
 impl<K, V> SharedMap<K, V> {
-    pub(super) const fn len(&self) -> usize {
+    pub const fn len(&self) -> usize {
         self.len
     }
 
-    pub(super) const fn is_empty(&self) -> bool {
+    pub const fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    pub(super) fn get<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&V>
+    pub fn get<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&V>
     where
         K: Borrow<Q>,
     {
@@ -48,7 +48,7 @@ impl<K, V> SharedMap<K, V> {
     }
 
     /// All entries, in order.
-    pub(super) fn iter(&self) -> Iter<'_, K, V> {
+    pub fn iter(&self) -> Iter<'_, K, V> {
         Iter {
             branches: vec![self.root.children().iter()],
             leaf: self.root.entries().iter(),
@@ -56,7 +56,7 @@ impl<K, V> SharedMap<K, V> {
     }
 
     /// The entries from `key` on, in order.
-    pub(super) fn iter_from<Q: Ord + ?Sized>(&self, key: &Q) -> Iter<'_, K, V>
+    pub fn iter_from<Q: Ord + ?Sized>(&self, key: &Q) -> Iter<'_, K, V>
     where
         K: Borrow<Q>,
     {
@@ -75,7 +75,7 @@ impl<K, V> SharedMap<K, V> {
 
     /// The entries in the leaves that `other` does not share, in order. They include every entry that is missing or
     /// different in `other`, and a few of their neighbours.
-    pub(super) fn unshared<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a (K, V)> {
+    pub fn unshared<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a (K, V)> {
         let (mut own, mut others) = (Vec::new(), Vec::new());
         let (own_height, other_height) = (self.root.height(), other.root.height());
         for height in (0..=own_height.max(other_height)).rev() {
@@ -96,7 +96,7 @@ impl<K, V> SharedMap<K, V> {
 }
 
 impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
-    pub(super) fn get_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
+    pub fn get_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
     where
         K: Borrow<Q>,
     {
@@ -116,7 +116,7 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
     }
 
     /// Adds an entry, or replaces the value of its key.
-    pub(super) fn insert(&mut self, key: K, value: V) {
+    pub fn insert(&mut self, key: K, value: V) {
         let root = Arc::make_mut(&mut self.root);
         self.len += usize::from(root.insert(key, value));
         if let Some(right) = root.split_if_overfull() {
@@ -125,7 +125,7 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
         }
     }
 
-    pub(super) fn remove<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<V>
+    pub fn remove<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<V>
     where
         K: Borrow<Q>,
     {
@@ -251,7 +251,8 @@ fn without<'a, T>(all: &[&'a T], excluded: &[&T]) -> Vec<&'a T> {
 }
 
 /// An iterator over the entries of a [`SharedMap`].
-pub(super) struct Iter<'a, K, V> {
+#[derive(Debug)]
+pub struct Iter<'a, K, V> {
     /// The unvisited children of each ancestor of the current leaf.
     branches: Vec<slice::Iter<'a, Child<K, V>>>,
     leaf: slice::Iter<'a, (K, V)>,
