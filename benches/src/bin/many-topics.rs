@@ -1,6 +1,7 @@
 //! Measures the CPU time of one metadata change on a node with 1,000 and with 10,000 topics.
 //!
-//! The node runs in this process, as broker and controller, so that its CPU clock can be read exactly.
+//! The node runs in this process, as broker and controller, so that its CPU clock can be read exactly. Each change is
+//! followed by the heartbeat of a consumer group, whose coordinator keeps its own view of the topics.
 #![expect(
     clippy::print_stdout,
     clippy::print_stderr,
@@ -23,9 +24,10 @@ use ottla_benches::{
 use ottla_broker::{Broker, Options};
 use ottla_config::Sources;
 use ottla_protocol::messages::{
-    CreatePartitionsRequest, CreatePartitionsResponse, CreateTopicsRequest, CreateTopicsResponse,
-    DeleteTopicsRequest, DeleteTopicsResponse, IncrementalAlterConfigsRequest,
-    IncrementalAlterConfigsResponse,
+    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, CreatePartitionsRequest,
+    CreatePartitionsResponse, CreateTopicsRequest, CreateTopicsResponse, DeleteTopicsRequest,
+    DeleteTopicsResponse, FindCoordinatorRequest, FindCoordinatorResponse,
+    IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
     create_partitions_request::CreatePartitionsTopic,
     create_topics_request::{CreatableTopic, CreatableTopicConfig},
     incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig},
@@ -34,6 +36,7 @@ use ottla_types::ErrorCode;
 use rustix::time::{ClockId, clock_gettime};
 
 const USAGE: &str = "many-topics [--few 1000] [--many 10000] [--changes 100] [--dir DIR]";
+const GROUP: &str = "group";
 const TIMEOUT_MS: i32 = 30_000;
 /// Topics per request while the node is filled.
 const BATCH: u32 = 200;
@@ -102,6 +105,7 @@ fn measure(parent: &Path, topics: u32, changes: u32) -> Outcome<Vec<Duration>> {
     for batch in 0..topics.div_ceil(BATCH) {
         create(&mut client, batch * BATCH..topics.min((batch + 1) * BATCH))?;
     }
+    let mut member_epoch = join_group(&mut client)?;
     let cpu_time = || Duration::try_from(clock_gettime(ClockId::ProcessCPUTime));
     let mut medians = Vec::new();
     for (_, change) in CHANGES {
@@ -109,6 +113,8 @@ fn measure(parent: &Path, topics: u32, changes: u32) -> Outcome<Vec<Duration>> {
         for topic in topics..topics + changes {
             let before = cpu_time()?;
             change(&mut client, topic)?;
+            member_epoch =
+                heartbeat(&mut client, member_epoch)?.map_err(|code| code.to_string())?;
             times.push(cpu_time()? - before);
         }
         times.sort_unstable();
@@ -116,6 +122,43 @@ fn measure(parent: &Path, topics: u32, changes: u32) -> Outcome<Vec<Duration>> {
     }
     broker.stop()?;
     Ok(medians)
+}
+
+/// Joins the consumer group, once its coordinator is loaded. Returns the member epoch.
+fn join_group(client: &mut Client) -> Outcome<i32> {
+    let request = FindCoordinatorRequest {
+        coordinator_keys: vec![GROUP.into()],
+        ..FindCoordinatorRequest::default()
+    };
+    loop {
+        client.call(6, &request, |reader, version| {
+            FindCoordinatorResponse::decode(reader, version).map(drop)
+        })?;
+        match heartbeat(client, 0)? {
+            Err(code) if code.is_retriable() => {}
+            joined => return Ok(joined.map_err(|code| code.to_string())?),
+        }
+    }
+}
+
+/// Returns the next member epoch.
+fn heartbeat(client: &mut Client, member_epoch: i32) -> Outcome<Result<i32, ErrorCode>> {
+    let request = ConsumerGroupHeartbeatRequest {
+        group_id: GROUP.into(),
+        member_id: "member".into(),
+        member_epoch,
+        rebalance_timeout_ms: TIMEOUT_MS,
+        subscribed_topic_names: Some(vec![name(0).into()]),
+        topic_partitions: (member_epoch == 0).then(Vec::new),
+        ..ConsumerGroupHeartbeatRequest::default()
+    };
+    Ok(client.call(1, &request, |reader, version| {
+        let response = ConsumerGroupHeartbeatResponse::decode(reader, version)?;
+        Ok(match response.error_code {
+            ErrorCode::NONE => Ok(response.member_epoch),
+            code => Err(code),
+        })
+    })?)
 }
 
 /// A name with a period, for which the controller has to look for collisions.

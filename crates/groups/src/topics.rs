@@ -3,10 +3,10 @@
 //! Responsible for names, ids, partition counts, and the hash by which a coordinator sees that a topic has
 //! changed. Not responsible for replicas, leaders and configurations: the caller keeps those.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::sync::Arc;
 
 use ottla_protocol::hash::{HashedTopic, group_metadata_hash, topic_hash};
-use ottla_types::{Offset, Saturate, TopicId};
+use ottla_types::{Offset, Saturate, TopicId, shared_map::SharedMap};
 
 /// A topic, without its replicas.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,8 +71,8 @@ impl Topic {
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topics {
-    by_name: BTreeMap<Arc<str>, Topic>,
-    names: BTreeMap<TopicId, Arc<str>>,
+    by_name: SharedMap<Arc<str>, Topic>,
+    names: SharedMap<TopicId, Arc<str>>,
     version: Offset,
     last_creation: Offset,
 }
@@ -80,8 +80,8 @@ pub struct Topics {
 impl Default for Topics {
     fn default() -> Self {
         Self {
-            by_name: BTreeMap::new(),
-            names: BTreeMap::new(),
+            by_name: SharedMap::default(),
+            names: SharedMap::default(),
             version: Offset::NONE,
             last_creation: Offset::NONE,
         }
@@ -93,7 +93,7 @@ impl Topics {
     /// the change in the metadata log.
     pub fn insert(&mut self, at: Offset, topic: Topic) {
         self.version = self.version.max(at);
-        if !self.names.contains_key(&topic.id) {
+        if self.names.get(&topic.id).is_none() {
             self.last_creation = self.last_creation.max(at);
         }
         self.remove(at, &Arc::clone(&topic.name));
@@ -125,7 +125,7 @@ impl Topics {
     }
 
     pub(crate) fn names(&self) -> impl Iterator<Item = &Arc<str>> {
-        self.by_name.keys()
+        self.by_name.iter().map(|(name, _)| name)
     }
 
     /// Offset of the latest change in the metadata log.
