@@ -7,7 +7,8 @@ mod support;
 use std::time::Duration;
 
 use ottla_metadata::{
-    AssignReplicasToDirs, CreateTopics, DirectoryAssignment, MetadataVersion, NewTopic, Partition,
+    AssignReplicasToDirs, ConfigChange, ConfigOperation, ConfigResource, CreateTopics,
+    DirectoryAssignment, IncrementalAlterConfigs, MetadataVersion, NewTopic, Partition,
     RegisterBroker, UnregisterBroker,
 };
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, PartitionIndex, TopicId, Uuid};
@@ -171,6 +172,27 @@ fn an_unregistered_broker_returns_without_its_eligibility() {
     world.decide(UnregisterBroker { broker }).reply.unwrap();
     world.decide(registration(2, 1)).reply.unwrap();
     assert_eq!(partition(&world).eligible_leader_replicas, []);
+}
+
+#[test]
+fn an_offline_partition_keeps_its_eligible_replicas_when_the_minimum_changes() {
+    for resource in [ConfigResource::topic("t"), ConfigResource::broker_default()] {
+        let (mut world, _) = world();
+        stop_both(&mut world);
+        let change = ConfigChange {
+            name: "min.insync.replicas".to_owned(),
+            operation: ConfigOperation::Set,
+            value: Some("2".to_owned()),
+        };
+        let decision = world.decide(IncrementalAlterConfigs {
+            resources: vec![(resource, vec![change])],
+            refused: Vec::new(),
+            validate_only: false,
+        });
+        assert!(!decision.records.is_empty());
+        assert!(!world.heartbeat(2).reply.unwrap().is_fenced);
+        assert_eq!(partition(&world).leader, Some(BrokerId(2)));
+    }
 }
 
 #[test]

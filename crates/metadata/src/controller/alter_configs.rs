@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use ottla_config::{AlterOp, Alteration, Scope, apply_alterations, entries_to_validate};
-use ottla_protocol::metadata::{ClearElrRecord, MetadataRecord};
+use ottla_protocol::metadata::{ClearElrRecord, MetadataRecord, PartitionChangeRecord};
 use ottla_types::{BrokerId, ErrorCode};
 
 use super::{
@@ -13,7 +13,8 @@ use super::{
     topic_name::check_topic_name,
 };
 use crate::{
-    ConfigKind, ConfigMap, ConfigResource, Refusal, VersionedRecord, image::config_record,
+    ConfigKind, ConfigMap, ConfigResource, Refusal, VersionedRecord,
+    image::{config_record, numbers},
 };
 
 /// Changes some keys of resources and leaves the others. Reply: the outcome per resource.
@@ -320,28 +321,53 @@ impl Controller {
         Err(Refusal::new(ErrorCode::INVALID_CONFIG, message))
     }
 
-    /// Eligible leaders were chosen by the old minimum of in-sync replicas: they are forgotten
-    /// when it changes.
+    /// Clears the eligible leader replicas after a change of `min.insync.replicas`, since a leader with the new minimum
+    /// may commit records without them.
+    ///
+    /// A partition without an ISR commits nothing, and gets its eligible replicas back. Apache Kafka leaves it offline
+    /// until an unclean election.
     pub(super) fn clear_eligible_after(
         &self,
         kind: ConfigKind,
         name: &str,
         changed: impl IntoIterator<Item = impl AsRef<str>>,
-    ) -> Option<VersionedRecord> {
+    ) -> Vec<VersionedRecord> {
         let concerns_topics =
             kind == ConfigKind::TOPIC || (kind == ConfigKind::BROKER && name.is_empty());
         let is_changed = changed.into_iter().any(|key| key.as_ref() == MIN_ISR);
         if !concerns_topics || !is_changed || !self.image.features().keeps_eligible_leaders() {
-            return None;
+            return Vec::new();
         }
         let record = ClearElrRecord {
             topic_name: name.to_owned().into(),
             ..ClearElrRecord::default()
         };
-        Some(VersionedRecord::new(
+        let mut records = vec![VersionedRecord::new(
             MetadataRecord::ClearElrRecord(record),
             0,
-        ))
+        )];
+        let version = self
+            .image
+            .features()
+            .metadata_version()
+            .partition_record_version();
+        let topics = self.image.topics().iter_from(name);
+        for topic in topics.take_while(|topic| name.is_empty() || *topic.name == *name) {
+            for (index, partition) in topic.partitions.iter().filter(|(_, it)| it.isr.is_empty()) {
+                let record = PartitionChangeRecord {
+                    topic_id: topic.id,
+                    partition_id: index.0,
+                    eligible_leader_replicas: Some(numbers(&partition.eligible_leader_replicas)),
+                    last_known_elr: Some(numbers(&partition.last_known_elr)),
+                    ..PartitionChangeRecord::default()
+                };
+                records.push(VersionedRecord::new(
+                    MetadataRecord::PartitionChangeRecord(record),
+                    version,
+                ));
+            }
+        }
+        records
     }
 }
 
