@@ -7,7 +7,6 @@ use std::{
     time::Duration,
 };
 
-use ottla_metadata::{Broker, Image};
 use ottla_protocol::{Response, encode_response};
 use ottla_types::{BrokerEpoch, BrokerId, Mono, Now, RequestToken, Saturate};
 use parking_lot::Mutex;
@@ -223,21 +222,4 @@ impl Call<'_> {
     pub(crate) fn auto_create_topic(&mut self, name: Admitted<&str>) {
         self.node.auto_create_topic(name.into_inner(), self.out);
     }
-
-    /// Advertised host and port of `broker` for clients of this listener.
-    ///
-    /// If the listener is bound to all addresses, `advertised.listeners` is not set, and the cluster has no
-    /// other broker, this is the local address of the connection.
-    pub(crate) fn advertised(&self, image: &Image, broker: &Broker) -> Option<(String, i32)> {
-        let endpoint = broker.listener(self.listener())?;
-        let alone = broker.id == self.node.node_id() && is_only_broker(image, broker.id);
-        if alone && self.node.advertises_local_address(self.listener()) {
-            return Some((self.connection.local.ip().to_string(), endpoint.port.into()));
-        }
-        Some((endpoint.host.clone(), endpoint.port.into()))
-    }
-}
-
-fn is_only_broker(image: &Image, id: BrokerId) -> bool {
-    image.cluster().brokers().all(|broker| broker.id == id)
 }

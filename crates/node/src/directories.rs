@@ -44,18 +44,17 @@ use ottla_types::{
 use parking_lot::Mutex;
 use tracing::warn;
 
+use self::{checkpoints::Checkpoints, cuts::Cuts, unclaimed::UnclaimedReplicas};
 use crate::{
     log_config::log_config,
     partition::{DirectoryRequests, DirectorySpace, Partition, PartitionLog},
     partitions::Partitions,
+    quorum::LogCut,
     random::Random,
 };
-use checkpoints::Checkpoints;
-use cuts::Cuts;
-pub use cuts::LogCut;
+
 pub(crate) use moving::CaughtUpCopy;
 pub(crate) use placing::Plan;
-use unclaimed::UnclaimedReplicas;
 pub(crate) use unclaimed::is_replica;
 
 /// Why a partition's directory cannot be used.

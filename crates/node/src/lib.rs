@@ -29,6 +29,7 @@ mod creations;
 mod deletions;
 mod directories;
 mod disk_space;
+mod endpoints;
 mod fetch_session;
 mod fetch_wait;
 mod handle;
@@ -44,6 +45,7 @@ mod output;
 mod parked;
 mod partition;
 mod partitions;
+mod peers;
 mod producer_ids;
 mod quorum;
 mod random;
@@ -64,21 +66,22 @@ pub use apply::{ApplyFault, Publication};
 pub use call::ConnectionFacts;
 pub use cleaning::{CleaningFault, CleaningJob};
 pub use coordinators::CoordinatorTask;
-pub use directories::{Directories, Directory, DirectoryError, LogCut};
-pub use links::{Address, LinkEvent, LinkId, LinkOrder, PeerClient};
+pub use directories::{Directories, Directory, DirectoryError};
+pub use links::{Address, LinkEvent, LinkId, LinkOrder};
 pub use loggers::{LogLevel, Loggers};
 pub use messenger::{Message, Messenger};
 pub use moves::{Move, MoveFault, MoveStep};
 pub use node::Node;
 pub use output::{Early, Output, Parked, Reply};
 pub use partition::Partition;
+pub use peers::PeerClient;
 pub use quorum::{
-    METADATA_DIRECTORY, MetadataCommand, MetadataLogError, MetadataReply, MetadataRequest, Quorum,
-    QuorumOutput, QuorumReplica, QuorumStart, QuorumStatus, RaftCall, VoterChange,
-    metadata_directory, quorum_state,
+    LogCut, METADATA_DIRECTORY, MetadataCommand, MetadataLogError, MetadataReply, MetadataRequest,
+    Quorum, QuorumOutput, QuorumReplica, QuorumStart, QuorumStatus, RaftCall, VoterChange,
+    is_sole_voter, metadata_directory, quorum_state,
 };
 pub use replicas::ReplicaFetchers;
 pub use slow::SLOW_REQUEST;
-pub use storage::{FormatError, OpenedStorage, is_sole_voter, open_storage};
+pub use storage::{FormatError, OpenedStorage, open_storage};
 pub use topics::{OFFSETS_TOPIC, is_internal_topic};
 pub use upkeep::FailedDirectory;

@@ -21,9 +21,7 @@ use ottla_protocol::{
     },
     parse_response,
 };
-use ottla_types::{ErrorCode, Mono, Now};
-
-use crate::{node::Node, output::Output};
+use ottla_types::{ErrorCode, Mono};
 
 /// Id of a connection to another node. Ids are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -64,26 +62,6 @@ pub enum LinkEvent {
     Closed,
 }
 
-/// A part of the node that sends requests to other nodes. The code that drives it owns its sockets and passes the
-/// time: it calls [`turn`](Self::turn) after each event and message, and when a deadline is reached.
-pub trait PeerClient {
-    /// What other parts of the node have it send.
-    type Message;
-
-    /// Takes a message. Call [`turn`](Self::turn) afterwards.
-    fn receive(&mut self, now: Now, message: Self::Message);
-
-    /// Processes responses, and sends the next requests. Returns the orders for the connections. May block on the
-    /// disks of partitions. Call it again after the outputs in `out` were carried out.
-    fn turn(&mut self, node: &Node, now: Now, out: &mut Vec<Output>) -> Vec<LinkOrder>;
-
-    /// Processes an event of a connection. Call [`turn`](Self::turn) afterwards.
-    fn link_event(&mut self, now: Now, link: LinkId, event: LinkEvent);
-
-    /// When [`turn`](Self::turn) must be called at the latest.
-    fn next_deadline(&self) -> Option<Mono>;
-}
-
 /// The address of a listener of a node.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Address {
@@ -91,30 +69,6 @@ pub struct Address {
     pub host: String,
     /// TCP port.
     pub port: u16,
-}
-
-/// The use of a connection. Responses arrive in the order of the requests, so requests that may wait long have a
-/// connection of their own.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Purpose {
-    /// Requests of the quorum protocol, one at a time.
-    Raft,
-    /// Registrations and heartbeats of a broker.
-    Heartbeats,
-    /// Commands for the controller.
-    Commands,
-    /// Fetches of a follower. The number is that of the replica fetcher: each has its own connection.
-    Replication(i32),
-    /// The active controller's test whether a broker is alive.
-    Probe,
-    /// Questions to transaction coordinators.
-    Verification,
-    /// Transaction markers for the leaders of partitions.
-    Markers,
-    /// Requests to share coordinators.
-    ShareStates,
-    /// Questions to leaders where their logs end.
-    EndOffsets,
 }
 
 type Encode = dyn Fn(i16, &RequestHeader<'_>) -> Result<Frame, EncodeError> + Send;
@@ -184,12 +138,15 @@ impl RawResponse {
     }
 }
 
-/// The connections of one client. `T` is the caller's context of a request, which is returned with its result.
+/// The connections of one client: one for each address and purpose `P`.
+///
+/// Responses arrive in the order of the requests, so requests that may wait long need a purpose of their own. `T` is
+/// the caller's context of a request, which is returned with its result.
 #[derive(Debug)]
-pub(crate) struct Links<T> {
+pub(crate) struct Links<P, T> {
     client_id: String,
     next: u64,
-    links: BTreeMap<(Purpose, Address), Link<T>>,
+    links: BTreeMap<(P, Address), Link<T>>,
     orders: Vec<LinkOrder>,
     completed: VecDeque<(T, RequestResult)>,
 }
@@ -225,7 +182,7 @@ struct SentRequest<T> {
 /// versions all the same.
 const API_VERSIONS_VERSION: i16 = 3;
 
-impl<T> Links<T> {
+impl<P: Copy + Ord, T> Links<P, T> {
     /// The ids of the connections start at `first`.
     pub(crate) const fn new(client_id: String, first: u64) -> Self {
         Self {
@@ -242,7 +199,7 @@ impl<T> Links<T> {
     pub(crate) fn send(
         &mut self,
         now: Mono,
-        (purpose, address): (Purpose, &Address),
+        (purpose, address): (P, &Address),
         request: OutgoingRequest,
         context: T,
         limit: Duration,
@@ -278,7 +235,7 @@ impl<T> Links<T> {
     }
 
     /// Whether a connection has requests that are not completed.
-    pub(crate) fn is_busy(&self, purpose: Purpose, address: &Address) -> bool {
+    pub(crate) fn is_busy(&self, purpose: P, address: &Address) -> bool {
         let link = self.links.get(&(purpose, address.clone()));
         link.is_some_and(|link| {
             !link.waiting.is_empty() || link.sent.iter().any(SentRequest::is_for_caller)
@@ -286,7 +243,7 @@ impl<T> Links<T> {
     }
 
     /// Closes a connection. Its requests fail.
-    pub(crate) fn close(&mut self, purpose: Purpose, address: &Address) {
+    pub(crate) fn close(&mut self, purpose: P, address: &Address) {
         if let Some(link) = self.links.remove(&(purpose, address.clone())) {
             self.orders.push(LinkOrder::Close { link: link.id });
             link.fail(&mut self.completed);
@@ -327,7 +284,7 @@ impl<T> Links<T> {
     pub(crate) fn expire(&mut self, now: Mono) {
         let late = self.links.iter();
         let late = late.filter(|(_, link)| link.deadline().is_some_and(|deadline| deadline <= now));
-        let late: Vec<(Purpose, Address)> = late.map(|(key, _)| key.clone()).collect();
+        let late: Vec<(P, Address)> = late.map(|(key, _)| key.clone()).collect();
         for (purpose, address) in late {
             self.close(purpose, &address);
         }

@@ -22,20 +22,23 @@ use std::{collections::BTreeSet, time::Duration};
 use ottla_config::BrokerConfig;
 use ottla_types::{BrokerId, Mono, Now, Saturate};
 
+use self::{
+    end_offsets::EndOffsetQueue,
+    markers::{MarkerQueue, SentMarkers},
+    questions::{QuestionQueue, Retries},
+    share_states::{ANSWER_LIMIT, Queued, StateQueue},
+};
 use crate::{
-    links::{LinkEvent, LinkId, LinkOrder, Links, PeerClient, Purpose},
+    links::{LinkEvent, LinkId, LinkOrder, Links},
     node::Node,
     output::Output,
+    peers::PeerClient,
 };
 
 pub(crate) use end_offsets::EndOffsetQuestion;
-use end_offsets::EndOffsetQueue;
 pub(crate) use gathered::{Gathered, Receiver};
 pub(crate) use markers::MarkerOrder;
-use markers::{MarkerQueue, SentMarkers};
 pub(crate) use questions::{Question, Verdict};
-use questions::{QuestionQueue, Retries};
-use share_states::{ANSWER_LIMIT, Queued, StateQueue};
 pub(crate) use share_states::{StateRequest, StateSender};
 
 /// First connection id of the messenger. The replica fetchers use lower ones.
@@ -71,6 +74,20 @@ impl Message {
     }
 }
 
+/// The use of a connection. Responses arrive in the order of the requests, so requests that may wait long have a
+/// connection of their own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Purpose {
+    /// Questions to transaction coordinators.
+    Verification,
+    /// Transaction markers for the leaders of partitions.
+    Markers,
+    /// Requests to share coordinators.
+    ShareStates,
+    /// Requests for the end offsets of logs.
+    EndOffsets,
+}
+
 /// The content of an unanswered request.
 #[derive(Debug)]
 enum Sent {
@@ -83,7 +100,7 @@ enum Sent {
 /// Sends messages to other brokers, and processes the responses.
 #[derive(Debug)]
 pub struct Messenger {
-    links: Links<(BrokerId, Sent)>,
+    links: Links<Purpose, (BrokerId, Sent)>,
     /// The brokers with an unanswered request (M1); those for share groups are known to their queue.
     busy: BTreeSet<(Purpose, BrokerId)>,
     questions: QuestionQueue,

@@ -29,7 +29,7 @@ use crate::{
     admission::{Admission, Admitted, TopicKey},
     alarm::Alarm,
     assignments::DirectoryAssignments,
-    call::{Call, ConnectionFacts},
+    call::ConnectionFacts,
     cleaning::Cleaning,
     coordinators::{
         AllCoordinators, Coordinators, LogSettings,
@@ -612,39 +612,3 @@ pub(crate) fn replication_throttle(config: &BrokerConfig) -> Throttle {
 
 /// The address of this machine for itself.
 const LOOPBACK: &str = "127.0.0.1";
-
-/// The `NodeEndpoints` of a response, with the `NodeEndpoint` of its module: the brokers of `$ids`.
-macro_rules! node_endpoints {
-    ($call:expr, $ids:expr) => {{
-        let endpoints = $call.endpoints_of($ids).into_iter();
-        let endpoints = endpoints.map(|(node_id, host, port, rack)| NodeEndpoint {
-            node_id,
-            host: host.into(),
-            port,
-            rack: rack.map(Into::into),
-            ..NodeEndpoint::default()
-        });
-        endpoints.collect()
-    }};
-}
-pub(crate) use node_endpoints;
-
-/// Id, host, port and rack of a broker.
-pub(crate) type NodeEndpointFacts = (i32, String, i32, Option<String>);
-
-impl Call<'_> {
-    /// Endpoints of these brokers for clients of this listener. Unknown brokers are left out.
-    pub(crate) fn endpoints_of(&self, ids: &[i32]) -> Vec<NodeEndpointFacts> {
-        let image = self.node.image();
-        let mut ids = ids.to_vec();
-        ids.sort_unstable();
-        ids.dedup();
-        ids.iter()
-            .filter_map(|id| image.cluster().broker(BrokerId(*id)))
-            .filter_map(|broker: &Broker| {
-                let (host, port) = self.advertised(&image, broker)?;
-                Some((broker.id.0, host, port, broker.rack.clone()))
-            })
-            .collect()
-    }
-}

@@ -13,7 +13,7 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    path::{Path, PathBuf},
+    path::PathBuf,
     sync::Arc,
     time::Duration,
 };
@@ -31,25 +31,6 @@ use ottla_types::{
     BrokerEpoch, BrokerId, LeaderEpoch, Mono, Now, Offset, RequestToken, Saturate, Uuid,
 };
 
-mod active_controller;
-pub(crate) mod command;
-mod decisions;
-mod features;
-mod forwarding;
-pub(crate) mod in_sync_sets;
-mod kraft_version;
-mod lifecycle;
-pub(crate) mod log;
-mod members;
-mod peers;
-mod problems;
-pub mod quorum_state;
-pub(crate) mod raft_wire;
-mod remote;
-mod reserve;
-mod status;
-pub(crate) mod voters;
-
 use self::{
     forwarding::{PendingCommand, RequestContext, Requester},
     lifecycle::Lifecycle,
@@ -60,14 +41,33 @@ use self::{
     raft_wire::RequestEncoder,
     reserve::ReservedSpace,
 };
-use crate::{
-    LogCut,
-    links::{Address, LinkEvent, LinkId, LinkOrder, Links},
-    storage::is_sole_voter,
-};
+use crate::links::{Address, LinkEvent, LinkId, LinkOrder, Links};
+
+mod active_controller;
+pub(crate) mod command;
+mod decisions;
+mod features;
+mod forwarding;
+pub(crate) mod in_sync_sets;
+mod kraft_version;
+mod lifecycle;
+pub(crate) mod log;
+mod log_cut;
+mod members;
+mod peers;
+mod problems;
+pub mod quorum_state;
+pub(crate) mod raft_wire;
+mod remote;
+mod reserve;
+mod settings;
+mod status;
+pub(crate) mod voters;
 
 pub use command::{MetadataCommand, MetadataReply, MetadataRequest, RaftCall};
 pub use log::{METADATA_DIRECTORY, MetadataLogError};
+pub use log_cut::LogCut;
+pub use settings::{is_sole_voter, metadata_directory};
 pub use status::{QuorumReplica, QuorumStatus};
 pub use voters::VoterChange;
 
@@ -109,6 +109,20 @@ pub enum QuorumOutput {
     Conflict(RaftFault),
     /// An order for a connection to another node. Report its events with [`Quorum::link_event`].
     Link(LinkOrder),
+}
+
+/// The use of a connection. Responses arrive in the order of the requests, so requests that may wait long have a
+/// connection of their own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Purpose {
+    /// Requests of the quorum protocol, one at a time.
+    Raft,
+    /// Registrations and heartbeats of a broker.
+    Heartbeats,
+    /// Commands for the controller.
+    Commands,
+    /// The active controller's test whether a broker is alive.
+    Probe,
 }
 
 /// A decision of the active controller whose records are not committed yet.
@@ -159,7 +173,7 @@ pub struct Quorum {
     /// The image of all records that the log had when it was opened, kept until it is known that they are
     /// committed. It saves a second replay.
     replayed: Option<Image>,
-    links: Links<RequestContext>,
+    links: Links<Purpose, RequestContext>,
     members: Members,
     encoder: RequestEncoder,
     /// Records or snapshot bytes of the response that `raft` is processing.
@@ -711,10 +725,4 @@ fn timing(config: &BrokerConfig) -> Timing {
         retry_backoff: millis(config.quorum.retry_backoff_ms),
         ..Timing::default()
     }
-}
-
-/// The directory that holds the metadata log (`metadata.log.dir`).
-#[must_use]
-pub fn metadata_directory(config: &BrokerConfig) -> &Path {
-    Path::new(&config.metadata_log.dir)
 }

@@ -31,14 +31,12 @@ use self::{
     stalls::Cause,
 };
 use crate::{
-    links::{
-        LinkEvent, LinkId, LinkOrder, Links, OutgoingRequest, PeerClient, Purpose, RawResponse,
-        RequestResult,
-    },
+    links::{LinkEvent, LinkId, LinkOrder, Links, OutgoingRequest, RawResponse, RequestResult},
     messenger::Messenger,
     node::{Node, replication_throttle},
     output::Output,
     partition::{CopyError, Partition, Truncation},
+    peers::PeerClient,
     summary::with_causes,
     topics::TRANSACTION_TOPIC,
 };
@@ -80,7 +78,8 @@ struct FetchSettings {
 #[derive(Debug)]
 pub struct ReplicaFetchers {
     settings: FetchSettings,
-    links: Links<RequestContext>,
+    /// Each fetcher has its own connection, identified by its number.
+    links: Links<i32, RequestContext>,
     /// `num.replica.fetchers`: number of fetchers for each leader.
     per_leader: i32,
     fetchers: BTreeMap<FetcherId, Fetcher>,
@@ -184,7 +183,7 @@ impl ReplicaFetchers {
         let Some(request) = fetcher.request(to, &self.settings, node.broker_epoch()) else {
             return;
         };
-        let to = (Purpose::Replication(number), &address);
+        let to = (number, &address);
         let context = RequestContext::Fetch(id);
         self.links
             .send(now.mono, to, request, context, self.settings.limit);
@@ -252,7 +251,7 @@ impl ReplicaFetchers {
             }],
             ..ListOffsetsRequest::default()
         });
-        let to = (Purpose::Replication(fetcher_id.1), &address);
+        let to = (fetcher_id.1, &address);
         let context = RequestContext::Bounds(leader, id, latest);
         self.links
             .send(now.mono, to, request, context, self.settings.limit);
@@ -309,7 +308,7 @@ impl PeerClient for ReplicaFetchers {
         self.links.expire(now.mono);
         for ((_, number), fetcher) in &mut self.fetchers {
             if let Some(address) = fetcher.interrupt(now.mono) {
-                self.links.close(Purpose::Replication(*number), &address);
+                self.links.close(*number, &address);
             }
         }
         while let Some((context, result)) = self.links.take_completed() {
@@ -323,10 +322,7 @@ impl PeerClient for ReplicaFetchers {
         }
         for (leader, query) in self.paused.take_due(now.mono) {
             if let Some(address) = node.address_of(leader) {
-                let (to, request) = (
-                    (Purpose::Replication(0), &address),
-                    query.request(self.settings.local),
-                );
+                let (to, request) = ((0, &address), query.request(self.settings.local));
                 self.links.send(
                     now.mono,
                     to,

@@ -28,7 +28,7 @@ use ottla_storage::{
 use ottla_types::{Uuid, WallMs};
 use tracing::warn;
 
-use crate::{directories::paths, random::Random};
+use crate::{directories::paths, quorum::is_sole_voter, random::Random};
 
 /// Why a node's log directories cannot be opened or formatted.
 #[derive(Debug, thiserror::Error)]
@@ -314,38 +314,6 @@ fn metadata_unusable(path: &Path, error: StorageDirectoryError) -> FormatError {
             source: error,
         },
         _ => error.into(),
-    }
-}
-
-/// Whether this node is a controller and the only voter of the quorum.
-#[must_use]
-pub fn is_sole_voter(config: &BrokerConfig) -> bool {
-    if !config.identity.roles.controller {
-        return false;
-    }
-    match config.quorum.voters.as_slice() {
-        [] => {
-            let own: Vec<u16> = config
-                .listeners
-                .listeners
-                .iter()
-                .filter(|endpoint| config.listeners.is_controller(&endpoint.listener))
-                // Several nodes of one machine can use the same port on 127.0.0.1, 127.0.0.2 and so on.
-                .filter(|endpoint| {
-                    endpoint
-                        .host
-                        .as_deref()
-                        .is_none_or(|host| host == "127.0.0.1" || !host.starts_with("127."))
-                })
-                .map(|endpoint| endpoint.port)
-                .collect();
-            let is_own = |(host, port): &(String, u16)| {
-                own.contains(port) && matches!(host.as_str(), "localhost" | "127.0.0.1" | "::1")
-            };
-            config.quorum.bootstrap_servers.iter().all(is_own)
-        }
-        [only] => only.id == config.identity.node_id,
-        _ => false,
     }
 }
 

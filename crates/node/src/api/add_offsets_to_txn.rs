@@ -11,13 +11,10 @@ use ottla_transactions::{Producer, Reply as Answer, Request, TransactionVersion}
 use ottla_types::{ErrorCode, PartitionIndex, ProducerEpoch, ProducerId, Saturate, TopicPartition};
 
 use crate::{
-    api::{
-        groups,
-        transactions::{CoordinatorRequest, ask_one, spelled},
-    },
+    api::transactions::{CoordinatorRequest, ask_one, spelled},
     call::Call,
     output::Reply,
-    topics::OFFSETS_TOPIC,
+    topics::{OFFSETS_TOPIC, group_coordinator_index},
 };
 
 /// First version that knows `PRODUCER_FENCED`.
@@ -44,7 +41,7 @@ fn coordinator_request(
     let admitted = call.access().transactional_id(&*request.transactional_id)?;
     call.access().group(&*request.group_id)?;
     // The topic may not exist yet: the producer looks for the coordinator of the group after this request.
-    let partition = groups::partition_of(&call.node.image(), &request.group_id);
+    let partition = group_coordinator_index(&call.node.image(), &request.group_id);
     let partition = partition.unwrap_or_else(|| {
         let count = call.node.static_config().offsets.topic_num_partitions;
         PartitionIndex(coordinator_partition(&request.group_id, count.saturate()))

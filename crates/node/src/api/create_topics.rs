@@ -5,13 +5,12 @@
 use std::borrow::Cow;
 
 use ottla_config::ConfigMap;
-use ottla_metadata::{CreateTopics, ManualAssignment, NewTopic, Refusal, TopicOutcome};
+use ottla_metadata::{CreateTopics, Refusal, TopicOutcome};
 use ottla_protocol::messages::{
     CreateTopicsRequest, CreateTopicsResponse,
-    create_topics_request::CreatableTopic,
     create_topics_response::{CreatableTopicConfigs, CreatableTopicResult},
 };
-use ottla_types::{BrokerId, ErrorCode};
+use ottla_types::ErrorCode;
 
 use crate::{
     admission::{Operation, Resource},
@@ -19,6 +18,7 @@ use crate::{
     node::Node,
     output::Reply,
     quorum::command::{MetadataCommand, MetadataReply},
+    topics::new_topic,
 };
 
 pub(crate) fn handle(call: &mut Call<'_>, request: CreateTopicsRequest<'_>) -> Reply {
@@ -36,37 +36,6 @@ pub(crate) fn handle(call: &mut Call<'_>, request: CreateTopicsRequest<'_>) -> R
         validate_only: request.validate_only,
     });
     call.ask_controller_for_rest(Some(refused), admitted.with(command), request.timeout_ms)
-}
-
-pub(crate) fn new_topic(topic: &CreatableTopic<'_>) -> NewTopic {
-    NewTopic {
-        name: topic.name.to_string(),
-        num_partitions: topic.num_partitions,
-        replication_factor: topic.replication_factor,
-        assignments: topic
-            .assignments
-            .iter()
-            .map(|assignment| ManualAssignment {
-                partition: assignment.partition_index,
-                replicas: assignment
-                    .broker_ids
-                    .iter()
-                    .copied()
-                    .map(BrokerId)
-                    .collect(),
-            })
-            .collect(),
-        configs: topic
-            .configs
-            .iter()
-            .map(|config| {
-                (
-                    config.name.to_string(),
-                    config.value.as_ref().map(ToString::to_string),
-                )
-            })
-            .collect(),
-    }
 }
 
 /// Answers with the controller's reply.

@@ -12,12 +12,14 @@ mod throttle;
 
 use std::{borrow::Cow, sync::Arc, time::Duration};
 
-use ottla_protocol::Records;
-use ottla_protocol::messages::{
-    FetchRequest, FetchResponse,
-    fetch_response::{
-        AbortedTransaction, EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint,
-        PartitionData,
+use ottla_protocol::{
+    Records,
+    messages::{
+        FetchRequest, FetchResponse,
+        fetch_response::{
+            AbortedTransaction, EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch,
+            NodeEndpoint, PartitionData,
+        },
     },
 };
 use ottla_replication::FollowerFetch;
@@ -29,9 +31,9 @@ use self::throttle::{LeaderThrottle, Throttled};
 use super::raft;
 use crate::{
     call::Call,
+    endpoints::node_endpoints,
     fetch_session::{FetchPartition, FetchPlan, PartitionAnswer, SessionRequest, TopicRef},
     fetch_wait::FetchWait,
-    node::node_endpoints,
     output::Reply,
     parked::Waiting,
     partition::{Partition, ReadBound, ReadOutcome, ReadRequest},

@@ -9,17 +9,13 @@
 use std::{borrow::Cow, collections::BTreeSet, sync::Arc};
 
 use ottla_groups::{GroupReply, GroupRequest};
-use ottla_metadata::Image;
-use ottla_protocol::{
-    hash::coordinator_partition,
-    messages::{
-        DeleteGroupsRequest, DeleteGroupsResponse, DescribeGroupsRequest, DescribeGroupsResponse,
-        HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest,
-        ListGroupsResponse, SyncGroupRequest,
-    },
+use ottla_protocol::messages::{
+    DeleteGroupsRequest, DeleteGroupsResponse, DescribeGroupsRequest, DescribeGroupsResponse,
+    HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest, ListGroupsResponse,
+    SyncGroupRequest,
 };
 use ottla_storage::Verification;
-use ottla_types::{ErrorCode, PartitionIndex};
+use ottla_types::ErrorCode;
 
 use crate::{
     admission::{Admitted, Resource},
@@ -30,7 +26,7 @@ use crate::{
     },
     node::Node,
     output::Reply,
-    topics::OFFSETS_TOPIC,
+    topics::group_coordinator_index,
 };
 
 /// A group id, or the error if the client may not use the group, and the request for its coordinator.
@@ -159,19 +155,13 @@ pub(crate) fn ask(
     })
 }
 
-/// The partition of `__consumer_offsets` that a group belongs to; `None` if the topic does not exist yet.
-pub(crate) fn partition_of(image: &Image, group: &str) -> Option<PartitionIndex> {
-    let topic = image.topics().by_name(OFFSETS_TOPIC)?;
-    let index = coordinator_partition(group, topic.partitions.len());
-    Some(PartitionIndex(index))
-}
-
 /// The coordinator of a group.
 pub(crate) fn coordinator_of(
     node: &Node,
     group: &Admitted<String>,
 ) -> Result<Arc<PartitionCoordinator<Groups>>, ErrorCode> {
-    let index = partition_of(&node.image(), group).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
+    let index = group_coordinator_index(&node.image(), group)
+        .ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
     let coordinator = node.coordinators().groups.get(index);
     coordinator.ok_or(ErrorCode::NOT_COORDINATOR)
 }

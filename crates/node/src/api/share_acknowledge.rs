@@ -16,7 +16,8 @@ use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex, RequestToken};
 use crate::{
     admission::TopicKey,
     call::Call,
-    node::{Node, PartitionError, node_endpoints},
+    endpoints::node_endpoints,
+    node::{Node, PartitionError},
     output::Reply,
     parked::{Waiting, WaitingRequest},
     partition::Partition,

@@ -26,8 +26,9 @@ use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex, RequestToken, Saturat
 use super::share_acknowledge::{Acknowledged, find, session_of};
 use crate::{
     call::Call,
+    endpoints::node_endpoints,
     fetch_wait::FetchWait,
-    node::{Node, node_endpoints},
+    node::Node,
     output::Reply,
     parked::{Waiting, WaitingRequest},
     share_partitions::{Acquired, SharedPartition},

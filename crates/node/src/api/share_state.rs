@@ -6,20 +6,15 @@
 
 use std::sync::Arc;
 
-use ottla_metadata::Image;
-use ottla_protocol::{
-    hash::coordinator_partition,
-    messages::{
-        DeleteShareGroupStateRequest, DeleteShareGroupStateResponse,
-        InitializeShareGroupStateRequest, InitializeShareGroupStateResponse,
-        ReadShareGroupStateRequest, ReadShareGroupStateResponse, ReadShareGroupStateSummaryRequest,
-        ReadShareGroupStateSummaryResponse, WriteShareGroupStateRequest,
-        WriteShareGroupStateResponse, delete_share_group_state_response as deleted,
-        initialize_share_group_state_response as initialized,
-        read_share_group_state_response as read,
-        read_share_group_state_summary_response as summary,
-        write_share_group_state_response as written,
-    },
+use ottla_protocol::messages::{
+    DeleteShareGroupStateRequest, DeleteShareGroupStateResponse, InitializeShareGroupStateRequest,
+    InitializeShareGroupStateResponse, ReadShareGroupStateRequest, ReadShareGroupStateResponse,
+    ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse,
+    WriteShareGroupStateRequest, WriteShareGroupStateResponse,
+    delete_share_group_state_response as deleted,
+    initialize_share_group_state_response as initialized, read_share_group_state_response as read,
+    read_share_group_state_summary_response as summary,
+    write_share_group_state_response as written,
 };
 use ottla_shares::{
     DeliveryState, Reply as Answer, Request, SharePartitionKey, StateBatch, StateWrite,
@@ -31,16 +26,8 @@ use crate::{
     call::Call,
     coordinators::{PendingCall, answer_when_complete},
     output::Reply,
-    topics::SHARE_STATE_TOPIC,
+    topics::share_coordinator_index,
 };
-
-/// The partition of `__share_group_state` that a share partition belongs to; `None` if the topic does not exist yet.
-pub(crate) fn partition_of(image: &Image, key: &SharePartitionKey) -> Option<PartitionIndex> {
-    let topic = image.topics().by_name(SHARE_STATE_TOPIC)?;
-    let name = format!("{}:{}:{}", key.group, key.topic_id, key.partition.0);
-    let index = coordinator_partition(&name, topic.partitions.len());
-    Some(PartitionIndex(index))
-}
 
 /// Passes requests to their coordinators. `respond` gets each with its outcome, in order.
 fn ask(
@@ -56,7 +43,7 @@ fn ask(
         .collect();
     let coordinators = &call.node.coordinators().shares;
     let calls = requests.into_iter().map(|request| {
-        let index = partition_of(&image, request.key());
+        let index = share_coordinator_index(&image, request.key());
         match index.and_then(|index| coordinators.get(index)) {
             Some(coordinator) => {
                 coordinators.ask(&coordinator, call.now, call.token, request, call.out)

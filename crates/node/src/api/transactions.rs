@@ -5,10 +5,8 @@
 
 use std::sync::Arc;
 
-use ottla_metadata::Image;
-use ottla_protocol::hash::coordinator_partition;
 use ottla_transactions::{Reply as Answer, Request};
-use ottla_types::{ErrorCode, PartitionIndex};
+use ottla_types::ErrorCode;
 
 use crate::{
     admission::Admitted,
@@ -18,7 +16,7 @@ use crate::{
     },
     node::Node,
     output::Reply,
-    topics::TRANSACTION_TOPIC,
+    topics::transaction_coordinator_index,
 };
 
 /// A request for the coordinator of its transactional id, or the error if it was refused before.
@@ -67,16 +65,10 @@ fn coordinator_of(
     if id.is_empty() {
         return Err(ErrorCode::INVALID_REQUEST);
     }
-    let index = partition_of(&node.image(), id).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
+    let index = transaction_coordinator_index(&node.image(), id)
+        .ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
     let coordinator = node.coordinators().transactions.get(index);
     coordinator.ok_or(ErrorCode::NOT_COORDINATOR)
-}
-
-/// The partition of `__transaction_state` that a transactional id belongs to; `None` if the topic does not exist yet.
-pub(crate) fn partition_of(image: &Image, transactional_id: &str) -> Option<PartitionIndex> {
-    let topic = image.topics().by_name(TRANSACTION_TOPIC)?;
-    let index = coordinator_partition(transactional_id, topic.partitions.len());
-    Some(PartitionIndex(index))
 }
 
 /// The error code for a client that does not know `PRODUCER_FENCED` yet, before version `first` of the API.

@@ -27,12 +27,11 @@ use ottla_types::{ErrorCode, Mono, Now, Offset, PartitionIndex, RequestToken, To
 use super::{CoordinatorPlace, Job, Loaded, Machine, MachineOutput, Unreadable};
 use crate::{
     admission::Operation,
-    api::create_topics::new_topic,
     messenger::{Gathered, Message, Receiver, StateRequest, StateSender},
     output::Output as NodeOutput,
     partition::{InternalRecords, ProducerMarker},
     quorum::command::{MetadataCommand, MetadataRequest},
-    topics::OFFSETS_TOPIC,
+    topics::{OFFSETS_TOPIC, new_topic},
 };
 
 pub(crate) use settings::{GroupSettings, own_settings};

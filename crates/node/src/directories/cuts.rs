@@ -1,18 +1,11 @@
 //! Logs that were truncated during their recovery.
 
-use std::{fmt, path::PathBuf};
+use std::path::PathBuf;
 
 use ottla_storage::Cut;
 use parking_lot::Mutex;
 
-/// A log that was truncated before a corrupt or incomplete batch when it was opened.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LogCut {
-    /// The partition's directory.
-    pub path: PathBuf,
-    /// What was removed.
-    pub cut: Cut,
-}
+use crate::quorum::LogCut;
 
 /// The truncated logs that were not reported yet.
 #[derive(Debug, Default)]
@@ -27,35 +20,6 @@ impl Cuts {
 
     pub(super) fn take(&self) -> Vec<LogCut> {
         std::mem::take(&mut self.0.lock())
-    }
-}
-
-impl fmt::Display for LogCut {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Cut {
-            end,
-            error,
-            bytes,
-            quarantined,
-            ..
-        } = &self.cut;
-        write!(f, "Found invalid messages in {} ", self.path.display())?;
-        write!(f, "at offset {end}: ")?;
-        match error {
-            Some(error) => write!(f, "{error}")?,
-            None => write!(f, "records are missing")?,
-        }
-        write!(
-            f,
-            ". Truncating the log to {end}: {bytes} bytes are removed"
-        )?;
-        if *quarantined > 0 {
-            write!(
-                f,
-                ", {quarantined} of them are kept in files in that directory whose names end in .quarantined"
-            )?;
-        }
-        Ok(())
     }
 }
 

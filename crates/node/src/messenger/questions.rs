@@ -9,13 +9,10 @@ use std::{
 };
 
 use ottla_metadata::Image;
-use ottla_protocol::{
-    hash::coordinator_partition,
-    messages::{
-        AddPartitionsToTxnRequest, AddPartitionsToTxnResponse,
-        add_partitions_to_txn_request::{AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction},
-        add_partitions_to_txn_response::AddPartitionsToTxnResult,
-    },
+use ottla_protocol::messages::{
+    AddPartitionsToTxnRequest, AddPartitionsToTxnResponse,
+    add_partitions_to_txn_request::{AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction},
+    add_partitions_to_txn_response::AddPartitionsToTxnResult,
 };
 use ottla_transactions::Producer;
 use ottla_types::{BrokerId, ErrorCode, Mono, PartitionIndex, RequestToken, TopicPartition};
@@ -24,7 +21,7 @@ use crate::{
     links::{OutgoingRequest, RequestResult},
     node::Node,
     output::Output,
-    topics::TRANSACTION_TOPIC,
+    topics::{TRANSACTION_TOPIC, transaction_coordinator_index},
 };
 
 /// First pause before a question is asked again. It doubles with each further one.
@@ -217,8 +214,8 @@ impl Verdict {
 /// The broker that coordinates a transactional id.
 fn coordinator_of(image: &Image, transactional_id: &str) -> Option<BrokerId> {
     let topic = image.topics().by_name(TRANSACTION_TOPIC)?;
-    let index = coordinator_partition(transactional_id, topic.partitions.len());
-    topic.partition(PartitionIndex(index))?.leader
+    let index = transaction_coordinator_index(image, transactional_id)?;
+    topic.partition(index)?.leader
 }
 
 pub(super) fn request(questions: &[Question]) -> OutgoingRequest {

@@ -28,12 +28,11 @@ use tracing::warn;
 
 use super::gathered::Gathered;
 use crate::{
-    api::share_state::partition_of,
     links::{OutgoingRequest, RawResponse, RequestResult},
     node::Node,
     output::Output,
     share_partitions::SharedPartition,
-    topics::SHARE_STATE_TOPIC,
+    topics::{SHARE_STATE_TOPIC, share_coordinator_index},
 };
 
 /// First pause before a request is sent again. It doubles with each further one.
@@ -157,8 +156,8 @@ impl StateQueue {
         while let Some(entry) = self.scheduled.first_entry().filter(|it| *it.key() <= now) {
             for queued in entry.remove() {
                 let key = queued.asked.request.key();
-                let leader =
-                    partition_of(&image, key).and_then(|index| topic?.partition(index)?.leader);
+                let leader = share_coordinator_index(&image, key)
+                    .and_then(|index| topic?.partition(index)?.leader);
                 let Some(broker) = leader else {
                     if topic.is_none() {
                         node.auto_create_topic(SHARE_STATE_TOPIC, out);

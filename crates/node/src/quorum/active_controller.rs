@@ -12,10 +12,8 @@ use ottla_types::{
 };
 use tracing::info;
 
-use crate::links::{Address, Purpose, RequestResult, api_versions_request};
-
 use super::{
-    Leading, MetadataLogError, Quorum, UncommittedDecision,
+    Leading, MetadataLogError, Purpose, Quorum, UncommittedDecision,
     command::{MetadataCommand, MetadataReply as Reply},
     decisions::log_decision,
     features,
@@ -24,6 +22,7 @@ use super::{
     problems::{Subject, explain},
     with_reserve,
 };
+use crate::links::{Address, RequestResult, api_versions_request};
 
 /// Most records in one batch, if a decision may be split into several.
 const RECORDS_PER_BATCH: usize = 1_000;

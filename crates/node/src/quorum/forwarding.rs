@@ -10,14 +10,14 @@ use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Mono, Now, RequestToken};
 use tracing::info;
 
 use super::{
-    MetadataLogError, Quorum, QuorumOutput, SHUTDOWN_TIMEOUT,
+    MetadataLogError, Purpose, Quorum, QuorumOutput, SHUTDOWN_TIMEOUT,
     command::{MetadataCommand, MetadataReply, MetadataRequest},
     lifecycle::BrokerRequest,
     problems::{Subject, explain},
     remote,
     voters::VoterChange,
 };
-use crate::links::{Address, Purpose, RequestResult};
+use crate::links::{Address, RequestResult};
 
 /// The receiver of the controller's reply.
 #[derive(Clone, Copy, Debug)]

@@ -36,8 +36,8 @@ use ottla_types::{LeaderEpoch, Now, Offset, Saturate, WallMs};
 use ottla_wire::{EncodeError, Reader};
 use tracing::warn;
 
+use super::LogCut;
 use super::features;
-use crate::LogCut;
 
 /// Name of the directory of the metadata log's partition.
 pub const METADATA_DIRECTORY: &str = "__cluster_metadata-0";

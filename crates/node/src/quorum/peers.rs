@@ -11,14 +11,14 @@ use ottla_storage::snapshot::SnapshotId;
 use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset, RequestToken, Saturate};
 
 use super::{
-    MetadataLogError, Quorum, QuorumOutput,
+    MetadataLogError, Purpose, Quorum, QuorumOutput,
     command::{MetadataReply, RaftCall},
     forwarding::RequestContext,
     problems::Subject,
     raft_wire::{self, RaftAnswer},
     voter_keys, with_reserve,
 };
-use crate::links::{Address, Purpose, RequestResult};
+use crate::links::{Address, RequestResult};
 
 impl Quorum {
     /// Passes a request of another member to `Raft`.

@@ -10,12 +10,12 @@ use ottla_raft::ReplicaKey;
 use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Now, Offset, Uuid};
 
 use super::{
-    MetadataLogError, Quorum,
+    MetadataLogError, Purpose, Quorum,
     command::{MetadataCommand, MetadataReply},
     forwarding::{RequestContext, Requester},
     voter_keys,
 };
-use crate::links::{self, Purpose, RequestResult};
+use crate::links::{self, RequestResult};
 
 /// A request to add, remove or update a voter.
 #[derive(Clone, Debug, PartialEq, Eq)]

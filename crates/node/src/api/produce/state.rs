@@ -13,7 +13,7 @@ use ottla_types::{BrokerId, ErrorCode, Mono, RequestToken};
 
 use crate::{
     call::Call,
-    node::node_endpoints,
+    endpoints::node_endpoints,
     output::Reply,
     parked::Waiting,
     partition::{CommitWait, Partition, ProduceRefusal, Produced},

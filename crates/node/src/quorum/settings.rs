@@ -1,0 +1,43 @@
+//! Facts about the metadata quorum that follow from the configuration alone.
+
+use std::path::Path;
+
+use ottla_config::BrokerConfig;
+
+/// Whether this node is a controller and the only voter of the quorum.
+#[must_use]
+pub fn is_sole_voter(config: &BrokerConfig) -> bool {
+    if !config.identity.roles.controller {
+        return false;
+    }
+    match config.quorum.voters.as_slice() {
+        [] => {
+            let own: Vec<u16> = config
+                .listeners
+                .listeners
+                .iter()
+                .filter(|endpoint| config.listeners.is_controller(&endpoint.listener))
+                // Several nodes of one machine can use the same port on 127.0.0.1, 127.0.0.2 and so on.
+                .filter(|endpoint| {
+                    endpoint
+                        .host
+                        .as_deref()
+                        .is_none_or(|host| host == "127.0.0.1" || !host.starts_with("127."))
+                })
+                .map(|endpoint| endpoint.port)
+                .collect();
+            let is_own = |(host, port): &(String, u16)| {
+                own.contains(port) && matches!(host.as_str(), "localhost" | "127.0.0.1" | "::1")
+            };
+            config.quorum.bootstrap_servers.iter().all(is_own)
+        }
+        [only] => only.id == config.identity.node_id,
+        _ => false,
+    }
+}
+
+/// The directory that holds the metadata log (`metadata.log.dir`).
+#[must_use]
+pub fn metadata_directory(config: &BrokerConfig) -> &Path {
+    Path::new(&config.metadata_log.dir)
+}
