@@ -6,7 +6,8 @@
 use std::{sync::Arc, time::Duration};
 
 use crossbeam_channel::{Receiver, after, never, unbounded};
-use ottla_node::{LinkEvent, LinkId, Node, PeerClient};
+use ottla_links::{LinkEvent, LinkId};
+use ottla_node::{Node, PeerClient};
 use tokio::runtime::Handle;
 
 use crate::{StartError, clock::Clock, dispatch::Dispatch, peers::Peers, threads::Threads};

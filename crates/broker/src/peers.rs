@@ -9,7 +9,7 @@ mod health;
 use std::{collections::BTreeMap, fmt, io, sync::Arc, time::Duration};
 
 use ottla_config::BrokerConfig;
-use ottla_node::{Address, LinkEvent, LinkId, LinkOrder};
+use ottla_links::{Address, LinkEvent, LinkId, LinkOrder};
 use ottla_protocol::{Frame, FrameSplitter};
 use ottla_types::Saturate;
 use parking_lot::Mutex;

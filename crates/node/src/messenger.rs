@@ -20,6 +20,7 @@ mod share_states;
 use std::{collections::BTreeSet, time::Duration};
 
 use ottla_config::BrokerConfig;
+use ottla_links::{LinkEvent, LinkId, LinkOrder, Links};
 use ottla_types::{BrokerId, Mono, Now, Saturate};
 
 use self::{
@@ -28,12 +29,7 @@ use self::{
     questions::{QuestionQueue, Retries},
     share_states::{ANSWER_LIMIT, Queued, StateQueue},
 };
-use crate::{
-    links::{LinkEvent, LinkId, LinkOrder, Links},
-    node::Node,
-    output::Output,
-    peers::PeerClient,
-};
+use crate::{node::Node, output::Output, peers::PeerClient};
 
 pub(crate) use end_offsets::EndOffsetQuestion;
 pub(crate) use gathered::{Gathered, Receiver};

@@ -19,6 +19,7 @@ use std::{
 
 use arc_swap::ArcSwap;
 use ottla_config::{BrokerConfig, ConfigMap, Described};
+use ottla_links::Address;
 use ottla_metadata::{AllocateProducerIds, Broker, Image, LevelRange, supported_features};
 use ottla_records::OutputLimit;
 use ottla_replication::Throttle;
@@ -42,7 +43,6 @@ use crate::{
     directories::Directories,
     fetch_session::FetchSessions,
     in_sync_changes::InSyncChanges,
-    links::Address,
     loggers::Loggers,
     messenger::Verdict,
     moves::Moves,

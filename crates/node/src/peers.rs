@@ -1,12 +1,9 @@
 //! The parts of a node that send requests to other brokers.
 
+use ottla_links::{LinkEvent, LinkId, LinkOrder};
 use ottla_types::{Mono, Now};
 
-use crate::{
-    links::{LinkEvent, LinkId, LinkOrder},
-    node::Node,
-    output::Output,
-};
+use crate::{node::Node, output::Output};
 
 /// A part of the node that sends requests to other nodes. The code that drives it owns its sockets and passes the
 /// time: it calls [`turn`](Self::turn) after each event and message, and when a deadline is reached.

@@ -19,6 +19,7 @@ use std::{
 };
 
 use ottla_config::BrokerConfig;
+use ottla_links::{Address, LinkEvent, LinkId, LinkOrder, Links};
 use ottla_metadata::{
     Bootstrap, Controller, ControllerConfig, Image, RegisterBroker, RegisterController, Tick,
 };
@@ -41,7 +42,6 @@ use self::{
     raft_wire::RequestEncoder,
     reserve::ReservedSpace,
 };
-use crate::links::{Address, LinkEvent, LinkId, LinkOrder, Links};
 
 mod active_controller;
 pub(crate) mod command;

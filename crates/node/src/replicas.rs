@@ -17,6 +17,9 @@ mod stalls;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use ottla_config::BrokerConfig;
+use ottla_links::{
+    LinkEvent, LinkId, LinkOrder, Links, OutgoingRequest, RawResponse, RequestResult,
+};
 use ottla_protocol::messages::{
     ListOffsetsRequest, ListOffsetsResponse,
     list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic},
@@ -31,7 +34,6 @@ use self::{
     stalls::Cause,
 };
 use crate::{
-    links::{LinkEvent, LinkId, LinkOrder, Links, OutgoingRequest, RawResponse, RequestResult},
     messenger::Messenger,
     node::{Node, replication_throttle},
     output::Output,

@@ -9,11 +9,11 @@ use std::{
     time::Duration,
 };
 
+use ottla_links::{LinkEvent, LinkId, LinkOrder};
 use ottla_metadata::Image;
 use ottla_node::{
-    ApplyFault, ConnectionFacts, DirectoryError, LinkEvent, LinkId, LinkOrder, Messenger,
-    MetadataLogError, MoveFault, MoveStep, Node, Output, Parked, Partition, PeerClient, Quorum,
-    ReplicaFetchers,
+    ApplyFault, ConnectionFacts, DirectoryError, Messenger, MetadataLogError, MoveFault, MoveStep,
+    Node, Output, Parked, Partition, PeerClient, Quorum, ReplicaFetchers,
 };
 use ottla_protocol::{
     ApiKey, Request, encode_request,

@@ -3,6 +3,7 @@
 //!
 //! KIPs: 595, 630 (FetchSnapshot), 853, 996 (pre-vote).
 
+use ottla_links::Address;
 use ottla_protocol::{
     ApiKey,
     messages::{
@@ -17,7 +18,6 @@ use ottla_types::{BrokerId, ErrorCode};
 use crate::{
     admission::Admitted,
     call::Call,
-    links::Address,
     output::Reply,
     quorum::{
         RaftCall,

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use ottla_links::{OutgoingRequest, RequestResult};
 use ottla_protocol::messages::{
     ListOffsetsRequest, ListOffsetsResponse,
     list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic},
@@ -9,11 +10,7 @@ use ottla_protocol::messages::{
 use ottla_types::{BrokerId, ErrorCode, Offset, PartitionIndex, TopicId, TopicPartition};
 
 use super::{gathered::Gathered, questions::by_topic};
-use crate::{
-    links::{OutgoingRequest, RequestResult},
-    node::Node,
-    output::Output,
-};
+use crate::{node::Node, output::Output};
 
 /// The timestamp that stands for the end of the log.
 const LATEST: i64 = -1;

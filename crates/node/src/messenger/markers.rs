@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use ottla_links::{OutgoingRequest, RequestResult};
 use ottla_metadata::Image;
 use ottla_protocol::messages::{
     WriteTxnMarkersRequest, WriteTxnMarkersResponse,
@@ -18,7 +19,6 @@ use tracing::{info, warn};
 use super::questions::by_topic;
 use crate::{
     coordinators::{CoordinatorPlace, transactions::MarkersWritten},
-    links::{OutgoingRequest, RequestResult},
     node::Node,
     output::Output,
     summary::Summary,

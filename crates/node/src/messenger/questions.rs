@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use ottla_links::{OutgoingRequest, RequestResult};
 use ottla_metadata::Image;
 use ottla_protocol::messages::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse,
@@ -18,7 +19,6 @@ use ottla_transactions::Producer;
 use ottla_types::{BrokerId, ErrorCode, Mono, PartitionIndex, RequestToken, TopicPartition};
 
 use crate::{
-    links::{OutgoingRequest, RequestResult},
     node::Node,
     output::Output,
     topics::{TRANSACTION_TOPIC, transaction_coordinator_index},

@@ -9,6 +9,7 @@ use std::{
     time::Duration,
 };
 
+use ottla_links::{OutgoingRequest, RawResponse, RequestResult};
 use ottla_metadata::Topic;
 use ottla_protocol::messages::{
     DeleteShareGroupStateRequest, DeleteShareGroupStateResponse, InitializeShareGroupStateRequest,
@@ -28,7 +29,6 @@ use tracing::warn;
 
 use super::gathered::Gathered;
 use crate::{
-    links::{OutgoingRequest, RawResponse, RequestResult},
     node::Node,
     output::Output,
     share_partitions::SharedPartition,

@@ -3,6 +3,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use ottla_links::{Address, RequestResult, api_versions_request};
 use ottla_metadata::{
     Activate, Broker, Command, Controller, LostContact, Moment, Position, RegisterBroker,
 };
@@ -22,7 +23,6 @@ use super::{
     problems::{Subject, explain},
     with_reserve,
 };
-use crate::links::{Address, RequestResult, api_versions_request};
 
 /// Most records in one batch, if a decision may be split into several.
 const RECORDS_PER_BATCH: usize = 1_000;

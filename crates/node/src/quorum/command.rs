@@ -1,5 +1,6 @@
 //! Commands for the active controller, and its replies.
 
+use ottla_links::Address;
 use ottla_metadata::{
     AllocateProducerIds, AlterConfigs, AlterPartitions, AssignReplicasToDirs, BrokerHeartbeat,
     ConfigResource, CreatePartitions, CreateTopics, DeleteTopics, DeletedTopic, ElectLeaders,
@@ -11,7 +12,6 @@ use ottla_raft::Request as RaftRequest;
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, RequestToken};
 
 use super::{raft_wire::RaftAnswer, status::QuorumStatus, voters::VoterChange};
-use crate::links::Address;
 
 /// A command on its way to the active controller.
 #[derive(Debug)]

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use ottla_links::{Address, RequestResult};
 use ottla_raft::{Request, RequestId};
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Mono, Now, RequestToken};
 use tracing::info;
@@ -17,7 +18,6 @@ use super::{
     remote,
     voters::VoterChange,
 };
-use crate::links::{Address, RequestResult};
 
 /// The receiver of the controller's reply.
 #[derive(Clone, Copy, Debug)]

@@ -3,11 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::BrokerConfig;
+use ottla_links::Address;
 use ottla_protocol::messages::VotersRecord;
 use ottla_raft::Destination;
 use ottla_types::BrokerId;
-
-use crate::links::Address;
 
 /// Addresses of controllers, learnt from the configuration, the metadata log and the messages of other members.
 #[derive(Debug)]

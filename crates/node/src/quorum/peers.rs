@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use ottla_links::{Address, RequestResult};
 use ottla_raft::{
     Destination, Input, Outcome, Request, RequestId, Response, SnapshotId as RaftSnapshotId,
 };
@@ -18,7 +19,6 @@ use super::{
     raft_wire::{self, RaftAnswer},
     voter_keys, with_reserve,
 };
-use crate::links::{Address, RequestResult};
 
 impl Quorum {
     /// Passes a request of another member to `Raft`.

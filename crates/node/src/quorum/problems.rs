@@ -4,13 +4,13 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use ottla_links::Address;
 use ottla_metadata::{Image, Refusal};
 use ottla_raft::Response;
 use ottla_types::{BrokerId, ErrorCode, Mono};
 use tracing::{info, warn};
 
 use super::{Quorum, timing};
-use crate::links::Address;
 
 const REPEAT: Duration = Duration::from_secs(60);
 /// The most problems that are remembered. Other nodes choose their ids and addresses.

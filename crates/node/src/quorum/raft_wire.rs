@@ -7,6 +7,7 @@
 
 use std::{borrow::Cow, time::Duration};
 
+use ottla_links::{Address, OutgoingRequest, RawResponse};
 use ottla_protocol::{
     Records,
     messages::{
@@ -20,8 +21,6 @@ use ottla_protocol::{
 };
 use ottla_raft::{self as raft, EpochEnd, Outcome, ReplicaKey, Request, Response, SnapshotId};
 use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Offset, Saturate, Uuid};
-
-use crate::links::{Address, OutgoingRequest, RawResponse};
 
 /// The topic of the metadata log, the only one with a quorum.
 pub(crate) const TOPIC: &str = "__cluster_metadata";

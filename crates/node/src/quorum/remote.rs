@@ -5,6 +5,7 @@
 
 use std::{borrow::Cow, collections::BTreeMap};
 
+use ottla_links::{OutgoingRequest, RawResponse};
 use ottla_metadata::{
     ConfigKind, ConfigOperation, ConfigResource, CreatedTopic, DeletedTopic, ElectionKind,
     Endpoint, FeatureUpdateKind, HeartbeatReply, LevelRange, NewTopic, ProducerIdBlock, Refusal,
@@ -40,7 +41,6 @@ use super::{
     status::{QuorumReplica, QuorumStatus},
     voters::{VoterChange, VoterChangeKind},
 };
-use crate::links::{OutgoingRequest, RawResponse};
 
 /// `ConfigSource` of a value that is set for the topic itself.
 const TOPIC_CONFIG: i8 = 1;

@@ -4,6 +4,7 @@
 
 use std::{borrow::Cow, time::Duration};
 
+use ottla_links::RequestResult;
 use ottla_metadata::{KRAFT_VERSION, Refusal};
 use ottla_protocol::messages::{VotersRecord, voters_record};
 use ottla_raft::ReplicaKey;
@@ -15,7 +16,6 @@ use super::{
     forwarding::{RequestContext, Requester},
     voter_keys,
 };
-use crate::links::{self, RequestResult};
 
 /// A request to add, remove or update a voter.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -193,7 +193,7 @@ impl Quorum {
             let refusal = Refusal::new(ErrorCode::INVALID_REQUEST, message);
             return self.answer(now, requester, Some(MetadataReply::Done(Err(refusal))));
         };
-        let request = links::api_versions_request();
+        let request = ottla_links::api_versions_request();
         let context = RequestContext::NewVoter(change, requester);
         let to = (Purpose::Commands, &address);
         self.links
@@ -234,7 +234,7 @@ impl Quorum {
             let message = format!("New voter {voter} is not ready to receive requests");
             return refuse(ErrorCode::REQUEST_TIMED_OUT, message);
         };
-        let levels = links::supported_levels(answer, KRAFT_VERSION);
+        let levels = ottla_links::supported_levels(answer, KRAFT_VERSION);
         if !(levels.0..=levels.1).contains(&DYNAMIC_VOTERS) {
             let (min, max) = levels;
             let message = format!(

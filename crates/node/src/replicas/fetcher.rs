@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use ottla_links::{Address, OutgoingRequest, RawResponse};
 use ottla_protocol::messages::{
     FetchRequest, FetchResponse,
     fetch_request::{FetchPartition, FetchTopic, ForgottenTopic, ReplicaState},
@@ -23,7 +24,6 @@ use super::{
     stalls::{Cause, Stalls},
 };
 use crate::{
-    links::{Address, OutgoingRequest, RawResponse},
     node::Node,
     output::Output,
     partition::{CopyError, Fetched, Partition},

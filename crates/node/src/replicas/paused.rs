@@ -4,6 +4,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use ottla_links::{OutgoingRequest, RequestResult};
 use ottla_protocol::messages::{
     ListOffsetsRequest, ListOffsetsResponse,
     list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic},
@@ -13,7 +14,6 @@ use tracing::debug;
 
 use super::{EARLIEST, Id};
 use crate::{
-    links::{OutgoingRequest, RequestResult},
     output::Output,
     partition::{Fetched, Partition},
 };

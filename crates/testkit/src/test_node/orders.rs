@@ -2,9 +2,8 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use ottla_node::{
-    LinkEvent, LinkOrder, MetadataReply, Output, Partition, PeerClient as _, QuorumOutput, Reply,
-};
+use ottla_links::{LinkEvent, LinkOrder};
+use ottla_node::{MetadataReply, Output, Partition, PeerClient as _, QuorumOutput, Reply};
 use ottla_types::RequestToken;
 
 use super::{Order, PendingRequest, TestNode};

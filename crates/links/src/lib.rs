@@ -3,6 +3,22 @@
 //! Responsible for ApiVersions, the order of requests, their versions and timeouts, and the match of responses.
 //! Not responsible for sockets: the caller carries out each [`LinkOrder`] and reports each [`LinkEvent`].
 //!
+//! ```
+//! use std::time::Duration;
+//!
+//! use ottla_links::{Address, LinkEvent, LinkOrder, Links, RequestResult, api_versions_request};
+//! use ottla_types::Mono;
+//!
+//! let mut links = Links::new("example".to_owned(), 0);
+//! let address = Address { host: "localhost".to_owned(), port: 9092 };
+//! links.send(Mono(0), ((), &address), api_versions_request(), "probe", Duration::from_secs(5));
+//!
+//! // The caller opens the connection. Here that fails, and so does the request.
+//! let [LinkOrder::Connect { link, .. }] = links.take_orders()[..] else { panic!() };
+//! links.on_event(Mono(0), link, LinkEvent::Closed);
+//! assert!(matches!(links.take_completed(), Some(("probe", RequestResult::Failed))));
+//! ```
+//!
 //! K1  every request completes exactly once, with or without a response
 //! K2  no other request is sent on a connection before its ApiVersions request is answered
 
@@ -74,13 +90,15 @@ pub struct Address {
 type Encode = dyn Fn(i16, &RequestHeader<'_>) -> Result<Frame, EncodeError> + Send;
 
 /// A request that is encoded when it is sent, since its version depends on the other node.
-pub(crate) struct OutgoingRequest {
+pub struct OutgoingRequest {
     api: ApiKey,
     encode: Box<Encode>,
 }
 
 impl OutgoingRequest {
-    pub(crate) fn new<R: Request + Send + 'static>(request: R) -> Self {
+    /// A request with the same content at every version.
+    #[must_use]
+    pub fn new<R: Request + Send + 'static>(request: R) -> Self {
         Self {
             api: R::API_KEY,
             encode: Box::new(move |version, header| encode_request(version, header, &request)),
@@ -88,7 +106,8 @@ impl OutgoingRequest {
     }
 
     /// A request whose content depends on the version.
-    pub(crate) fn by_version<R: Request>(make: impl Fn(i16) -> R + Send + 'static) -> Self {
+    #[must_use]
+    pub fn by_version<R: Request>(make: impl Fn(i16) -> R + Send + 'static) -> Self {
         Self {
             api: R::API_KEY,
             encode: Box::new(move |version, header| {
@@ -106,7 +125,8 @@ impl fmt::Debug for OutgoingRequest {
 
 /// The result of a request.
 #[derive(Debug)]
-pub(crate) enum RequestResult {
+pub enum RequestResult {
+    /// The other node has answered.
     Answered(RawResponse),
     /// The other node does not support the API, or no version that can express the request.
     Unsupported,
@@ -116,15 +136,16 @@ pub(crate) enum RequestResult {
 
 /// A response that is not decoded yet.
 #[derive(Debug)]
-pub(crate) struct RawResponse {
+pub struct RawResponse {
     api: ApiKey,
-    pub(crate) version: i16,
+    /// The version of the request and of this response.
+    pub version: i16,
     frame: Vec<u8>,
 }
 
 impl RawResponse {
     /// The response, unless it is malformed.
-    pub(crate) fn read<'r, T>(
+    pub fn read<'r, T>(
         &'r self,
         decode: impl FnOnce(&mut Reader<'r>, i16) -> Result<T, DecodeError>,
     ) -> Option<T> {
@@ -132,7 +153,7 @@ impl RawResponse {
     }
 
     /// The body, without the response header.
-    pub(crate) fn body(&self) -> Option<Reader<'_>> {
+    pub fn body(&self) -> Option<Reader<'_>> {
         let parsed = parse_response(self.api, self.version, &self.frame);
         parsed.ok().map(|(_, body)| body)
     }
@@ -143,7 +164,7 @@ impl RawResponse {
 /// Responses arrive in the order of the requests, so requests that may wait long need a purpose of their own. `T` is
 /// the caller's context of a request, which is returned with its result.
 #[derive(Debug)]
-pub(crate) struct Links<P, T> {
+pub struct Links<P, T> {
     client_id: String,
     next: u64,
     links: BTreeMap<(P, Address), Link<T>>,
@@ -183,8 +204,9 @@ struct SentRequest<T> {
 const API_VERSIONS_VERSION: i16 = 3;
 
 impl<P: Copy + Ord, T> Links<P, T> {
-    /// The ids of the connections start at `first`.
-    pub(crate) const fn new(client_id: String, first: u64) -> Self {
+    /// Creates a client without connections. Their ids start at `first`.
+    #[must_use]
+    pub const fn new(client_id: String, first: u64) -> Self {
         Self {
             client_id,
             next: first,
@@ -196,7 +218,7 @@ impl<P: Copy + Ord, T> Links<P, T> {
 
     /// Sends a request, over a new connection if there is none for this purpose and address. It fails after
     /// `limit`.
-    pub(crate) fn send(
+    pub fn send(
         &mut self,
         now: Mono,
         (purpose, address): (P, &Address),
@@ -230,12 +252,12 @@ impl<P: Copy + Ord, T> Links<P, T> {
     }
 
     /// Completes a request that cannot be sent.
-    pub(crate) fn fail(&mut self, context: T) {
+    pub fn fail(&mut self, context: T) {
         self.completed.push_back((context, RequestResult::Failed));
     }
 
     /// Whether a connection has requests that are not completed.
-    pub(crate) fn is_busy(&self, purpose: P, address: &Address) -> bool {
+    pub fn is_busy(&self, purpose: P, address: &Address) -> bool {
         let link = self.links.get(&(purpose, address.clone()));
         link.is_some_and(|link| {
             !link.waiting.is_empty() || link.sent.iter().any(SentRequest::is_for_caller)
@@ -243,7 +265,7 @@ impl<P: Copy + Ord, T> Links<P, T> {
     }
 
     /// Closes a connection. Its requests fail.
-    pub(crate) fn close(&mut self, purpose: P, address: &Address) {
+    pub fn close(&mut self, purpose: P, address: &Address) {
         if let Some(link) = self.links.remove(&(purpose, address.clone())) {
             self.orders.push(LinkOrder::Close { link: link.id });
             link.fail(&mut self.completed);
@@ -251,7 +273,7 @@ impl<P: Copy + Ord, T> Links<P, T> {
     }
 
     /// Processes an event of a connection.
-    pub(crate) fn on_event(&mut self, now: Mono, id: LinkId, event: LinkEvent) {
+    pub fn on_event(&mut self, now: Mono, id: LinkId, event: LinkEvent) {
         let mut links = self.links.iter_mut();
         let Some((key, link)) = links.find(|(_, link)| link.id == id) else {
             return;
@@ -281,7 +303,7 @@ impl<P: Copy + Ord, T> Links<P, T> {
     }
 
     /// Closes the connections on which a request has timed out.
-    pub(crate) fn expire(&mut self, now: Mono) {
+    pub fn expire(&mut self, now: Mono) {
         let late = self.links.iter();
         let late = late.filter(|(_, link)| link.deadline().is_some_and(|deadline| deadline <= now));
         let late: Vec<(P, Address)> = late.map(|(key, _)| key.clone()).collect();
@@ -290,16 +312,19 @@ impl<P: Copy + Ord, T> Links<P, T> {
         }
     }
 
-    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+    /// The time at which the next request times out: call [`Self::expire`] then.
+    #[must_use]
+    pub fn next_deadline(&self) -> Option<Mono> {
         self.links.values().filter_map(Link::deadline).min()
     }
 
-    pub(crate) fn take_orders(&mut self) -> Vec<LinkOrder> {
+    /// Takes the orders for the sockets. They must be carried out in sequence.
+    pub fn take_orders(&mut self) -> Vec<LinkOrder> {
         std::mem::take(&mut self.orders)
     }
 
     /// The next completed request.
-    pub(crate) fn take_completed(&mut self) -> Option<(T, RequestResult)> {
+    pub fn take_completed(&mut self) -> Option<(T, RequestResult)> {
         self.completed.pop_front()
     }
 }
@@ -429,7 +454,7 @@ impl<T> Link<T> {
 }
 
 /// An ApiVersions request.
-pub(crate) fn api_versions_request() -> OutgoingRequest {
+pub fn api_versions_request() -> OutgoingRequest {
     OutgoingRequest::new(ApiVersionsRequest {
         client_software_name: "ottla".into(),
         client_software_version: env!("CARGO_PKG_VERSION").into(),
@@ -438,7 +463,7 @@ pub(crate) fn api_versions_request() -> OutgoingRequest {
 }
 
 /// The lowest and highest level of a feature in an ApiVersions response; both 0 if it lacks the feature.
-pub(crate) fn supported_levels(answer: &RawResponse, feature: &str) -> (i16, i16) {
+pub fn supported_levels(answer: &RawResponse, feature: &str) -> (i16, i16) {
     let response = answer.read(ApiVersionsResponse::decode);
     let features = response.iter().flat_map(|it| &it.supported_features);
     let mut named = features.filter(|it| it.name == feature);
