@@ -7,9 +7,9 @@ use ottla_config::{BrokerConfig, Endpoint, Value};
 use ottla_metadata::{MetadataVersion, RegisterBroker, RegisterController, supported_features};
 use ottla_net::{ConnectionQuota, Listener, Wakers};
 use ottla_node::{
-    Directories, Loggers, Message, Messenger, Node, OpenedStorage, Quorum, QuorumStart,
-    ReplicaFetchers, open_storage,
+    Directories, Loggers, Message, Messenger, Node, OpenedStorage, ReplicaFetchers, open_storage,
 };
+use ottla_quorum::{Quorum, QuorumStart};
 use ottla_storage::{
     fs::{FileSystem, OsFileSystem},
     journal::{Recovered, WrittenBack},

@@ -2,7 +2,8 @@
 
 use std::{io, net::SocketAddr};
 
-use ottla_node::{DirectoryError, FormatError, MetadataLogError};
+use ottla_node::{DirectoryError, FormatError};
+use ottla_quorum::MetadataLogError;
 use ottla_storage::directory::DirectoryError as StorageDirectoryError;
 
 /// Why a node did not start, or did not stop cleanly.

@@ -4,7 +4,8 @@ use std::{sync::Arc, thread::JoinHandle, time::Duration};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use ottla_links::{LinkEvent, LinkId};
-use ottla_node::{MetadataLogError, MetadataRequest, Node, Quorum, QuorumOutput};
+use ottla_node::Node;
+use ottla_quorum::{MetadataLogError, MetadataRequest, Quorum, QuorumOutput};
 use ottla_types::{Mono, Saturate, Uuid};
 use tokio::runtime::Handle;
 use tracing::error;

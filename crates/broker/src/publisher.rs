@@ -19,7 +19,8 @@ use std::{
 use crossbeam_channel::{Receiver, Sender, after, never, unbounded};
 use ottla_config::Network;
 use ottla_metadata::Image;
-use ottla_node::{Node, Output, QuorumOutput};
+use ottla_node::{Node, Output};
+use ottla_quorum::QuorumOutput;
 use ottla_types::{Mono, Offset};
 use tracing::{error, info, warn};
 

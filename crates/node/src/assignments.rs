@@ -16,19 +16,13 @@ use ottla_metadata::{
     AssignReplicasToDirs, DirectoryAssignment, Image, Partition as PartitionRecord, PartitionEpoch,
     Refusal,
 };
+use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex, TopicId, Uuid};
 use parking_lot::Mutex;
 use tracing::{debug, error, warn};
 
 use self::choice::{Choice, LocalLog, choose};
-use crate::{
-    alarm::Alarm,
-    node::Node,
-    output::Output,
-    partition::Partition,
-    quorum::command::{MetadataCommand, MetadataRequest},
-    summary::Summary,
-};
+use crate::{alarm::Alarm, node::Node, output::Output, partition::Partition, summary::Summary};
 
 /// Maximum number of replicas per request, as in Apache Kafka.
 const MAX_PER_REQUEST: usize = 2250;

@@ -8,6 +8,7 @@ use std::{
 };
 
 use ottla_protocol::{Response, encode_response};
+use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
 use ottla_types::{BrokerEpoch, BrokerId, Mono, Now, RequestToken, Saturate};
 use parking_lot::Mutex;
 use tracing::warn;
@@ -19,7 +20,6 @@ use crate::{
     node::Node,
     output::{Output, Parked, Reply},
     parked::{PendingCommand, Waiting},
-    quorum::command::{MetadataCommand, MetadataReply, MetadataRequest},
     slow::{SLOW_REQUEST, log_slow, waits_by_design},
 };
 

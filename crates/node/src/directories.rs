@@ -29,6 +29,7 @@ use std::{
 
 use ottla_config::{BrokerConfig, ConfigError, TopicConfig};
 use ottla_metadata::Topic;
+use ottla_quorum::LogCut;
 use ottla_storage::{
     Fault, Log, LogConfig, OpenState, StorageError,
     directory::{
@@ -49,7 +50,6 @@ use crate::{
     log_config::log_config,
     partition::{DirectoryRequests, DirectorySpace, Partition, PartitionLog},
     partitions::Partitions,
-    quorum::LogCut,
     random::Random,
 };
 

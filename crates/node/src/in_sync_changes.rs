@@ -10,17 +10,13 @@ use std::{collections::BTreeMap, time::Duration};
 use ottla_metadata::{
     AlterPartitions, Image, IsrMember, IsrOutcome, IsrProposal as Proposal, PartitionEpoch, Refusal,
 };
+use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_replication::IsrProposal;
 use ottla_types::{BrokerEpoch, ErrorCode, Now, PartitionIndex, Saturate, TopicId};
 use parking_lot::Mutex;
 use tracing::warn;
 
-use crate::{
-    node::Node,
-    output::Output,
-    partition::Partition,
-    quorum::command::{MetadataCommand, MetadataRequest},
-};
+use crate::{node::Node, output::Output, partition::Partition};
 
 type PartitionId = (TopicId, PartitionIndex);
 

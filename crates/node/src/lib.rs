@@ -46,7 +46,6 @@ mod partition;
 mod partitions;
 mod peers;
 mod producer_ids;
-mod quorum;
 mod random;
 mod refusal;
 mod replicas;
@@ -71,14 +70,14 @@ pub use messenger::{Message, Messenger};
 pub use moves::{Move, MoveFault, MoveStep};
 pub use node::Node;
 pub use ottla_links::{Address, LinkEvent, LinkId, LinkOrder};
-pub use output::{Early, Output, Parked, Reply};
-pub use partition::Partition;
-pub use peers::PeerClient;
-pub use quorum::{
+pub use ottla_quorum::{
     LogCut, METADATA_DIRECTORY, MetadataCommand, MetadataLogError, MetadataReply, MetadataRequest,
     Quorum, QuorumOutput, QuorumReplica, QuorumStart, QuorumStatus, RaftCall, VoterChange,
     is_sole_voter, metadata_directory, quorum_state,
 };
+pub use output::{Early, Output, Parked, Reply};
+pub use partition::Partition;
+pub use peers::PeerClient;
 pub use replicas::ReplicaFetchers;
 pub use slow::SLOW_REQUEST;
 pub use storage::{FormatError, OpenedStorage, open_storage};

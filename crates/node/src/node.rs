@@ -21,6 +21,7 @@ use arc_swap::ArcSwap;
 use ottla_config::{BrokerConfig, ConfigMap, Described};
 use ottla_links::Address;
 use ottla_metadata::{AllocateProducerIds, Broker, Image, LevelRange, supported_features};
+use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
 use ottla_records::OutputLimit;
 use ottla_replication::Throttle;
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Now, RequestToken, Saturate, TopicId, Uuid};
@@ -50,7 +51,6 @@ use crate::{
     partition::Partition,
     partitions::Partitions,
     producer_ids::ProducerIds,
-    quorum::command::{MetadataCommand, MetadataReply, MetadataRequest},
     random::Random,
     replies::Replies,
     share_partitions::SharePartitions,

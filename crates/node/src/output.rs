@@ -3,12 +3,13 @@
 
 use std::sync::Arc;
 
+use ottla_quorum::MetadataRequest;
 use ottla_types::{Mono, RequestToken, Uuid};
 use ottla_wire::Frame;
 
 use crate::{
     call::RequestContext, coordinators::CoordinatorTask, messenger::Message, parked::Waiting,
-    partition::Partition, quorum::command::MetadataRequest, upkeep::FailedDirectory,
+    partition::Partition, upkeep::FailedDirectory,
 };
 
 /// A task for the program that runs the node. The outputs of one call can be processed in any order.

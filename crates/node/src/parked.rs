@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{ErrorCode, Mono, Now, RequestToken};
 
 use crate::{
@@ -9,7 +10,6 @@ use crate::{
     call::{Call, ConnectionFacts},
     node::Node,
     output::{Output, Parked, Reply},
-    quorum::command::{MetadataCommand, MetadataReply},
     verification::PendingVerification,
 };
 

@@ -16,6 +16,7 @@ use std::{
 use ottla_config::BrokerConfig;
 use ottla_metadata::{Bootstrap, MetadataVersion, VersionedRecord};
 use ottla_protocol::messages::{VotersRecord, voters_record};
+use ottla_quorum::is_sole_voter;
 use ottla_storage::{
     directory::{
         DirectoryError as StorageDirectoryError, LogDirectory, METADATA_LOG,
@@ -28,7 +29,7 @@ use ottla_storage::{
 use ottla_types::{Uuid, WallMs};
 use tracing::warn;
 
-use crate::{directories::paths, quorum::is_sole_voter, random::Random};
+use crate::{directories::paths, random::Random};
 
 /// Why a node's log directories cannot be opened or formatted.
 #[derive(Debug, thiserror::Error)]

@@ -7,14 +7,11 @@ use ottla_metadata::{CreateTopics, Image, ManualAssignment, NewTopic};
 use ottla_protocol::{
     hash::coordinator_partition, messages::create_topics_request::CreatableTopic,
 };
+use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_shares::SharePartitionKey;
 use ottla_types::{BrokerId, PartitionIndex};
 
-use crate::{
-    node::Node,
-    output::Output,
-    quorum::command::{MetadataCommand, MetadataRequest},
-};
+use crate::{node::Node, output::Output};
 
 pub(crate) use auto_creations::AutoCreations;
 

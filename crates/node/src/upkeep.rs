@@ -161,7 +161,7 @@ impl Node {
                 "Shutdown broker because all log dirs in {all} have failed"
             ));
         }
-        let metadata = crate::quorum::metadata_directory(self.static_config());
+        let metadata = ottla_quorum::metadata_directory(self.static_config());
         (metadata == failed).then(|| {
             let path = failed.display();
             format!("Shutdown broker because the metadata log dir {path} has failed")

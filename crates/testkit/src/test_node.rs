@@ -12,14 +12,15 @@ use std::{
 use ottla_links::{LinkEvent, LinkId, LinkOrder};
 use ottla_metadata::Image;
 use ottla_node::{
-    ApplyFault, ConnectionFacts, DirectoryError, Messenger, MetadataLogError, MoveFault, MoveStep,
-    Node, Output, Parked, Partition, PeerClient, Quorum, ReplicaFetchers,
+    ApplyFault, ConnectionFacts, DirectoryError, Messenger, MoveFault, MoveStep, Node, Output,
+    Parked, Partition, PeerClient, ReplicaFetchers,
 };
 use ottla_protocol::{
     ApiKey, Request, encode_request,
     messages::RequestHeader,
     metadata::{MetadataRecord, PartitionChangeRecord},
 };
+use ottla_quorum::{MetadataLogError, Quorum};
 use ottla_types::{BrokerEpoch, BrokerId, Mono, Now, Offset, RequestToken, Saturate as _, Uuid};
 
 pub(crate) use start::number_starts_from;

@@ -18,6 +18,7 @@ use ottla_protocol::messages::{
     incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig},
     incremental_alter_configs_response::AlterConfigsResourceResponse,
 };
+use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::ErrorCode;
 
 use self::check::{Key, check};
@@ -25,7 +26,6 @@ use crate::{
     admission::Admitted,
     call::Call,
     output::{Output, Reply},
-    quorum::command::{MetadataCommand, MetadataReply},
     refusal::Refusal,
 };
 

@@ -5,36 +5,31 @@
 
 use ottla_metadata::Refusal;
 use ottla_protocol::messages::AlterPartitionRequest;
+use ottla_quorum::{MetadataCommand, MetadataReply, alter_partition};
 use ottla_types::ErrorCode;
 
-use crate::{
-    admission::Admitted,
-    call::Call,
-    output::Reply,
-    quorum::{
-        command::{MetadataCommand, MetadataReply},
-        in_sync_sets,
-    },
-};
+use crate::{admission::Admitted, call::Call, output::Reply};
 
 /// Timeout for the controller's reply.
 const TIMEOUT_MS: i32 = 30_000;
 
 pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<AlterPartitionRequest<'_>>) -> Reply {
-    let command = in_sync_sets::command(&request, call.version());
+    let command = alter_partition::command(&request, call.version());
     let command = MetadataCommand::AlterPartitions(command);
     call.ask_controller(request.with(command), TIMEOUT_MS)
 }
 
 pub(crate) fn refuse(call: &Call<'_>, _: &AlterPartitionRequest<'_>) -> Reply {
     let refusal = Refusal::bare(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
-    call.respond(in_sync_sets::response(Err(refusal)))
+    call.respond(alter_partition::response(Err(refusal)))
 }
 
 /// Answers with the controller's reply.
 pub(crate) fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
     match reply {
-        MetadataReply::AlteredPartitions(outcome) => call.respond(in_sync_sets::response(outcome)),
+        MetadataReply::AlteredPartitions(outcome) => {
+            call.respond(alter_partition::response(outcome))
+        }
         _ => Reply::Close,
     }
 }

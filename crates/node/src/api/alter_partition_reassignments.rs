@@ -12,15 +12,10 @@ use ottla_protocol::messages::{
         ReassignablePartitionResponse, ReassignableTopicResponse,
     },
 };
+use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{BrokerId, ErrorCode, PartitionIndex};
 
-use crate::{
-    admission::Admitted,
-    call::Call,
-    output::Reply,
-    quorum::command::{MetadataCommand, MetadataReply},
-    refusal::CLUSTER_REFUSED,
-};
+use crate::{admission::Admitted, call::Call, output::Reply, refusal::CLUSTER_REFUSED};
 
 pub(crate) fn handle(
     call: &mut Call<'_>,

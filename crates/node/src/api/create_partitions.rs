@@ -9,13 +9,10 @@ use ottla_protocol::messages::{
     CreatePartitionsRequest, CreatePartitionsResponse,
     create_partitions_response::CreatePartitionsTopicResult,
 };
+use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{BrokerId, ErrorCode};
 
-use crate::{
-    call::Call,
-    output::Reply,
-    quorum::command::{MetadataCommand, MetadataReply},
-};
+use crate::{call::Call, output::Reply};
 
 pub(crate) fn handle(call: &mut Call<'_>, request: CreatePartitionsRequest<'_>) -> Reply {
     let (admitted, refused) = call.access().topics(request.topics, |topic| &topic.name);

@@ -10,6 +10,7 @@ use ottla_protocol::messages::{
     CreateTopicsRequest, CreateTopicsResponse,
     create_topics_response::{CreatableTopicConfigs, CreatableTopicResult},
 };
+use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::ErrorCode;
 
 use crate::{
@@ -17,7 +18,6 @@ use crate::{
     call::Call,
     node::Node,
     output::Reply,
-    quorum::command::{MetadataCommand, MetadataReply},
     topics::new_topic,
 };
 

@@ -9,13 +9,13 @@ use ottla_metadata::{DeleteTopics, DeletedTopic, Refusal, TopicSelector};
 use ottla_protocol::messages::{
     DeleteTopicsRequest, DeleteTopicsResponse, delete_topics_response::DeletableTopicResult,
 };
+use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{ErrorCode, Uuid};
 
 use crate::{
     admission::{Admitted, Operation, Resource, TopicKey},
     call::Call,
     output::Reply,
-    quorum::command::{MetadataCommand, MetadataReply},
 };
 
 pub(crate) fn handle(call: &mut Call<'_>, request: DeleteTopicsRequest<'_>) -> Reply {

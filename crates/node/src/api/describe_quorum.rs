@@ -9,17 +9,10 @@ use ottla_protocol::messages::{
     DescribeQuorumRequest, DescribeQuorumResponse, describe_quorum_request,
     describe_quorum_response::{Listener, Node as Member, PartitionData, ReplicaState, TopicData},
 };
+use ottla_quorum::{MetadataCommand, MetadataReply, QuorumReplica, QuorumStatus};
 use ottla_types::{BrokerId, ErrorCode, Uuid, WallMs};
 
-use crate::{
-    admission::Admitted,
-    call::Call,
-    node::Node,
-    output::Reply,
-    quorum::command::{MetadataCommand, MetadataReply},
-    quorum::{QuorumReplica, QuorumStatus},
-    refusal::CLUSTER_REFUSED,
-};
+use crate::{admission::Admitted, call::Call, node::Node, output::Reply, refusal::CLUSTER_REFUSED};
 
 /// The metadata log is the only partition with a quorum.
 const TOPIC: &str = "__cluster_metadata";

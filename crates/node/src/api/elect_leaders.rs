@@ -10,14 +10,10 @@ use ottla_protocol::messages::{
     elect_leaders_request::TopicPartitions,
     elect_leaders_response::{PartitionResult, ReplicaElectionResult},
 };
+use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{ErrorCode, PartitionIndex};
 
-use crate::{
-    admission::Admitted,
-    call::Call,
-    output::Reply,
-    quorum::command::{MetadataCommand, MetadataReply},
-};
+use crate::{admission::Admitted, call::Call, output::Reply};
 
 pub(crate) fn refuse(call: &Call<'_>, request: &ElectLeadersRequest<'_>) -> Reply {
     let refused = command(request).refuse(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);

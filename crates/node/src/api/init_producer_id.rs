@@ -5,6 +5,7 @@
 
 use ottla_metadata::AllocateProducerIds;
 use ottla_protocol::messages::{InitProducerIdRequest, InitProducerIdResponse};
+use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_transactions::{Producer, Reply as Answer, Request};
 use ottla_types::{ErrorCode, ProducerEpoch, ProducerId};
 
@@ -12,7 +13,6 @@ use crate::{
     api::transactions::{ask_one, spelled},
     call::Call,
     output::Reply,
-    quorum::command::{MetadataCommand, MetadataReply},
 };
 
 /// First version that knows `PRODUCER_FENCED`.

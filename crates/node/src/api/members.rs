@@ -18,15 +18,10 @@ use ottla_protocol::messages::{
     ControllerRegistrationResponse, UnregisterBrokerRequest, UnregisterBrokerResponse,
     assign_replicas_to_dirs_response::{DirectoryData, PartitionData, TopicData},
 };
+use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Offset, PartitionIndex};
 
-use crate::{
-    admission::Admitted,
-    call::Call,
-    output::Reply,
-    quorum::command::{MetadataCommand, MetadataReply},
-    refusal::CLUSTER_REFUSED,
-};
+use crate::{admission::Admitted, call::Call, output::Reply, refusal::CLUSTER_REFUSED};
 
 /// Timeout for the controller's reply.
 const TIMEOUT_MS: i32 = 30_000;

@@ -88,16 +88,13 @@ use ottla_protocol::{
         UpdateRaftVoterRequest, VoteRequest, WriteShareGroupStateRequest, WriteTxnMarkersRequest,
     },
 };
+use ottla_quorum::{MetadataCommand, MetadataReply, VoterChangeKind};
 use ottla_wire::Reader;
 
 use crate::{
     admission::{Operation, QuotaClass, Rights},
     call::Call,
     output::Reply,
-    quorum::{
-        command::{MetadataCommand, MetadataReply},
-        voters::VoterChangeKind,
-    },
 };
 
 /// Apache Kafka's message for invalid requests without a specific message.

@@ -12,19 +12,11 @@ use ottla_protocol::{
         FetchSnapshotResponse, VoteRequest, VoteResponse,
     },
 };
+use ottla_quorum::{MetadataCommand, MetadataReply, RaftCall, raft_wire};
 use ottla_raft::Request;
 use ottla_types::{BrokerId, ErrorCode};
 
-use crate::{
-    admission::Admitted,
-    call::Call,
-    output::Reply,
-    quorum::{
-        RaftCall,
-        command::{MetadataCommand, MetadataReply},
-        raft_wire,
-    },
-};
+use crate::{admission::Admitted, call::Call, output::Reply};
 
 /// Timeout for the reply of the quorum. The senders of these requests have shorter ones.
 const TIMEOUT_MS: i32 = 30_000;
@@ -38,11 +30,7 @@ fn ask(
     leader_at: Option<(BrokerId, Address)>,
 ) -> Reply {
     let command = request.map(|(request, max_bytes)| {
-        MetadataCommand::Raft(Box::new(RaftCall {
-            request,
-            max_bytes,
-            leader_at,
-        }))
+        MetadataCommand::Raft(Box::new(RaftCall::new(request, max_bytes, leader_at)))
     });
     call.ask_controller(command, TIMEOUT_MS)
 }

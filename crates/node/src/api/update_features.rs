@@ -8,15 +8,10 @@ use ottla_metadata::{FeatureUpdate, FeatureUpdateKind, UpdateFeatures};
 use ottla_protocol::messages::{
     UpdateFeaturesRequest, UpdateFeaturesResponse, update_features_response::UpdatableFeatureResult,
 };
+use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::ErrorCode;
 
-use crate::{
-    admission::Admitted,
-    call::Call,
-    output::Reply,
-    quorum::command::{MetadataCommand, MetadataReply},
-    refusal::CLUSTER_REFUSED,
-};
+use crate::{admission::Admitted, call::Call, output::Reply, refusal::CLUSTER_REFUSED};
 
 /// First version with the upgrade type.
 const WITH_KINDS: i16 = 1;

@@ -9,19 +9,11 @@ use ottla_protocol::messages::{
     AddRaftVoterRequest, AddRaftVoterResponse, RemoveRaftVoterRequest, RemoveRaftVoterResponse,
     UpdateRaftVoterRequest, UpdateRaftVoterResponse,
 };
+use ottla_quorum::{MetadataCommand, MetadataReply, VoterChange, VoterChangeKind};
 use ottla_raft::ReplicaKey;
 use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Uuid};
 
-use crate::{
-    admission::Admitted,
-    call::Call,
-    output::Reply,
-    quorum::{
-        command::{MetadataCommand, MetadataReply},
-        voters::{SUPPORTED_LEVELS, VoterChange, VoterChangeKind},
-    },
-    refusal::CLUSTER_REFUSED,
-};
+use crate::{admission::Admitted, call::Call, output::Reply, refusal::CLUSTER_REFUSED};
 
 /// Timeout for the quorum's reply if the request has none.
 const TIMEOUT_MS: i32 = 30_000;
@@ -29,17 +21,8 @@ const TIMEOUT_MS: i32 = 30_000;
 const REFUSED: ErrorCode = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
 
 fn change(kind: VoterChangeKind, id: i32, directory: Uuid) -> VoterChange {
-    VoterChange {
-        kind,
-        voter: ReplicaKey {
-            id: BrokerId(id),
-            directory,
-        },
-        endpoints: Vec::new(),
-        levels: SUPPORTED_LEVELS,
-        answers_early: false,
-        epoch: LeaderEpoch::NONE,
-    }
+    let id = BrokerId(id);
+    VoterChange::new(kind, ReplicaKey { id, directory })
 }
 
 fn is_other(call: &Call<'_>, cluster: Option<&str>) -> bool {
@@ -53,11 +36,10 @@ pub(crate) fn add(call: &mut Call<'_>, request: Admitted<AddRaftVoterRequest<'_>
     let endpoints = request.listeners.iter();
     let endpoints = endpoints.map(|it| (it.name.to_string(), it.host.to_string(), it.port));
     let kind = VoterChangeKind::Add;
-    let command = MetadataCommand::ChangeVoters(VoterChange {
-        endpoints: endpoints.collect(),
-        answers_early: !request.ack_when_committed,
-        ..change(kind, request.voter_id, request.voter_directory_id)
-    });
+    let mut change = change(kind, request.voter_id, request.voter_directory_id);
+    change.endpoints = endpoints.collect();
+    change.answers_early = !request.ack_when_committed;
+    let command = MetadataCommand::ChangeVoters(change);
     let timeout_ms = request.timeout_ms;
     call.ask_controller(request.with(command), timeout_ms)
 }
@@ -114,12 +96,11 @@ pub(crate) fn update(call: &mut Call<'_>, request: Admitted<UpdateRaftVoterReque
     let endpoints = endpoints.map(|it| (it.name.to_string(), it.host.to_string(), it.port));
     let levels = &request.k_raft_version_feature;
     let kind = VoterChangeKind::Update;
-    let command = MetadataCommand::ChangeVoters(VoterChange {
-        endpoints: endpoints.collect(),
-        levels: (levels.min_supported_version, levels.max_supported_version),
-        epoch: LeaderEpoch(request.current_leader_epoch),
-        ..change(kind, request.voter_id, request.voter_directory_id)
-    });
+    let mut change = change(kind, request.voter_id, request.voter_directory_id);
+    change.endpoints = endpoints.collect();
+    change.levels = (levels.min_supported_version, levels.max_supported_version);
+    change.epoch = LeaderEpoch(request.current_leader_epoch);
+    let command = MetadataCommand::ChangeVoters(change);
     call.ask_controller(request.with(command), TIMEOUT_MS)
 }
 
@@ -150,5 +131,6 @@ pub(crate) fn respond(call: &Call<'_>, kind: VoterChangeKind, reply: MetadataRep
             respond_update(call, ErrorCode::NOT_LEADER_OR_FOLLOWER)
         }
         VoterChangeKind::Update => respond_update(call, code),
+        _ => Reply::Close,
     }
 }

@@ -19,6 +19,7 @@ use ottla_metadata::CreateTopics;
 use ottla_protocol::{
     RecordError, group::GroupKey, messages::create_topics_request::CreatableTopic,
 };
+use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_shares::{Request, SharePartitionKey};
 use ottla_storage::Verification;
 use ottla_transactions::Producer;
@@ -30,7 +31,6 @@ use crate::{
     messenger::{Gathered, Message, Receiver, StateRequest, StateSender},
     output::Output as NodeOutput,
     partition::{InternalRecords, ProducerMarker},
-    quorum::command::{MetadataCommand, MetadataRequest},
     topics::{OFFSETS_TOPIC, new_topic},
 };
 

@@ -2,10 +2,9 @@
 
 use std::path::PathBuf;
 
+use ottla_quorum::LogCut;
 use ottla_storage::Cut;
 use parking_lot::Mutex;
-
-use crate::quorum::LogCut;
 
 /// The truncated logs that were not reported yet.
 #[derive(Debug, Default)]

@@ -3,7 +3,8 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_links::{LinkEvent, LinkOrder};
-use ottla_node::{MetadataReply, Output, Partition, PeerClient as _, QuorumOutput, Reply};
+use ottla_node::{Output, Partition, PeerClient as _, Reply};
+use ottla_quorum::{MetadataReply, QuorumOutput};
 use ottla_types::RequestToken;
 
 use super::{Order, PendingRequest, TestNode};

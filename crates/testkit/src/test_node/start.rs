@@ -12,9 +12,10 @@ use std::{
 use ottla_config::{BrokerConfig, ConfigError, Sources};
 use ottla_metadata::{Endpoint, RegisterBroker, RegisterController, supported_features};
 use ottla_node::{
-    ConnectionFacts, Directories, DirectoryError, FormatError, Messenger, MetadataLogError, Node,
-    Quorum, QuorumStart, ReplicaFetchers, open_storage,
+    ConnectionFacts, Directories, DirectoryError, FormatError, Messenger, Node, ReplicaFetchers,
+    open_storage,
 };
+use ottla_quorum::{MetadataLogError, Quorum, QuorumStart};
 use ottla_storage::{directory::DirectoryError as StorageError, fs::FileSystem};
 use ottla_types::{BrokerEpoch, Mono, Now, Uuid, WallMs};
 

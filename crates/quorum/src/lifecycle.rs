@@ -17,7 +17,7 @@ use ottla_types::{BrokerEpoch, Mono, Offset, Uuid};
 const PROMPT_MARK: [u8; 4] = *b"ottl";
 
 /// Whether the broker with this incarnation id has the [`PROMPT_MARK`].
-pub(super) fn heartbeats_promptly(incarnation_id: Uuid) -> bool {
+pub(crate) fn heartbeats_promptly(incarnation_id: Uuid) -> bool {
     incarnation_id.0.ends_with(&PROMPT_MARK)
 }
 

@@ -3,6 +3,9 @@
 //! Responsible for the requests that this node sends and those that it receives. Every message is about one
 //! partition, that of the metadata log.
 //!
+//! The functions that decode a request take the id of this node's cluster as `own`. They return the error code of
+//! the response if the request names another cluster or partition.
+//!
 //! Spec: KIP-595, KIP-630 (FetchSnapshot), KIP-853 (directories, endpoints), KIP-996 (pre-vote).
 
 use std::{borrow::Cow, time::Duration};
@@ -37,14 +40,14 @@ pub struct RaftAnswer {
 
 /// Encodes requests. Has the facts about this node that they contain.
 #[derive(Clone, Debug)]
-pub(super) struct RequestEncoder {
-    pub(super) cluster_id: String,
+pub(crate) struct RequestEncoder {
+    pub(crate) cluster_id: String,
     /// Name and address of this node's controller listener.
-    pub(super) listener: String,
-    pub(super) address: Option<Address>,
+    pub(crate) listener: String,
+    pub(crate) address: Option<Address>,
     /// Most bytes of records in a Fetch response, and of a snapshot in a FetchSnapshot response.
-    pub(super) max_bytes: i32,
-    pub(super) max_snapshot_bytes: i32,
+    pub(crate) max_bytes: i32,
+    pub(crate) max_snapshot_bytes: i32,
 }
 
 /// First version of Fetch with the replica id in `ReplicaState`.
@@ -52,7 +55,7 @@ const WITH_REPLICA_STATE: i16 = 15;
 
 impl RequestEncoder {
     /// Encodes a request of `Raft`.
-    pub(super) fn write(&self, request: &Request) -> OutgoingRequest {
+    pub(crate) fn write(&self, request: &Request) -> OutgoingRequest {
         match request {
             Request::Vote(vote) => OutgoingRequest::new(self.vote(vote)),
             Request::BeginQuorumEpoch(begin) => OutgoingRequest::new(self.begin(begin)),
@@ -203,10 +206,10 @@ impl RequestEncoder {
 
 /// A decoded response: the part for `Raft`, the records in it, and the member addresses that it names.
 #[derive(Debug)]
-pub(super) struct Received {
-    pub(super) response: Response,
-    pub(super) records: Vec<u8>,
-    pub(super) members: Vec<(BrokerId, Address)>,
+pub(crate) struct Received {
+    pub(crate) response: Response,
+    pub(crate) records: Vec<u8>,
+    pub(crate) members: Vec<(BrokerId, Address)>,
 }
 
 impl Received {
@@ -220,7 +223,7 @@ impl Received {
 }
 
 /// Decodes the response to a request of `Raft`. `None` if it is malformed.
-pub(super) fn read(request: &Request, answer: &RawResponse) -> Option<Received> {
+pub(crate) fn read(request: &Request, answer: &RawResponse) -> Option<Received> {
     let (mut body, version) = (answer.body()?, answer.version);
     let member = |id: i32, host: &str, port: u16| {
         let host = host.to_owned();
@@ -407,7 +410,7 @@ fn only_partition<'r, P>(
 }
 
 /// Decodes a Vote request.
-pub(crate) fn vote(own: &str, request: &VoteRequest<'_>) -> Result<Request, ErrorCode> {
+pub fn vote(own: &str, request: &VoteRequest<'_>) -> Result<Request, ErrorCode> {
     let topics = request.topics.iter();
     let partitions = topics.flat_map(|topic| {
         let partitions = topic.partitions.iter();
@@ -425,10 +428,7 @@ pub(crate) fn vote(own: &str, request: &VoteRequest<'_>) -> Result<Request, Erro
 }
 
 /// Decodes a BeginQuorumEpoch request.
-pub(crate) fn begin(
-    own: &str,
-    request: &BeginQuorumEpochRequest<'_>,
-) -> Result<Request, ErrorCode> {
+pub fn begin(own: &str, request: &BeginQuorumEpochRequest<'_>) -> Result<Request, ErrorCode> {
     let topics = request.topics.iter();
     let partitions = topics.flat_map(|topic| {
         let partitions = topic.partitions.iter();
@@ -443,7 +443,7 @@ pub(crate) fn begin(
 }
 
 /// The leader and its address in a BeginQuorumEpoch request.
-pub(crate) fn leader_of(request: &BeginQuorumEpochRequest<'_>) -> Option<(BrokerId, Address)> {
+pub fn leader_of(request: &BeginQuorumEpochRequest<'_>) -> Option<(BrokerId, Address)> {
     let endpoint = request.leader_endpoints.first()?;
     let partition = request.topics.first()?.partitions.first()?;
     let address = Address {
@@ -454,7 +454,7 @@ pub(crate) fn leader_of(request: &BeginQuorumEpochRequest<'_>) -> Option<(Broker
 }
 
 /// Decodes an EndQuorumEpoch request.
-pub(crate) fn end(own: &str, request: &EndQuorumEpochRequest<'_>) -> Result<Request, ErrorCode> {
+pub fn end(own: &str, request: &EndQuorumEpochRequest<'_>) -> Result<Request, ErrorCode> {
     let topics = request.topics.iter();
     let partitions = topics.flat_map(|topic| {
         let partitions = topic.partitions.iter();
@@ -477,7 +477,7 @@ pub(crate) fn end(own: &str, request: &EndQuorumEpochRequest<'_>) -> Result<Requ
 }
 
 /// Decodes a Fetch request. Also returns the most bytes that the response may have.
-pub(crate) fn fetch(own: &str, request: &FetchRequest<'_>) -> Result<(Request, usize), ErrorCode> {
+pub fn fetch(own: &str, request: &FetchRequest<'_>) -> Result<(Request, usize), ErrorCode> {
     let topics = request.topics.iter();
     let partitions = topics.flat_map(|topic| {
         let is_ours = topic.topic == TOPIC || topic.topic_id == Uuid::METADATA_TOPIC;
@@ -500,7 +500,7 @@ pub(crate) fn fetch(own: &str, request: &FetchRequest<'_>) -> Result<(Request, u
 }
 
 /// Decodes a FetchSnapshot request. Also returns the most bytes that the response may have.
-pub(crate) fn fetch_snapshot(
+pub fn fetch_snapshot(
     own: &str,
     request: &FetchSnapshotRequest<'_>,
 ) -> Result<(Request, usize), ErrorCode> {
@@ -553,7 +553,9 @@ impl RaftAnswer {
         (leader, outcome.epoch.0)
     }
 
-    pub(crate) fn vote(&self, version: i16) -> VoteResponse<'_> {
+    /// The response to a Vote request.
+    #[must_use]
+    pub fn vote(&self, version: i16) -> VoteResponse<'_> {
         let (leader_id, leader_epoch) = self.leader();
         let partition = vote_response::PartitionData {
             error_code: self.response.outcome().error,
@@ -582,7 +584,9 @@ impl RaftAnswer {
         }
     }
 
-    pub(crate) fn begin(&self) -> BeginQuorumEpochResponse<'_> {
+    /// The response to a BeginQuorumEpoch request.
+    #[must_use]
+    pub fn begin(&self) -> BeginQuorumEpochResponse<'_> {
         let (leader_id, leader_epoch) = self.leader();
         let partition = begin_quorum_epoch_response::PartitionData {
             error_code: self.response.outcome().error,
@@ -600,7 +604,9 @@ impl RaftAnswer {
         }
     }
 
-    pub(crate) fn end(&self) -> EndQuorumEpochResponse<'_> {
+    /// The response to an EndQuorumEpoch request.
+    #[must_use]
+    pub fn end(&self) -> EndQuorumEpochResponse<'_> {
         let (leader_id, leader_epoch) = self.leader();
         let partition = end_quorum_epoch_response::PartitionData {
             error_code: self.response.outcome().error,
@@ -618,7 +624,9 @@ impl RaftAnswer {
         }
     }
 
-    pub(crate) fn fetch(&self, version: i16) -> FetchResponse<'_> {
+    /// The response to a Fetch request.
+    #[must_use]
+    pub fn fetch(&self, version: i16) -> FetchResponse<'_> {
         let (leader_id, leader_epoch) = self.leader();
         let mut partition = fetch_response::PartitionData {
             error_code: self.response.outcome().error,
@@ -665,7 +673,9 @@ impl RaftAnswer {
         }
     }
 
-    pub(crate) fn fetch_snapshot(&self, version: i16) -> FetchSnapshotResponse<'_> {
+    /// The response to a FetchSnapshot request.
+    #[must_use]
+    pub fn fetch_snapshot(&self, version: i16) -> FetchSnapshotResponse<'_> {
         let (leader_id, leader_epoch) = self.leader();
         let mut partition = fetch_snapshot_response::PartitionSnapshot {
             error_code: self.response.outcome().error,

@@ -18,7 +18,7 @@ const MAX_PROBLEMS: usize = 1024;
 
 /// The subject of a problem. Those that best explain a failed start come first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Subject {
+pub(crate) enum Subject {
     Registration,
     Member(Address),
     Leader,
@@ -33,10 +33,10 @@ pub(super) enum Subject {
 
 /// The current problems, each with its last line and the time of that.
 #[derive(Debug, Default)]
-pub(super) struct Problems(BTreeMap<Subject, (String, Mono)>);
+pub(crate) struct Problems(BTreeMap<Subject, (String, Mono)>);
 
 impl Problems {
-    pub(super) fn report(&mut self, now: Mono, subject: Subject, line: impl FnOnce() -> String) {
+    pub(crate) fn report(&mut self, now: Mono, subject: Subject, line: impl FnOnce() -> String) {
         if self
             .0
             .get(&subject)
@@ -52,7 +52,7 @@ impl Problems {
     }
 
     /// Ends a problem. Returns whether it was reported.
-    pub(super) fn end(&mut self, subject: &Subject) -> bool {
+    pub(crate) fn end(&mut self, subject: &Subject) -> bool {
         self.0.remove(subject).is_some()
     }
 }
@@ -65,7 +65,7 @@ impl Quorum {
     }
 
     /// Reports that there is no leader, once that lasts longer than a failover.
-    pub(super) fn check_leader(&mut self, now: Mono) {
+    pub(crate) fn check_leader(&mut self, now: Mono) {
         if self.raft.is_leader() {
             self.leader_seen(now);
         }
@@ -94,7 +94,7 @@ impl Quorum {
     }
 
     /// Reports that the voters have this node with another directory id, as after the replacement of its disk.
-    pub(super) fn check_voter_directory(&mut self, now: Mono) {
+    pub(crate) fn check_voter_directory(&mut self, now: Mono) {
         let local = self.raft.local();
         if self.raft.is_voter() {
             if self.problems.end(&Subject::VoterDirectory) {
@@ -114,7 +114,7 @@ impl Quorum {
     }
 
     /// Notes the response of a quorum member; `None` if it does not support the request, or has sent a malformed one.
-    pub(super) fn check_response(
+    pub(crate) fn check_response(
         &mut self,
         now: Mono,
         from: &Address,
@@ -161,7 +161,7 @@ impl Quorum {
     }
 
     /// Reports that `image`, the next committed one, fences this running broker, or unfences it again.
-    pub(super) fn check_fencing(&mut self, now: Mono, image: &Image) {
+    pub(crate) fn check_fencing(&mut self, now: Mono, image: &Image) {
         let id = self.controller_config.node_id();
         let (Some(old), Some(new)) = (
             self.committed.cluster().broker(id),
@@ -187,7 +187,7 @@ const OTHER_CLUSTER: &str = "The nodes have different cluster ids: correct the c
 const NOT_AUTHORIZED: &str = "Grant this node ClusterAction on the cluster.";
 
 /// The error, its message if there is one, and the remedy.
-pub(super) fn explain(refusal: &Refusal) -> String {
+pub(crate) fn explain(refusal: &Refusal) -> String {
     let remedy = match refusal.code {
         ErrorCode::DUPLICATE_BROKER_REGISTRATION => {
             "Another process uses this node.id: give each node its own. After a crash, this ends within \

@@ -44,32 +44,35 @@ use self::{
 };
 
 mod active_controller;
-pub(crate) mod command;
+pub mod alter_partition;
+mod command;
 mod decisions;
 mod features;
 mod forwarding;
-pub(crate) mod in_sync_sets;
 mod kraft_version;
 mod lifecycle;
-pub(crate) mod log;
+mod log;
 mod log_cut;
 mod members;
 mod peers;
 mod problems;
 pub mod quorum_state;
-pub(crate) mod raft_wire;
+pub mod raft_wire;
 mod remote;
 mod reserve;
 mod settings;
 mod status;
-pub(crate) mod voters;
+mod summary;
+mod voters;
 
 pub use command::{MetadataCommand, MetadataReply, MetadataRequest, RaftCall};
 pub use log::{METADATA_DIRECTORY, MetadataLogError};
 pub use log_cut::LogCut;
 pub use settings::{is_sole_voter, metadata_directory};
 pub use status::{QuorumReplica, QuorumStatus};
-pub use voters::VoterChange;
+#[doc(hidden)]
+pub use summary::Summary;
+pub use voters::{SUPPORTED_LEVELS, VoterChange, VoterChangeKind};
 
 /// Arguments of [`Quorum::open`].
 #[derive(Debug)]

@@ -5,14 +5,14 @@ use ottla_metadata::{Image, supported_features};
 use super::MetadataLogError;
 
 /// Checks the finalized levels of a current image. Earlier levels do not matter: a feature may have been turned off.
-pub(super) fn check_image(image: &Image) -> Result<(), MetadataLogError> {
+pub(crate) fn check_image(image: &Image) -> Result<(), MetadataLogError> {
     image
         .features()
         .iter()
         .try_for_each(|(name, level)| check_level(name, level))
 }
 
-pub(super) fn check_level(name: &str, level: i16) -> Result<(), MetadataLogError> {
+pub(crate) fn check_level(name: &str, level: i16) -> Result<(), MetadataLogError> {
     let (min, max) = supported_features()
         .get(name)
         .map_or((0, 0), |it| (it.min, it.max));

@@ -37,7 +37,7 @@ pub struct QuorumReplica {
 
 impl Quorum {
     /// The state of the quorum, if this node leads it.
-    pub(super) fn status(&self, now: Now) -> QuorumStatus {
+    pub(crate) fn status(&self, now: Now) -> QuorumStatus {
         let wall = |time: Mono| {
             let ago: i64 = now.mono.since(time).as_millis().saturate();
             WallMs(now.wall.0.saturating_sub(ago))

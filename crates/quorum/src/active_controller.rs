@@ -42,7 +42,7 @@ const SUSPENDED_AFTER: Duration = Duration::from_millis(500);
 
 impl Quorum {
     /// Decides a command of a client, a broker or this node.
-    pub(super) fn decide_command(
+    pub(crate) fn decide_command(
         &mut self,
         now: Now,
         command: MetadataCommand,
@@ -126,7 +126,7 @@ impl Quorum {
         Ok(())
     }
 
-    pub(super) fn decide<C: Command>(
+    pub(crate) fn decide<C: Command>(
         &mut self,
         now: Now,
         command: C,
@@ -186,7 +186,7 @@ impl Quorum {
     }
 
     /// Becomes the active controller of `epoch`, with all records of the log applied, committed or not.
-    pub(super) fn lead(&mut self, now: Now, epoch: LeaderEpoch) -> Result<(), MetadataLogError> {
+    pub(crate) fn lead(&mut self, now: Now, epoch: LeaderEpoch) -> Result<(), MetadataLogError> {
         let mut image = self.committed.clone();
         let end = self.log.log().log_end_offset();
         self.log.replay(&mut image, end)?;
@@ -263,7 +263,7 @@ impl Quorum {
 
     /// Probes the brokers that are voters too, if that is due. One that ended together with the former controller had no
     /// connection to this one, whose end would be noticed. Other brokers may need seconds to find the new controller.
-    pub(super) fn probe_all(&mut self, now: Now) -> bool {
+    pub(crate) fn probe_all(&mut self, now: Now) -> bool {
         let due = self.probes_due_at().is_some_and(|at| now.mono >= at);
         let Some(since) = self.unprobed_since.take_if(|_| due) else {
             return false;
@@ -276,7 +276,7 @@ impl Quorum {
     }
 
     /// When the brokers are to be probed, if they have not been since this node became the active controller.
-    pub(super) fn probes_due_at(&self) -> Option<Mono> {
+    pub(crate) fn probes_due_at(&self) -> Option<Mono> {
         Some(self.unprobed_since? + PROBE_DELAY)
     }
 
@@ -311,7 +311,7 @@ impl Quorum {
     /// Processes the result of a probe. Only a refused or closed connection means that the broker has ended; a
     /// timeout does not. A little time is left for a heartbeat, since some controllers cannot reach the listeners
     /// of brokers.
-    pub(super) fn on_probed(
+    pub(crate) fn on_probed(
         &mut self,
         now: Now,
         probe: Probe,
@@ -325,7 +325,7 @@ impl Quorum {
     }
 
     /// Ends the leadership. Uncommitted decisions are answered with `NOT_CONTROLLER`, since they may be lost.
-    pub(super) fn step_down(&mut self, now: Now) {
+    pub(crate) fn step_down(&mut self, now: Now) {
         if let Some(Leading { epoch, .. }) = self.leading.take() {
             let id = self.controller_config.node_id();
             info!(
@@ -345,7 +345,7 @@ impl Quorum {
 
     /// Raises the high watermark to `end`, answers the decisions that are committed by that, and updates the
     /// committed image.
-    pub(super) fn commit(&mut self, now: Now, end: Offset) -> Result<(), MetadataLogError> {
+    pub(crate) fn commit(&mut self, now: Now, end: Offset) -> Result<(), MetadataLogError> {
         self.high_watermark = self.high_watermark.max(end);
         let newest = if self.leading.is_some() {
             self.commit_decisions(now)
@@ -392,7 +392,7 @@ impl Quorum {
 
     /// Extends the brokers' sessions by the time in which this process was suspended: their heartbeats may be
     /// unread in its sockets.
-    pub(super) fn extend_sessions(&mut self, now: Mono) {
+    pub(crate) fn extend_sessions(&mut self, now: Mono) {
         if let Some(leading) = &mut self.leading
             && let Some(due) = leading.controller.next_deadline()
         {

@@ -10,7 +10,7 @@ use ottla_types::BrokerId;
 
 /// Addresses of controllers, learnt from the configuration, the metadata log and the messages of other members.
 #[derive(Debug)]
-pub(super) struct Members {
+pub(crate) struct Members {
     known: BTreeMap<BrokerId, Address>,
     /// `controller.quorum.bootstrap.servers`, which are asked in turn while no leader is known.
     bootstrap: Vec<Address>,
@@ -20,7 +20,7 @@ pub(super) struct Members {
 }
 
 impl Members {
-    pub(super) fn new(config: &BrokerConfig) -> Self {
+    pub(crate) fn new(config: &BrokerConfig) -> Self {
         let address = |host: &String, port: u16| Address {
             host: host.clone(),
             port,
@@ -39,7 +39,7 @@ impl Members {
     }
 
     /// Learns the addresses in a voter set.
-    pub(super) fn learn_voters(&mut self, voters: &VotersRecord<'_>) {
+    pub(crate) fn learn_voters(&mut self, voters: &VotersRecord<'_>) {
         for voter in &voters.voters {
             let of_name = voter.endpoints.iter().find(|it| it.name == self.listener);
             if let Some(endpoint) = of_name.or_else(|| voter.endpoints.first()) {
@@ -53,19 +53,19 @@ impl Members {
     }
 
     /// Learns the address of a member from a message.
-    pub(super) fn learn(&mut self, id: BrokerId, address: Address) {
+    pub(crate) fn learn(&mut self, id: BrokerId, address: Address) {
         if id >= BrokerId(0) && !address.host.is_empty() {
             self.known.insert(id, address);
         }
     }
 
     /// Name of the controller listener.
-    pub(super) fn listener(&self) -> &str {
+    pub(crate) fn listener(&self) -> &str {
         &self.listener
     }
 
     /// The address of the controller listener among the endpoints (name, host, port) of a node.
-    pub(super) fn address_in(&self, endpoints: &[(String, String, u16)]) -> Option<Address> {
+    pub(crate) fn address_in(&self, endpoints: &[(String, String, u16)]) -> Option<Address> {
         let mut endpoints = endpoints.iter();
         let (_, host, port) = endpoints.find(|(name, ..)| *name == self.listener)?;
         Some(Address {
@@ -75,18 +75,18 @@ impl Members {
     }
 
     /// All known addresses, for a log line.
-    pub(super) fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         let all: BTreeSet<_> = self.known.values().chain(&self.bootstrap).collect();
         let text = |it: &Address| format!("{}:{}", it.host.escape_debug(), it.port);
         all.into_iter().map(text).collect::<Vec<_>>().join(", ")
     }
 
-    pub(super) fn address_of(&self, id: BrokerId) -> Option<&Address> {
+    pub(crate) fn address_of(&self, id: BrokerId) -> Option<&Address> {
         self.known.get(&id)
     }
 
     /// The address for a destination; `None` if it is not known.
-    pub(super) fn find(&mut self, to: Destination) -> Option<Address> {
+    pub(crate) fn find(&mut self, to: Destination) -> Option<Address> {
         match to {
             Destination::Node(id) => self.known.get(&id).cloned(),
             Destination::Bootstrap => {

@@ -19,35 +19,55 @@ use super::{
 
 /// A request to add, remove or update a voter.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct VoterChange {
-    pub(crate) kind: VoterChangeKind,
+    /// The kind of change.
+    pub kind: VoterChangeKind,
     /// Id of the node, and id of its metadata log directory.
-    pub(crate) voter: ReplicaKey,
+    pub voter: ReplicaKey,
     /// Names, hosts and ports of its controller listeners.
-    pub(crate) endpoints: Vec<(String, String, u16)>,
+    pub endpoints: Vec<(String, String, u16)>,
     /// Lowest and highest level of `kraft.version` that it supports.
-    pub(crate) levels: (i16, i16),
+    pub levels: (i16, i16),
     /// Whether the leader answers before the change is committed.
-    pub(crate) answers_early: bool,
+    pub answers_early: bool,
     /// Epoch of the leader that must decide the request; `NONE` for any.
-    pub(crate) epoch: LeaderEpoch,
+    pub epoch: LeaderEpoch,
 }
 
+/// The kind of a [`VoterChange`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum VoterChangeKind {
+#[non_exhaustive]
+pub enum VoterChangeKind {
+    /// AddRaftVoter.
     Add,
+    /// RemoveRaftVoter.
     Remove,
+    /// UpdateRaftVoter.
     Update,
 }
 
 /// The levels of `kraft.version` that this node supports.
-pub(crate) const SUPPORTED_LEVELS: (i16, i16) = (0, 1);
+pub const SUPPORTED_LEVELS: (i16, i16) = (0, 1);
 
 /// A new voter must have fetched from the leader within this time.
 const MAX_FETCH_AGE: Duration = Duration::from_secs(3600);
 
 impl VoterChange {
-    pub(super) fn to_record(&self) -> voters_record::Voter<'static> {
+    /// A change without endpoints, which any leader may decide, and which is answered once it is committed.
+    #[must_use]
+    pub const fn new(kind: VoterChangeKind, voter: ReplicaKey) -> Self {
+        Self {
+            kind,
+            voter,
+            endpoints: Vec::new(),
+            levels: SUPPORTED_LEVELS,
+            answers_early: false,
+            epoch: LeaderEpoch::NONE,
+        }
+    }
+
+    pub(crate) fn to_record(&self) -> voters_record::Voter<'static> {
         let endpoints = self.endpoints.iter();
         let endpoints = endpoints.map(|(name, host, port)| voters_record::Endpoint {
             name: Cow::Owned(name.clone()),
@@ -81,7 +101,7 @@ const VOTER_CHANGE_INTERVAL: Duration = Duration::from_secs(2);
 
 impl Quorum {
     /// A change with the current facts about this node; `None` if it is no controller.
-    pub(super) fn own_voter(&self, kind: VoterChangeKind) -> Option<VoterChange> {
+    pub(crate) fn own_voter(&self, kind: VoterChangeKind) -> Option<VoterChange> {
         let endpoints = self.registration.as_ref()?.listeners.iter();
         let endpoints = endpoints.map(|it| (it.name.clone(), it.host.clone(), it.port));
         Some(VoterChange {
@@ -108,7 +128,7 @@ impl Quorum {
     /// - a voter whose endpoints have changed updates them;
     /// - with `controller.quorum.auto.join.enable`, an observer adds itself, after the removal of the voter with
     ///   its node id and another directory id, whose disk is lost.
-    pub(super) fn needed_voter_change(&self) -> Option<VoterChange> {
+    pub(crate) fn needed_voter_change(&self) -> Option<VoterChange> {
         if !self.has_caught_up {
             return None;
         }
@@ -146,7 +166,7 @@ impl Quorum {
     }
 
     /// Requests the change that this controller needs, if that is due. Returns whether it was.
-    pub(super) fn request_voter_change(&mut self, now: Now) -> Result<bool, MetadataLogError> {
+    pub(crate) fn request_voter_change(&mut self, now: Now) -> Result<bool, MetadataLogError> {
         if now.mono < self.voter_change_at {
             return Ok(false);
         }
@@ -162,7 +182,7 @@ impl Quorum {
     }
 
     /// Decides a change of the voter set. A new voter is first asked which levels of `kraft.version` it supports.
-    pub(super) fn change_voters(
+    pub(crate) fn change_voters(
         &mut self,
         now: Now,
         change: VoterChange,
@@ -201,7 +221,7 @@ impl Quorum {
     }
 
     /// Adds a voter, or refuses to, after its ApiVersions request has ended.
-    pub(super) fn add_voter(
+    pub(crate) fn add_voter(
         &mut self,
         now: Now,
         change: &VoterChange,

@@ -21,7 +21,7 @@ use super::{
 
 /// The receiver of the controller's reply.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Requester {
+pub(crate) enum Requester {
     /// The client request with this token; `None` if the node itself sent the command and needs no reply.
     Client(Option<RequestToken>),
     /// The lifecycle of this broker, which sends registrations and heartbeats.
@@ -32,7 +32,7 @@ pub(super) enum Requester {
 
 /// The reason for a request to another node, kept until its response arrives.
 #[derive(Debug)]
-pub(super) enum RequestContext {
+pub(crate) enum RequestContext {
     Raft(RequestId, Request, Address),
     Command(PendingCommand),
     /// ApiVersions, sent to a new voter: does it support `kraft.version` 1?
@@ -43,17 +43,17 @@ pub(super) enum RequestContext {
 
 /// A request by which the active controller finds out whether a broker is still there.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Probe {
-    pub(super) broker: (BrokerId, BrokerEpoch),
+pub(crate) struct Probe {
+    pub(crate) broker: (BrokerId, BrokerEpoch),
     /// Since when there was no contact to the broker.
-    pub(super) since: Mono,
+    pub(crate) since: Mono,
     /// Time limit of the response.
-    pub(super) timeout_at: Mono,
+    pub(crate) timeout_at: Mono,
 }
 
 /// A command that the active controller has not answered yet.
 #[derive(Debug)]
-pub(super) struct PendingCommand {
+pub(crate) struct PendingCommand {
     requester: Requester,
     command: MetadataCommand,
     /// When it fails with a timeout.
@@ -103,7 +103,7 @@ impl Quorum {
     }
 
     /// Address of the active controller, if it is on another node and known.
-    pub(super) fn controller_at(&self) -> Option<Address> {
+    pub(crate) fn controller_at(&self) -> Option<Address> {
         let leader = self.raft.leader()?;
         let is_other = leader != self.raft.local().id;
         let address = self.members.address_of(leader).filter(|_| is_other);
@@ -111,7 +111,7 @@ impl Quorum {
     }
 
     /// When the next waiting command times out or, with a known controller, is sent again.
-    pub(super) fn pending_commands_deadline(&self, can_ask: bool) -> Option<Mono> {
+    pub(crate) fn pending_commands_deadline(&self, can_ask: bool) -> Option<Mono> {
         let given_up = self
             .pending_commands
             .iter()
@@ -126,7 +126,7 @@ impl Quorum {
 
     /// Decides the waiting commands or sends them to the active controller, and refuses those that have timed
     /// out. Returns whether there were any.
-    pub(super) fn send_pending_commands(&mut self, now: Now) -> Result<bool, MetadataLogError> {
+    pub(crate) fn send_pending_commands(&mut self, now: Now) -> Result<bool, MetadataLogError> {
         if self.pending_commands.is_empty() {
             return Ok(false);
         }
@@ -156,7 +156,7 @@ impl Quorum {
     }
 
     /// Sends this broker's registration or heartbeat if one is due. Returns whether one was.
-    pub(super) fn send_lifecycle_request(&mut self, now: Now) -> Result<bool, MetadataLogError> {
+    pub(crate) fn send_lifecycle_request(&mut self, now: Now) -> Result<bool, MetadataLogError> {
         let address = self.controller_at();
         let can_speak = self.leading.is_some() || address.is_some();
         let Some(lifecycle) = self.lifecycle.as_mut().filter(|_| can_speak) else {
@@ -182,7 +182,7 @@ impl Quorum {
     }
 
     /// Whether this controller must register, since the committed metadata lacks its current process.
-    pub(super) fn must_register(&self) -> bool {
+    pub(crate) fn must_register(&self) -> bool {
         let Some(own) = &self.registration else {
             return false;
         };
@@ -197,7 +197,7 @@ impl Quorum {
     }
 
     /// Registers this controller with the active one if that is due. Returns whether it was.
-    pub(super) fn register(&mut self, now: Now) -> bool {
+    pub(crate) fn register(&mut self, now: Now) -> bool {
         if now.mono < self.register_at || !self.must_register() {
             return false;
         }
@@ -210,7 +210,7 @@ impl Quorum {
 
     /// Sends a command to the active controller on another node, once. Returns false if none is known. The caller
     /// repeats the command if need be.
-    pub(super) fn send_once(&mut self, now: Now, command: MetadataCommand) -> bool {
+    pub(crate) fn send_once(&mut self, now: Now, command: MetadataCommand) -> bool {
         let Some(address) = self.controller_at() else {
             return false;
         };
@@ -241,7 +241,7 @@ impl Quorum {
     }
 
     /// Processes the result of a request to another node.
-    pub(super) fn on_completed(
+    pub(crate) fn on_completed(
         &mut self,
         now: Now,
         context: RequestContext,
@@ -301,7 +301,7 @@ impl Quorum {
     }
 
     /// Passes a reply to its receiver; `None` if the request has failed.
-    pub(super) fn answer(&mut self, now: Now, requester: Requester, reply: Option<MetadataReply>) {
+    pub(crate) fn answer(&mut self, now: Now, requester: Requester, reply: Option<MetadataReply>) {
         match (requester, reply) {
             (Requester::Client(token), Some(reply)) => {
                 self.outputs.push(QuorumOutput::Replied(token, reply));

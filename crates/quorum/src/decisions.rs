@@ -7,7 +7,7 @@ use tracing::{info, warn};
 use crate::summary::Summary;
 
 /// Logs the effects of one decision. `was_requested` is false if a timer of the controller has caused it.
-pub(super) fn log_decision(old: &Image, new: &Image, was_requested: bool) {
+pub(crate) fn log_decision(old: &Image, new: &Image, was_requested: bool) {
     log_brokers(old, new, was_requested);
     log_partitions(old, new);
 }

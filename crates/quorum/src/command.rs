@@ -35,6 +35,23 @@ pub struct RaftCall {
     pub(crate) leader_at: Option<(BrokerId, Address)>,
 }
 
+impl RaftCall {
+    /// A request that [`raft_wire`](crate::raft_wire) has decoded, with the most bytes of records that its answer
+    /// may have, and the leader if the request names its address.
+    #[must_use]
+    pub const fn new(
+        request: RaftRequest,
+        max_bytes: usize,
+        leader_at: Option<(BrokerId, Address)>,
+    ) -> Self {
+        Self {
+            request,
+            max_bytes,
+            leader_at,
+        }
+    }
+}
+
 /// A command for the active controller, or a request for the leader of the quorum.
 #[derive(Clone, Debug)]
 #[allow(missing_docs, reason = "each variant is the command of the same name")]
@@ -186,7 +203,8 @@ impl MetadataReply {
     }
 
     /// Adds the outcomes of items that this node has refused without sending them to the controller.
-    pub(crate) fn with_refused(mut self, refused: Self) -> Self {
+    #[must_use]
+    pub fn with_refused(mut self, refused: Self) -> Self {
         match (&mut self, refused) {
             (Self::CreateTopics(outcomes), Self::CreateTopics(refused)) => outcomes.extend(refused),
             (Self::DeleteTopics(outcomes), Self::DeleteTopics(refused)) => outcomes.extend(refused),
@@ -203,7 +221,8 @@ impl MetadataReply {
     }
 
     /// Whether the reply says that the node that received the command is not the active controller.
-    pub(crate) fn is_not_controller(&self) -> bool {
+    #[must_use]
+    pub fn is_not_controller(&self) -> bool {
         let says_so = |refusal: &Refusal| refusal.code == ErrorCode::NOT_CONTROLLER;
         let refused = match self {
             Self::CreateTopics(outcomes) => {

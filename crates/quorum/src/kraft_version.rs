@@ -27,7 +27,7 @@ use super::{
 
 impl Quorum {
     /// The committed level of `kraft.version`.
-    pub(super) fn kraft_version(&self) -> i16 {
+    pub(crate) fn kraft_version(&self) -> i16 {
         let mut sets = self.log.voter_sets().iter();
         let is_committed = |voters: &LoggedVoters| voters.offset < self.high_watermark;
         i16::from(sets.any(is_committed))
@@ -35,7 +35,7 @@ impl Quorum {
 
     /// Changes finalized feature levels. The controller decides all but `kraft.version`, which depends on the
     /// voters.
-    pub(super) fn update_features(
+    pub(crate) fn update_features(
         &mut self,
         now: Now,
         mut command: UpdateFeatures,
@@ -121,7 +121,7 @@ impl Quorum {
     }
 
     /// Keeps the endpoints and the directory id that a configured voter reports.
-    pub(super) fn keep_voter_report(&mut self, change: &VoterChange) -> Result<(), Refusal> {
+    pub(crate) fn keep_voter_report(&mut self, change: &VoterChange) -> Result<(), Refusal> {
         let is_voter = self
             .raft
             .voters()
@@ -135,7 +135,7 @@ impl Quorum {
     }
 
     /// Appends a voter set, which is in force at once (KIP-853). `reply` is sent once it is committed.
-    pub(super) fn append_voters(
+    pub(crate) fn append_voters(
         &mut self,
         now: Now,
         record: VotersRecord<'static>,

@@ -19,7 +19,7 @@ use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, PartitionIndex,
 const WITH_EPOCHS: i16 = 3;
 
 /// Encodes proposals as a request.
-pub(super) fn request(command: &AlterPartitions, version: i16) -> AlterPartitionRequest<'static> {
+pub(crate) fn request(command: &AlterPartitions, version: i16) -> AlterPartitionRequest<'static> {
     let mut topics: BTreeMap<TopicId, Vec<_>> = BTreeMap::new();
     for proposal in &command.partitions {
         let mut partition = alter_partition_request::PartitionData {
@@ -56,7 +56,7 @@ pub(super) fn request(command: &AlterPartitions, version: i16) -> AlterPartition
 }
 
 /// Decodes the proposals of a request.
-pub(crate) fn command(request: &AlterPartitionRequest<'_>, version: i16) -> AlterPartitions {
+pub fn command(request: &AlterPartitionRequest<'_>, version: i16) -> AlterPartitions {
     let proposals = request.topics.iter().flat_map(|topic| {
         topic.partitions.iter().map(|partition| IsrProposal {
             topic_id: topic.topic_id,
@@ -89,9 +89,7 @@ pub(crate) fn command(request: &AlterPartitionRequest<'_>, version: i16) -> Alte
 }
 
 /// Encodes the outcomes of proposals as a response.
-pub(crate) fn response(
-    outcome: Result<Vec<IsrOutcome>, Refusal>,
-) -> AlterPartitionResponse<'static> {
+pub fn response(outcome: Result<Vec<IsrOutcome>, Refusal>) -> AlterPartitionResponse<'static> {
     let outcomes = match outcome {
         Ok(outcomes) => outcomes,
         Err(refusal) => {
@@ -135,7 +133,7 @@ pub(crate) fn response(
 }
 
 /// Decodes the outcomes of a response.
-pub(super) fn decode(response: &AlterPartitionResponse<'_>) -> Result<Vec<IsrOutcome>, Refusal> {
+pub(crate) fn decode(response: &AlterPartitionResponse<'_>) -> Result<Vec<IsrOutcome>, Refusal> {
     if !response.error_code.is_none() {
         return Err(Refusal::bare(response.error_code));
     }

@@ -35,8 +35,8 @@ use ottla_types::{
 };
 
 use super::{
+    alter_partition,
     command::{MetadataCommand, MetadataReply},
-    in_sync_sets,
     raft_wire::TOPIC,
     status::{QuorumReplica, QuorumStatus},
     voters::{VoterChange, VoterChangeKind},
@@ -46,14 +46,14 @@ use super::{
 const TOPIC_CONFIG: i8 = 1;
 
 /// Time limit of the commands that are forwarded.
-pub(super) const TIMEOUT_MS: i32 = 30_000;
+pub(crate) const TIMEOUT_MS: i32 = 30_000;
 
 /// Encodes a command for another node's controller. `None` if the command is for this node only.
 #[expect(
     clippy::too_many_lines,
     reason = "one arm for each command, and nothing shared between them"
 )]
-pub(super) fn encode(command: &MetadataCommand) -> Option<OutgoingRequest> {
+pub(crate) fn encode(command: &MetadataCommand) -> Option<OutgoingRequest> {
     Some(match command {
         MetadataCommand::CreateTopics(command) => OutgoingRequest::new(CreateTopicsRequest {
             topics: command.topics.iter().map(new_topic).collect(),
@@ -232,7 +232,7 @@ pub(super) fn encode(command: &MetadataCommand) -> Option<OutgoingRequest> {
         }
         MetadataCommand::AlterPartitions(command) => {
             let command = command.clone();
-            OutgoingRequest::by_version(move |version| in_sync_sets::request(&command, version))
+            OutgoingRequest::by_version(move |version| alter_partition::request(&command, version))
         }
         MetadataCommand::DescribeQuorum => OutgoingRequest::new(DescribeQuorumRequest {
             topics: vec![describe_quorum_request::TopicData {
@@ -458,7 +458,7 @@ fn outcome(code: ErrorCode, message: Option<&str>) -> Result<(), Refusal> {
     clippy::too_many_lines,
     reason = "one arm for each command, and nothing shared between them"
 )]
-pub(super) fn decode(command: &MetadataCommand, answer: &RawResponse) -> Option<MetadataReply> {
+pub(crate) fn decode(command: &MetadataCommand, answer: &RawResponse) -> Option<MetadataReply> {
     let (mut body, version) = (answer.body()?, answer.version);
     let body = &mut body;
     Some(match command {
@@ -569,7 +569,7 @@ pub(super) fn decode(command: &MetadataCommand, answer: &RawResponse) -> Option<
         }
         MetadataCommand::AlterPartitions(_) => {
             let response = AlterPartitionResponse::decode(body, version).ok()?;
-            MetadataReply::AlteredPartitions(in_sync_sets::decode(&response))
+            MetadataReply::AlteredPartitions(alter_partition::decode(&response))
         }
         MetadataCommand::DescribeQuorum => {
             let response = DescribeQuorumResponse::decode(body, version).ok()?;

@@ -22,7 +22,7 @@ use super::{
 
 impl Quorum {
     /// Passes a request of another member to `Raft`.
-    pub(super) fn on_call(&mut self, now: Now, token: RequestToken, call: RaftCall) {
+    pub(crate) fn on_call(&mut self, now: Now, token: RequestToken, call: RaftCall) {
         let RaftCall {
             request,
             max_bytes,
@@ -37,7 +37,7 @@ impl Quorum {
     }
 
     /// Answers another member. Adds the records or the part of a snapshot that `Raft` has left out.
-    pub(super) fn respond(
+    pub(crate) fn respond(
         &mut self,
         token: RequestToken,
         response: Response,
@@ -86,7 +86,7 @@ impl Quorum {
 
     /// Sends a request of `Raft`. It sends a second one to the same member only after the first has timed out, so
     /// a connection that still waits for a response is closed.
-    pub(super) fn send(&mut self, now: Now, id: RequestId, to: Destination, request: Request) {
+    pub(crate) fn send(&mut self, now: Now, id: RequestId, to: Destination, request: Request) {
         let Some(address) = self.members.find(to) else {
             self.raft.handle(now.mono, Input::RequestFailed { id });
             return;
@@ -103,7 +103,7 @@ impl Quorum {
     }
 
     /// Passes the result of a request to `Raft`.
-    pub(super) fn on_answered(
+    pub(crate) fn on_answered(
         &mut self,
         now: Now,
         id: RequestId,
@@ -154,7 +154,7 @@ impl Quorum {
     }
 
     /// Appends the records in the response to the Fetch request `id`.
-    pub(super) fn append_fetched(
+    pub(crate) fn append_fetched(
         &mut self,
         now: Now,
         id: RequestId,
@@ -193,7 +193,7 @@ self.log.log().log_end_offset()));
         Ok(())
     }
 
-    pub(super) fn store_snapshot_part(
+    pub(crate) fn store_snapshot_part(
         &mut self,
         now: Now,
         id: RequestId,
@@ -211,7 +211,7 @@ self.log.log().log_end_offset()));
     }
 
     /// Replaces the log by the snapshot of the leader, which is complete.
-    pub(super) fn install_snapshot(
+    pub(crate) fn install_snapshot(
         &mut self,
         now: Now,
         snapshot: RaftSnapshotId,
@@ -234,7 +234,7 @@ self.log.log().log_end_offset()));
     }
 
     /// Tells `Raft` the log start and the snapshots. A follower that needs older records gets a snapshot instead.
-    pub(super) fn report_snapshots(&mut self, now: Now) {
+    pub(crate) fn report_snapshots(&mut self, now: Now) {
         let state = self.log.state();
         let input = Input::SnapshotsChanged {
             log_start: state.start.max(Offset(0)),
