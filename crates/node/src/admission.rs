@@ -1,6 +1,6 @@
 //! Authorization and quotas: which requests are accepted, and which resources each of them may use.
 //!
-//! Every request passes [`admit`] before its body is decoded. [`Access`] then checks each resource that the
+//! Every request passes `request::admit` before its body is decoded. [`Access`] then checks each resource that the
 //! request names against the rights that its API's row in the table of `api/mod.rs` declares. Not responsible
 //! for the ACLs: the [`Admission`] decides which client has which right. A node without an [`Admission`]
 //! allows everything.
@@ -16,14 +16,9 @@ mod resource;
 
 use std::{fmt, time::Duration};
 
-use ottla_protocol::{ApiKey, messages::RequestHeader};
-use ottla_types::Now;
+use ottla_protocol::ApiKey;
 
-use crate::{
-    api,
-    call::{ConnectionFacts, RequestContext},
-    node::Node,
-};
+use crate::call::ConnectionFacts;
 
 pub(crate) use access::{Access, Admitted, Rights, TopicKey};
 pub use resource::{Operation, Resource};
@@ -73,44 +68,4 @@ pub struct Answered {
     pub response_bytes: usize,
     /// Time since the request was received, including the time for which it was parked.
     pub took: Duration,
-}
-
-/// Why a request is not passed to its handler.
-pub(crate) enum Refused {
-    /// The connection has to be closed.
-    Close,
-    /// An ApiVersions request of an unknown version, which is answered with the supported versions.
-    UnknownVersion(RequestContext),
-}
-
-/// Checks the header of a request: whether its connection is authenticated, and whether this listener serves
-/// its API and version.
-pub(crate) fn admit(
-    node: &Node,
-    now: Now,
-    connection: &ConnectionFacts,
-    header: &RequestHeader<'_>,
-    request_bytes: usize,
-) -> Result<RequestContext, Refused> {
-    let key = ApiKey(header.request_api_key);
-    let api = api::row(key, connection.is_controller).ok_or(Refused::Close)?;
-    let admission = node.admission();
-    if admission.is_some_and(|admission| !admission.accepts(connection, key)) {
-        return Err(Refused::Close);
-    }
-    let context = RequestContext {
-        api,
-        version: header.request_api_version,
-        correlation_id: header.correlation_id,
-        request_bytes,
-        received_at: now.mono,
-        envelope: None,
-    };
-    if api.versions.contains(&context.version) {
-        Ok(context)
-    } else if key == ApiKey::API_VERSIONS {
-        Err(Refused::UnknownVersion(context))
-    } else {
-        Err(Refused::Close)
-    }
 }

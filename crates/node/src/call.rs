@@ -1,25 +1,24 @@
-//! [`Call`]: one request, and how its handler answers it, parks it or asks the controller.
+//! [`Call`]: one request, and how its handler answers or parks it.
 
 use std::{
     fmt,
     net::SocketAddr,
     sync::{Arc, OnceLock},
-    time::Duration,
 };
 
 use ottla_protocol::{Response, encode_response};
-use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
-use ottla_types::{BrokerEpoch, BrokerId, Mono, Now, RequestToken, Saturate};
+use ottla_types::{BrokerEpoch, BrokerId, Mono, Now, RequestToken};
 use parking_lot::Mutex;
 use tracing::warn;
 
 use crate::{
     admission::{Access, Admitted, Answered, Operation, Resource},
-    api::{Api, envelope},
+    api_row::Api,
     coordinators::groups::TopicRights,
+    envelope::{self, EnvelopeHeader},
     node::Node,
     output::{Output, Parked, Reply},
-    parked::{PendingCommand, Waiting},
+    parked::WaitingRequest,
     slow::{SLOW_REQUEST, log_slow, waits_by_design},
 };
 
@@ -63,13 +62,6 @@ pub(crate) struct RequestContext {
     pub(crate) received_at: Mono,
     /// Set if a broker has forwarded the request in an Envelope request.
     pub(crate) envelope: Option<EnvelopeHeader>,
-}
-
-/// Header fields of the Envelope request (KIP-590) that contained a request.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct EnvelopeHeader {
-    pub(crate) version: i16,
-    pub(crate) correlation_id: i32,
 }
 
 /// A request that is being handled.
@@ -175,46 +167,19 @@ impl Call<'_> {
         admission.answered(self.connection, &answered)
     }
 
-    pub(crate) fn park(&self, deadline: Option<Mono>, waiting: Waiting) -> Reply {
+    /// Parks the request until it is woken, or until `deadline`.
+    pub(crate) fn park<W: WaitingRequest + 'static>(
+        &self,
+        deadline: Option<Mono>,
+        waiting: Box<W>,
+    ) -> Reply {
         Reply::Parked(Parked {
             token: self.token,
             deadline,
             context: self.context,
+            holds_others: waiting.holds_others(),
             waiting,
         })
-    }
-
-    /// Sends `command` to the active controller, and parks the request until the reply or the timeout.
-    pub(crate) fn ask_controller(
-        &mut self,
-        command: Admitted<MetadataCommand>,
-        timeout_ms: i32,
-    ) -> Reply {
-        self.ask_controller_for_rest(None, command, timeout_ms)
-    }
-
-    /// Like [`Self::ask_controller`], for the rest of a request of which this node has decided some items
-    /// itself. `refused` has the outcomes of those; they are added to the response.
-    pub(crate) fn ask_controller_for_rest(
-        &mut self,
-        refused: Option<MetadataReply>,
-        command: Admitted<MetadataCommand>,
-        timeout_ms: i32,
-    ) -> Reply {
-        let command = command.into_inner();
-        let timeout_ms: u64 = timeout_ms.saturate();
-        self.node.controller_replies().expect(self.token);
-        let deadline = self.now.mono + Duration::from_millis(timeout_ms);
-        let waiting = Waiting::Controller(Box::new(PendingCommand {
-            command: command.clone(),
-            refused,
-        }));
-        self.out.push(Output::Metadata(MetadataRequest {
-            token: Some(self.token),
-            command,
-            may_forward: !self.is_controller_listener(),
-        }));
-        self.park(Some(deadline), waiting)
     }
 
     /// Asks the controller to create a topic that a client has named, unless it is being created. Does not

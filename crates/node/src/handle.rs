@@ -10,7 +10,7 @@ use ottla_types::{Now, RequestToken};
 use ottla_wire::Reader;
 
 use crate::{
-    admission::{self, Refused},
+    admit::{Refused, admit},
     api::{
         self, api_versions,
         produce::{Added, ProduceRequests, RequestOrigin},
@@ -147,8 +147,9 @@ impl Node {
             connection.closing("it sent bytes that are not a request");
             return ParsedRequest::Close;
         };
-        let admitted = admission::admit(self, now, connection, &header, frame.len());
         let (key, version) = (ApiKey(header.request_api_key), header.request_api_version);
+        let api = api::row(key, connection.is_controller).ok_or(Refused::Close);
+        let admitted = api.and_then(|api| admit(self, now, connection, api, &header, frame.len()));
         let client_id = header.client_id.unwrap_or_default();
         connection.client_id.get_or_init(|| (&*client_id).into());
         match admitted {

@@ -13,23 +13,27 @@
 //!     whose disk hangs: requests for those get a retriable error
 //! N4  every map that clients choose the keys of is bounded or seeded
 //! N5  records of the metadata log are reported as durable only after a sync
-//! N6  every request passes `admission::admit` before its body is decoded, and every response leaves through
+//! N6  every request passes `request::admit` before its body is decoded, and every response leaves through
 //!     `Call::respond`
 
 mod admission;
+mod admit;
 mod alarm;
 mod announce;
 mod api;
+mod api_row;
 mod apply;
 mod assignments;
 mod call;
 mod cleaning;
+mod controller_calls;
 mod coordinators;
 mod creations;
 mod deletions;
 mod directories;
 mod disk_space;
 mod endpoints;
+mod envelope;
 mod fetch_session;
 mod fetch_wait;
 mod handle;

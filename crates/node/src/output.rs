@@ -8,8 +8,8 @@ use ottla_types::{Mono, RequestToken, Uuid};
 use ottla_wire::Frame;
 
 use crate::{
-    call::RequestContext, coordinators::CoordinatorTask, messenger::Message, parked::Waiting,
-    partition::Partition, upkeep::FailedDirectory,
+    call::RequestContext, coordinators::CoordinatorTask, messenger::Message,
+    parked::WaitingRequest, partition::Partition, upkeep::FailedDirectory,
 };
 
 /// A task for the program that runs the node. The outputs of one call can be processed in any order.
@@ -94,7 +94,9 @@ pub struct Parked {
     pub(crate) token: RequestToken,
     pub(crate) deadline: Option<Mono>,
     pub(crate) context: RequestContext,
-    pub(crate) waiting: Waiting,
+    pub(crate) waiting: Box<dyn WaitingRequest>,
+    /// A copy of [`WaitingRequest::holds_others`], since a `const fn` cannot call it.
+    pub(crate) holds_others: bool,
 }
 
 impl Parked {
@@ -108,6 +110,6 @@ impl Parked {
     /// one another otherwise.
     #[must_use]
     pub const fn holds_others(&self) -> bool {
-        matches!(self.waiting, Waiting::Verification(_))
+        self.holds_others
     }
 }

@@ -7,23 +7,20 @@
 
 use std::fmt;
 
-use ottla_types::{ErrorCode, Mono};
+use ottla_types::{ErrorCode, Mono, RequestToken};
 
 use crate::{
     call::Call,
     messenger::{Message, Question, Verdict},
     node::Node,
     output::{Output, Reply},
-    parked::Waiting,
+    parked::WaitingRequest,
 };
 
-/// How a request continues after the verdict.
-type Continue = dyn FnOnce(&mut Call<'_>, &Verdict) -> Reply + Send;
+/// A parked request that waits for the verdict of a transaction coordinator, and the function that continues it.
+struct PendingVerification<F>(F);
 
-/// A parked request that waits for the verdict of a transaction coordinator.
-pub(crate) struct PendingVerification(Box<Continue>);
-
-impl fmt::Debug for PendingVerification {
+impl<F> fmt::Debug for PendingVerification<F> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("PendingVerification")
     }
@@ -45,23 +42,32 @@ impl Call<'_> {
         };
         let message = Message::question(question);
         self.out.push(Output::Message(message));
-        let waiting = PendingVerification(Box::new(then));
-        self.park(Some(deadline), Waiting::Verification(waiting))
+        self.park(Some(deadline), Box::new(PendingVerification(then)))
     }
 }
 
-impl PendingVerification {
-    /// Continues the request if there is a verdict, or if it is due.
-    pub(crate) fn resume(self, call: &mut Call<'_>, deadline: Option<Mono>, is_due: bool) -> Reply {
+impl<F> WaitingRequest for PendingVerification<F>
+where
+    F: FnOnce(&mut Call<'_>, &Verdict) -> Reply + Send + 'static,
+{
+    fn resume(self: Box<Self>, call: &mut Call<'_>, deadline: Mono) -> Reply {
         let verdict = match call.node.verdicts().take(call.token) {
             Some(verdict) => verdict,
-            None if is_due => {
+            None if call.now.mono >= deadline => {
                 call.node.verdicts().forget(call.token);
                 Verdict::All(ErrorCode::NETWORK_EXCEPTION)
             }
-            None => return call.park(deadline, Waiting::Verification(self)),
+            None => return call.park(Some(deadline), self),
         };
         (self.0)(call, &verdict)
+    }
+
+    fn cancel(self: Box<Self>, node: &Node, token: RequestToken) {
+        node.verdicts().forget(token);
+    }
+
+    fn holds_others(&self) -> bool {
+        true
     }
 }
 

@@ -84,7 +84,7 @@ pub(crate) fn handle_incremental(
         })
     });
     let decided = MetadataReply::AlteredConfigs(loggers);
-    call.ask_controller_for_rest(Some(decided), command, TIMEOUT_MS)
+    call.ask_controller_for_rest(Some(decided), command, TIMEOUT_MS, respond_incremental)
 }
 
 /// Changes the levels of this node's loggers.
@@ -191,7 +191,7 @@ pub(crate) fn handle_legacy(call: &mut Call<'_>, request: AlterConfigsRequest<'_
             validate_only: request.validate_only,
         })
     });
-    call.ask_controller(command, TIMEOUT_MS)
+    call.ask_controller(command, TIMEOUT_MS, respond_legacy)
 }
 
 fn entry(config: &alter_configs_request::AlterableConfig<'_>) -> (String, Option<String>) {
@@ -209,7 +209,7 @@ fn resource_of(kind: i8, name: &str) -> ConfigResource {
 }
 
 /// Answers IncrementalAlterConfigs with the outcomes for its resources.
-pub(crate) fn respond_incremental(call: &Call<'_>, reply: MetadataReply) -> Reply {
+fn respond_incremental(call: &Call<'_>, reply: MetadataReply) -> Reply {
     let MetadataReply::AlteredConfigs(outcomes) = reply else {
         return Reply::Close;
     };
@@ -234,7 +234,7 @@ pub(crate) fn respond_incremental(call: &Call<'_>, reply: MetadataReply) -> Repl
 }
 
 /// Answers AlterConfigs with the outcomes for its resources.
-pub(crate) fn respond_legacy(call: &Call<'_>, reply: MetadataReply) -> Reply {
+fn respond_legacy(call: &Call<'_>, reply: MetadataReply) -> Reply {
     let MetadataReply::AlteredConfigs(outcomes) = reply else {
         return Reply::Close;
     };

@@ -16,7 +16,7 @@ const TIMEOUT_MS: i32 = 30_000;
 pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<AlterPartitionRequest<'_>>) -> Reply {
     let command = alter_partition::command(&request, call.version());
     let command = MetadataCommand::AlterPartitions(command);
-    call.ask_controller(request.with(command), TIMEOUT_MS)
+    call.ask_controller(request.with(command), TIMEOUT_MS, respond)
 }
 
 pub(crate) fn refuse(call: &Call<'_>, _: &AlterPartitionRequest<'_>) -> Reply {
@@ -25,7 +25,7 @@ pub(crate) fn refuse(call: &Call<'_>, _: &AlterPartitionRequest<'_>) -> Reply {
 }
 
 /// Answers with the controller's reply.
-pub(crate) fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
+fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
     match reply {
         MetadataReply::AlteredPartitions(outcome) => {
             call.respond(alter_partition::response(outcome))

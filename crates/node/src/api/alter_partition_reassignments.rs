@@ -34,7 +34,7 @@ pub(crate) fn handle(
         allows_other_factor: request.allow_replication_factor_change,
     });
     let timeout_ms = request.timeout_ms;
-    call.ask_controller(request.with(command), timeout_ms)
+    call.ask_controller(request.with(command), timeout_ms, respond)
 }
 
 pub(crate) fn refuse(call: &Call<'_>, _: &AlterPartitionReassignmentsRequest<'_>) -> Reply {
@@ -46,7 +46,7 @@ pub(crate) fn refuse(call: &Call<'_>, _: &AlterPartitionReassignmentsRequest<'_>
 }
 
 /// Answers with the controller's reply.
-pub(crate) fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
+fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
     let MetadataReply::ElectedLeaders(topics, error_code) = reply else {
         return Reply::Close;
     };

@@ -44,11 +44,16 @@ pub(crate) fn handle(call: &mut Call<'_>, request: CreatePartitionsRequest<'_>) 
         topics,
         validate_only: request.validate_only,
     });
-    call.ask_controller_for_rest(Some(refused), admitted.with(command), request.timeout_ms)
+    call.ask_controller_for_rest(
+        Some(refused),
+        admitted.with(command),
+        request.timeout_ms,
+        respond,
+    )
 }
 
 /// Answers with the controller's reply.
-pub(crate) fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
+fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
     let MetadataReply::CreatePartitions(results) = reply else {
         return Reply::Close;
     };

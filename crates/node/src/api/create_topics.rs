@@ -35,11 +35,16 @@ pub(crate) fn handle(call: &mut Call<'_>, request: CreateTopicsRequest<'_>) -> R
         topics: admitted.iter().map(new_topic).collect(),
         validate_only: request.validate_only,
     });
-    call.ask_controller_for_rest(Some(refused), admitted.with(command), request.timeout_ms)
+    call.ask_controller_for_rest(
+        Some(refused),
+        admitted.with(command),
+        request.timeout_ms,
+        respond,
+    )
 }
 
 /// Answers with the controller's reply.
-pub(crate) fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
+fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
     let MetadataReply::CreateTopics(outcomes) = reply else {
         return Reply::Close;
     };

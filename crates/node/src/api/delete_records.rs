@@ -8,11 +8,11 @@ use ottla_protocol::messages::{
     DeleteRecordsRequest, DeleteRecordsResponse,
     delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult},
 };
-use ottla_types::{ErrorCode, Mono, Offset, Saturate};
+use ottla_types::{ErrorCode, Mono, Offset, RequestToken, Saturate};
 
 use crate::{
-    admission::TopicKey, call::Call, output::Reply, parked::Waiting, partition::Partition,
-    topics::is_internal_topic,
+    admission::TopicKey, call::Call, node::Node, output::Reply, parked::WaitingRequest,
+    partition::Partition, topics::is_internal_topic,
 };
 
 /// The offset that stands for the high watermark.
@@ -42,7 +42,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: DeleteRecordsRequest<'_>) -> 
 
 /// A request whose records this node has deleted, and its followers perhaps not yet.
 #[derive(Debug)]
-pub(crate) struct Deletion {
+struct Deletion {
     topics: Vec<(String, Vec<(i32, Outcome)>)>,
 }
 
@@ -59,12 +59,22 @@ impl Deletion {
     }
 }
 
+impl WaitingRequest for Deletion {
+    fn resume(self: Box<Self>, call: &mut Call<'_>, deadline: Mono) -> Reply {
+        finish_or_park(call, *self, deadline)
+    }
+
+    fn cancel(self: Box<Self>, node: &Node, token: RequestToken) {
+        node.deletions().remove(token);
+    }
+}
+
 /// Answers the request if all live replicas have deleted the records, or if the deadline has passed.
-pub(crate) fn finish_or_park(call: &Call<'_>, deletion: Deletion, deadline: Mono) -> Reply {
+fn finish_or_park(call: &Call<'_>, deletion: Deletion, deadline: Mono) -> Reply {
     // Has to be before the check of the followers: see `WaitingDeletions::add`.
     call.node.deletions().add(call.token);
     if call.now.mono < deadline && !deletion.is_done() {
-        return call.park(Some(deadline), Waiting::Deletion(Box::new(deletion)));
+        return call.park(Some(deadline), Box::new(deletion));
     }
     call.node.deletions().remove(call.token);
     let topics = deletion.topics.into_iter().map(|(name, partitions)| {

@@ -47,7 +47,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: DeleteTopicsRequest<'_>) -> R
         topics: admitted.to_vec(),
     }));
     let refused = MetadataReply::DeleteTopics(refused);
-    call.ask_controller_for_rest(Some(refused), command, request.timeout_ms)
+    call.ask_controller_for_rest(Some(refused), command, request.timeout_ms, respond)
 }
 
 /// Splits the topics into those that the controller is asked to delete, and those that are refused.
@@ -105,7 +105,7 @@ fn disabled(version: i16, topics: Vec<TopicSelector>) -> DeleteTopicsResponse<'s
 }
 
 /// Answers with the controller's reply.
-pub(crate) fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
+fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
     let MetadataReply::DeleteTopics(deleted) = reply else {
         return Reply::Close;
     };

@@ -32,7 +32,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeQuorumReques
     if is_ours {
         let timeout_ms = call.node.config().quorum.request_timeout_ms;
         let command = request.with(MetadataCommand::DescribeQuorum);
-        return call.ask_controller(command, timeout_ms);
+        return call.ask_controller(command, timeout_ms, respond);
     }
     let topics = request.topics.iter().map(unknown).collect();
     respond_with(call, topics, Vec::new())
@@ -95,7 +95,7 @@ fn refuse_partition(
 }
 
 /// Answers with the reply of the quorum's leader.
-pub(crate) fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
+fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
     let MetadataReply::Quorum(outcome) = reply else {
         return Reply::Close;
     };

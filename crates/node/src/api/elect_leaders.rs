@@ -26,7 +26,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<ElectLeadersRequest<
     }
     let command = command(&request);
     if matches!(request.election_type, 0 | 1) {
-        return call.ask_controller(request.with(command), request.timeout_ms);
+        return call.ask_controller(request.with(command), request.timeout_ms, respond);
     }
     // As in Apache Kafka, the timeout is checked before the type of the election.
     let error_code = if request.timeout_ms > 0 {
@@ -56,7 +56,7 @@ fn command(request: &ElectLeadersRequest<'_>) -> MetadataCommand {
 const WITH_ERROR: i16 = 1;
 
 /// Answers with the controller's reply.
-pub(crate) fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
+fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
     let MetadataReply::ElectedLeaders(topics, error_code) = reply else {
         return Reply::Close;
     };

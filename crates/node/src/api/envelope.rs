@@ -2,10 +2,8 @@
 //!
 //! The broker has checked the rights of the client. KIP-590.
 
-use std::borrow::Cow;
-
 use ottla_protocol::{
-    ApiKey, Frame, encode_response,
+    ApiKey,
     messages::{EnvelopeRequest, EnvelopeResponse},
     parse_request,
 };
@@ -14,7 +12,8 @@ use ottla_types::ErrorCode;
 use super::{dispatch, row};
 use crate::{
     admission::Admitted,
-    call::{Call, EnvelopeHeader, RequestContext},
+    call::{Call, RequestContext},
+    envelope::EnvelopeHeader,
     output::Reply,
 };
 
@@ -58,25 +57,4 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<EnvelopeRequest<'_>>
         ..*call
     };
     dispatch(&mut inner, &mut body)
-}
-
-/// Puts the response to a forwarded request into that to its Envelope request.
-pub(crate) fn wrap(envelope: EnvelopeHeader, inner: &Frame) -> Option<Frame> {
-    let bytes = inner.to_vec().ok()?;
-    let response = EnvelopeResponse {
-        // Without the length prefix.
-        response_data: Some(Cow::Borrowed(bytes.get(4..)?)),
-        ..EnvelopeResponse::default()
-    };
-    encode_response(envelope.version, envelope.correlation_id, &response).ok()
-}
-
-/// Answers that this node is not the active controller, so that the broker looks for it.
-pub(crate) fn not_controller(envelope: EnvelopeHeader) -> Reply {
-    let response = EnvelopeResponse {
-        error_code: ErrorCode::NOT_CONTROLLER,
-        ..EnvelopeResponse::default()
-    };
-    let frame = encode_response(envelope.version, envelope.correlation_id, &response);
-    frame.map_or(Reply::Close, Reply::Ready)
 }

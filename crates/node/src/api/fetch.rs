@@ -34,14 +34,15 @@ use crate::{
     endpoints::node_endpoints,
     fetch_session::{FetchPartition, FetchPlan, PartitionAnswer, SessionRequest, TopicRef},
     fetch_wait::FetchWait,
+    node::Node,
     output::Reply,
-    parked::Waiting,
+    parked::WaitingRequest,
     partition::{Partition, ReadBound, ReadOutcome, ReadRequest},
 };
 
 /// A fetch request that was not answered yet.
 #[derive(Debug)]
-pub(crate) struct FetchState {
+struct FetchState {
     plan: FetchPlan,
     bound: ReadBound,
     max_bytes: usize,
@@ -150,14 +151,23 @@ pub(crate) const fn replica_id(request: &FetchRequest<'_>, version: i16) -> i32 
     }
 }
 
-/// Continues a fetch that was woken or whose deadline has passed.
-pub(crate) fn resume(call: &mut Call<'_>, mut state: FetchState, deadline: Mono) -> Reply {
-    state.unsubscribe();
-    finish_or_park(call, state, deadline)
+impl WaitingRequest for FetchState {
+    fn resume(mut self: Box<Self>, call: &mut Call<'_>, deadline: Mono) -> Reply {
+        self.unsubscribe();
+        finish_or_park(call, *self, deadline)
+    }
+
+    fn cancel(mut self: Box<Self>, _: &Node, _: RequestToken) {
+        self.unsubscribe();
+    }
+
+    fn may_delay(&self) -> bool {
+        self.is_consumer()
+    }
 }
 
 impl FetchState {
-    pub(crate) const fn is_consumer(&self) -> bool {
+    const fn is_consumer(&self) -> bool {
         self.replica_id < 0
     }
 
@@ -211,7 +221,7 @@ impl FetchState {
     }
 
     /// Removes the subscriptions.
-    pub(crate) fn unsubscribe(&mut self) {
+    fn unsubscribe(&mut self) {
         if let Some(Subscription { wait, partitions }) = self.wait.take() {
             for partition in partitions {
                 partition.unsubscribe(&wait);
@@ -257,7 +267,7 @@ fn finish_or_park(call: &mut Call<'_>, mut state: FetchState, deadline: Mono) ->
             return respond(call, &state, parts);
         }
         if state.subscribe(call.token, &parts, state.min_bytes - bytes) {
-            return call.park(Some(deadline), Waiting::Fetch(Box::new(state)));
+            return call.park(Some(deadline), Box::new(state));
         }
     }
 }

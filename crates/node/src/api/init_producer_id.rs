@@ -68,11 +68,11 @@ pub(crate) fn handle(call: &mut Call<'_>, request: InitProducerIdRequest<'_>) ->
         broker_epoch: call.node.broker_epoch(),
     };
     let command = admitted.with(MetadataCommand::AllocateProducerIds(command));
-    call.ask_controller(command, TIMEOUT_MS)
+    call.ask_controller(command, TIMEOUT_MS, respond)
 }
 
 /// Answers when the controller has allocated a block of producer ids.
-pub(crate) fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
+fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
     let MetadataReply::ProducerIds(outcome) = reply else {
         return Reply::Close;
     };

@@ -52,7 +52,7 @@ pub(crate) fn register_broker(
         log_dirs: request.log_dirs.clone(),
         previous_broker_epoch: BrokerEpoch(request.previous_broker_epoch),
     });
-    call.ask_controller(request.with(command), TIMEOUT_MS)
+    call.ask_controller(request.with(command), TIMEOUT_MS, respond_register_broker)
 }
 
 pub(crate) fn refuse_register_broker(call: &Call<'_>, _: &BrokerRegistrationRequest<'_>) -> Reply {
@@ -62,7 +62,7 @@ pub(crate) fn refuse_register_broker(call: &Call<'_>, _: &BrokerRegistrationRequ
     })
 }
 
-pub(crate) fn respond_register_broker(call: &Call<'_>, reply: MetadataReply) -> Reply {
+fn respond_register_broker(call: &Call<'_>, reply: MetadataReply) -> Reply {
     let MetadataReply::RegisteredBroker(outcome) = reply else {
         return Reply::Close;
     };
@@ -84,7 +84,7 @@ pub(crate) fn unregister_broker(
 ) -> Reply {
     let broker = BrokerId(request.broker_id);
     let command = MetadataCommand::UnregisterBroker(UnregisterBroker { broker });
-    call.ask_controller(request.with(command), TIMEOUT_MS)
+    call.ask_controller(request.with(command), TIMEOUT_MS, respond_unregister_broker)
 }
 
 pub(crate) fn refuse_unregister_broker(call: &Call<'_>, _: &UnregisterBrokerRequest<'_>) -> Reply {
@@ -95,7 +95,7 @@ pub(crate) fn refuse_unregister_broker(call: &Call<'_>, _: &UnregisterBrokerRequ
     })
 }
 
-pub(crate) fn respond_unregister_broker(call: &Call<'_>, reply: MetadataReply) -> Reply {
+fn respond_unregister_broker(call: &Call<'_>, reply: MetadataReply) -> Reply {
     let MetadataReply::Done(outcome) = reply else {
         return Reply::Close;
     };
@@ -127,7 +127,7 @@ pub(crate) fn heartbeat(
         offline_log_dirs: request.offline_log_dirs.clone(),
         cordoned_log_dirs: request.cordoned_log_dirs.clone(),
     });
-    call.ask_controller(request.with(command), TIMEOUT_MS)
+    call.ask_controller(request.with(command), TIMEOUT_MS, respond_heartbeat)
 }
 
 pub(crate) fn refuse_heartbeat(call: &Call<'_>, _: &BrokerHeartbeatRequest<'_>) -> Reply {
@@ -137,7 +137,7 @@ pub(crate) fn refuse_heartbeat(call: &Call<'_>, _: &BrokerHeartbeatRequest<'_>) 
     })
 }
 
-pub(crate) fn respond_heartbeat(call: &Call<'_>, reply: MetadataReply) -> Reply {
+fn respond_heartbeat(call: &Call<'_>, reply: MetadataReply) -> Reply {
     let MetadataReply::Heartbeat(outcome) = reply else {
         return Reply::Close;
     };
@@ -163,7 +163,11 @@ pub(crate) fn allocate_producer_ids(
         broker: BrokerId(request.broker_id),
         broker_epoch: BrokerEpoch(request.broker_epoch),
     });
-    call.ask_controller(request.with(command), TIMEOUT_MS)
+    call.ask_controller(
+        request.with(command),
+        TIMEOUT_MS,
+        respond_allocate_producer_ids,
+    )
 }
 
 pub(crate) fn refuse_allocate_producer_ids(
@@ -176,7 +180,7 @@ pub(crate) fn refuse_allocate_producer_ids(
     })
 }
 
-pub(crate) fn respond_allocate_producer_ids(call: &Call<'_>, reply: MetadataReply) -> Reply {
+fn respond_allocate_producer_ids(call: &Call<'_>, reply: MetadataReply) -> Reply {
     let MetadataReply::ProducerIds(outcome) = reply else {
         return Reply::Close;
     };
@@ -213,7 +217,11 @@ pub(crate) fn register_controller(
         listeners: listeners.collect(),
         features: features.collect(),
     });
-    call.ask_controller(request.with(command), TIMEOUT_MS)
+    call.ask_controller(
+        request.with(command),
+        TIMEOUT_MS,
+        respond_register_controller,
+    )
 }
 
 pub(crate) fn refuse_register_controller(
@@ -226,7 +234,7 @@ pub(crate) fn refuse_register_controller(
     })
 }
 
-pub(crate) fn respond_register_controller(call: &Call<'_>, reply: MetadataReply) -> Reply {
+fn respond_register_controller(call: &Call<'_>, reply: MetadataReply) -> Reply {
     let MetadataReply::Done(outcome) = reply else {
         return Reply::Close;
     };
@@ -256,14 +264,16 @@ pub(crate) fn assign_directories(
             })
         })
     });
+    let assignments: Vec<_> = assignments.collect();
     let command = AssignReplicasToDirs {
         broker: BrokerId(request.broker_id),
         broker_epoch: BrokerEpoch(request.broker_epoch),
-        assignments: assignments.collect(),
+        assignments: assignments.clone(),
     };
     call.ask_controller(
         request.with(MetadataCommand::AssignReplicasToDirs(command)),
         TIMEOUT_MS,
+        move |call, reply| respond_assign_directories(call, &assignments, reply),
     )
 }
 
@@ -278,7 +288,7 @@ pub(crate) fn refuse_assign_directories(
 }
 
 /// `assignments` are those of the request. The controller's reply has their outcomes in the same order.
-pub(crate) fn respond_assign_directories(
+fn respond_assign_directories(
     call: &Call<'_>,
     assignments: &[DirectoryAssignment],
     reply: MetadataReply,

@@ -88,11 +88,11 @@ use ottla_protocol::{
         UpdateRaftVoterRequest, VoteRequest, WriteShareGroupStateRequest, WriteTxnMarkersRequest,
     },
 };
-use ottla_quorum::{MetadataCommand, MetadataReply, VoterChangeKind};
 use ottla_wire::Reader;
 
 use crate::{
     admission::{Operation, QuotaClass, Rights},
+    api_row::{Api, ServedOn},
     call::Call,
     output::Reply,
 };
@@ -100,29 +100,6 @@ use crate::{
 /// Apache Kafka's message for invalid requests without a specific message.
 pub(crate) const MALFORMED: &str = "This most likely occurs because of a request being malformed by the client library or the \
      message was sent to an incompatible broker. See the broker logs for more details.";
-
-/// The listeners that serve an API.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum ServedOn {
-    /// Broker listeners.
-    Brokers,
-    /// Controller listeners.
-    Controllers,
-    /// All listeners.
-    All,
-}
-
-/// A row of the table of APIs.
-#[derive(Debug)]
-pub(crate) struct Api {
-    pub(crate) key: ApiKey,
-    pub(crate) versions: RangeInclusive<i16>,
-    on: ServedOn,
-    /// The rights that its requests need.
-    pub(crate) rights: Rights,
-    /// The quota for which its requests count.
-    pub(crate) quota: QuotaClass,
-}
 
 /// The table of APIs. A row is: key, versions, listeners, rights, quota, request type and handler.
 ///
@@ -349,63 +326,4 @@ pub(crate) fn served(controller: bool) -> impl Iterator<Item = (ApiKey, RangeInc
 pub(crate) fn row(key: ApiKey, controller: bool) -> Option<&'static Api> {
     APIS.iter()
         .find(|api| api.key == key && api.is_on(controller))
-}
-
-impl Api {
-    /// Whether controller listeners serve the API, or broker listeners if `controller` is `false`.
-    fn is_on(&self, controller: bool) -> bool {
-        match self.on {
-            ServedOn::All => true,
-            ServedOn::Brokers => !controller,
-            ServedOn::Controllers => controller,
-        }
-    }
-}
-
-/// Answers a request with the controller's reply to its command.
-pub(crate) fn respond_controller(
-    call: &Call<'_>,
-    command: &MetadataCommand,
-    reply: MetadataReply,
-) -> Reply {
-    if let Some(envelope) = call.context.envelope
-        && reply.is_not_controller()
-    {
-        return envelope::not_controller(envelope);
-    }
-    match call.context.api.key {
-        ApiKey::CREATE_TOPICS => create_topics::respond(call, reply),
-        ApiKey::DELETE_TOPICS => delete_topics::respond(call, reply),
-        ApiKey::CREATE_PARTITIONS => create_partitions::respond(call, reply),
-        ApiKey::INCREMENTAL_ALTER_CONFIGS => alter_configs::respond_incremental(call, reply),
-        ApiKey::ALTER_CONFIGS => alter_configs::respond_legacy(call, reply),
-        ApiKey::INIT_PRODUCER_ID => init_producer_id::respond(call, reply),
-        ApiKey::ELECT_LEADERS => elect_leaders::respond(call, reply),
-        ApiKey::ALTER_PARTITION_REASSIGNMENTS => {
-            alter_partition_reassignments::respond(call, reply)
-        }
-        ApiKey::DESCRIBE_QUORUM => describe_quorum::respond(call, reply),
-        ApiKey::BROKER_REGISTRATION => members::respond_register_broker(call, reply),
-        ApiKey::BROKER_HEARTBEAT => members::respond_heartbeat(call, reply),
-        ApiKey::ALLOCATE_PRODUCER_IDS => members::respond_allocate_producer_ids(call, reply),
-        ApiKey::CONTROLLER_REGISTRATION => members::respond_register_controller(call, reply),
-        ApiKey::ASSIGN_REPLICAS_TO_DIRS => match command {
-            MetadataCommand::AssignReplicasToDirs(asked) => {
-                members::respond_assign_directories(call, &asked.assignments, reply)
-            }
-            _ => Reply::Close,
-        },
-        ApiKey::ALTER_PARTITION => alter_partition::respond(call, reply),
-        ApiKey::UPDATE_FEATURES => update_features::respond(call, command, reply),
-        ApiKey::UNREGISTER_BROKER => members::respond_unregister_broker(call, reply),
-        ApiKey::ADD_RAFT_VOTER => voters::respond(call, VoterChangeKind::Add, reply),
-        ApiKey::REMOVE_RAFT_VOTER => voters::respond(call, VoterChangeKind::Remove, reply),
-        ApiKey::UPDATE_RAFT_VOTER => voters::respond(call, VoterChangeKind::Update, reply),
-        ApiKey::VOTE
-        | ApiKey::BEGIN_QUORUM_EPOCH
-        | ApiKey::END_QUORUM_EPOCH
-        | ApiKey::FETCH
-        | ApiKey::FETCH_SNAPSHOT => raft::respond(call, &reply),
-        _ => Reply::Close,
-    }
 }

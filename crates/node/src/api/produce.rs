@@ -185,7 +185,7 @@ impl<'a> ProduceRequests<'a> {
                 unverified,
             } = request;
             if closed {
-                state.cancel(token);
+                state.stop_waiting(token);
                 continue;
             }
             let mut call = Call {
@@ -322,11 +322,6 @@ impl<'a> ProduceRequests<'a> {
         }
         self.appends.clear();
     }
-}
-
-/// Continues a request that was woken or whose deadline has passed.
-pub(crate) fn resume(call: &Call<'_>, state: ProduceState<'static>, deadline: Mono) -> Reply {
-    state.finish_or_park(call, deadline)
 }
 
 fn refuse_topic<'a>(

@@ -32,11 +32,11 @@ fn ask(
     let command = request.map(|(request, max_bytes)| {
         MetadataCommand::Raft(Box::new(RaftCall::new(request, max_bytes, leader_at)))
     });
-    call.ask_controller(command, TIMEOUT_MS)
+    call.ask_controller(command, TIMEOUT_MS, respond)
 }
 
 /// Answers with the reply of the quorum.
-pub(crate) fn respond(call: &Call<'_>, reply: &MetadataReply) -> Reply {
+fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
     let MetadataReply::Raft(Some(answer)) = reply else {
         return Reply::Close;
     };

@@ -19,7 +19,7 @@ use crate::{
     endpoints::node_endpoints,
     node::{Node, PartitionError},
     output::Reply,
-    parked::{Waiting, WaitingRequest},
+    parked::WaitingRequest,
     partition::Partition,
     share_partitions::PendingAcknowledgement,
 };
@@ -194,7 +194,7 @@ fn finish_or_park(call: &Call<'_>, mut acknowledged: Acknowledged, lock_ms: i32)
             acknowledged,
             lock_ms,
         };
-        return call.park(None, Waiting::Other(Box::new(state)));
+        return call.park(None, Box::new(state));
     }
     let mut response = ShareAcknowledgeResponse {
         acquisition_lock_timeout_ms: lock_ms,

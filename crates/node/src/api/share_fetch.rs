@@ -30,7 +30,7 @@ use crate::{
     fetch_wait::FetchWait,
     node::Node,
     output::Reply,
-    parked::{Waiting, WaitingRequest},
+    parked::WaitingRequest,
     share_partitions::{Acquired, SharedPartition},
 };
 
@@ -218,12 +218,12 @@ fn finish_or_park(call: &mut Call<'_>, mut state: ShareFetchState, deadline: Mon
             break;
         }
         if state.subscribe(call.token) {
-            return call.park(Some(deadline), Waiting::Other(Box::new(state)));
+            return call.park(Some(deadline), Box::new(state));
         }
     }
     if !is_stored {
         // Acknowledgements are stored or refused in time, whatever the client's limit is.
-        return call.park(None, Waiting::Other(Box::new(state)));
+        return call.park(None, Box::new(state));
     }
     state.unsubscribe(call.token);
     respond(call, state)

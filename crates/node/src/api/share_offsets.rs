@@ -29,7 +29,7 @@ use crate::{
     messenger::{EndOffsetQuestion, Gathered, Message, Receiver, StateRequest, StateSender},
     node::Node,
     output::{Output, Reply},
-    parked::{Waiting, WaitingRequest},
+    parked::WaitingRequest,
 };
 
 /// Where the topic of a partition does not exist, or the state was never initialized.
@@ -155,7 +155,7 @@ struct DescribeState {
 
 fn finish_or_park(call: &Call<'_>, state: DescribeState) -> Reply {
     if !state.answers.is_complete() {
-        return call.park(None, Waiting::Other(Box::new(state)));
+        return call.park(None, Box::new(state));
     }
     let answers = state.answers;
     let groups = state.groups.into_iter().map(|(mut group, refused)| {

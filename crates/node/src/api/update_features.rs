@@ -31,8 +31,12 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<UpdateFeaturesReques
         updates: updates.collect(),
         validate_only: request.validate_only,
     });
+    let features = request.feature_updates.iter();
+    let features: Vec<_> = features.map(|update| update.feature.to_string()).collect();
     let timeout_ms = request.timeout_ms;
-    call.ask_controller(request.with(command), timeout_ms)
+    call.ask_controller(request.with(command), timeout_ms, move |call, reply| {
+        respond(call, &features, reply)
+    })
 }
 
 pub(crate) fn refuse(call: &Call<'_>, _: &UpdateFeaturesRequest<'_>) -> Reply {
@@ -43,16 +47,15 @@ pub(crate) fn refuse(call: &Call<'_>, _: &UpdateFeaturesRequest<'_>) -> Reply {
     })
 }
 
-/// Answers with the controller's reply to the command `asked`.
-pub(crate) fn respond(call: &Call<'_>, asked: &MetadataCommand, reply: MetadataReply) -> Reply {
-    let (MetadataCommand::UpdateFeatures(asked), MetadataReply::Done(outcome)) = (asked, reply)
-    else {
+/// Answers with the controller's reply to the update of `features`.
+fn respond(call: &Call<'_>, features: &[String], reply: MetadataReply) -> Reply {
+    let MetadataReply::Done(outcome) = reply else {
         return Reply::Close;
     };
     let refusal = outcome.err();
-    let names = asked.updates.iter().filter(|_| refusal.is_none());
-    let results = names.map(|update| UpdatableFeatureResult {
-        feature: Cow::Borrowed(&*update.name),
+    let names = features.iter().filter(|_| refusal.is_none());
+    let results = names.map(|name| UpdatableFeatureResult {
+        feature: Cow::Borrowed(name.as_str()),
         ..UpdatableFeatureResult::default()
     });
     call.respond(UpdateFeaturesResponse {

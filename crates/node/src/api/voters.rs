@@ -41,7 +41,7 @@ pub(crate) fn add(call: &mut Call<'_>, request: Admitted<AddRaftVoterRequest<'_>
     change.answers_early = !request.ack_when_committed;
     let command = MetadataCommand::ChangeVoters(change);
     let timeout_ms = request.timeout_ms;
-    call.ask_controller(request.with(command), timeout_ms)
+    call.ask_controller(request.with(command), timeout_ms, with_outcome(respond_add))
 }
 
 pub(crate) fn refuse_add(call: &Call<'_>, _: &AddRaftVoterRequest<'_>) -> Reply {
@@ -69,6 +69,7 @@ pub(crate) fn remove(call: &mut Call<'_>, request: Admitted<RemoveRaftVoterReque
     call.ask_controller(
         request.with(MetadataCommand::ChangeVoters(change)),
         TIMEOUT_MS,
+        with_outcome(respond_remove),
     )
 }
 
@@ -101,7 +102,14 @@ pub(crate) fn update(call: &mut Call<'_>, request: Admitted<UpdateRaftVoterReque
     change.levels = (levels.min_supported_version, levels.max_supported_version);
     change.epoch = LeaderEpoch(request.current_leader_epoch);
     let command = MetadataCommand::ChangeVoters(change);
-    call.ask_controller(request.with(command), TIMEOUT_MS)
+    call.ask_controller(
+        request.with(command),
+        TIMEOUT_MS,
+        with_outcome(|call, code, _| match code {
+            ErrorCode::NOT_CONTROLLER => respond_update(call, ErrorCode::NOT_LEADER_OR_FOLLOWER),
+            code => respond_update(call, code),
+        }),
+    )
 }
 
 pub(crate) fn refuse_update(call: &Call<'_>, _: &UpdateRaftVoterRequest<'_>) -> Reply {
@@ -115,22 +123,15 @@ fn respond_update(call: &Call<'_>, error_code: ErrorCode) -> Reply {
     })
 }
 
-/// Answers with the reply of the quorum's leader.
-pub(crate) fn respond(call: &Call<'_>, kind: VoterChangeKind, reply: MetadataReply) -> Reply {
-    let MetadataReply::Done(outcome) = reply else {
-        return Reply::Close;
-    };
-    let (code, message) = match outcome {
-        Ok(()) => (ErrorCode::NONE, None),
-        Err(refusal) => (refusal.code, refusal.message.map(Cow::Owned)),
-    };
-    match kind {
-        VoterChangeKind::Add => respond_add(call, code, message),
-        VoterChangeKind::Remove => respond_remove(call, code, message),
-        VoterChangeKind::Update if code == ErrorCode::NOT_CONTROLLER => {
-            respond_update(call, ErrorCode::NOT_LEADER_OR_FOLLOWER)
+/// Passes the error code and message in the reply of the quorum's leader to `respond`.
+fn with_outcome(
+    respond: fn(&Call<'_>, ErrorCode, Option<Cow<'_, str>>) -> Reply,
+) -> impl FnOnce(&Call<'_>, MetadataReply) -> Reply {
+    move |call, reply| match reply {
+        MetadataReply::Done(Ok(())) => respond(call, ErrorCode::NONE, None),
+        MetadataReply::Done(Err(refusal)) => {
+            respond(call, refusal.code, refusal.message.map(Cow::Owned))
         }
-        VoterChangeKind::Update => respond_update(call, code),
         _ => Reply::Close,
     }
 }

@@ -29,7 +29,7 @@ use crate::{
     },
     node::Node,
     output::Reply,
-    parked::{Waiting, WaitingRequest},
+    parked::WaitingRequest,
     partition::{CommitWait, Partition, ProducerMarker},
     topics::OFFSETS_TOPIC,
 };
@@ -168,7 +168,7 @@ impl MarkerState {
         if self.waits.is_empty() {
             return self.respond(call);
         }
-        call.park(Some(deadline), Waiting::Other(Box::new(self)))
+        call.park(Some(deadline), Box::new(self))
     }
 
     /// Answers with one entry for each producer id.

@@ -5,15 +5,10 @@
 
 use std::{fmt, sync::Arc};
 
-use super::{CallId, Machine, PartitionCoordinator};
 use ottla_types::{Mono, RequestToken};
 
-use crate::{
-    call::Call,
-    node::Node,
-    output::Reply,
-    parked::{Waiting, WaitingRequest},
-};
+use super::{CallId, Machine, PartitionCoordinator};
+use crate::{call::Call, node::Node, output::Reply, parked::WaitingRequest};
 
 /// A call of a coordinator: its reply, or what the request has to wait for.
 #[derive(Debug)]
@@ -49,7 +44,7 @@ where
         .any(|call| matches!(call, PendingCall::Waiting(..)))
     {
         let waiting = Box::new(Calls { calls, respond });
-        return call.park(None, Waiting::Other(waiting));
+        return call.park(None, waiting);
     }
     let replies = calls.into_iter().filter_map(|call| match call {
         PendingCall::Answered(reply) => Some(reply),

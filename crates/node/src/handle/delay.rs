@@ -5,7 +5,7 @@
 
 use ottla_protocol::{ApiKey, messages::FetchRequest, parse_request};
 
-use crate::{api::fetch, call::ConnectionFacts, output::Parked, parked::Waiting};
+use crate::{api::fetch, call::ConnectionFacts, output::Parked};
 
 /// The APIs with large responses, other than Fetch.
 const LARGE_RESPONSES: &[ApiKey] = &[
@@ -54,8 +54,7 @@ impl Parked {
     /// Whether resuming this request may wait for response memory: it is a consumer's, and reads records then.
     #[must_use]
     pub fn may_delay(&self) -> bool {
-        matches!(&self.waiting, Waiting::Fetch(state) if state.is_consumer())
-            || self.context.api.key == ApiKey::SHARE_FETCH
+        self.waiting.may_delay() || self.context.api.key == ApiKey::SHARE_FETCH
     }
 }
 

@@ -14,8 +14,9 @@ use ottla_types::{BrokerId, ErrorCode, Mono, RequestToken};
 use crate::{
     call::Call,
     endpoints::node_endpoints,
+    node::Node,
     output::Reply,
-    parked::Waiting,
+    parked::WaitingRequest,
     partition::{CommitWait, Partition, ProduceRefusal, Produced},
 };
 
@@ -95,7 +96,7 @@ impl<'a> ProduceState<'a> {
         let waiting = self.take_acknowledged();
         if waiting && call.now.mono < deadline {
             let state = Box::new(self.into_owned());
-            return call.park(Some(deadline), Waiting::Produce(state));
+            return call.park(Some(deadline), state);
         }
         if waiting {
             self.time_out(call.token);
@@ -104,7 +105,7 @@ impl<'a> ProduceState<'a> {
     }
 
     /// Ends the waits of the request.
-    pub(crate) fn cancel(&mut self, token: RequestToken) {
+    pub(super) fn stop_waiting(&mut self, token: RequestToken) {
         for wait in self.waits.drain(..) {
             wait.partition.stop_waiting(token);
         }
@@ -238,3 +239,13 @@ fn endpoints(
 
 /// First version with the current leader in errors.
 const FIRST_WITH_LEADERS: i16 = 10;
+
+impl WaitingRequest for ProduceState<'static> {
+    fn resume(self: Box<Self>, call: &mut Call<'_>, deadline: Mono) -> Reply {
+        self.finish_or_park(call, deadline)
+    }
+
+    fn cancel(mut self: Box<Self>, _: &Node, token: RequestToken) {
+        self.stop_waiting(token);
+    }
+}
