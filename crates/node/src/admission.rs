@@ -12,15 +12,15 @@
 //! A3  on a node that allows everything, a check neither allocates memory nor takes a lock
 
 mod access;
+mod connection;
 mod resource;
 
 use std::{fmt, time::Duration};
 
 use ottla_protocol::ApiKey;
 
-use crate::call::ConnectionFacts;
-
 pub(crate) use access::{Access, Admitted, Rights, TopicKey};
+pub use connection::ConnectionFacts;
 pub use resource::{Operation, Resource};
 
 /// An authorizer with quotas. Its methods are called by several threads at once.

@@ -3,11 +3,7 @@
 use ottla_protocol::{ApiKey, messages::RequestHeader};
 use ottla_types::Now;
 
-use crate::{
-    api_row::Api,
-    call::{ConnectionFacts, RequestContext},
-    node::Node,
-};
+use crate::{admission::ConnectionFacts, api_row::Api, call::RequestContext, node::Node};
 
 /// Why a request is not passed to its handler.
 pub(crate) enum Refused {

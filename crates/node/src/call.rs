@@ -1,53 +1,21 @@
 //! [`Call`]: one request, and how its handler answers or parks it.
 
-use std::{
-    fmt,
-    net::SocketAddr,
-    sync::{Arc, OnceLock},
-};
+use std::sync::Arc;
 
 use ottla_protocol::{Response, encode_response};
-use ottla_types::{BrokerEpoch, BrokerId, Mono, Now, RequestToken};
-use parking_lot::Mutex;
-use tracing::warn;
+use ottla_types::{Mono, Now, RequestToken};
 
 use crate::{
-    admission::{Access, Admitted, Answered, Operation, Resource},
+    admission::{Access, Admitted, Answered, ConnectionFacts, Operation, Resource},
     api_row::Api,
     coordinators::groups::TopicRights,
     envelope::{self, EnvelopeHeader},
     node::Node,
-    output::{Output, Parked, Reply},
+    output::Output,
     parked::WaitingRequest,
+    reply::{Parked, Reply},
     slow::{SLOW_REQUEST, log_slow, waits_by_design},
 };
-
-/// The connection on which a request was received.
-#[derive(Clone, Debug)]
-pub struct ConnectionFacts {
-    /// Number of the connection, which no other one has.
-    pub id: u64,
-    /// Name of the listener.
-    pub listener: Arc<str>,
-    /// Whether it is a controller listener.
-    pub is_controller: bool,
-    /// Local address.
-    pub local: SocketAddr,
-    /// Address of the client.
-    pub peer: SocketAddr,
-    /// Client id of the first request, for log messages.
-    pub client_id: OnceLock<Box<str>>,
-    /// Id and epoch of the broker that sends its heartbeats on this connection.
-    pub broker: Arc<Mutex<Option<(BrokerId, BrokerEpoch)>>>,
-}
-
-impl ConnectionFacts {
-    /// Logs why the connection is closed without a response.
-    pub(crate) fn closing(&self, reason: impl fmt::Display) {
-        let (peer, listener) = (self.peer, &self.listener);
-        warn!("Closing the connection from {peer} on listener {listener}: {reason}.");
-    }
-}
 
 /// The properties of a request that its response depends on.
 #[derive(Clone, Copy, Debug)]

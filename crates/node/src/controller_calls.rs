@@ -6,12 +6,8 @@ use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
 use ottla_types::{ErrorCode, Mono, RequestToken, Saturate};
 
 use crate::{
-    admission::Admitted,
-    call::Call,
-    envelope,
-    node::Node,
-    output::{Output, Reply},
-    parked::WaitingRequest,
+    admission::Admitted, call::Call, envelope, node::Node, output::Output, parked::WaitingRequest,
+    reply::Reply,
 };
 
 /// A parked request whose command was sent to the active controller.

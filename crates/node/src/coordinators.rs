@@ -12,7 +12,6 @@
 //! G5  the lock of a state machine may be held while the disk of its partition is busy: threads that serve
 //!     other partitions too return a [`CoordinatorTask`] instead of waiting for it
 
-mod calls;
 pub(crate) mod groups;
 mod load;
 mod log_settings;
@@ -41,15 +40,14 @@ use self::{
 };
 use crate::{
     alarm::Alarm,
+    messages::CoordinatorPlace,
     node::Node,
-    output::Output,
+    output::{CoordinatorTask, Output},
     partition::{BatchFormat, CommitWait, InternalRecords, Partition, ProducerMarker},
 };
 
-pub(crate) use calls::{PendingCall, answer_when_complete};
 pub(crate) use load::{Loaded, Unreadable};
 pub(crate) use log_settings::LogSettings;
-pub use task::CoordinatorTask;
 
 /// A state machine that keeps its state in one partition of an internal topic.
 pub(crate) trait Machine: fmt::Debug + Send + Sized + 'static {
@@ -123,13 +121,6 @@ impl<E> Job<E> {
     }
 }
 
-/// The partition of a coordinator, and the leader epoch that it serves.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct CoordinatorPlace {
-    pub(crate) index: PartitionIndex,
-    pub(crate) leader_epoch: LeaderEpoch,
-}
-
 /// The coordinators of all internal topics.
 #[derive(Debug)]
 pub(crate) struct AllCoordinators {
@@ -159,6 +150,13 @@ impl<M: Machine> fmt::Debug for Coordinators<M> {
 /// Identifies a call of one coordinator. A request that concerns several coordinators makes several calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct CallId(u64);
+
+/// A call of a coordinator: its reply, or the coordinator and the id under which the reply will be stored.
+#[derive(Debug)]
+pub(crate) enum PendingCall<M: Machine> {
+    Answered(M::Reply),
+    Waiting(Arc<PartitionCoordinator<M>>, CallId),
+}
 
 /// The coordinator for one partition.
 pub(crate) struct PartitionCoordinator<M: Machine> {
@@ -327,7 +325,7 @@ impl<M: Machine> Coordinators<M> {
             coordinator.process_outputs(now, &mut state, Some(call_id), out);
         } else {
             let kind = TaskKind::Call(call_id, request);
-            out.push(CoordinatorTask::order(coordinator, kind));
+            out.push(coordinator.task(kind));
         }
         match coordinator.take_reply(call_id) {
             Some(reply) => PendingCall::Answered(reply),
@@ -340,7 +338,7 @@ impl<M: Machine> Coordinators<M> {
         if let Some(coordinator) = self.get(place.index)
             && coordinator.leader_epoch == place.leader_epoch
         {
-            out.push(CoordinatorTask::order(&coordinator, TaskKind::Event(event)));
+            out.push(coordinator.task(TaskKind::Event(event)));
         }
     }
 
@@ -348,7 +346,7 @@ impl<M: Machine> Coordinators<M> {
     pub(crate) fn tell_all(&self, event: &M::Event, out: &mut Vec<Output>) {
         for coordinator in self.all() {
             let kind = TaskKind::Event(event.clone());
-            out.push(CoordinatorTask::order(&coordinator, kind));
+            out.push(coordinator.task(kind));
         }
     }
 
@@ -426,7 +424,7 @@ impl<M: Machine> Host for Coordinators<M> {
     fn stop_coordinator(&self, partition: &Partition, out: &mut Vec<Output>) {
         if let Some(coordinator) = self.coordinator_of(partition) {
             self.coordinators.write().remove(&partition.index());
-            out.push(CoordinatorTask::order(&coordinator, TaskKind::Unload));
+            out.push(coordinator.task(TaskKind::Unload));
         }
     }
 
@@ -434,17 +432,14 @@ impl<M: Machine> Host for Coordinators<M> {
         if let Some(coordinator) = self.coordinator_of(partition) {
             match coordinator.state.try_lock() {
                 Some(mut state) => coordinator.process_outputs(now, &mut state, None, out),
-                None => out.push(CoordinatorTask::order(
-                    &coordinator,
-                    TaskKind::WatermarkMoved,
-                )),
+                None => out.push(coordinator.task(TaskKind::WatermarkMoved)),
             }
         }
     }
 
     fn log_failed(&self, partition: &Partition, out: &mut Vec<Output>) {
         if let Some(coordinator) = self.coordinator_of(partition) {
-            out.push(CoordinatorTask::order(&coordinator, TaskKind::FailWrites));
+            out.push(coordinator.task(TaskKind::FailWrites));
         }
     }
 
@@ -468,7 +463,7 @@ impl<M: Machine> Host for Coordinators<M> {
             if Mono(coordinator.deadline.load(Ordering::Acquire)) <= now {
                 // The task sets the next deadline.
                 coordinator.deadline.store(NO_DEADLINE, Ordering::Release);
-                out.push(CoordinatorTask::order(&coordinator, TaskKind::Tick));
+                out.push(coordinator.task(TaskKind::Tick));
             }
         }
     }
@@ -490,12 +485,12 @@ impl<M: Machine> PartitionCoordinator<M> {
     }
 
     /// The reply to a call, if there is one yet.
-    fn take_reply(&self, call_id: CallId) -> Option<M::Reply> {
+    pub(crate) fn take_reply(&self, call_id: CallId) -> Option<M::Reply> {
         self.pending.lock().replies.remove(&call_id)
     }
 
     /// Drops a call whose request no longer waits.
-    fn forget(&self, call_id: CallId) {
+    pub(crate) fn forget(&self, call_id: CallId) {
         let mut pending = self.pending.lock();
         pending.waiting.remove(&call_id);
         pending.replies.remove(&call_id);
@@ -564,7 +559,7 @@ impl<M: Machine> PartitionCoordinator<M> {
                     continue;
                 }
                 MachineOutput::Job(job) => {
-                    out.push(CoordinatorTask::order(self, TaskKind::Job(job)));
+                    out.push(self.task(TaskKind::Job(job)));
                     continue;
                 }
             };

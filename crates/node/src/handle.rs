@@ -10,14 +10,16 @@ use ottla_types::{Now, RequestToken};
 use ottla_wire::Reader;
 
 use crate::{
+    admission::ConnectionFacts,
     admit::{Refused, admit},
     api::{
         self, api_versions,
         produce::{Added, ProduceRequests, RequestOrigin},
     },
-    call::{Call, ConnectionFacts, RequestContext},
+    call::{Call, RequestContext},
     node::Node,
-    output::{Early, Output, Reply},
+    output::Output,
+    reply::{Early, Reply},
 };
 
 /// A request frame after its header was parsed and checked.

@@ -12,7 +12,6 @@
 //! M3  markers are sent until their partitions have them, or the coordinator is no longer on this broker
 
 mod end_offsets;
-mod gathered;
 mod markers;
 mod questions;
 mod share_states;
@@ -29,46 +28,16 @@ use self::{
     questions::{QuestionQueue, Retries},
     share_states::{ANSWER_LIMIT, Queued, StateQueue},
 };
-use crate::{node::Node, output::Output, peers::PeerClient};
-
-pub(crate) use end_offsets::EndOffsetQuestion;
-pub(crate) use gathered::{Gathered, Receiver};
-pub(crate) use markers::MarkerOrder;
-pub(crate) use questions::{Question, Verdict};
-pub(crate) use share_states::{StateRequest, StateSender};
+use crate::{
+    coordinators::groups::GroupEvent,
+    messages::{Content, EndOffsetQuestion, Message, Question, Receiver, ReplyCollector},
+    node::Node,
+    output::Output,
+    peers::PeerClient,
+};
 
 /// First connection id of the messenger. The replica fetchers use lower ones.
 const FIRST_LINK: u64 = 1 << 33;
-
-/// A message to other brokers: pass it to [`Messenger`].
-#[derive(Debug)]
-pub struct Message(Content);
-
-#[derive(Debug)]
-enum Content {
-    Question(Question),
-    Markers(MarkerOrder),
-    ShareState(StateRequest),
-    EndOffset(EndOffsetQuestion),
-}
-
-impl Message {
-    pub(crate) const fn end_offset(question: EndOffsetQuestion) -> Self {
-        Self(Content::EndOffset(question))
-    }
-
-    pub(crate) const fn share_state(request: StateRequest) -> Self {
-        Self(Content::ShareState(request))
-    }
-
-    pub(crate) const fn question(question: Question) -> Self {
-        Self(Content::Question(question))
-    }
-
-    pub(crate) const fn markers(order: MarkerOrder) -> Self {
-        Self(Content::Markers(order))
-    }
-}
 
 /// The use of a connection. Responses arrive in the order of the requests, so requests that may wait long have a
 /// connection of their own.
@@ -245,4 +214,15 @@ fn to_each<T>(
 ) -> impl Iterator<Item = ((Purpose, BrokerId), Sent)> {
     let due = due.into_iter();
     due.map(move |(broker, messages)| ((purpose, broker), content(messages)))
+}
+
+/// Notifies the receiver of a collector that has all its replies.
+fn notify_receiver(node: &Node, replies: &ReplyCollector, out: &mut Vec<Output>) {
+    match replies.receiver() {
+        Receiver::Request(token) => out.push(Output::Wake(*token)),
+        Receiver::GroupCoordinator(place, call) => {
+            let event = GroupEvent::ShareStateAnswered(call.clone(), replies.state_results());
+            node.coordinators().groups.tell(*place, event, out);
+        }
+    }
 }

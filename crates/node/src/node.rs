@@ -28,10 +28,9 @@ use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Now, RequestToken, Saturate,
 use parking_lot::Mutex;
 
 use crate::{
-    admission::{Admission, Admitted, TopicKey},
+    admission::{Admission, Admitted, ConnectionFacts, TopicKey},
     alarm::Alarm,
     assignments::DirectoryAssignments,
-    call::ConnectionFacts,
     cleaning::Cleaning,
     coordinators::{
         AllCoordinators, Coordinators, LogSettings,
@@ -45,7 +44,7 @@ use crate::{
     fetch_session::FetchSessions,
     in_sync_changes::InSyncChanges,
     loggers::Loggers,
-    messenger::Verdict,
+    messages::Verdict,
     moves::Moves,
     output::Output,
     partition::Partition,

@@ -1,16 +1,11 @@
-//! What the node returns to the program that runs it (`ottla-broker`): replies to requests, and tasks
-//! ([`Output`]).
+//! [`Output`]: the tasks that the node returns to the program that runs it (`ottla-broker`).
 
-use std::sync::Arc;
+use std::{fmt, sync::Arc};
 
 use ottla_quorum::MetadataRequest;
-use ottla_types::{Mono, RequestToken, Uuid};
-use ottla_wire::Frame;
+use ottla_types::{Mono, Now, RequestToken, Uuid};
 
-use crate::{
-    call::RequestContext, coordinators::CoordinatorTask, messenger::Message,
-    parked::WaitingRequest, partition::Partition, upkeep::FailedDirectory,
-};
+use crate::{messages::Message, partition::Partition, upkeep::FailedDirectory};
 
 /// A task for the program that runs the node. The outputs of one call can be processed in any order.
 #[derive(Debug)]
@@ -64,52 +59,29 @@ pub enum Output {
     Tick(Mono),
 }
 
-/// Why the node hands over outputs before it has replied to the requests that cause them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Early {
-    /// The next append goes to another log directory, whose disk may hang. Process the outputs without waiting.
-    BeforeNextDisk,
-    /// Requests wait for the syncs among the outputs. Those whose records are durable when the outputs were processed
-    /// are answered at once, others are parked. So a thread that may wait for a disk can save a request two switches.
-    BeforeReplies,
-}
-
-/// The result of handling a request.
+/// A task of a coordinator, which may have to wait for the disk of its partition: see
+/// [`Node::run_coordinator_task`](crate::Node::run_coordinator_task).
 #[derive(Debug)]
-pub enum Reply {
-    /// Send this response.
-    Ready(Frame),
-    /// The request has no response (a produce request with acks=0).
-    NoReply,
-    /// Close the connection without an answer, as Kafka does for bytes it cannot understand.
-    Close,
-    /// The request waits. Keep it until [`Output::Wake`] has its token or its deadline passes, then call
-    /// [`Node::resume`](crate::Node::resume).
-    Parked(Parked),
+pub struct CoordinatorTask(Box<dyn Task>);
+
+/// The work of a [`CoordinatorTask`], for any kind of coordinator.
+pub(crate) trait Task: fmt::Debug + Send {
+    fn partition(&self) -> &Arc<Partition>;
+    fn run(self: Box<Self>, now: Now, out: &mut Vec<Output>);
 }
 
-/// A request that waits. Its connection keeps it, and passes it back to the node.
-#[derive(Debug)]
-pub struct Parked {
-    pub(crate) token: RequestToken,
-    pub(crate) deadline: Option<Mono>,
-    pub(crate) context: RequestContext,
-    pub(crate) waiting: Box<dyn WaitingRequest>,
-    /// A copy of [`WaitingRequest::holds_others`], since a `const fn` cannot call it.
-    pub(crate) holds_others: bool,
-}
-
-impl Parked {
-    /// When to resume the request if it has not been woken.
-    #[must_use]
-    pub const fn deadline(&self) -> Option<Mono> {
-        self.deadline
+impl CoordinatorTask {
+    pub(crate) fn new(task: impl Task + 'static) -> Self {
+        Self(Box::new(task))
     }
 
-    /// Whether later requests of the connection must not be handled before this one is resumed, even if they follow
-    /// one another otherwise.
+    /// The partition of the coordinator.
     #[must_use]
-    pub const fn holds_others(&self) -> bool {
-        self.holds_others
+    pub fn partition(&self) -> &Arc<Partition> {
+        self.0.partition()
+    }
+
+    pub(crate) fn run(self, now: Now, out: &mut Vec<Output>) {
+        self.0.run(now, out);
     }
 }

@@ -5,9 +5,11 @@ use std::fmt;
 use ottla_types::{Mono, Now, RequestToken};
 
 use crate::{
-    call::{Call, ConnectionFacts},
+    admission::ConnectionFacts,
+    call::Call,
     node::Node,
-    output::{Output, Parked, Reply},
+    output::Output,
+    reply::{Parked, Reply},
 };
 
 /// A parked request that knows how it continues.

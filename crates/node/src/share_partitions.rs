@@ -27,15 +27,16 @@ use ottla_shares::{
 use ottla_types::{ErrorCode, LeaderEpoch, Mono, Now, Offset, RequestToken};
 use ottla_wire::Chunk;
 use parking_lot::{Mutex, MutexGuard};
+use tracing::error;
 
+use self::index::ShareIndex;
 use crate::{
-    messenger::{Message, StateRequest, StateSender},
+    messages::{Message, ShareHandle, StateRequest, StateSender},
     node::Node,
     output::Output,
     partition::{OffsetQuery, Partition, ReadBound, SharedRead},
 };
 
-use index::ShareIndex;
 pub(crate) use settings::SharePartitionSettings;
 
 /// The share partitions of this node.
@@ -163,7 +164,7 @@ impl SharePartitions {
                     let key = shared.key.clone();
                     let asked = StateRequest {
                         request: Request::Write { key, state },
-                        sender: StateSender::Writer(Arc::clone(shared), write),
+                        sender: StateSender::Writer(shared.handle(), write),
                     };
                     out.push(Output::Message(Message::share_state(asked)));
                 }
@@ -289,6 +290,10 @@ impl SharePartitions {
 }
 
 impl SharedPartition {
+    fn handle(self: &Arc<Self>) -> ShareHandle {
+        Arc::<Self>::clone(self)
+    }
+
     /// Removes a fetch from those that wait for a change.
     pub(crate) fn stop_waiting(&self, token: RequestToken) {
         self.state
@@ -356,7 +361,7 @@ impl Node {
         }
         let asked = StateRequest {
             request: Request::Read { key, leader_epoch },
-            sender: StateSender::Reader(Arc::clone(&shared)),
+            sender: StateSender::Reader(shared.handle()),
         };
         out.push(Output::Message(Message::share_state(asked)));
         shared
@@ -494,11 +499,15 @@ impl Node {
     /// Takes the reply of a share coordinator: to `write`, or to the read of the state.
     pub(crate) fn share_state_answered(
         &self,
-        shared: &Arc<SharedPartition>,
+        sender: ShareHandle,
         write: Option<StateWriteId>,
         reply: Reply,
         out: &mut Vec<Output>,
     ) {
+        let Ok(shared) = &sender.downcast::<SharedPartition>() else {
+            error!("The reply of a share coordinator is for no share partition. This is a bug.");
+            return;
+        };
         let shares = self.share_partitions();
         let mut state = shared.state.lock();
         match (write, reply) {

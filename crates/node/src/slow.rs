@@ -5,7 +5,7 @@ use std::time::Duration;
 use ottla_protocol::ApiKey;
 use tracing::warn;
 
-use crate::call::ConnectionFacts;
+use crate::admission::ConnectionFacts;
 
 /// Requests that take this long are logged.
 pub const SLOW_REQUEST: Duration = Duration::from_secs(1);

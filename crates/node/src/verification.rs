@@ -11,10 +11,11 @@ use ottla_types::{ErrorCode, Mono, RequestToken};
 
 use crate::{
     call::Call,
-    messenger::{Message, Question, Verdict},
+    messages::{Message, Question, Verdict},
     node::Node,
-    output::{Output, Reply},
+    output::Output,
     parked::WaitingRequest,
+    reply::Reply,
 };
 
 /// A parked request that waits for the verdict of a transaction coordinator, and the function that continues it.

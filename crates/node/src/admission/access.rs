@@ -6,7 +6,7 @@ use ottla_metadata::ConfigKind;
 use ottla_types::{ErrorCode, TopicId};
 
 use super::{Admission, Operation, Resource};
-use crate::{call::ConnectionFacts, node::Node};
+use crate::{admission::ConnectionFacts, node::Node};
 
 /// The operations for which requests of an API need a right, by type of resource.
 #[derive(Clone, Copy, Debug)]

@@ -13,7 +13,7 @@ use ottla_types::{ErrorCode, PartitionIndex, ProducerEpoch, ProducerId, Saturate
 use crate::{
     api::transactions::{CoordinatorRequest, ask_one, spelled},
     call::Call,
-    output::Reply,
+    reply::Reply,
     topics::{OFFSETS_TOPIC, group_coordinator_index},
 };
 

@@ -18,7 +18,7 @@ use crate::{
     admission::TopicKey,
     api::transactions::{CoordinatorRequest, ask, spelled},
     call::Call,
-    output::Reply,
+    reply::Reply,
     topics::is_internal_topic,
 };
 

@@ -15,7 +15,7 @@ use ottla_protocol::messages::{
 use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{BrokerId, ErrorCode, PartitionIndex};
 
-use crate::{admission::Admitted, call::Call, output::Reply, refusal::CLUSTER_REFUSED};
+use crate::{admission::Admitted, call::Call, refusal::CLUSTER_REFUSED, reply::Reply};
 
 pub(crate) fn handle(
     call: &mut Call<'_>,

@@ -12,7 +12,7 @@ use ottla_protocol::messages::{
 };
 use ottla_types::{ErrorCode, TopicPartition};
 
-use crate::{admission::Admitted, call::Call, output::Reply};
+use crate::{admission::Admitted, call::Call, reply::Reply};
 
 pub(crate) fn handle(
     call: &mut Call<'_>,

@@ -17,7 +17,7 @@ use crate::{
     admission::{Operation, Resource},
     call::Call,
     node::Node,
-    output::Reply,
+    reply::Reply,
     topics::new_topic,
 };
 

@@ -11,8 +11,8 @@ use ottla_protocol::messages::{
 use ottla_types::{ErrorCode, Mono, Offset, RequestToken, Saturate};
 
 use crate::{
-    admission::TopicKey, call::Call, node::Node, output::Reply, parked::WaitingRequest,
-    partition::Partition, topics::is_internal_topic,
+    admission::TopicKey, call::Call, node::Node, parked::WaitingRequest, partition::Partition,
+    reply::Reply, topics::is_internal_topic,
 };
 
 /// The offset that stands for the high watermark.

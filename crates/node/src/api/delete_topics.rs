@@ -15,7 +15,7 @@ use ottla_types::{ErrorCode, Uuid};
 use crate::{
     admission::{Admitted, Operation, Resource, TopicKey},
     call::Call,
-    output::Reply,
+    reply::Reply,
 };
 
 pub(crate) fn handle(call: &mut Call<'_>, request: DeleteTopicsRequest<'_>) -> Reply {

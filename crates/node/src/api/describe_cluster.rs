@@ -14,8 +14,8 @@ use ottla_types::ErrorCode;
 use crate::{
     admission::{Operation, Resource},
     call::Call,
-    output::Reply,
     refusal::CLUSTER_REFUSED,
+    reply::Reply,
 };
 
 const BROKERS: i8 = 1;

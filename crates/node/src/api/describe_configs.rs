@@ -17,7 +17,7 @@ use ottla_protocol::messages::{
 use ottla_types::ErrorCode;
 
 use crate::{
-    admission::Admitted, api::MALFORMED, call::Call, node::Node, output::Reply, refusal::Refusal,
+    admission::Admitted, api::MALFORMED, call::Call, node::Node, refusal::Refusal, reply::Reply,
 };
 
 /// Maximum number of configuration entries in a response, which is some dozen megabytes with synonyms and

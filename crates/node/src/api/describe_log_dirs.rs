@@ -16,7 +16,7 @@ use ottla_protocol::messages::{
 };
 use ottla_types::{ErrorCode, Saturate};
 
-use crate::{admission::Admitted, call::Call, output::Reply, partition::Partition};
+use crate::{admission::Admitted, call::Call, partition::Partition, reply::Reply};
 
 pub(crate) fn refuse(call: &Call<'_>, _: &DescribeLogDirsRequest<'_>) -> Reply {
     call.respond(DescribeLogDirsResponse {

@@ -16,8 +16,8 @@ use ottla_types::{ErrorCode, ProducerId};
 use crate::{
     admission::{Admitted, TopicKey},
     call::Call,
-    output::Reply,
     refusal::Refusal,
+    reply::Reply,
 };
 
 /// Apache Kafka's message for an unknown topic.

@@ -19,7 +19,7 @@ use crate::{
     admission::{Resource, TopicKey},
     api::metadata::{ids, offline_replicas},
     call::Call,
-    output::Reply,
+    reply::Reply,
     topics::is_internal_topic,
 };
 

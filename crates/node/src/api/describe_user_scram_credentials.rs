@@ -14,7 +14,7 @@ use ottla_protocol::messages::{
 };
 use ottla_types::ErrorCode;
 
-use crate::{admission::Admitted, call::Call, output::Reply, refusal::CLUSTER_REFUSED};
+use crate::{admission::Admitted, call::Call, refusal::CLUSTER_REFUSED, reply::Reply};
 
 /// Credentials by user.
 type Known<'i> = BTreeMap<&'i str, Vec<CredentialInfo<'static>>>;

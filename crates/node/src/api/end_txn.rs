@@ -9,7 +9,7 @@ use ottla_types::{ErrorCode, ProducerEpoch, ProducerId};
 use crate::{
     api::transactions::{ask_one, spelled},
     call::Call,
-    output::Reply,
+    reply::Reply,
 };
 
 /// First version with a new epoch for the next transaction.

@@ -14,7 +14,7 @@ use crate::{
     admission::Admitted,
     call::{Call, RequestContext},
     envelope::EnvelopeHeader,
-    output::Reply,
+    reply::Reply,
 };
 
 pub(crate) fn refuse(call: &Call<'_>, _: &EnvelopeRequest<'_>) -> Reply {

@@ -35,9 +35,9 @@ use crate::{
     fetch_session::{FetchPartition, FetchPlan, PartitionAnswer, SessionRequest, TopicRef},
     fetch_wait::FetchWait,
     node::Node,
-    output::Reply,
     parked::WaitingRequest,
     partition::{Partition, ReadBound, ReadOutcome, ReadRequest},
+    reply::Reply,
 };
 
 /// A fetch request that was not answered yet.

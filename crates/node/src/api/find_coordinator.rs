@@ -14,8 +14,8 @@ use ottla_types::{ErrorCode, PartitionIndex, Uuid};
 use crate::{
     api::MALFORMED,
     call::Call,
-    output::Reply,
     refusal::Refusal,
+    reply::Reply,
     topics::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC},
 };
 

@@ -20,12 +20,13 @@ use ottla_types::ErrorCode;
 use crate::{
     admission::{Admitted, Resource},
     call::Call,
+    coordinator_calls::answer_when_complete,
     coordinators::{
-        PartitionCoordinator, PendingCall, answer_when_complete,
+        PartitionCoordinator, PendingCall,
         groups::{ClientRequest, GroupAnswer, GroupCall, Groups},
     },
     node::Node,
-    output::Reply,
+    reply::Reply,
     topics::group_coordinator_index,
 };
 

@@ -12,7 +12,7 @@ use ottla_types::{ErrorCode, ProducerEpoch, ProducerId};
 use crate::{
     api::transactions::{ask_one, spelled},
     call::Call,
-    output::Reply,
+    reply::Reply,
 };
 
 /// First version that knows `PRODUCER_FENCED`.

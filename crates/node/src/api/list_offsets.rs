@@ -15,8 +15,8 @@ use ottla_types::ErrorCode;
 use crate::{
     admission::{Admitted, TopicKey},
     call::Call,
-    output::Reply,
     partition::{FoundOffset, OffsetQuery, ReadBound},
+    reply::Reply,
 };
 
 const LATEST: i64 = -1;

@@ -21,7 +21,7 @@ use ottla_protocol::messages::{
 use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Offset, PartitionIndex};
 
-use crate::{admission::Admitted, call::Call, output::Reply, refusal::CLUSTER_REFUSED};
+use crate::{admission::Admitted, call::Call, refusal::CLUSTER_REFUSED, reply::Reply};
 
 /// Timeout for the controller's reply.
 const TIMEOUT_MS: i32 = 30_000;

@@ -17,7 +17,7 @@ use ottla_types::{BrokerId, ErrorCode, PartitionIndex, Uuid};
 use crate::{
     admission::{Resource, TopicKey},
     call::Call,
-    output::Reply,
+    reply::Reply,
     topics::is_internal_topic,
 };
 

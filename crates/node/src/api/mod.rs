@@ -94,7 +94,7 @@ use crate::{
     admission::{Operation, QuotaClass, Rights},
     api_row::{Api, ServedOn},
     call::Call,
-    output::Reply,
+    reply::Reply,
 };
 
 /// Apache Kafka's message for invalid requests without a specific message.

@@ -31,18 +31,21 @@ use ottla_protocol::{
 use ottla_records::Decompressor;
 use ottla_types::{ErrorCode, Mono, Now, RequestToken, Saturate};
 
+use self::{
+    state::{ResponsePosition, refused, refused_by},
+    transaction::{Unverified, Verified, VerifiedBatches},
+};
 use crate::{
-    admission::{Access, TopicKey},
-    call::{Call, ConnectionFacts, RequestContext},
+    admission::{Access, ConnectionFacts, TopicKey},
+    call::{Call, RequestContext},
     node::Node,
-    output::{Early, Output, Reply},
+    output::Output,
     partition::{Acks, Append, Partition, ProduceRefusal},
+    reply::{Early, Reply},
     topics::is_internal_topic,
 };
 
 pub(crate) use state::ProduceState;
-use state::{ResponsePosition, refused, refused_by};
-use transaction::{Unverified, Verified, VerifiedBatches};
 
 /// Client id with which Apache Kafka's tools may write to internal topics.
 const ADMIN_CLIENT_ID: &str = "__admin_client";

@@ -18,9 +18,9 @@ use crate::{
     call::Call,
     endpoints::node_endpoints,
     node::{Node, PartitionError},
-    output::Reply,
     parked::WaitingRequest,
     partition::Partition,
+    reply::Reply,
     share_partitions::PendingAcknowledgement,
 };
 

@@ -29,8 +29,8 @@ use crate::{
     endpoints::node_endpoints,
     fetch_wait::FetchWait,
     node::Node,
-    output::Reply,
     parked::WaitingRequest,
+    reply::Reply,
     share_partitions::{Acquired, SharedPartition},
 };
 

@@ -15,7 +15,7 @@ use crate::{
         newer_groups::{Protocol, admit_member, describe_groups},
     },
     call::Call,
-    output::Reply,
+    reply::Reply,
 };
 
 pub(crate) fn heartbeat(call: &mut Call<'_>, request: ShareGroupHeartbeatRequest<'_>) -> Reply {

@@ -26,10 +26,11 @@ use crate::{
     admission::{Admitted, TopicKey},
     api::groups::ask,
     call::Call,
-    messenger::{EndOffsetQuestion, Gathered, Message, Receiver, StateRequest, StateSender},
+    messages::{EndOffsetQuestion, Message, Receiver, ReplyCollector, StateRequest, StateSender},
     node::Node,
-    output::{Output, Reply},
+    output::Output,
     parked::WaitingRequest,
+    reply::Reply,
 };
 
 /// Where the topic of a partition does not exist, or the state was never initialized.
@@ -127,7 +128,7 @@ fn look_up(call: &mut Call<'_>, mut groups: Vec<Described>) -> Reply {
     let missing = asked.len() * 2;
     let state = DescribeState {
         groups,
-        answers: Gathered::new(missing, Receiver::Request(call.token)),
+        answers: ReplyCollector::new(missing, Receiver::Request(call.token)),
     };
     for (key, partition) in asked {
         let asker = Arc::clone(&state.answers);
@@ -150,7 +151,7 @@ fn look_up(call: &mut Call<'_>, mut groups: Vec<Described>) -> Reply {
 #[derive(Debug)]
 struct DescribeState {
     groups: Vec<Described>,
-    answers: Arc<Gathered>,
+    answers: Arc<ReplyCollector>,
 }
 
 fn finish_or_park(call: &Call<'_>, state: DescribeState) -> Reply {
@@ -180,7 +181,7 @@ fn fill_in(
     partition: &mut DescribeShareGroupOffsetsResponsePartition<'static>,
     topic_id: TopicId,
     group: &Arc<str>,
-    answers: &Gathered,
+    answers: &ReplyCollector,
 ) {
     (partition.start_offset, partition.lag) = (UNKNOWN, UNKNOWN);
     let key = SharePartitionKey {

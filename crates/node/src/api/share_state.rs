@@ -22,11 +22,8 @@ use ottla_shares::{
 use ottla_types::{ErrorCode, LeaderEpoch, Offset, PartitionIndex};
 
 use crate::{
-    admission::Admitted,
-    call::Call,
-    coordinators::{PendingCall, answer_when_complete},
-    output::Reply,
-    topics::share_coordinator_index,
+    admission::Admitted, call::Call, coordinator_calls::answer_when_complete,
+    coordinators::PendingCall, reply::Reply, topics::share_coordinator_index,
 };
 
 /// Passes requests to their coordinators. `respond` gets each with its outcome, in order.

@@ -11,11 +11,10 @@ use ottla_types::ErrorCode;
 use crate::{
     admission::Admitted,
     call::Call,
-    coordinators::{
-        PartitionCoordinator, PendingCall, answer_when_complete, transactions::Transactions,
-    },
+    coordinator_calls::answer_when_complete,
+    coordinators::{PartitionCoordinator, PendingCall, transactions::Transactions},
     node::Node,
-    output::Reply,
+    reply::Reply,
     topics::transaction_coordinator_index,
 };
 

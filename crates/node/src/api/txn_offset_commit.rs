@@ -19,9 +19,10 @@ use crate::{
     admission::TopicKey,
     api::groups::{call_coordinator, coordinator_of, replies_of},
     call::Call,
-    coordinators::{PartitionCoordinator, answer_when_complete, groups::Groups},
-    messenger::Question,
-    output::Reply,
+    coordinator_calls::answer_when_complete,
+    coordinators::{PartitionCoordinator, groups::Groups},
+    messages::Question,
+    reply::Reply,
 };
 
 /// First version whose offsets are added to the transaction.

@@ -23,14 +23,15 @@ use ottla_types::{
 use crate::{
     admission::{Admitted, TopicKey},
     call::Call,
+    coordinator_calls::answer_when_complete,
     coordinators::{
-        PendingCall, answer_when_complete,
+        PendingCall,
         groups::{GroupAnswer, GroupCall, Groups},
     },
     node::Node,
-    output::Reply,
     parked::WaitingRequest,
     partition::{CommitWait, Partition, ProducerMarker},
+    reply::Reply,
     topics::OFFSETS_TOPIC,
 };
 

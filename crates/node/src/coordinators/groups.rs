@@ -28,7 +28,7 @@ use ottla_types::{ErrorCode, Mono, Now, Offset, PartitionIndex, RequestToken, To
 use super::{CoordinatorPlace, Job, Loaded, Machine, MachineOutput, Unreadable};
 use crate::{
     admission::Operation,
-    messenger::{Gathered, Message, Receiver, StateRequest, StateSender},
+    messages::{Message, Receiver, ReplyCollector, StateRequest, StateSender},
     output::Output as NodeOutput,
     partition::{InternalRecords, ProducerMarker},
     topics::{OFFSETS_TOPIC, new_topic},
@@ -409,7 +409,7 @@ fn share_state_messages(place: CoordinatorPlace, call: ShareStateCall) -> Vec<Me
         }
     }
     let receiver = Receiver::GroupCoordinator(place, call.id);
-    let answers = Gathered::new(requests.len(), receiver);
+    let answers = ReplyCollector::new(requests.len(), receiver);
     let messages = requests.into_iter().map(|request| {
         let sender = StateSender::OneOf(Arc::clone(&answers));
         Message::share_state(StateRequest { request, sender })

@@ -1,21 +1,14 @@
 //! Tasks of a coordinator that may have to wait for the disk of its partition.
 
-use std::{fmt, sync::Arc};
+use std::sync::Arc;
 
 use ottla_types::{ErrorCode, Now};
 
 use super::{CallId, Job, Load, Machine, PartitionCoordinator};
-use crate::{output::Output, partition::Partition};
-
-/// A task of a coordinator, which may have to wait for the disk of its partition: see
-/// [`Node::run_coordinator_task`](crate::Node::run_coordinator_task).
-#[derive(Debug)]
-pub struct CoordinatorTask(Box<dyn Task>);
-
-trait Task: fmt::Debug + Send {
-    fn partition(&self) -> &Arc<Partition>;
-    fn run(self: Box<Self>, now: Now, out: &mut Vec<Output>);
-}
+use crate::{
+    output::{CoordinatorTask, Output, Task},
+    partition::Partition,
+};
 
 #[derive(Debug)]
 pub(super) enum TaskKind<M: Machine> {
@@ -41,23 +34,11 @@ struct MachineTask<M: Machine> {
     kind: TaskKind<M>,
 }
 
-impl CoordinatorTask {
-    pub(super) fn order<M: Machine>(
-        coordinator: &Arc<PartitionCoordinator<M>>,
-        kind: TaskKind<M>,
-    ) -> Output {
-        let coordinator = Arc::clone(coordinator);
-        Output::Coordinator(Self(Box::new(MachineTask { coordinator, kind })))
-    }
-
-    /// The partition of the coordinator.
-    #[must_use]
-    pub fn partition(&self) -> &Arc<Partition> {
-        self.0.partition()
-    }
-
-    pub(super) fn run(self, now: Now, out: &mut Vec<Output>) {
-        self.0.run(now, out);
+impl<M: Machine> PartitionCoordinator<M> {
+    /// The output that runs a task of this coordinator on the thread of its log directory.
+    pub(super) fn task(self: &Arc<Self>, kind: TaskKind<M>) -> Output {
+        let coordinator = Arc::clone(self);
+        Output::Coordinator(CoordinatorTask::new(MachineTask { coordinator, kind }))
     }
 }
 

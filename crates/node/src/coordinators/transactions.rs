@@ -20,7 +20,7 @@ use tracing::warn;
 
 use super::{CoordinatorPlace, Loaded, Machine, MachineOutput, Unreadable};
 use crate::{
-    messenger::{MarkerOrder, Message},
+    messages::{MarkerOrder, Message},
     output::Output as NodeOutput,
     partition::InternalRecords,
     producer_ids::ProducerIds,

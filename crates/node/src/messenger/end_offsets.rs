@@ -7,26 +7,23 @@ use ottla_protocol::messages::{
     ListOffsetsRequest, ListOffsetsResponse,
     list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic},
 };
-use ottla_types::{BrokerId, ErrorCode, Offset, PartitionIndex, TopicId, TopicPartition};
+use ottla_types::{BrokerId, ErrorCode, Offset, PartitionIndex, TopicPartition};
 
-use super::{gathered::Gathered, questions::by_topic};
-use crate::{node::Node, output::Output};
+use super::{notify_receiver, questions::by_topic};
+use crate::{messages::EndOffsetQuestion, node::Node, output::Output};
 
 /// The timestamp that stands for the end of the log.
 const LATEST: i64 = -1;
 
-/// Where the log of a partition ends.
-#[derive(Clone, Debug)]
-pub(crate) struct EndOffsetQuestion {
-    pub(crate) topic_id: TopicId,
-    pub(crate) partition: TopicPartition,
-    pub(crate) asker: Arc<Gathered>,
-}
-
-impl EndOffsetQuestion {
-    fn answer(&self, node: &Node, outcome: Result<Offset, ErrorCode>, out: &mut Vec<Output>) {
-        let place = (self.topic_id, self.partition.partition);
-        self.asker.add_end_offset(node, place, outcome, out);
+fn answer(
+    node: &Node,
+    question: &EndOffsetQuestion,
+    outcome: Result<Offset, ErrorCode>,
+    out: &mut Vec<Output>,
+) {
+    let place = (question.topic_id, question.partition.partition);
+    if question.asker.add_end_offset(place, outcome) {
+        notify_receiver(node, &question.asker, out);
     }
 }
 
@@ -48,8 +45,13 @@ impl EndOffsetQueue {
             let topic = image.topics().by_id(question.topic_id);
             let partition = topic.and_then(|topic| topic.partition(question.partition.partition));
             match partition.map(|partition| partition.leader) {
-                None => question.answer(node, Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION), out),
-                Some(None) => question.answer(node, Err(ErrorCode::LEADER_NOT_AVAILABLE), out),
+                None => answer(
+                    node,
+                    &question,
+                    Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
+                    out,
+                ),
+                Some(None) => answer(node, &question, Err(ErrorCode::LEADER_NOT_AVAILABLE), out),
                 Some(Some(leader)) if is_busy(leader) => self.0.push(question),
                 Some(Some(leader)) => due.entry(leader).or_default().push(question),
             }
@@ -109,6 +111,6 @@ pub(super) fn on_answer(
     for question in questions {
         let outcome = found.get(&question.partition).copied();
         let outcome = outcome.unwrap_or(Err(ErrorCode::NETWORK_EXCEPTION));
-        question.answer(node, outcome, out);
+        answer(node, question, outcome, out);
     }
 }

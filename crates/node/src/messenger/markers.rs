@@ -18,7 +18,8 @@ use tracing::{info, warn};
 
 use super::questions::by_topic;
 use crate::{
-    coordinators::{CoordinatorPlace, transactions::MarkersWritten},
+    coordinators::transactions::MarkersWritten,
+    messages::{CoordinatorPlace, MarkerOrder},
     node::Node,
     output::Output,
     summary::Summary,
@@ -29,14 +30,6 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 /// Time after which a transaction without all its markers is reported.
 const PATIENCE: Duration = Duration::from_secs(10);
-
-/// The order of a transaction coordinator to write the markers of a transaction.
-#[derive(Clone, Debug)]
-pub(crate) struct MarkerOrder {
-    pub(crate) coordinator: CoordinatorPlace,
-    pub(crate) transactional_id: Arc<str>,
-    pub(crate) markers: Markers,
-}
 
 /// The markers of one transaction in an unanswered request.
 #[derive(Debug)]

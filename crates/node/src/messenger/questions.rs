@@ -15,10 +15,10 @@ use ottla_protocol::messages::{
     add_partitions_to_txn_request::{AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction},
     add_partitions_to_txn_response::AddPartitionsToTxnResult,
 };
-use ottla_transactions::Producer;
-use ottla_types::{BrokerId, ErrorCode, Mono, PartitionIndex, RequestToken, TopicPartition};
+use ottla_types::{BrokerId, ErrorCode, Mono, PartitionIndex, TopicPartition};
 
 use crate::{
+    messages::{Question, Verdict},
     node::Node,
     output::Output,
     topics::{TRANSACTION_TOPIC, transaction_coordinator_index},
@@ -26,40 +26,6 @@ use crate::{
 
 /// First pause before a question is asked again. It doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_millis(1);
-
-/// Whether some partitions belong to the open transaction of a producer.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Question {
-    pub(crate) transactional_id: Arc<str>,
-    pub(crate) producer: Producer,
-    pub(crate) partitions: BTreeSet<TopicPartition>,
-    /// Whether to add the partitions that do not belong to the transaction yet.
-    pub(crate) adds: bool,
-    /// The requests that wait for the verdict.
-    pub(crate) tokens: Vec<RequestToken>,
-}
-
-/// The coordinator's answer to a [`Question`].
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
-    /// The outcome for all partitions.
-    All(ErrorCode),
-    /// The outcome for each partition.
-    Each(BTreeMap<TopicPartition, ErrorCode>),
-}
-
-impl Verdict {
-    /// `NONE` if the partition belongs to the transaction.
-    pub(crate) fn of(&self, partition: &TopicPartition) -> ErrorCode {
-        match self {
-            Self::All(code) => *code,
-            Self::Each(codes) => {
-                let code = codes.get(partition);
-                code.copied().unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR)
-            }
-        }
-    }
-}
 
 /// How often a question is asked again while the producer's last transaction is being completed.
 #[derive(Clone, Copy, Debug)]
@@ -198,16 +164,6 @@ impl QuestionQueue {
             not_before: now + pause,
         });
         true
-    }
-}
-
-impl Verdict {
-    fn says_concurrent(&self) -> bool {
-        let concurrent = ErrorCode::CONCURRENT_TRANSACTIONS;
-        match self {
-            Self::All(code) => *code == concurrent,
-            Self::Each(codes) => codes.values().any(|code| *code == concurrent),
-        }
     }
 }
 

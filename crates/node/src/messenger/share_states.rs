@@ -21,17 +21,16 @@ use ottla_protocol::messages::{
     write_share_group_state_request as write,
 };
 use ottla_shares::{
-    DeliveryState, Reply, Request, SharePartitionKey, StateBatch, StateSummary, StateWriteId,
-    StoredState,
+    DeliveryState, Reply, Request, SharePartitionKey, StateBatch, StateSummary, StoredState,
 };
 use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Mono, Offset, TopicId};
 use tracing::warn;
 
-use super::gathered::Gathered;
+use super::notify_receiver;
 use crate::{
+    messages::{StateRequest, StateSender},
     node::Node,
     output::Output,
-    share_partitions::SharedPartition,
     topics::{SHARE_STATE_TOPIC, share_coordinator_index},
 };
 
@@ -43,34 +42,17 @@ const PATIENCE: Duration = Duration::from_secs(15);
 /// Time limit of an answer. Coordinators answer within 5 seconds, and a broker that is gone is soon replaced.
 pub(super) const ANSWER_LIMIT: Duration = Duration::from_secs(7);
 
-/// A request to a share coordinator.
-#[derive(Debug)]
-pub(crate) struct StateRequest {
-    pub(crate) request: Request,
-    pub(crate) sender: StateSender,
-}
-
-/// Who gets the reply to a [`StateRequest`].
-#[derive(Debug)]
-pub(crate) enum StateSender {
-    /// The leader of a share partition, which reads the state.
-    Reader(Arc<SharedPartition>),
-    /// The leader of a share partition, which stores changes.
-    Writer(Arc<SharedPartition>, StateWriteId),
-    /// Whoever has sent several requests that belong together.
-    OneOf(Arc<Gathered>),
-}
-
-impl StateRequest {
-    fn answer(self, node: &Node, reply: Reply, out: &mut Vec<Output>) {
-        match self.sender {
-            StateSender::OneOf(asker) => {
-                asker.add_state(node, self.request.key().clone(), reply, out);
+/// Passes the reply to the sender of a request.
+fn answer(node: &Node, asked: StateRequest, reply: Reply, out: &mut Vec<Output>) {
+    match asked.sender {
+        StateSender::OneOf(replies) => {
+            if replies.add_state(asked.request.key().clone(), reply) {
+                notify_receiver(node, &replies, out);
             }
-            StateSender::Reader(shared) => node.share_state_answered(&shared, None, reply, out),
-            StateSender::Writer(shared, write) => {
-                node.share_state_answered(&shared, Some(write), reply, out);
-            }
+        }
+        StateSender::Reader(shared) => node.share_state_answered(shared, None, reply, out),
+        StateSender::Writer(shared, write) => {
+            node.share_state_answered(shared, Some(write), reply, out)
         }
     }
 }
@@ -246,7 +228,7 @@ impl StateQueue {
             Some(next) => self.schedule([next]),
             None => drop(self.successors.remove(key)),
         }
-        queued.asked.answer(node, reply, out);
+        answer(node, queued.asked, reply, out);
     }
 }
 

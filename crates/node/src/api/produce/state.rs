@@ -15,9 +15,9 @@ use crate::{
     call::Call,
     endpoints::node_endpoints,
     node::Node,
-    output::Reply,
     parked::WaitingRequest,
     partition::{CommitWait, Partition, ProduceRefusal, Produced},
+    reply::Reply,
 };
 
 /// The response to a request, and the appends that have to be committed before it is sent.

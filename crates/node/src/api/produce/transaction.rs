@@ -14,10 +14,10 @@ use ottla_types::{ErrorCode, Mono, Now, TopicPartition};
 use super::{ProduceRequests, RequestOrigin};
 use crate::{
     call::Call,
-    messenger::{Question, Verdict},
+    messages::{Question, Verdict},
     node::Node,
-    output::Reply,
     partition::{Partition, ProduceRefusal},
+    reply::Reply,
 };
 
 /// First version whose partitions are added to the transaction, not only looked up in it.

@@ -3,19 +3,17 @@
 //! A request may concern several coordinators. It makes one call for each, and is parked until all of them are
 //! answered.
 
-use std::{fmt, sync::Arc};
+use std::fmt;
 
 use ottla_types::{Mono, RequestToken};
 
-use super::{CallId, Machine, PartitionCoordinator};
-use crate::{call::Call, node::Node, output::Reply, parked::WaitingRequest};
-
-/// A call of a coordinator: its reply, or what the request has to wait for.
-#[derive(Debug)]
-pub(crate) enum PendingCall<M: Machine> {
-    Answered(M::Reply),
-    Waiting(Arc<PartitionCoordinator<M>>, CallId),
-}
+use crate::{
+    call::Call,
+    coordinators::{Machine, PendingCall},
+    node::Node,
+    parked::WaitingRequest,
+    reply::Reply,
+};
 
 /// The calls of a request, and the function that makes the response of their replies.
 struct Calls<M: Machine, F> {
