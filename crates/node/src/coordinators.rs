@@ -15,6 +15,7 @@
 pub(crate) mod groups;
 mod load;
 mod log_settings;
+pub(crate) mod producer_ids;
 pub(crate) mod shares;
 mod task;
 pub(crate) mod transactions;
@@ -39,11 +40,13 @@ use self::{
     groups::Groups, load::Load, shares::Shares, task::TaskKind, transactions::Transactions,
 };
 use crate::{
-    alarm::Alarm,
     messages::CoordinatorPlace,
     node::Node,
-    output::{CoordinatorTask, Output},
-    partition::{BatchFormat, CommitWait, InternalRecords, Partition, ProducerMarker},
+    partitions::{
+        alarm::Alarm,
+        output::{CoordinatorTask, Output},
+        partition::{BatchFormat, CommitWait, InternalRecords, Partition, ProducerMarker},
+    },
 };
 
 pub(crate) use load::{Loaded, Unreadable};

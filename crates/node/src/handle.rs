@@ -11,15 +11,17 @@ use ottla_wire::Reader;
 
 use crate::{
     admission::ConnectionFacts,
-    admit::{Refused, admit},
     api::{
         self, api_versions,
         produce::{Added, ProduceRequests, RequestOrigin},
     },
-    call::{Call, RequestContext},
     node::Node,
-    output::Output,
-    reply::{Early, Reply},
+    partitions::output::Output,
+    request::{
+        admit::{Refused, admit},
+        call::{Call, RequestContext},
+        reply::{Early, Reply},
+    },
 };
 
 /// A request frame after its header was parsed and checked.

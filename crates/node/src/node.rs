@@ -8,6 +8,10 @@
 //!     whose disk hangs: requests for those get a retriable error
 //! N4  every map that clients choose the keys of is bounded or seeded
 
+pub(crate) mod auto_creations;
+pub(crate) mod replies;
+pub(crate) mod tick;
+
 use std::{
     collections::BTreeMap,
     sync::{
@@ -29,31 +33,25 @@ use parking_lot::Mutex;
 
 use crate::{
     admission::{Admission, Admitted, ConnectionFacts, TopicKey},
-    alarm::Alarm,
-    assignments::DirectoryAssignments,
-    cleaning::Cleaning,
     coordinators::{
         AllCoordinators, Coordinators, LogSettings,
         groups::{GroupEvent, GroupSettings},
+        producer_ids::ProducerIds,
         shares::ShareSettings,
         transactions::TransactionSettings,
     },
-    creations::PendingCreations,
-    deletions::WaitingDeletions,
-    directories::Directories,
     fetch_session::FetchSessions,
-    in_sync_changes::InSyncChanges,
     loggers::Loggers,
     messages::Verdict,
-    moves::Moves,
-    output::Output,
-    partition::Partition,
-    partitions::Partitions,
-    producer_ids::ProducerIds,
-    random::Random,
-    replies::Replies,
-    share_partitions::SharePartitions,
-    topics::AutoCreations,
+    node::{auto_creations::AutoCreations, replies::Replies},
+    partitions::{
+        alarm::Alarm, assignments::DirectoryAssignments, cleaning::Cleaning,
+        deletions::WaitingDeletions, directories::Directories, isr_proposals::InSyncChanges,
+        log_creation::PendingCreations, map::Partitions, moves::Moves, output::Output,
+        partition::Partition,
+    },
+    shares::SharePartitions,
+    support::random::Random,
 };
 
 /// Why this node cannot serve a partition, and which broker can.

@@ -1,9 +1,12 @@
 //! The parts of a node that send requests to other brokers.
 
+pub(crate) mod messenger;
+pub(crate) mod replica_fetchers;
+
 use ottla_links::{LinkEvent, LinkId, LinkOrder};
 use ottla_types::{Mono, Now};
 
-use crate::{node::Node, output::Output};
+use crate::{node::Node, partitions::output::Output};
 
 /// A part of the node that sends requests to other nodes. The code that drives it owns its sockets and passes the
 /// time: it calls [`turn`](Self::turn) after each event and message, and when a deadline is reached.

@@ -1,7 +1,5 @@
 //! Internal topics, and topics that are created without a request for it.
 
-mod auto_creations;
-
 use ottla_config::{ConfigSource, describe_broker};
 use ottla_metadata::{CreateTopics, Image, ManualAssignment, NewTopic};
 use ottla_protocol::{
@@ -11,9 +9,7 @@ use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_shares::SharePartitionKey;
 use ottla_types::{BrokerId, PartitionIndex};
 
-use crate::{node::Node, output::Output};
-
-pub(crate) use auto_creations::AutoCreations;
+use crate::{node::Node, partitions::output::Output};
 
 /// Topics with state of the cluster. Clients may not write to them.
 const INTERNAL_TOPICS: [&str; 3] = [OFFSETS_TOPIC, TRANSACTION_TOPIC, SHARE_STATE_TOPIC];

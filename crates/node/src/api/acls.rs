@@ -12,7 +12,10 @@ use ottla_protocol::messages::{
 };
 use ottla_types::ErrorCode;
 
-use crate::{admission::Admitted, call::Call, refusal::CLUSTER_REFUSED, reply::Reply};
+use crate::{
+    admission::Admitted,
+    request::{call::Call, refusal::CLUSTER_REFUSED, reply::Reply},
+};
 
 const NO_AUTHORIZER_TO_ASK: &str = "No Authorizer is configured on the broker";
 const NO_AUTHORIZER_TO_CHANGE: &str = "No Authorizer is configured.";

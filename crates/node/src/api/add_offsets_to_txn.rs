@@ -12,8 +12,7 @@ use ottla_types::{ErrorCode, PartitionIndex, ProducerEpoch, ProducerId, Saturate
 
 use crate::{
     api::transactions::{CoordinatorRequest, ask_one, spelled},
-    call::Call,
-    reply::Reply,
+    request::{call::Call, reply::Reply},
     topics::{OFFSETS_TOPIC, group_coordinator_index},
 };
 

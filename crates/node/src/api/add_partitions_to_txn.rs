@@ -17,8 +17,7 @@ use ottla_types::{ErrorCode, PartitionIndex, ProducerEpoch, ProducerId, TopicPar
 use crate::{
     admission::TopicKey,
     api::transactions::{CoordinatorRequest, ask, spelled},
-    call::Call,
-    reply::Reply,
+    request::{call::Call, reply::Reply},
     topics::is_internal_topic,
 };
 

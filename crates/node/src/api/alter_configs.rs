@@ -22,7 +22,11 @@ use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::ErrorCode;
 
 use self::check::{Key, check};
-use crate::{admission::Admitted, call::Call, output::Output, refusal::Refusal, reply::Reply};
+use crate::{
+    admission::Admitted,
+    partitions::output::Output,
+    request::{call::Call, refusal::Refusal, reply::Reply},
+};
 
 /// Timeout for the controller's reply, since these requests have none.
 const TIMEOUT_MS: i32 = 30_000;

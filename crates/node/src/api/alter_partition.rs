@@ -8,7 +8,10 @@ use ottla_protocol::messages::AlterPartitionRequest;
 use ottla_quorum::{MetadataCommand, MetadataReply, alter_partition};
 use ottla_types::ErrorCode;
 
-use crate::{admission::Admitted, call::Call, reply::Reply};
+use crate::{
+    admission::Admitted,
+    request::{call::Call, reply::Reply},
+};
 
 /// Timeout for the controller's reply.
 const TIMEOUT_MS: i32 = 30_000;

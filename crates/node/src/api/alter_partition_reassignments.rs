@@ -15,7 +15,10 @@ use ottla_protocol::messages::{
 use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{BrokerId, ErrorCode, PartitionIndex};
 
-use crate::{admission::Admitted, call::Call, refusal::CLUSTER_REFUSED, reply::Reply};
+use crate::{
+    admission::Admitted,
+    request::{call::Call, refusal::CLUSTER_REFUSED, reply::Reply},
+};
 
 pub(crate) fn handle(
     call: &mut Call<'_>,

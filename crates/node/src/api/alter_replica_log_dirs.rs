@@ -12,7 +12,10 @@ use ottla_protocol::messages::{
 };
 use ottla_types::{ErrorCode, TopicPartition};
 
-use crate::{admission::Admitted, call::Call, reply::Reply};
+use crate::{
+    admission::Admitted,
+    request::{call::Call, reply::Reply},
+};
 
 pub(crate) fn handle(
     call: &mut Call<'_>,

@@ -16,7 +16,10 @@ use ottla_protocol::{
 };
 use ottla_types::ErrorCode;
 
-use crate::{api::served, call::Call, reply::Reply};
+use crate::{
+    api::served,
+    request::{call::Call, reply::Reply},
+};
 
 pub(crate) fn handle(call: &mut Call<'_>, request: ApiVersionsRequest<'_>) -> Reply {
     if call.version() >= 3

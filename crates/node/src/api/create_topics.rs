@@ -15,9 +15,8 @@ use ottla_types::ErrorCode;
 
 use crate::{
     admission::{Operation, Resource},
-    call::Call,
     node::Node,
-    reply::Reply,
+    request::{call::Call, reply::Reply},
     topics::new_topic,
 };
 

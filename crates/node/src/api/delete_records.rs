@@ -11,8 +11,11 @@ use ottla_protocol::messages::{
 use ottla_types::{ErrorCode, Mono, Offset, RequestToken, Saturate};
 
 use crate::{
-    admission::TopicKey, call::Call, node::Node, parked::WaitingRequest, partition::Partition,
-    reply::Reply, topics::is_internal_topic,
+    admission::TopicKey,
+    node::Node,
+    partitions::partition::Partition,
+    request::{call::Call, parked::WaitingRequest, reply::Reply},
+    topics::is_internal_topic,
 };
 
 /// The offset that stands for the high watermark.

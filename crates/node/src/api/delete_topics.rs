@@ -14,8 +14,7 @@ use ottla_types::{ErrorCode, Uuid};
 
 use crate::{
     admission::{Admitted, Operation, Resource, TopicKey},
-    call::Call,
-    reply::Reply,
+    request::{call::Call, reply::Reply},
 };
 
 pub(crate) fn handle(call: &mut Call<'_>, request: DeleteTopicsRequest<'_>) -> Reply {

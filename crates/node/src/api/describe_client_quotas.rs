@@ -13,7 +13,10 @@ use ottla_protocol::messages::{
 };
 use ottla_types::ErrorCode;
 
-use crate::{admission::Admitted, call::Call, refusal::Refusal, reply::Reply};
+use crate::{
+    admission::Admitted,
+    request::{call::Call, refusal::Refusal, reply::Reply},
+};
 
 const USER: &str = "user";
 const CLIENT_ID: &str = "client-id";

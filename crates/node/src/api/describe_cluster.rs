@@ -13,9 +13,7 @@ use ottla_types::ErrorCode;
 
 use crate::{
     admission::{Operation, Resource},
-    call::Call,
-    refusal::CLUSTER_REFUSED,
-    reply::Reply,
+    request::{call::Call, refusal::CLUSTER_REFUSED, reply::Reply},
 };
 
 const BROKERS: i8 = 1;

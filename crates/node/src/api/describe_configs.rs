@@ -17,7 +17,10 @@ use ottla_protocol::messages::{
 use ottla_types::ErrorCode;
 
 use crate::{
-    admission::Admitted, api::MALFORMED, call::Call, node::Node, refusal::Refusal, reply::Reply,
+    admission::Admitted,
+    api::MALFORMED,
+    node::Node,
+    request::{call::Call, refusal::Refusal, reply::Reply},
 };
 
 /// Maximum number of configuration entries in a response, which is some dozen megabytes with synonyms and

@@ -16,7 +16,11 @@ use ottla_protocol::messages::{
 };
 use ottla_types::{ErrorCode, Saturate};
 
-use crate::{admission::Admitted, call::Call, partition::Partition, reply::Reply};
+use crate::{
+    admission::Admitted,
+    partitions::partition::Partition,
+    request::{call::Call, reply::Reply},
+};
 
 pub(crate) fn refuse(call: &Call<'_>, _: &DescribeLogDirsRequest<'_>) -> Reply {
     call.respond(DescribeLogDirsResponse {

@@ -15,9 +15,7 @@ use ottla_types::{ErrorCode, ProducerId};
 
 use crate::{
     admission::{Admitted, TopicKey},
-    call::Call,
-    refusal::Refusal,
-    reply::Reply,
+    request::{call::Call, refusal::Refusal, reply::Reply},
 };
 
 /// Apache Kafka's message for an unknown topic.

@@ -12,7 +12,11 @@ use ottla_protocol::messages::{
 use ottla_quorum::{MetadataCommand, MetadataReply, QuorumReplica, QuorumStatus};
 use ottla_types::{BrokerId, ErrorCode, Uuid, WallMs};
 
-use crate::{admission::Admitted, call::Call, node::Node, refusal::CLUSTER_REFUSED, reply::Reply};
+use crate::{
+    admission::Admitted,
+    node::Node,
+    request::{call::Call, refusal::CLUSTER_REFUSED, reply::Reply},
+};
 
 /// The metadata log is the only partition with a quorum.
 const TOPIC: &str = "__cluster_metadata";

@@ -18,8 +18,7 @@ use ottla_types::{ErrorCode, PartitionIndex, Saturate};
 use crate::{
     admission::{Resource, TopicKey},
     api::metadata::{ids, offline_replicas},
-    call::Call,
-    reply::Reply,
+    request::{call::Call, reply::Reply},
     topics::is_internal_topic,
 };
 

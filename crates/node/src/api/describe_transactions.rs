@@ -11,7 +11,11 @@ use ottla_protocol::messages::{
 use ottla_transactions::{Reply as Answer, Request, Transaction};
 use ottla_types::ErrorCode;
 
-use crate::{admission::TopicKey, api::transactions::ask, call::Call, reply::Reply};
+use crate::{
+    admission::TopicKey,
+    api::transactions::ask,
+    request::{call::Call, reply::Reply},
+};
 
 pub(crate) fn handle(call: &mut Call<'_>, request: DescribeTransactionsRequest<'_>) -> Reply {
     let ids: Vec<String> = request

@@ -14,7 +14,10 @@ use ottla_protocol::messages::{
 };
 use ottla_types::ErrorCode;
 
-use crate::{admission::Admitted, call::Call, refusal::CLUSTER_REFUSED, reply::Reply};
+use crate::{
+    admission::Admitted,
+    request::{call::Call, refusal::CLUSTER_REFUSED, reply::Reply},
+};
 
 /// Credentials by user.
 type Known<'i> = BTreeMap<&'i str, Vec<CredentialInfo<'static>>>;

@@ -13,7 +13,10 @@ use ottla_protocol::messages::{
 use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{ErrorCode, PartitionIndex};
 
-use crate::{admission::Admitted, call::Call, reply::Reply};
+use crate::{
+    admission::Admitted,
+    request::{call::Call, reply::Reply},
+};
 
 pub(crate) fn refuse(call: &Call<'_>, request: &ElectLeadersRequest<'_>) -> Reply {
     let refused = command(request).refuse(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);

@@ -8,8 +8,7 @@ use ottla_types::{ErrorCode, ProducerEpoch, ProducerId};
 
 use crate::{
     api::transactions::{ask_one, spelled},
-    call::Call,
-    reply::Reply,
+    request::{call::Call, reply::Reply},
 };
 
 /// First version with a new epoch for the next transaction.

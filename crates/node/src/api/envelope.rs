@@ -12,9 +12,11 @@ use ottla_types::ErrorCode;
 use super::{dispatch, row};
 use crate::{
     admission::Admitted,
-    call::{Call, RequestContext},
-    envelope::EnvelopeHeader,
-    reply::Reply,
+    request::{
+        call::{Call, RequestContext},
+        envelope::EnvelopeHeader,
+        reply::Reply,
+    },
 };
 
 pub(crate) fn refuse(call: &Call<'_>, _: &EnvelopeRequest<'_>) -> Reply {

@@ -30,14 +30,13 @@ use ottla_types::{
 use self::throttle::{LeaderThrottle, Throttled};
 use super::raft;
 use crate::{
-    call::Call,
-    endpoints::node_endpoints,
     fetch_session::{FetchPartition, FetchPlan, PartitionAnswer, SessionRequest, TopicRef},
-    fetch_wait::FetchWait,
     node::Node,
-    parked::WaitingRequest,
-    partition::{Partition, ReadBound, ReadOutcome, ReadRequest},
-    reply::Reply,
+    partitions::{
+        fetch_wait::FetchWait,
+        partition::{Partition, ReadBound, ReadOutcome, ReadRequest},
+    },
+    request::{call::Call, endpoints::node_endpoints, parked::WaitingRequest, reply::Reply},
 };
 
 /// A fetch request that was not answered yet.

@@ -13,9 +13,7 @@ use ottla_types::{ErrorCode, PartitionIndex, Uuid};
 
 use crate::{
     api::MALFORMED,
-    call::Call,
-    refusal::Refusal,
-    reply::Reply,
+    request::{call::Call, refusal::Refusal, reply::Reply},
     topics::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC},
 };
 

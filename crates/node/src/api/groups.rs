@@ -19,14 +19,12 @@ use ottla_types::ErrorCode;
 
 use crate::{
     admission::{Admitted, Resource},
-    call::Call,
-    coordinator_calls::answer_when_complete,
     coordinators::{
         PartitionCoordinator, PendingCall,
         groups::{ClientRequest, GroupAnswer, GroupCall, Groups},
     },
     node::Node,
-    reply::Reply,
+    request::{call::Call, coordinator_calls::answer_when_complete, reply::Reply},
     topics::group_coordinator_index,
 };
 

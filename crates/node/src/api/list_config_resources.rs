@@ -11,7 +11,10 @@ use ottla_protocol::messages::{
 };
 use ottla_types::ErrorCode;
 
-use crate::{admission::Admitted, call::Call, reply::Reply};
+use crate::{
+    admission::Admitted,
+    request::{call::Call, reply::Reply},
+};
 
 /// All types of resources, in the order of Apache Kafka's responses.
 const KINDS: [ConfigKind; 5] = [

@@ -14,9 +14,8 @@ use ottla_types::ErrorCode;
 
 use crate::{
     admission::{Admitted, TopicKey},
-    call::Call,
-    partition::{FoundOffset, OffsetQuery, ReadBound},
-    reply::Reply,
+    partitions::partition::{FoundOffset, OffsetQuery, ReadBound},
+    request::{call::Call, reply::Reply},
 };
 
 const LATEST: i64 = -1;

@@ -15,7 +15,9 @@ use ottla_protocol::messages::{
 use ottla_types::{ErrorCode, PartitionIndex};
 
 use crate::{
-    admission::Admitted, api::metadata::ids, call::Call, refusal::CLUSTER_REFUSED, reply::Reply,
+    admission::Admitted,
+    api::metadata::ids,
+    request::{call::Call, refusal::CLUSTER_REFUSED, reply::Reply},
 };
 
 pub(crate) fn refuse(call: &Call<'_>, _: &ListPartitionReassignmentsRequest<'_>) -> Reply {

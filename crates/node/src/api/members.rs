@@ -21,7 +21,10 @@ use ottla_protocol::messages::{
 use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Offset, PartitionIndex};
 
-use crate::{admission::Admitted, call::Call, refusal::CLUSTER_REFUSED, reply::Reply};
+use crate::{
+    admission::Admitted,
+    request::{call::Call, refusal::CLUSTER_REFUSED, reply::Reply},
+};
 
 /// Timeout for the controller's reply.
 const TIMEOUT_MS: i32 = 30_000;

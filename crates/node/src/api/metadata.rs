@@ -16,8 +16,7 @@ use ottla_types::{BrokerId, ErrorCode, PartitionIndex, Uuid};
 
 use crate::{
     admission::{Resource, TopicKey},
-    call::Call,
-    reply::Reply,
+    request::{call::Call, reply::Reply},
     topics::is_internal_topic,
 };
 

@@ -92,9 +92,11 @@ use ottla_wire::Reader;
 
 use crate::{
     admission::{Operation, QuotaClass, Rights},
-    api_row::{Api, ServedOn},
-    call::Call,
-    reply::Reply,
+    request::{
+        api_row::{Api, ServedOn},
+        call::Call,
+        reply::Reply,
+    },
 };
 
 /// Apache Kafka's message for invalid requests without a specific message.

@@ -14,7 +14,11 @@ use ottla_protocol::messages::{
 };
 use ottla_types::{ErrorCode, PartitionIndex};
 
-use crate::{admission::TopicKey, api::groups::ask, call::Call, reply::Reply};
+use crate::{
+    admission::TopicKey,
+    api::groups::ask,
+    request::{call::Call, reply::Reply},
+};
 
 pub(crate) fn handle(call: &mut Call<'_>, request: OffsetDeleteRequest<'_>) -> Reply {
     let image = call.node.image();

@@ -17,7 +17,11 @@ use ottla_protocol::messages::{
 };
 use ottla_types::ErrorCode;
 
-use crate::{admission::TopicKey, api::groups::ask, call::Call, reply::Reply};
+use crate::{
+    admission::TopicKey,
+    api::groups::ask,
+    request::{call::Call, reply::Reply},
+};
 
 /// First version with several groups.
 const GROUPS: i16 = 8;

@@ -10,7 +10,10 @@ use ottla_protocol::messages::{
 };
 use ottla_types::LeaderEpoch;
 
-use crate::{admission::TopicKey, call::Call, reply::Reply};
+use crate::{
+    admission::TopicKey,
+    request::{call::Call, reply::Reply},
+};
 
 pub(crate) fn handle(call: &mut Call<'_>, request: OffsetForLeaderEpochRequest<'_>) -> Reply {
     let topics = request

@@ -37,11 +37,15 @@ use self::{
 };
 use crate::{
     admission::{Access, ConnectionFacts, TopicKey},
-    call::{Call, RequestContext},
     node::Node,
-    output::Output,
-    partition::{Acks, Append, Partition, ProduceRefusal},
-    reply::{Early, Reply},
+    partitions::{
+        output::Output,
+        partition::{Acks, Append, Partition, ProduceRefusal},
+    },
+    request::{
+        call::{Call, RequestContext},
+        reply::{Early, Reply},
+    },
     topics::is_internal_topic,
 };
 

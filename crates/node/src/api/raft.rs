@@ -16,7 +16,10 @@ use ottla_quorum::{MetadataCommand, MetadataReply, RaftCall, raft_wire};
 use ottla_raft::Request;
 use ottla_types::{BrokerId, ErrorCode};
 
-use crate::{admission::Admitted, call::Call, reply::Reply};
+use crate::{
+    admission::Admitted,
+    request::{call::Call, reply::Reply},
+};
 
 /// Timeout for the reply of the quorum. The senders of these requests have shorter ones.
 const TIMEOUT_MS: i32 = 30_000;

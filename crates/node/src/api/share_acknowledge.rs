@@ -15,13 +15,10 @@ use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex, RequestToken};
 
 use crate::{
     admission::TopicKey,
-    call::Call,
-    endpoints::node_endpoints,
     node::{Node, PartitionError},
-    parked::WaitingRequest,
-    partition::Partition,
-    reply::Reply,
-    share_partitions::PendingAcknowledgement,
+    partitions::partition::Partition,
+    request::{call::Call, endpoints::node_endpoints, parked::WaitingRequest, reply::Reply},
+    shares::PendingAcknowledgement,
 };
 
 /// The acknowledgements of a request.

@@ -25,13 +25,10 @@ use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex, RequestToken, Saturat
 
 use super::share_acknowledge::{Acknowledged, find, session_of};
 use crate::{
-    call::Call,
-    endpoints::node_endpoints,
-    fetch_wait::FetchWait,
     node::Node,
-    parked::WaitingRequest,
-    reply::Reply,
-    share_partitions::{Acquired, SharedPartition},
+    partitions::fetch_wait::FetchWait,
+    request::{call::Call, endpoints::node_endpoints, parked::WaitingRequest, reply::Reply},
+    shares::{Acquired, SharedPartition},
 };
 
 /// A request that was not answered yet.

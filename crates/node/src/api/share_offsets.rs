@@ -25,12 +25,10 @@ use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex, RequestToken, TopicId
 use crate::{
     admission::{Admitted, TopicKey},
     api::groups::ask,
-    call::Call,
     messages::{EndOffsetQuestion, Message, Receiver, ReplyCollector, StateRequest, StateSender},
     node::Node,
-    output::Output,
-    parked::WaitingRequest,
-    reply::Reply,
+    partitions::output::Output,
+    request::{call::Call, parked::WaitingRequest, reply::Reply},
 };
 
 /// Where the topic of a partition does not exist, or the state was never initialized.

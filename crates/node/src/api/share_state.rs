@@ -22,8 +22,10 @@ use ottla_shares::{
 use ottla_types::{ErrorCode, LeaderEpoch, Offset, PartitionIndex};
 
 use crate::{
-    admission::Admitted, call::Call, coordinator_calls::answer_when_complete,
-    coordinators::PendingCall, reply::Reply, topics::share_coordinator_index,
+    admission::Admitted,
+    coordinators::PendingCall,
+    request::{call::Call, coordinator_calls::answer_when_complete, reply::Reply},
+    topics::share_coordinator_index,
 };
 
 /// Passes requests to their coordinators. `respond` gets each with its outcome, in order.

@@ -10,11 +10,9 @@ use ottla_types::ErrorCode;
 
 use crate::{
     admission::Admitted,
-    call::Call,
-    coordinator_calls::answer_when_complete,
     coordinators::{PartitionCoordinator, PendingCall, transactions::Transactions},
     node::Node,
-    reply::Reply,
+    request::{call::Call, coordinator_calls::answer_when_complete, reply::Reply},
     topics::transaction_coordinator_index,
 };
 

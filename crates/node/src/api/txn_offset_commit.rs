@@ -18,11 +18,9 @@ use ottla_types::{ErrorCode, PartitionIndex, ProducerEpoch, ProducerId, Saturate
 use crate::{
     admission::TopicKey,
     api::groups::{call_coordinator, coordinator_of, replies_of},
-    call::Call,
-    coordinator_calls::answer_when_complete,
     coordinators::{PartitionCoordinator, groups::Groups},
     messages::Question,
-    reply::Reply,
+    request::{call::Call, coordinator_calls::answer_when_complete, reply::Reply},
 };
 
 /// First version whose offsets are added to the transaction.

@@ -11,7 +11,10 @@ use ottla_protocol::messages::{
 use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::ErrorCode;
 
-use crate::{admission::Admitted, call::Call, refusal::CLUSTER_REFUSED, reply::Reply};
+use crate::{
+    admission::Admitted,
+    request::{call::Call, refusal::CLUSTER_REFUSED, reply::Reply},
+};
 
 /// First version with the upgrade type.
 const WITH_KINDS: i16 = 1;

@@ -13,7 +13,10 @@ use ottla_quorum::{MetadataCommand, MetadataReply, VoterChange, VoterChangeKind}
 use ottla_raft::ReplicaKey;
 use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Uuid};
 
-use crate::{admission::Admitted, call::Call, refusal::CLUSTER_REFUSED, reply::Reply};
+use crate::{
+    admission::Admitted,
+    request::{call::Call, refusal::CLUSTER_REFUSED, reply::Reply},
+};
 
 /// Timeout for the quorum's reply if the request has none.
 const TIMEOUT_MS: i32 = 30_000;

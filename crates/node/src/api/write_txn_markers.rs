@@ -22,16 +22,15 @@ use ottla_types::{
 
 use crate::{
     admission::{Admitted, TopicKey},
-    call::Call,
-    coordinator_calls::answer_when_complete,
     coordinators::{
         PendingCall,
         groups::{GroupAnswer, GroupCall, Groups},
     },
     node::Node,
-    parked::WaitingRequest,
-    partition::{CommitWait, Partition, ProducerMarker},
-    reply::Reply,
+    partitions::partition::{CommitWait, Partition, ProducerMarker},
+    request::{
+        call::Call, coordinator_calls::answer_when_complete, parked::WaitingRequest, reply::Reply,
+    },
     topics::OFFSETS_TOPIC,
 };
 

@@ -29,8 +29,10 @@ use super::{CoordinatorPlace, Job, Loaded, Machine, MachineOutput, Unreadable};
 use crate::{
     admission::Operation,
     messages::{Message, Receiver, ReplyCollector, StateRequest, StateSender},
-    output::Output as NodeOutput,
-    partition::{InternalRecords, ProducerMarker},
+    partitions::{
+        output::Output as NodeOutput,
+        partition::{InternalRecords, ProducerMarker},
+    },
     topics::{OFFSETS_TOPIC, new_topic},
 };
 

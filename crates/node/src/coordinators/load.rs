@@ -16,7 +16,10 @@ use super::{
     CallId, CoordinatorPlace, CoordinatorState, Coordinators, Machine, MachineOutput,
     PartitionCoordinator,
 };
-use crate::{output::Output, partition::Partition, summary::with_causes};
+use crate::{
+    partitions::{output::Output, partition::Partition},
+    support::summary::with_causes,
+};
 
 /// Pause after the first failed load. It doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ottla_types::{ErrorCode, Now};
 
 use super::{CallId, Job, Load, Machine, PartitionCoordinator};
-use crate::{
+use crate::partitions::{
     output::{CoordinatorTask, Output, Task},
     partition::Partition,
 };

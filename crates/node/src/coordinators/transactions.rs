@@ -20,10 +20,9 @@ use tracing::warn;
 
 use super::{CoordinatorPlace, Loaded, Machine, MachineOutput, Unreadable};
 use crate::{
+    coordinators::producer_ids::ProducerIds,
     messages::{MarkerOrder, Message},
-    output::Output as NodeOutput,
-    partition::InternalRecords,
-    producer_ids::ProducerIds,
+    partitions::{output::Output as NodeOutput, partition::InternalRecords},
     topics::TRANSACTION_TOPIC,
 };
 

@@ -3,7 +3,7 @@
 
 use ottla_types::{BrokerId, Saturate as _};
 
-use crate::{call::Call, partition::Partition};
+use crate::{partitions::partition::Partition, request::call::Call};
 
 /// How the throttle affects one partition of a fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

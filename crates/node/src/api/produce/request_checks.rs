@@ -5,12 +5,11 @@ use std::collections::BTreeMap;
 use ottla_protocol::messages::{ProduceRequest, produce_request::TopicProduceData};
 use ottla_types::ErrorCode;
 
+use super::bytes_of;
 use crate::{
     admission::Access,
-    partition::{FirstBatch, ProduceRefusal, first_batch},
+    partitions::partition::{FirstBatch, ProduceRefusal, first_batch},
 };
-
-use super::bytes_of;
 
 /// Checks the batch headers, and the right to use the transactional id.
 pub(super) fn check(

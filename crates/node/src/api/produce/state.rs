@@ -12,12 +12,9 @@ use ottla_protocol::messages::{
 use ottla_types::{BrokerId, ErrorCode, Mono, RequestToken};
 
 use crate::{
-    call::Call,
-    endpoints::node_endpoints,
     node::Node,
-    parked::WaitingRequest,
-    partition::{CommitWait, Partition, ProduceRefusal, Produced},
-    reply::Reply,
+    partitions::partition::{CommitWait, Partition, ProduceRefusal, Produced},
+    request::{call::Call, endpoints::node_endpoints, parked::WaitingRequest, reply::Reply},
 };
 
 /// The response to a request, and the appends that have to be committed before it is sent.

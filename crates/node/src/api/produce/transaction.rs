@@ -13,11 +13,10 @@ use ottla_types::{ErrorCode, Mono, Now, TopicPartition};
 
 use super::{ProduceRequests, RequestOrigin};
 use crate::{
-    call::Call,
     messages::{Question, Verdict},
     node::Node,
-    partition::{Partition, ProduceRefusal},
-    reply::Reply,
+    partitions::partition::{Partition, ProduceRefusal},
+    request::{call::Call, reply::Reply},
 };
 
 /// First version whose partitions are added to the transaction, not only looked up in it.

@@ -1,0 +1,257 @@
+//! Reports the log directories of this broker's replicas to the controller.
+//!
+//! A replica is reviewed whenever its metadata, its log or its directory changes, and then again until the
+//! metadata has the directory id that `choice` selects. One request is in flight at a time.
+//!
+//! Spec: KIP-858 (AssignReplicasToDirs).
+
+mod choice;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use ottla_metadata::{
+    AssignReplicasToDirs, DirectoryAssignment, Image, Partition as PartitionRecord, PartitionEpoch,
+    Refusal,
+};
+use ottla_quorum::{MetadataCommand, MetadataRequest};
+use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex, TopicId, Uuid};
+use parking_lot::Mutex;
+use tracing::{debug, error, warn};
+
+use self::choice::{Choice, LocalLog, choose};
+use crate::{
+    node::Node,
+    partitions::{alarm::Alarm, output::Output, partition::Partition},
+    support::summary::Summary,
+};
+
+/// Maximum number of replicas per request, as in Apache Kafka.
+const MAX_PER_REQUEST: usize = 2250;
+
+/// Pause before replicas whose metadata is still not as it should be are reviewed again.
+const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
+
+type Id = (TopicId, PartitionIndex);
+
+/// The replicas whose directory ids in the metadata may have to change.
+#[derive(Debug, Default)]
+pub(crate) struct DirectoryAssignments {
+    state: Mutex<State>,
+    /// Replicas whose logs were created while the metadata had the `LOST` id, and still has it.
+    recreated: Mutex<BTreeSet<Id>>,
+    pub(crate) next_review: Alarm,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    unsettled: BTreeMap<Id, Progress>,
+    /// Replicas of the request that the controller has not answered yet.
+    in_flight: Vec<Id>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Progress {
+    #[default]
+    Unreported,
+    /// This id was sent, based on the metadata of this epoch, and was not refused.
+    Reported(Uuid, PartitionEpoch),
+    /// The last report has failed.
+    Refused,
+    /// The log says that the empty replica waits for another one to be elected.
+    AwaitingLeader,
+}
+
+impl DirectoryAssignments {
+    /// Adds replicas to the next review.
+    pub(crate) fn review(&self, replicas: impl IntoIterator<Item = Id>) {
+        let mut state = self.state.lock();
+        for id in replicas {
+            state.unsettled.entry(id).or_default();
+        }
+    }
+
+    /// Notes that a replica with the `LOST` id gets a new log, as when its full disk was removed.
+    pub(crate) fn note_recreated(&self, id: Id) {
+        self.recreated.lock().insert(id);
+    }
+
+    /// Processes the controller's reply. Returns whether all assignments were accepted; the next review sends
+    /// refused ones again.
+    pub(crate) fn answered(&self, reply: &Result<Vec<Result<(), ErrorCode>>, Refusal>) -> bool {
+        let mut state = self.state.lock();
+        let in_flight = std::mem::take(&mut state.in_flight);
+        let mut refusal = None;
+        for (position, id) in in_flight.iter().enumerate() {
+            let outcome = match reply {
+                Ok(outcomes) => outcomes.get(position).copied(),
+                Err(refusal) => Some(Err(refusal.code)),
+            };
+            if let Err(code) = outcome.unwrap_or(Err(ErrorCode::UNKNOWN_SERVER_ERROR)) {
+                state.unsettled.insert(*id, Progress::Refused);
+                refusal = Some(code);
+            }
+        }
+        match refusal {
+            None => {}
+            // The metadata or the controller has changed meanwhile.
+            Some(code) if code.is_retriable() => {
+                debug!("The log directories of replicas were not recorded: {code}")
+            }
+            Some(code) => warn!(
+                "The controller refused to record the log directories of replicas: {code}. Retrying."
+            ),
+        }
+        refusal.is_none()
+    }
+}
+
+impl Node {
+    /// Reviews the directory id of one replica soon.
+    pub(crate) fn review_directory(&self, partition: &Partition, out: &mut Vec<Output>) {
+        self.assignments()
+            .review([(partition.topic_id(), partition.index())]);
+        self.assignments().next_review.set(Mono(0), out);
+    }
+
+    /// Reviews the unsettled replicas, and reports the ids that must change, unless a request is in flight.
+    pub(crate) fn send_assignments(&self, now: Mono, out: &mut Vec<Output>) {
+        let mut state = self.assignments().state.lock();
+        // The image is loaded under the lock, so it is at least as new as the changes that added the replicas.
+        let image = self.image();
+        // An image from before this registration may show a leader that is long gone.
+        let Some(own) = self.own_registration(&image) else {
+            return;
+        };
+        if !image.features().metadata_version().has_directories() {
+            state.unsettled.clear();
+        }
+        if !state.in_flight.is_empty() {
+            return;
+        }
+        let mut assignments = Vec::new();
+        let mut awaiting_leader = Summary::default();
+        state.unsettled.retain(|&(topic_id, partition), progress| {
+            if assignments.len() == MAX_PER_REQUEST {
+                return true;
+            }
+            let Some((topic, record)) = self.own_replica(&image, (topic_id, partition)) else {
+                return false;
+            };
+            let directory = match self.choose_directory((topic_id, partition), record) {
+                Choice::Report(directory) => directory,
+                Choice::Keep => return false,
+                Choice::AwaitRecords => return true,
+                Choice::AwaitLeader => {
+                    if std::mem::replace(progress, Progress::AwaitingLeader)
+                        != Progress::AwaitingLeader
+                    {
+                        awaiting_leader.add(format_args!("{topic}-{partition}"));
+                    }
+                    return true;
+                }
+            };
+            let reported = Progress::Reported(directory, record.partition_epoch);
+            let is_settled = record.directory_of(own.id) == Some(directory);
+            let must_send = if is_settled {
+                // Apache Kafka's controller holds the election of an assignment with the previous directory
+                // id. A repeated assignment elects a replica that has just come online.
+                matches!(progress, Progress::Reported(..) | Progress::Refused)
+                    && record.leader.is_none()
+                    && own.is_active()
+            } else {
+                *progress != reported
+            };
+            if must_send {
+                *progress = reported;
+                assignments.push(DirectoryAssignment {
+                    topic_id,
+                    partition,
+                    directory,
+                });
+            }
+            !is_settled
+        });
+        log_awaiting_leader(&awaiting_leader);
+        if !state.unsettled.is_empty() {
+            self.review_assignments_later(now, out);
+        }
+        if !assignments.is_empty() {
+            state.in_flight = assignments
+                .iter()
+                .map(|it| (it.topic_id, it.partition))
+                .collect();
+            out.push(Output::Metadata(MetadataRequest {
+                token: None,
+                command: MetadataCommand::AssignReplicasToDirs(AssignReplicasToDirs {
+                    broker: own.id,
+                    broker_epoch: own.epoch,
+                    assignments,
+                }),
+                may_forward: true,
+            }));
+        }
+    }
+
+    pub(crate) fn review_assignments_later(&self, now: Mono, out: &mut Vec<Output>) {
+        self.assignments()
+            .next_review
+            .set(now + REVIEW_INTERVAL, out);
+    }
+
+    /// The topic name and the metadata of a partition of which this broker is a replica.
+    fn own_replica<'a>(
+        &self,
+        image: &'a Image,
+        (topic, index): Id,
+    ) -> Option<(&'a str, &'a PartitionRecord)> {
+        let topic = image.topics().by_id(topic)?;
+        let record = topic.partition(index)?;
+        let is_replica = record.replicas.contains(&self.node_id());
+        is_replica.then_some((&*topic.name, record))
+    }
+
+    fn choose_directory(&self, (topic, index): Id, record: &PartitionRecord) -> Choice {
+        if self.pending_creations().contains(topic, index) {
+            // The end of the creation starts another review.
+            return Choice::Keep;
+        }
+        let directories = self.directories();
+        let hosted = self.partitions_cell().load();
+        let log = hosted.by_id(topic, index.0).and_then(|partition| {
+            let destination = self
+                .reported_destination(partition)
+                .and_then(|id| directories.by_id(id));
+            let destination = destination.filter(|it| it.is_online() && !it.space().is_full());
+            let directory = destination.or_else(|| directories.by_id(partition.directory()))?;
+            directory.is_online().then(|| LocalLog {
+                directory: directory.id(),
+                is_full: directory.space().is_full(),
+                is_empty: partition.log().log_end_offset() == Offset(0),
+                is_behind: partition.is_behind(),
+                allows_unclean_election: partition.config().unclean_leader_election,
+            })
+        });
+        let assigned = record.directory_of(self.node_id());
+        let mut recreated = self.assignments().recreated.lock();
+        if assigned != Some(Uuid::LOST_DIR) {
+            recreated.remove(&(topic, index));
+        }
+        let is_gone = recreated.contains(&(topic, index))
+            || assigned.is_some_and(|id| directories.is_gone(id));
+        choose(self.node_id(), record, is_gone, log)
+    }
+}
+
+fn log_awaiting_leader(names: &Summary) {
+    if let Some(count) = names.count() {
+        error!(
+            "{count} partition(s) have no leader, and this broker has lost its copy of them ({names}). It will \
+             not lead them, because the other replicas would truncate their logs. Start the other replicas' \
+             brokers. If the partitions stay offline, restore the old disk, or run kafka-leader-election.sh \
+             --election-type unclean, which loses the records that only this broker had."
+        );
+    }
+}

@@ -1,0 +1,179 @@
+//! Log compaction: chooses the log that is cleaned next, and keeps the cleaner's checkpoint.
+//!
+//! Also ensures that no log is cleaned by two threads at a time. Not responsible for threads, nor for the limit
+//! of their rate.
+//!
+//! K1  a log that fails to be cleaned is skipped until the next start; the other logs are still cleaned
+//! K2  a checkpoint names records as clean only after their segments were replaced
+
+mod expiry;
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use ottla_records::OutputLimit;
+use ottla_storage::{
+    CleanError, CleanTools, Cleaned, Dirtiness, OffsetMap, StorageError, next_to_clean,
+};
+use ottla_types::{Now, PartitionIndex, TopicId};
+use parking_lot::Mutex;
+
+use crate::{
+    Node,
+    partitions::{directories::DirectoryError, partition::Partition},
+    support::summary::with_causes,
+};
+
+/// The state that the cleaner threads share.
+#[derive(Debug, Default)]
+pub(crate) struct Cleaning {
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    in_progress: BTreeSet<(TopicId, PartitionIndex)>,
+    uncleanable: BTreeSet<(TopicId, PartitionIndex)>,
+}
+
+/// A log that was chosen for one cleaner thread.
+#[derive(Debug)]
+pub struct CleaningJob {
+    /// The partition.
+    pub partition: Arc<Partition>,
+    /// Its dirty range.
+    pub dirty: Dirtiness,
+}
+
+/// Why cleaning a log has failed.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum CleaningFault {
+    /// The log could not be cleaned.
+    #[error(transparent)]
+    Log(#[from] CleanError),
+    /// The log was cleaned, but the checkpoint could not be written.
+    #[error(transparent)]
+    Checkpoint(#[from] DirectoryError),
+}
+
+impl CleaningFault {
+    /// Whether the error is temporary, so that a later attempt may succeed.
+    #[must_use]
+    pub fn is_passing(&self) -> bool {
+        match self {
+            Self::Log(error) => error.is_passing(),
+            Self::Checkpoint(_) => true,
+        }
+    }
+}
+
+impl Node {
+    /// Chooses the log with the highest dirty ratio, and reserves it until [`Node::clean`] returns. Logs whose
+    /// dirty range cannot be determined are added to `faults`.
+    pub fn take_filthiest(
+        &self,
+        now: Now,
+        faults: &mut Vec<(Arc<Partition>, StorageError)>,
+    ) -> Option<CleaningJob> {
+        let mut state = self.cleaning().state.lock();
+        let mut found = Vec::new();
+        for partition in self.partitions_cell().load().iter() {
+            let config = partition.config();
+            let id = id_of(partition);
+            if !config.cleanup.compact
+                || partition.is_retired()
+                || partition.log().fault().is_some()
+                || self.moves().of(partition).is_some()
+                || state.in_progress.contains(&id)
+                || state.uncleanable.contains(&id)
+            {
+                continue;
+            }
+            match self.dirtiness(now, partition) {
+                Ok(dirty) => found.push((
+                    Arc::clone(partition),
+                    dirty,
+                    config.min_cleanable_dirty_ratio,
+                )),
+                Err(StorageError::Closed) => {}
+                Err(StorageError::Io(fault)) if fault.is_shortage() => {
+                    tracing::warn!(
+                        "{} was not cleaned: {}",
+                        partition.name(),
+                        with_causes(&fault)
+                    );
+                }
+                Err(fault) => {
+                    state.uncleanable.insert(id);
+                    faults.push((Arc::clone(partition), fault));
+                }
+            }
+        }
+        let logs = found
+            .iter()
+            .map(|(partition, dirty, min_ratio)| ((partition, *dirty), dirty, *min_ratio));
+        let (partition, dirty) = next_to_clean(logs)?;
+        state.in_progress.insert(id_of(partition));
+        Some(CleaningJob {
+            partition: Arc::clone(partition),
+            dirty,
+        })
+    }
+
+    /// Cleans a log, with `map` for its keys. `pace` limits the rate. Blocks.
+    ///
+    /// # Errors
+    /// [`CleaningFault`]. Unless it is temporary, the log is not chosen again.
+    pub fn clean(
+        &self,
+        now: Now,
+        job: &CleaningJob,
+        map: &mut OffsetMap,
+        pace: &mut dyn FnMut(u64) -> bool,
+    ) -> Result<Cleaned, CleaningFault> {
+        let mut tools = CleanTools {
+            map,
+            // The log may have records that were accepted under a higher limit.
+            limit: self.output_limit().max(OutputLimit::default()),
+            throttle: pace,
+        };
+        let outcome = job.partition.log().clean(now, &job.dirty, &mut tools);
+        let outcome = outcome.map_err(CleaningFault::from).and_then(|cleaned| {
+            self.directories()
+                .store_first_dirty(&job.partition, cleaned.end)?;
+            Ok(cleaned)
+        });
+        let id = id_of(&job.partition);
+        let mut state = self.cleaning().state.lock();
+        state.in_progress.remove(&id);
+        if outcome.as_ref().is_err_and(|fault| !fault.is_passing()) {
+            state.uncleanable.insert(id);
+        }
+        outcome
+    }
+
+    fn dirtiness(&self, now: Now, partition: &Partition) -> Result<Dirtiness, StorageError> {
+        let kept = self.directories().first_dirty(partition);
+        let log = partition.log();
+        let dirty = log.dirtiness(now.wall, partition.high_watermark(), kept)?;
+        if dirty.was_reset {
+            // The checkpointed offset was invalid, but would look valid once the log has grown past it. If this
+            // write fails, the next check repeats it.
+            let stored = self
+                .directories()
+                .store_first_dirty(partition, dirty.first_dirty);
+            if let Err(error) = stored {
+                tracing::warn!(
+                    "Cannot reset the cleaner checkpoint of {}: {}",
+                    partition.name(),
+                    with_causes(&error)
+                );
+            }
+        }
+        Ok(dirty)
+    }
+}
+
+fn id_of(partition: &Partition) -> (TopicId, PartitionIndex) {
+    (partition.topic_id(), partition.index())
+}

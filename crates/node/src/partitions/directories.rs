@@ -1,0 +1,682 @@
+//! The log directories of this node, and the partitions in each.
+//!
+//! Responsible for the creation, opening and deletion of partition directories, for the choice of the log
+//! directory, and for the checkpoint files.
+//!
+//! D1  a partition directory has its topic id (`partition.metadata`) before any record is written into it
+//! D2  the checkpoint files have no offsets of a partition that is about to be created, and keep those of every
+//!     partition that is not opened yet
+//! D3  the clean shutdown marker is removed before any log is opened, and written only after all logs are closed
+//!     and all checkpoints are written
+
+mod checkpoints;
+mod cordoned;
+mod cuts;
+mod moving;
+mod placing;
+mod removal;
+mod unclaimed;
+mod unclaimed_index;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::{Path, PathBuf},
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicBool, AtomicI32, AtomicU64, Ordering},
+    },
+};
+
+use ottla_config::{BrokerConfig, ConfigError, TopicConfig};
+use ottla_metadata::Topic;
+use ottla_quorum::LogCut;
+use ottla_storage::{
+    Fault, Log, LogConfig, OpenState, StorageError,
+    directory::{
+        DirectoryError as StorageDirectoryError, LogDirectory, OffsetCheckpoint,
+        PartitionDirectory, PartitionOffsets,
+    },
+    fs::FileSystem,
+    journal::{Journal, JournalConfig},
+};
+use ottla_types::{
+    BrokerEpoch, Now, Offset, PartitionIndex, Saturate, TopicId, TopicPartition, Uuid,
+};
+use parking_lot::Mutex;
+use tracing::warn;
+
+use self::{checkpoints::Checkpoints, cuts::Cuts, unclaimed::UnclaimedReplicas};
+use crate::{
+    partitions::{
+        log_config::log_config,
+        map::Partitions,
+        partition::{DirectoryRequests, DirectorySpace, Partition, PartitionLog},
+    },
+    support::random::Random,
+};
+
+pub(crate) use moving::CaughtUpCopy;
+pub(crate) use placing::Plan;
+pub(crate) use unclaimed::is_replica;
+
+/// Why a partition's directory cannot be used.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "each variant is the error it holds")]
+pub enum DirectoryError {
+    #[error(transparent)]
+    Directory(#[from] StorageDirectoryError),
+    #[error(transparent)]
+    Storage(#[from] StorageError),
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    #[error("no log directory is online")]
+    NoneOnline,
+    #[error("Log directory {} is offline", .0.display())]
+    Offline(PathBuf),
+    #[error(
+        "Duplicate log directories are found: {}. It is likely because log directory failure happened \
+         while broker was replacing current replica with future replica. Recover broker from this \
+         failure by manually deleting one of the two directories for this partition. It is recommended \
+         to delete the partition in the log directory that is known to have failed recently.",
+        paths(.0)
+    )]
+    Duplicate(Vec<PathBuf>),
+    #[error(
+        "Shutdown broker because none of the specified log dirs from {} can be created or validated",
+        paths(.0)
+    )]
+    NoneUsable(Vec<PathBuf>),
+}
+
+impl DirectoryError {
+    /// Whether space or file descriptors have run out, so that a later attempt may succeed.
+    pub(crate) fn is_shortage(&self) -> bool {
+        self.refused().is_some_and(|fault| fault.is_shortage())
+    }
+
+    /// The disk error behind this error, unless it is only a shortage.
+    pub(crate) fn fault(&self) -> Option<Fault> {
+        self.refused().filter(|fault| !fault.is_shortage())
+    }
+
+    fn refused(&self) -> Option<Fault> {
+        match self {
+            Self::Directory(error) => error.fault(),
+            Self::Storage(error) => error.fault().cloned(),
+            Self::Config(_)
+            | Self::NoneOnline
+            | Self::Offline(_)
+            | Self::Duplicate(_)
+            | Self::NoneUsable(_) => None,
+        }
+    }
+}
+
+/// Formats paths for a message.
+pub(crate) fn paths(paths: &[PathBuf]) -> String {
+    let paths: Vec<_> = paths.iter().map(|path| path.to_string_lossy()).collect();
+    paths.join(", ")
+}
+
+/// A log directory, online or failed.
+#[derive(Debug)]
+pub struct Directory {
+    id: Uuid,
+    handle: LogDirectory,
+    /// The error that took it offline. It is not accessed after that.
+    fault: OnceLock<Fault>,
+    was_clean: bool,
+    /// The contents of its checkpoint files.
+    checkpoints: Mutex<Checkpoints>,
+    /// The contents of `cleaner-offset-checkpoint`: the first dirty offset of each compacted log.
+    first_dirty: Mutex<PartitionOffsets>,
+    partitions: AtomicU64,
+    is_cordoned: AtomicBool,
+    requests: Arc<DirectoryRequests>,
+    /// Partitions of deleted topics whose directories are not marked as deleted yet.
+    retired: Mutex<Vec<Arc<Partition>>>,
+    /// Held while these directories are renamed.
+    removing: Mutex<()>,
+    space: Arc<DirectorySpace>,
+    /// Number of partition directories found at the start.
+    logs_found: usize,
+    journal: Arc<Journal>,
+}
+
+/// The contents of a log directory at the start.
+#[derive(Debug, Default)]
+struct DirectoryContents {
+    /// The broker epoch in the clean shutdown marker, if there is one.
+    clean_shutdown_epoch: Option<BrokerEpoch>,
+    partitions: Vec<PartitionDirectory>,
+    checkpoints: Checkpoints,
+    first_dirty: PartitionOffsets,
+}
+
+impl Directory {
+    /// The error that took it offline, if any.
+    #[must_use]
+    pub fn fault(&self) -> Option<&Fault> {
+        self.fault.get()
+    }
+
+    /// Whether it has not failed.
+    #[must_use]
+    pub fn is_online(&self) -> bool {
+        self.fault().is_none()
+    }
+
+    /// How many logs this start must recover in it: none after a clean shutdown, else all.
+    #[must_use]
+    pub const fn logs_to_recover(&self) -> usize {
+        if self.was_clean { 0 } else { self.logs_found }
+    }
+
+    /// The journal that makes appends to all its logs durable with one sync.
+    pub(crate) const fn journal(&self) -> &Arc<Journal> {
+        &self.journal
+    }
+
+    pub(crate) fn space(&self) -> &DirectorySpace {
+        &self.space
+    }
+
+    /// The checkpointed offsets of a partition, for opening its log, and its high watermark.
+    fn open_state(&self, name: &TopicPartition, is_new: bool, now: Now) -> (OpenState, Offset) {
+        let checkpoints = self.checkpoints.lock();
+        let offset = |offsets: &PartitionOffsets| {
+            let known = offsets.get(name).copied();
+            known.filter(|_| !is_new).unwrap_or(Offset(0))
+        };
+        let start = OpenState {
+            // The directory of a new log is not synced.
+            clean: self.was_clean && !is_new,
+            recovery_point: offset(&checkpoints.recovery_points),
+            log_start_offset: offset(&checkpoints.log_starts),
+            now,
+        };
+        (start, offset(&checkpoints.high_watermarks))
+    }
+
+    /// Writes the topic id into a partition directory that lost it in a power cut while it was still empty.
+    fn write_topic_id(
+        &self,
+        directory: &PartitionDirectory,
+        topic_id: TopicId,
+    ) -> Result<(), StorageDirectoryError> {
+        self.handle.finish_partition(directory, topic_id)?;
+        // After a clean shutdown, opening the log does not sync its directory.
+        if self.was_clean {
+            self.handle.sync_partition(directory)?;
+        }
+        Ok(())
+    }
+
+    /// Wraps an open log that is in this directory.
+    fn partition_log(&self, log: Log) -> PartitionLog {
+        PartitionLog {
+            log,
+            directory: self.id,
+            requests: Arc::clone(&self.requests),
+            space: Arc::clone(&self.space),
+        }
+    }
+
+    /// Subtracts a partition from the count of this directory.
+    fn decrement_partitions(&self) {
+        self.partitions.fetch_sub(1, Ordering::Relaxed);
+    }
+
+    /// Reads the contents of a log directory, and removes the clean shutdown marker (D3).
+    fn read_contents(handle: &LogDirectory) -> Result<DirectoryContents, StorageDirectoryError> {
+        // A checkpoint of an unknown version must stop the start before anything is changed.
+        let mut checkpoints = Checkpoints::read(handle)?;
+        let first_dirty = handle.checkpoint_or_none(OffsetCheckpoint::Cleaner)?;
+        let mut clean_shutdown_epoch = handle.take_clean_shutdown()?;
+        handle.finish_deletions()?;
+        let partitions = handle.scan()?.partitions;
+        let missing = checkpoints.keep_found(&partitions);
+        if let Some(count) = missing.count()
+            // The controller must not take the recreated replicas for complete.
+            && clean_shutdown_epoch.take().is_some()
+        {
+            warn!(
+                "{count} partition(s) were removed from log directory {} while the broker was stopped \
+                 ({missing}). The shutdown counts as unclean. Replicas that are in no other log directory \
+                 are copied from their leaders.",
+                handle.path().display()
+            );
+        }
+        Ok(DirectoryContents {
+            clean_shutdown_epoch,
+            partitions,
+            checkpoints,
+            first_dirty,
+        })
+    }
+
+    /// The directory id.
+    #[must_use]
+    pub const fn id(&self) -> Uuid {
+        self.id
+    }
+
+    /// The path.
+    #[must_use]
+    pub fn path(&self) -> &Path {
+        self.handle.path()
+    }
+}
+
+/// An opened log with its high watermark.
+pub(crate) struct OpenedLog {
+    pub(crate) log: PartitionLog,
+    pub(crate) high_watermark: Offset,
+}
+
+/// All log directories of the node.
+#[derive(Debug)]
+pub struct Directories {
+    fs: Arc<dyn FileSystem>,
+    all: Vec<Directory>,
+    /// Paths of the directories that could not be opened.
+    unopened: Vec<PathBuf>,
+    /// Ids of failed directories that [`Self::take_failed`] has not returned yet.
+    failed: Mutex<Vec<Uuid>>,
+    cuts: Cuts,
+    /// Partition directories found at the start whose logs are not opened yet.
+    unclaimed: UnclaimedReplicas,
+    /// Log directories that clients have chosen (AlterReplicaLogDirs) for partitions that do not exist here yet.
+    preferred: Mutex<BTreeMap<TopicPartition, usize>>,
+    deleted: Mutex<Vec<(usize, PartitionDirectory)>>,
+    placing: Mutex<()>,
+    unique: Random,
+    previous_epoch: Option<BrokerEpoch>,
+    producer_id_expiration_ms: AtomicI32,
+}
+
+impl Directories {
+    /// Reads the contents of formatted log directories; one that cannot be read is offline. `unopened` are the
+    /// paths of those that could not be opened.
+    ///
+    /// # Errors
+    /// When no directory is online.
+    pub fn new(
+        fs: Arc<dyn FileSystem>,
+        handles: Vec<LogDirectory>,
+        unopened: Vec<PathBuf>,
+        config: &BrokerConfig,
+        seed: u64,
+    ) -> Result<Self, DirectoryError> {
+        let (bytes_min, bytes_max) = match config.logs.journal_bytes {
+            ..0 => (JOURNAL_MIN, JOURNAL_MAX),
+            bytes => (bytes.saturate(), bytes.saturate()),
+        };
+        let journal = JournalConfig {
+            bytes_min,
+            bytes_max,
+            log_bytes_max: JOURNALED_MAX,
+        };
+        let mut all = Vec::new();
+        let mut unclaimed = UnclaimedReplicas::default();
+        let mut epochs = vec![None; unopened.len()];
+        for handle in handles {
+            let fault = OnceLock::new();
+            let DirectoryContents {
+                clean_shutdown_epoch,
+                partitions,
+                checkpoints,
+                first_dirty,
+            } = match Directory::read_contents(&handle) {
+                Ok(contents) => contents,
+                Err(error) => {
+                    let cause = error.fault().ok_or(error)?;
+                    fault.get_or_init(|| cause);
+                    DirectoryContents::default()
+                }
+            };
+            epochs.push(clean_shutdown_epoch);
+            let was_clean = clean_shutdown_epoch.is_some();
+            let dir_index = all.len();
+            let found_here = partitions.len();
+            unclaimed.list(dir_index, partitions);
+            let id = handle
+                .meta_properties()
+                .and_then(|properties| properties.directory_id)
+                .unwrap_or_default();
+            let journal = Journal::new(Arc::clone(&fs), handle.path(), journal);
+            all.push(Directory {
+                id,
+                journal: Arc::new(journal),
+                fault,
+                was_clean,
+                checkpoints: Mutex::new(checkpoints),
+                first_dirty: Mutex::new(first_dirty),
+                partitions: AtomicU64::new(0),
+                is_cordoned: AtomicBool::new(false),
+                requests: Arc::default(),
+                retired: Mutex::default(),
+                removing: Mutex::default(),
+                space: Arc::new(DirectorySpace::new(handle.path().to_owned())),
+                logs_found: found_here,
+                handle,
+            });
+        }
+        if !all.iter().any(Directory::is_online) {
+            let paths = all.iter().map(Directory::path).map(Path::to_owned);
+            return Err(DirectoryError::NoneUsable(paths.chain(unopened).collect()));
+        }
+        Ok(Self {
+            fs,
+            all,
+            unopened,
+            failed: Mutex::new(Vec::new()),
+            cuts: Cuts::default(),
+            unclaimed,
+            preferred: Mutex::default(),
+            deleted: Mutex::new(Vec::new()),
+            placing: Mutex::new(()),
+            unique: Random::new(seed),
+            previous_epoch: common_epoch(&epochs),
+            producer_id_expiration_ms: config.transactions.producer_id_expiration_ms.into(),
+        })
+    }
+
+    /// The broker epoch of the last process, if it has shut down cleanly in all directories.
+    #[must_use]
+    pub const fn previous_epoch(&self) -> Option<BrokerEpoch> {
+        self.previous_epoch
+    }
+
+    /// Every directory that could be opened, including those that have failed since.
+    #[must_use]
+    pub fn all(&self) -> &[Directory] {
+        &self.all
+    }
+
+    /// The directories that have not failed.
+    pub fn online(&self) -> impl Iterator<Item = &Directory> {
+        self.all.iter().filter(|directory| directory.is_online())
+    }
+
+    /// The failed directories with their errors.
+    pub fn failed(&self) -> impl Iterator<Item = (&Directory, &Fault)> {
+        let failed = |directory| Some((directory, Directory::fault(directory)?));
+        self.all.iter().filter_map(failed)
+    }
+
+    /// Paths of the directories that could not be opened.
+    #[must_use]
+    pub fn unopened(&self) -> &[PathBuf] {
+        &self.unopened
+    }
+
+    /// The error that took the directory offline, if any.
+    pub(crate) fn fault_of(&self, id: Uuid) -> Option<&Fault> {
+        self.by_id(id).and_then(Directory::fault)
+    }
+
+    /// Whether an id from the metadata names a directory that is not online here: it has failed, or was replaced
+    /// or removed.
+    pub(crate) fn is_gone(&self, id: Uuid) -> bool {
+        !id.is_reserved() && self.online().all(|directory| directory.id != id)
+    }
+
+    /// Whether the log of a partition may be in an offline directory, so that no second log must be created.
+    /// `assigned` is its directory id in the metadata.
+    pub(crate) fn may_be_offline(&self, name: &TopicPartition, assigned: Uuid) -> bool {
+        if assigned == Uuid::LOST_DIR {
+            let has_offline = !self.unopened.is_empty() || self.failed().next().is_some();
+            return has_offline && self.unclaimed.index_of(name).is_none();
+        }
+        // The ids of unopened directories are unknown.
+        self.is_gone(assigned) && (self.by_id(assigned).is_some() || !self.unopened.is_empty())
+    }
+
+    /// Takes a directory offline after an error that may have lost data. That includes a sync that fails for lack
+    /// of space. The path in the error decides which directory has failed, since a partition that is moved has
+    /// logs in two; `id` is used if the path is in none.
+    pub(crate) fn report(&self, id: Uuid, fault: &Fault) {
+        let holds = |directory: &&Directory| fault.path().starts_with(directory.path());
+        let depth = |directory: &&Directory| directory.path().components().count();
+        let holder = self.all.iter().filter(holds).max_by_key(depth);
+        let named = || self.all.iter().find(|directory| directory.id == id);
+        if let Some(directory) = holder.or_else(named)
+            && directory.fault.set(fault.clone()).is_ok()
+        {
+            self.failed.lock().push(directory.id);
+        }
+    }
+
+    /// The directories that have failed since the last call.
+    pub(crate) fn take_failed(&self) -> Vec<&Directory> {
+        let ids = std::mem::take(&mut *self.failed.lock());
+        let failed = |directory: &&Directory| ids.contains(&directory.id);
+        self.all.iter().filter(failed).collect()
+    }
+
+    /// The logs that were truncated during their recovery since the last call.
+    #[must_use]
+    pub fn take_cuts(&self) -> Vec<LogCut> {
+        self.cuts.take()
+    }
+
+    /// Returns `outcome`, and takes the directory offline if it is a disk error.
+    fn report_error<T>(
+        &self,
+        directory: &Directory,
+        outcome: Result<T, impl Into<DirectoryError>>,
+    ) -> Result<T, DirectoryError> {
+        outcome.map_err(|error| {
+            let error = error.into();
+            if let Some(fault) = error.fault() {
+                self.report(directory.id, &fault);
+            }
+            error
+        })
+    }
+
+    /// Applies a changed broker configuration.
+    pub(crate) fn reconfigure(&self, config: &BrokerConfig) {
+        self.cordon(&config.logs.cordoned_dirs);
+        let expiration_ms = config.transactions.producer_id_expiration_ms;
+        self.producer_id_expiration_ms
+            .store(expiration_ms, Ordering::Relaxed);
+    }
+
+    /// The log configuration of a topic's partitions.
+    pub(crate) fn log_config(&self, topic: &TopicConfig) -> Arc<LogConfig> {
+        Arc::new(LogConfig {
+            producer_id_expiration_ms: self
+                .producer_id_expiration_ms
+                .load(Ordering::Relaxed)
+                .into(),
+            ..log_config(topic)
+        })
+    }
+
+    /// Opens the log of a partition: the existing one with its topic id, or else a new one in the log directory
+    /// that `plan` names.
+    ///
+    /// If an existing log fails to open, its directory entry is kept, so that no second, empty log is created for
+    /// the partition. The next change of the partition's metadata, or the next start, tries again.
+    pub(crate) fn open_log(
+        &self,
+        now: Now,
+        topic: &Topic,
+        index: PartitionIndex,
+        config: Arc<LogConfig>,
+        plan: Plan,
+    ) -> Result<OpenedLog, DirectoryError> {
+        let name = TopicPartition {
+            topic: Arc::clone(&topic.name),
+            partition: index,
+        };
+        let existing = self.claim(&name, topic, plan.assigned)?;
+        let is_new = existing.is_none();
+        let (dir_index, found) = match existing {
+            Some(existing) => existing,
+            None => self.make(&name, topic, plan)?,
+        };
+        let directory = self.at(dir_index)?;
+        let (start, high_watermark) = directory.open_state(&name, is_new, now);
+        let opened = Log::open(Arc::clone(&self.fs), found.path.clone(), config, start);
+        let opened = self.report_error(directory, opened).and_then(|opened| {
+            if !is_new {
+                let lowered = directory.lower_recovery_point(&name, opened.0.log_end_offset());
+                self.report_error(directory, lowered)?;
+            }
+            Ok(opened)
+        });
+        match opened {
+            Ok((log, recovered)) => {
+                self.cuts.add(found.path, recovered.cut);
+                if !is_new {
+                    directory.partitions.fetch_add(1, Ordering::Relaxed);
+                }
+                Ok(OpenedLog {
+                    high_watermark: high_watermark
+                        .clamp(log.log_start_offset(), log.log_end_offset()),
+                    log: directory.partition_log(log),
+                })
+            }
+            Err(error) => {
+                if is_new {
+                    directory.decrement_partitions();
+                }
+                self.unclaimed.add(dir_index, found);
+                Err(error)
+            }
+        }
+    }
+
+    /// Lowers the checkpointed recovery point to the new end of a truncated log. This must happen before the next
+    /// append, which would be taken for synced otherwise.
+    pub(crate) fn note_cut(
+        &self,
+        partition: &Partition,
+        end: Offset,
+    ) -> Result<(), DirectoryError> {
+        let directory = self.log_dir_of(partition);
+        let directory = directory.ok_or(DirectoryError::NoneOnline)?;
+        let lowered = directory.lower_recovery_point(&partition.name(), end);
+        self.report_error(directory, lowered)
+    }
+
+    /// The checkpointed first dirty offset of a partition, if there is one.
+    pub(crate) fn first_dirty(&self, partition: &Partition) -> Option<Offset> {
+        let log_dir = self.log_dir_of(partition)?;
+        log_dir.first_dirty.lock().get(&partition.name()).copied()
+    }
+
+    /// Writes the first dirty offset of a partition to the cleaner's checkpoint.
+    pub(crate) fn store_first_dirty(
+        &self,
+        partition: &Partition,
+        offset: Offset,
+    ) -> Result<(), DirectoryError> {
+        let log_dir = self
+            .log_dir_of(partition)
+            .ok_or(DirectoryError::NoneOnline)?;
+        let change = |offsets: &mut PartitionOffsets| {
+            // A retired partition must not write: a new topic may have its name.
+            !partition.is_retired() && offsets.insert(partition.name(), offset) != Some(offset)
+        };
+        self.report_error(log_dir, log_dir.change_first_dirty(change))
+    }
+
+    fn log_dir_of(&self, partition: &Partition) -> Option<&Directory> {
+        self.by_id(partition.directory())
+    }
+
+    /// The log directory with this id, if it could be opened.
+    pub(crate) fn by_id(&self, id: Uuid) -> Option<&Directory> {
+        self.all.iter().find(|directory| directory.id == id)
+    }
+
+    pub(crate) fn fs(&self) -> &dyn FileSystem {
+        &*self.fs
+    }
+
+    /// Writes the checkpoints of one directory, if it is online.
+    pub(crate) fn checkpoint_one(
+        &self,
+        directory: &Directory,
+        hosted: &Partitions,
+    ) -> Result<(), DirectoryError> {
+        if !directory.is_online() {
+            return Ok(());
+        }
+        self.report_error(directory, directory.write_checkpoints(hosted))
+    }
+
+    /// Writes the checkpoints of every online directory except some. Returns the first error.
+    pub(crate) fn checkpoint(
+        &self,
+        hosted: &Partitions,
+        except: &BTreeSet<Uuid>,
+    ) -> Result<(), DirectoryError> {
+        let mut outcome = Ok(());
+        for directory in self.all.iter().filter(|it| !except.contains(&it.id)) {
+            let written = self.checkpoint_one(directory, hosted);
+            outcome = outcome.and(written);
+        }
+        outcome
+    }
+
+    /// Writes the clean shutdown marker into every online directory that is not in `unclean` (D3). A directory is
+    /// skipped too if it was not shut down cleanly before and has logs that were never opened, since these still
+    /// need recovery.
+    pub(crate) fn mark_clean(
+        &self,
+        epoch: BrokerEpoch,
+        unclean: &BTreeSet<Uuid>,
+    ) -> Result<(), DirectoryError> {
+        let mut outcome = Ok(());
+        let is_unrecovered = |(dir_index, directory): &(usize, &Directory)| {
+            !directory.was_clean && self.unclaimed.has_unopened(*dir_index)
+        };
+        let all = self.all.iter().enumerate();
+        let well = all.filter(|(_, it)| it.is_online() && !unclean.contains(&it.id));
+        for (_, directory) in well.filter(|it| !is_unrecovered(it)) {
+            let marked = directory.handle.mark_clean_shutdown(epoch);
+            let marked = self.report_error(directory, marked);
+            outcome = outcome.and(marked);
+        }
+        outcome
+    }
+
+    /// Total and free bytes of a directory's file system; `None` if they are unknown.
+    pub(crate) fn space(&self, directory: &Directory) -> Option<(i64, i64)> {
+        let path = directory.path();
+        let (total, free) = self.fs.space(path).unwrap_or_else(|error| {
+            warn!(
+                "The free space of log directory {} is unknown: {error}",
+                path.display()
+            );
+            None
+        })?;
+        Some((total.saturate(), free.saturate()))
+    }
+}
+
+/// The least size of a journal, in bytes, unless it is set.
+const JOURNAL_MIN: u64 = 64 << 20;
+
+/// The largest one. A start after a crash writes half of it back in about two seconds if there are 10,000 logs.
+const JOURNAL_MAX: u64 = 256 << 20;
+
+/// If a log has more unsynced bytes than this, its own files are synced, since the journal would write them to
+/// the disk twice. Measured: four logs with 80 KiB each take less CPU through the journal, with 320 KiB each
+/// more.
+const JOURNALED_MAX: u64 = 128 << 10;
+
+/// The epoch, if all directories have the same one.
+fn common_epoch(epochs: &[Option<BrokerEpoch>]) -> Option<BrokerEpoch> {
+    let (first, rest) = epochs.split_first()?;
+    rest.iter()
+        .all(|epoch| epoch == first)
+        .then_some(*first)
+        .flatten()
+}

@@ -1,0 +1,239 @@
+//! The offset checkpoint files of a log directory: recovery points, log start offsets and high watermarks.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use ottla_storage::directory::{
+    DirectoryError as StorageDirectoryError, LogDirectory, OffsetCheckpoint, PartitionDirectory,
+    PartitionOffsets, Role,
+};
+use ottla_types::{Offset, TopicPartition};
+
+use super::Directory;
+use crate::{
+    partitions::{map::Partitions, partition::Partition},
+    support::summary::Summary,
+};
+
+/// The offsets in the checkpoint files of one log directory.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Checkpoints {
+    pub(super) recovery_points: PartitionOffsets,
+    pub(super) log_starts: PartitionOffsets,
+    pub(super) high_watermarks: PartitionOffsets,
+    /// Whether the files may differ from these offsets, since a write has failed or is still due.
+    pub(super) is_stale: bool,
+}
+
+impl Checkpoints {
+    pub(super) fn read(handle: &LogDirectory) -> Result<Self, StorageDirectoryError> {
+        let read = |which| handle.checkpoint_or_none(which);
+        Ok(Self {
+            recovery_points: read(OffsetCheckpoint::RecoveryPoint)?,
+            log_starts: read(OffsetCheckpoint::LogStart)?,
+            high_watermarks: read(OffsetCheckpoint::HighWatermark)?,
+            is_stale: false,
+        })
+    }
+
+    /// Writes the files whose contents differ from `old`.
+    fn write_changes(
+        &self,
+        old: &Self,
+        handle: &LogDirectory,
+    ) -> Result<(), StorageDirectoryError> {
+        let files = [
+            (
+                OffsetCheckpoint::RecoveryPoint,
+                &self.recovery_points,
+                &old.recovery_points,
+            ),
+            (
+                OffsetCheckpoint::LogStart,
+                &self.log_starts,
+                &old.log_starts,
+            ),
+            (
+                OffsetCheckpoint::HighWatermark,
+                &self.high_watermarks,
+                &old.high_watermarks,
+            ),
+        ];
+        // A new directory gets all three files, even if one is empty.
+        let writes_all = old.is_stale || old.recovery_points.is_empty();
+        for (file, offsets, old_offsets) in files {
+            if writes_all || offsets != old_offsets {
+                handle.write_checkpoint(file, offsets)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether any of the files has an offset of the partition.
+    pub(super) fn name(&self, partition: &TopicPartition) -> bool {
+        self.recovery_points.contains_key(partition)
+            || self.log_starts.contains_key(partition)
+            || self.high_watermarks.contains_key(partition)
+    }
+
+    /// Removes the offsets of partitions without a directory. Returns those that had committed records. After
+    /// a crash, they may belong to topics that had just been deleted.
+    pub(super) fn keep_found(&mut self, found: &[PartitionDirectory]) -> Summary {
+        let is_current = |directory: &&PartitionDirectory| directory.role == Role::Current;
+        let found = found.iter().filter(is_current);
+        let found: BTreeSet<&TopicPartition> = found.map(|found| &found.partition).collect();
+        let committed = self
+            .high_watermarks
+            .iter()
+            .filter(|(_, offset)| offset.0 > 0);
+        let missing = committed
+            .map(|(name, _)| name)
+            .filter(|name| !found.contains(name))
+            .collect();
+        let before =
+            self.recovery_points.len() + self.log_starts.len() + self.high_watermarks.len();
+        self.recovery_points.retain(|name, _| found.contains(name));
+        self.log_starts.retain(|name, _| found.contains(name));
+        self.high_watermarks.retain(|name, _| found.contains(name));
+        let after = self.recovery_points.len() + self.log_starts.len() + self.high_watermarks.len();
+        self.is_stale |= after < before;
+        missing
+    }
+
+    pub(super) fn remove(&mut self, partition: &TopicPartition) {
+        self.recovery_points.remove(partition);
+        self.log_starts.remove(partition);
+        self.high_watermarks.remove(partition);
+    }
+}
+
+impl Directory {
+    /// Removes the offsets of a partition that is about to be created from the files (D2). They may be those of a
+    /// deleted topic with the same name, and would be taken for the new log's after a power cut.
+    pub(super) fn clear_offsets(
+        &self,
+        partition: &TopicPartition,
+    ) -> Result<(), StorageDirectoryError> {
+        let mut checkpoints = self.checkpoints.lock();
+        if checkpoints.name(partition) || checkpoints.is_stale {
+            let mut without = checkpoints.clone();
+            without.remove(partition);
+            self.replace_checkpoints(&mut checkpoints, without)?;
+        }
+        drop(checkpoints);
+        self.change_first_dirty(|offsets| offsets.remove(partition).is_some())
+    }
+
+    /// Drops the offsets of a partition whose directory has left this log directory. The next checkpoint writes
+    /// the files.
+    pub(super) fn drop_offsets(&self, partition: &TopicPartition) {
+        let mut checkpoints = self.checkpoints.lock();
+        if checkpoints.name(partition) {
+            checkpoints.remove(partition);
+            checkpoints.is_stale = true;
+        }
+    }
+
+    /// Writes the checkpoint files with the offsets of all partitions in this log directory.
+    ///
+    /// Partitions whose logs are not opened yet keep the offsets that the files have (D2).
+    pub(super) fn write_checkpoints(
+        &self,
+        hosted: &Partitions,
+    ) -> Result<(), StorageDirectoryError> {
+        let mut checkpoints = self.checkpoints.lock();
+        let unopened = |offsets: &PartitionOffsets| -> Vec<(TopicPartition, Offset)> {
+            let offsets = offsets.iter().filter(|(name, _)| !hosted.contains(name));
+            offsets
+                .map(|(name, offset)| (name.clone(), *offset))
+                .collect()
+        };
+        let mut recovery_points = unopened(&checkpoints.recovery_points);
+        let mut log_starts = unopened(&checkpoints.log_starts);
+        let mut high_watermarks = unopened(&checkpoints.high_watermarks);
+        let inside = |partition: &&Arc<Partition>| {
+            partition.directory() == self.id && !partition.is_retired()
+        };
+        for partition in hosted.iter().filter(inside) {
+            let name = partition.name();
+            let log = partition.log();
+            let start = log.log_start_offset();
+            if log.segments().first().is_none_or(|(base, _)| start > *base) {
+                log_starts.push((name.clone(), start));
+            }
+            recovery_points.push((name.clone(), log.recovery_point()));
+            high_watermarks.push((name, partition.high_watermark()));
+        }
+        // Collecting all entries at once fills the nodes of the map; inserting one by one leaves half of
+        // them empty.
+        let now = Checkpoints {
+            recovery_points: recovery_points.into_iter().collect(),
+            log_starts: log_starts.into_iter().collect(),
+            high_watermarks: high_watermarks.into_iter().collect(),
+            is_stale: false,
+        };
+        if *checkpoints == now {
+            // An idle node would not notice for days that the directory is gone.
+            return self.handle.check_present();
+        }
+        self.replace_checkpoints(&mut checkpoints, now)
+    }
+
+    /// Writes the files. If that fails, they may have old and new entries.
+    pub(super) fn replace_checkpoints(
+        &self,
+        checkpoints: &mut Checkpoints,
+        new: Checkpoints,
+    ) -> Result<(), StorageDirectoryError> {
+        let written = new.write_changes(checkpoints, &self.handle);
+        if written.is_ok() {
+            *checkpoints = new;
+            checkpoints.is_stale = false;
+        } else {
+            checkpoints.recovery_points.extend(new.recovery_points);
+            checkpoints.is_stale = true;
+        }
+        written
+    }
+
+    /// Lowers the checkpointed recovery point of a log to its end, if it is above. Otherwise the next appended
+    /// records would be taken for synced.
+    pub(super) fn lower_recovery_point(
+        &self,
+        name: &TopicPartition,
+        end: Offset,
+    ) -> Result<(), StorageDirectoryError> {
+        let mut checkpoints = self.checkpoints.lock();
+        let known = checkpoints.recovery_points.get(name);
+        if known.is_none_or(|known| *known <= end) {
+            return Ok(());
+        }
+        checkpoints.recovery_points.insert(name.clone(), end);
+        let lower = &checkpoints.recovery_points;
+        let written = self
+            .handle
+            .write_checkpoint(OffsetCheckpoint::RecoveryPoint, lower);
+        match written {
+            // A log must open on a full disk too. The next checkpoint writes the file.
+            Err(error) if error.fault().is_some_and(|fault| fault.is_no_space()) => {
+                checkpoints.is_stale = true;
+                Ok(())
+            }
+            written => written,
+        }
+    }
+
+    /// Writes the cleaner's checkpoint if `change` returns true.
+    pub(super) fn change_first_dirty(
+        &self,
+        change: impl FnOnce(&mut PartitionOffsets) -> bool,
+    ) -> Result<(), StorageDirectoryError> {
+        let mut first_dirty = self.first_dirty.lock();
+        let mut changed = first_dirty.clone();
+        if change(&mut changed) {
+            self.handle
+                .write_checkpoint(OffsetCheckpoint::Cleaner, &changed)?;
+            *first_dirty = changed;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,229 @@
+//! The journals of the log directories: when they are created and emptied.
+//!
+//! A journal makes appends to all partitions of a log directory durable with one sync. `ottla_storage::journal`
+//! has its format and its invariants.
+//!
+//! O1  the journal of a log directory is recovered before any log in it is opened (`open_storage`)
+//! O2  a journal is recovered only if no other process of this node has registered since, because that process
+//!     has changed the logs
+//! O3  a journal is created only after enough syncs to be worth it, so that an idle node writes nothing
+//! O4  a journal is created only after this process has registered, since it names the registrations under which
+//!     it may be recovered (O2). A follower appends and syncs before that
+
+use std::sync::Arc;
+
+use ottla_config::BrokerConfig;
+use ottla_metadata::Image;
+use ottla_storage::{Log, StorageError, put_on_file_together};
+use ottla_types::{Now, Uuid};
+
+use crate::{
+    node::Node,
+    partitions::{
+        directories::{Directories, DirectoryError},
+        output::Output,
+        partition::Partition,
+    },
+    support::summary::{Summary, with_causes},
+};
+
+/// Bytes per write when logs are written to their files to empty a journal.
+const WRITE_BYTES: u64 = 128 << 10;
+
+/// The pauses between two of these writes, in percent of the longest possible. There is only the first if the journal
+/// fills quickly.
+const PAUSES: [u32; 3] = [25, 100, 100];
+
+/// If the journal fills quickly, and there are more logs than this, they are synced with one sync of the file system
+/// instead of one for each log. That also writes the unsynced data of all others on the file system, and commits wait
+/// meanwhile.
+const MIN_LOGS_FOR_VOLUME_SYNC: usize = 256;
+
+/// The journal fills quickly if there is less [leisure](ottla_storage::journal::Journal::leisure) than this.
+const VOLUME_SYNC_LEISURE: u32 = 50;
+
+fn incarnation(image: &Image, config: &BrokerConfig) -> Option<Uuid> {
+    let broker = image.cluster().broker(config.identity.node_id);
+    broker.map(|broker| broker.incarnation_id)
+}
+
+impl Node {
+    /// Makes all appends to these partitions durable through the journal of their log directory. Partitions that
+    /// the journal does not accept are left to [`Output::Flush`].
+    pub fn sync(
+        &self,
+        now: Now,
+        directory: Uuid,
+        partitions: &[Arc<Partition>],
+        out: &mut Vec<Output>,
+    ) {
+        let Some(log_dir) = self.directories().by_id(directory) else {
+            return;
+        };
+        let journal = log_dir.journal();
+        let logs: Vec<_> = partitions.iter().map(|it| it.begin_sync()).collect();
+        let inside = |index: usize| {
+            partitions
+                .get(index)
+                .is_some_and(|it| it.directory() == directory)
+        };
+        let (places, waiting): (Vec<usize>, Vec<_>) = logs
+            .iter()
+            .zip(partitions)
+            .enumerate()
+            .filter(|(index, _)| inside(*index))
+            .map(|(index, (log, partition))| (index, (&**log, partition.topic_id())))
+            .unzip();
+        let mut ends = vec![None; partitions.len()];
+        for (place, end) in places.into_iter().zip(journal.commit(&waiting)) {
+            if let Some(slot) = ends.get_mut(place) {
+                *slot = end;
+            }
+        }
+        for (partition, end) in partitions.iter().zip(ends) {
+            match end {
+                Some(end) => self.synced(now, partition, end, out),
+                None => out.push(Output::Flush(Arc::clone(partition))),
+            }
+        }
+        if journal.is_half_full() {
+            out.push(Output::KeepJournal(directory));
+        }
+    }
+
+    /// Counts a sync, and orders the creation of the directory's journal once there were enough (O3).
+    pub(crate) fn count_sync(&self, directory: Uuid, out: &mut Vec<Output>) {
+        let log_dir = self.directories().by_id(directory);
+        if log_dir.is_some_and(|log_dir| log_dir.journal().count_sync()) {
+            out.push(Output::KeepJournal(directory));
+        }
+    }
+
+    /// Whether the directory has a journal, so that [`Self::sync`] needs one disk sync for all its logs.
+    #[must_use]
+    pub fn has_journal(&self, directory: Uuid) -> bool {
+        let log_dir = self.directories().by_id(directory);
+        log_dir.is_some_and(|log_dir| log_dir.journal().is_ready())
+    }
+
+    /// Creates the journal of a log directory, or empties it if it is half full. If it has become too small for the
+    /// number of partitions, removes it then, and a larger one is created after some more syncs. Blocks as long as a
+    /// sync of its logs. The logs are written in small portions, since commits would wait behind a large write. `pause` is
+    /// called between these, with a percentage of the longest pause: the fuller the journal, the lower.
+    ///
+    /// # Errors
+    /// When the disk fails. Without a journal each log is synced separately.
+    pub fn keep_journal(
+        &self,
+        now: Now,
+        directory: Uuid,
+        pause: impl Fn(u32),
+        out: &mut Vec<Output>,
+    ) -> Result<(), DirectoryError> {
+        let Some(log_dir) = self.directories().by_id(directory) else {
+            return Ok(());
+        };
+        let journal = log_dir.journal();
+        if journal.is_absent() {
+            if !self.is_registered() {
+                return Ok(());
+            }
+            let logs = self.partitions_in(directory).len();
+            let incarnations = self.incarnations().lock().clone();
+            return Ok(journal
+                .make(logs, &incarnations, pause)
+                .map_err(StorageError::from)?);
+        }
+        if !journal.is_half_full() {
+            return Ok(());
+        }
+        if journal.is_outgrown(self.partitions_in(directory).len()) {
+            journal.give_up();
+        }
+        let end = journal.end();
+        let mut behind = self.partitions_in(directory);
+        behind.retain(|partition| partition.log().is_behind_journal(end));
+        let logs: Vec<_> = behind.iter().map(|partition| partition.log()).collect();
+        let logs: Vec<&Log> = logs.iter().map(|log| &**log).collect();
+        let mut written = 0;
+        let mut begin_writing = |log: &Log| {
+            log.begin_writing(|bytes| {
+                let left = WRITE_BYTES - written % WRITE_BYTES;
+                if written > 0 && left == WRITE_BYTES {
+                    for percent in PAUSES {
+                        pause(journal.leisure() * percent / 100);
+                        if journal.is_ahead(written) {
+                            break;
+                        }
+                    }
+                }
+                let next = bytes.min(left);
+                written += next;
+                next
+            });
+        };
+        let mut flushed = Vec::with_capacity(logs.len());
+        let mut can_sync_volume = true;
+        while let Some((log, later)) = logs.get(flushed.len()..).and_then(<[_]>::split_first) {
+            let is_urgent = journal.leisure() < VOLUME_SYNC_LEISURE;
+            if can_sync_volume && is_urgent && later.len() >= MIN_LOGS_FOR_VOLUME_SYNC {
+                let rest = logs.get(flushed.len()..).unwrap_or_default();
+                rest.iter().for_each(|log| begin_writing(log));
+                let ends = put_on_file_together(self.directories().fs(), rest);
+                can_sync_volume = ends.is_some();
+                flushed.extend(ends.unwrap_or_default());
+            } else {
+                // Right after it was written, so that the sync has little left to write.
+                begin_writing(log);
+                flushed.push(log.flush());
+            }
+        }
+        let mut failed = Summary::default();
+        for (partition, flushed) in behind.iter().zip(flushed) {
+            match flushed {
+                Ok(end) => self.synced(now, partition, end, out),
+                Err(StorageError::Closed) => {}
+                // The failure of the directory is logged.
+                Err(StorageError::Latched(_)) => self.log_failed(partition, out),
+                Err(error) => {
+                    failed.add(with_causes(&error));
+                    self.log_failed(partition, out);
+                }
+            }
+        }
+        if let Some(count) = failed.count() {
+            tracing::error!(
+                "Cannot sync {count} logs, whose records stay in the journal: {failed}"
+            );
+        }
+        let released = if journal.is_ready() {
+            journal.release()
+        } else {
+            journal.remove().map(drop)
+        };
+        released.map_err(StorageError::from)?;
+        // Removing the partitions of deleted topics may have failed while the journal was full or broken: try
+        // again.
+        if Directories::has_retired(log_dir) {
+            out.push(Output::RemovePartitions(directory));
+        }
+        Ok(())
+    }
+
+    /// Whether the published image has the registration of this process, not that of an earlier one.
+    fn is_registered(&self) -> bool {
+        let image = self.image();
+        let broker = image.cluster().broker(self.node_id());
+        broker.is_some_and(|broker| broker.epoch == self.broker_epoch())
+    }
+
+    /// Stores this process's incarnation id from the image. Its journals may be recovered under it (O2).
+    pub(crate) fn note_registration(&self, image: &Image) {
+        let mut incarnations = self.incarnations().lock();
+        if let Some(id) = incarnation(image, self.static_config())
+            && incarnations.last() != Some(&id)
+        {
+            incarnations.push(id);
+        }
+    }
+}

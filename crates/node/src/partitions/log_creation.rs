@@ -1,0 +1,463 @@
+//! Partitions of which this node is a replica, but whose logs are not created or opened yet.
+//!
+//! Responsible for the creation and opening of their logs, and for serving them afterwards ("hosting"). Each log
+//! directory has a thread for this, so that a disk that hangs delays only its own partitions.
+//!
+//! ```text
+//!            thread of its log directory             thread that publishes images
+//!   queued ------------------------------> finished ---------------------------> hosted
+//!     ^                                        |
+//!     +-------- lacking space <----------------+
+//! ```
+//!
+//! C1  a partition has at most one pending creation; until it is hosted, requests for it get a retriable error
+//! C2  if its topic is deleted meanwhile, its log is retired before the log directory creates another one, which
+//!     may have the same name
+//! C3  a partition that is hosted after newer images were published applies their changes to it
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+};
+
+use ottla_metadata::{Image, Partition as PartitionRecord, Topic};
+use ottla_replication::LeaderUpdate;
+use ottla_storage::directory::PartitionDirectory;
+use ottla_types::{BrokerId, Now, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
+use parking_lot::Mutex;
+use tracing::{error, warn};
+
+use crate::{
+    node::Node,
+    partitions::{
+        directories::{DirectoryError, Plan},
+        map::Partitions,
+        output::Output,
+        partition::Partition,
+    },
+    publish::{ApplyFault, TopicConfigs, update_of},
+    support::summary::Summary,
+};
+
+type Id = (TopicId, PartitionIndex);
+
+/// Pending creations: logs to create or to open.
+#[derive(Debug, Default)]
+pub(crate) struct PendingCreations {
+    state: Mutex<State>,
+    /// Number of creations since the start that have succeeded or failed.
+    finished_count: AtomicU64,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// Creations that no thread has begun, by log directory.
+    queued: BTreeMap<Uuid, Vec<Creation>>,
+    /// All partitions that are not hosted yet.
+    pending: BTreeMap<Id, Pending>,
+    /// Creations that have succeeded or failed. A vector, since many small allocations, made and freed between
+    /// those of the partitions, would fragment the memory.
+    finished: Vec<Finished>,
+    /// Partitions whose creation failed for lack of space.
+    lacking_space: BTreeSet<Id>,
+}
+
+#[derive(Debug)]
+struct Pending {
+    /// Id of the log directory.
+    directory: Uuid,
+    stage: Stage,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    /// Queued, or a thread creates or opens the log.
+    Unfinished,
+    /// A thread creates or opens the log, but its topic was deleted.
+    Cancelled,
+    /// The log is open, or has failed to open.
+    Finished,
+    /// The partition is being hosted.
+    Hosting,
+}
+
+/// A log to create or to open.
+#[derive(Debug)]
+pub(crate) struct Creation {
+    pub(crate) image: Arc<TopicAtCreation>,
+    pub(crate) index: PartitionIndex,
+    /// Its leader.
+    pub(crate) leader: BrokerId,
+    /// Shared by partitions with equal records, to save memory.
+    pub(crate) record: Arc<LeaderUpdate>,
+    pub(crate) plan: Plan,
+}
+
+/// The topic of a creation, as in the metadata image that has caused it.
+#[derive(Debug)]
+pub(crate) struct TopicAtCreation {
+    pub(crate) topic: Arc<Topic>,
+    pub(crate) configs: TopicConfigs,
+    /// Offset of the image.
+    offset: Offset,
+    /// Whether an earlier attempt has failed for lack of space.
+    is_retry: bool,
+}
+
+/// A partition whose log was opened.
+#[derive(Debug)]
+pub(crate) struct OpenedPartition {
+    pub(crate) partition: Arc<Partition>,
+    /// The destination of a move that an earlier process has not finished: the index of the log directory, and
+    /// the directory of the copy.
+    pub(crate) moving_to: Result<Option<(usize, PartitionDirectory)>, DirectoryError>,
+}
+
+#[derive(Debug)]
+struct Finished {
+    creation: Creation,
+    outcome: Result<OpenedPartition, DirectoryError>,
+}
+
+impl Creation {
+    fn id(&self) -> Id {
+        (self.image.topic.id, self.index)
+    }
+}
+
+impl PendingCreations {
+    /// Whether a creation of the partition is pending.
+    pub(crate) fn contains(&self, topic: TopicId, index: PartitionIndex) -> bool {
+        self.state.lock().pending.contains_key(&(topic, index))
+    }
+
+    fn queue(&self, creation: Creation) {
+        let directory = creation.plan.directory;
+        let pending = Pending {
+            directory,
+            stage: Stage::Unfinished,
+        };
+        let mut state = self.state.lock();
+        state.pending.insert(creation.id(), pending);
+        state.queued.entry(directory).or_default().push(creation);
+    }
+
+    fn take_queued(&self, directory: Uuid) -> Vec<Creation> {
+        let queued = self.state.lock().queued.remove(&directory);
+        queued.unwrap_or_default()
+    }
+
+    /// Stores the outcomes of creations. Returns the partitions whose topics were deleted meanwhile.
+    fn finish(&self, all: impl Iterator<Item = Finished>) -> Vec<Arc<Partition>> {
+        let mut cancelled = Vec::new();
+        let mut state = self.state.lock();
+        state.finished.reserve(all.size_hint().0);
+        for finished in all {
+            let id = finished.creation.id();
+            match state.pending.get_mut(&id) {
+                Some(pending) if pending.stage == Stage::Unfinished => {
+                    pending.stage = Stage::Finished;
+                    state.finished.push(finished);
+                }
+                _ => {
+                    state.pending.remove(&id);
+                    cancelled.extend(finished.outcome.ok().map(|opened| opened.partition));
+                }
+            }
+        }
+        cancelled
+    }
+
+    fn take_finished(&self) -> Vec<Finished> {
+        let mut state = self.state.lock();
+        let finished = std::mem::take(&mut state.finished);
+        for Finished { creation, .. } in &finished {
+            if let Some(pending) = state.pending.get_mut(&creation.id()) {
+                pending.stage = Stage::Hosting;
+            }
+        }
+        finished
+    }
+
+    /// Removes the creations that [`Self::take_finished`] has returned, since they are hosted or have failed.
+    fn end_hosting(&self, lacking_space: Vec<Id>) {
+        let mut state = self.state.lock();
+        let is_pending = |pending: &Pending| pending.stage != Stage::Hosting;
+        state.pending.retain(|_, pending| is_pending(pending));
+        state.lacking_space.extend(lacking_space);
+    }
+
+    /// Cancels the creations of a deleted topic. Returns those that no thread has begun, and the partitions that
+    /// were opened but not hosted.
+    fn cancel(&self, topic: TopicId) -> (Vec<Creation>, Vec<Arc<Partition>>) {
+        let mut state = self.state.lock();
+        state.lacking_space.retain(|(id, _)| *id != topic);
+        let is_of_topic = |creation: &Creation| creation.image.topic.id == topic;
+        let queued = state.queued.values_mut();
+        let queued = queued.flat_map(|queued| queued.extract_if(.., |it| is_of_topic(it)));
+        let queued: Vec<_> = queued.collect();
+        let finished = state
+            .finished
+            .extract_if(.., |it| is_of_topic(&it.creation));
+        let finished: Vec<_> = finished.collect();
+        for creation in queued.iter().chain(finished.iter().map(|it| &it.creation)) {
+            state.pending.remove(&creation.id());
+        }
+        let under_way = state.pending.iter_mut().filter(|((id, _), _)| *id == topic);
+        under_way.for_each(|(_, pending)| pending.stage = Stage::Cancelled);
+        let opened = finished.into_iter().filter_map(|it| it.outcome.ok());
+        (queued, opened.map(|opened| opened.partition).collect())
+    }
+}
+
+impl Node {
+    /// The log directories with pending creations. [`Self::make_partitions`] must be called for each, on its own
+    /// thread.
+    #[must_use]
+    pub fn directories_with_creations(&self) -> BTreeSet<Uuid> {
+        let state = self.pending_creations().state.lock();
+        let pending = state.pending.values();
+        let is_unfinished =
+            |pending: &&Pending| matches!(pending.stage, Stage::Unfinished | Stage::Cancelled);
+        let unfinished = pending.filter(is_unfinished);
+        unfinished.map(|pending| pending.directory).collect()
+    }
+
+    /// Number of creations since the start that have succeeded or failed. If it stops growing, the disks of all
+    /// pending ones hang.
+    #[must_use]
+    pub fn finished_creations(&self) -> u64 {
+        let creations = self.pending_creations();
+        creations.finished_count.load(Ordering::Acquire)
+    }
+
+    /// Creates or opens the pending logs of one log directory. Blocks on its disk. Only one thread at a time may
+    /// call this for a directory. [`Self::publish`] or [`Self::host_created`] host the partitions.
+    pub fn make_partitions(&self, now: Now, directory: Uuid, out: &mut Vec<Output>) {
+        let pending = self.pending_creations();
+        let creations = pending.take_queued(directory);
+        let outcomes = self.in_parallel(&creations, |creation| {
+            let outcome = self.open(now, creation);
+            pending.finished_count.fetch_add(1, Ordering::AcqRel);
+            outcome
+        });
+        let finished = creations.into_iter().zip(outcomes);
+        let finished = finished.map(|(creation, outcome)| Finished { creation, outcome });
+        for partition in pending.finish(finished) {
+            self.retire_created(partition, out);
+        }
+        self.process_disk_failures(out);
+    }
+
+    /// Hosts the partitions whose logs were opened only after their image was published. Called by the thread
+    /// that publishes images.
+    ///
+    /// Returns the errors. Creations that fail for lack of space wait for [`Self::retry_creations`].
+    pub fn host_created(&self, now: Now, out: &mut Vec<Output>) -> Vec<ApplyFault> {
+        let faults = self.host_finished(now, &self.image(), None, out);
+        self.send_assignments(now.mono, out);
+        faults
+    }
+
+    /// Whether creations have failed for lack of space.
+    #[must_use]
+    pub fn lacks_space(&self) -> bool {
+        let state = self.pending_creations().state.lock();
+        !state.lacking_space.is_empty()
+    }
+
+    /// Queues the creations again that have failed for lack of space. Called by the thread that publishes images.
+    pub fn retry_creations(&self) {
+        let creations = self.pending_creations();
+        let lacking_space = std::mem::take(&mut creations.state.lock().lacking_space);
+        let image = self.image();
+        let partitions = self.partitions_cell().load();
+        let wanted = lacking_space.iter().filter_map(|(id, index)| {
+            let topic = image.topics().by_id(*id)?;
+            let record = topic.partition(*index)?;
+            let is_missing =
+                partitions.by_id(*id, index.0).is_none() && !creations.contains(*id, *index);
+            (is_missing && self.must_host(topic, *index, record)).then_some((topic, *index, record))
+        });
+        self.create(&image, &wanted.collect::<Vec<_>>(), true);
+    }
+
+    /// Queues the creation of the `missing` partitions, each in the log directory that has or will have its log.
+    pub(crate) fn create(
+        &self,
+        image: &Image,
+        missing: &[(&Arc<Topic>, PartitionIndex, &PartitionRecord)],
+        is_retry: bool,
+    ) {
+        let (mut recreated, mut without_copy) = (Summary::default(), Summary::default());
+        // All partitions of a topic share one configuration.
+        for of_topic in missing.chunk_by(|(a, ..), (b, ..)| a.id == b.id) {
+            let Some((topic, _, first)) = of_topic.first() else {
+                continue;
+            };
+            let at_creation = Arc::new(TopicAtCreation {
+                topic: Arc::clone(topic),
+                configs: self.topic_configs(image, &topic.name),
+                offset: image.position().offset,
+                is_retry,
+            });
+            let mut shared = Arc::new(update_of(first));
+            for (topic, index, record) in of_topic {
+                let update = update_of(record);
+                if *shared != update {
+                    shared = Arc::new(update);
+                }
+                let name = TopicPartition {
+                    topic: Arc::clone(&topic.name),
+                    partition: *index,
+                };
+                let assigned = record.directory_of(self.node_id());
+                let assigned = assigned.unwrap_or(Uuid::UNASSIGNED_DIR);
+                let plan = self.directories().plan(&name, assigned);
+                // Once this broker serves, `LOST` means that the log could not be created earlier.
+                let is_starting = || self.own_registration(image).is_none_or(|own| own.fenced);
+                let was_full = plan.is_new() && assigned == Uuid::LOST_DIR && is_starting();
+                if was_full {
+                    self.assignments().note_recreated((topic.id, *index));
+                }
+                if plan.is_new() && !is_retry && (was_full || self.directories().is_gone(assigned))
+                {
+                    match record.replicas.len() {
+                        1 => without_copy.add(&name),
+                        _ => recreated.add(&name),
+                    }
+                }
+                self.pending_creations().queue(Creation {
+                    image: Arc::clone(&at_creation),
+                    index: *index,
+                    leader: self.assignment(image, record).leader,
+                    record: Arc::clone(&shared),
+                    plan,
+                });
+            }
+        }
+        if let Some(count) = recreated.count() {
+            warn!(
+                "Recreating {count} replica(s) whose log directory was replaced or removed ({recreated}). They \
+                 are copied from their leaders; wait until they are in the ISR before replacing another disk."
+            );
+        }
+        if let Some(count) = without_copy.count() {
+            error!(
+                "{count} partition(s) had their only replica in a log directory that was replaced or removed \
+                 ({without_copy}). They start empty. If the old disk still exists, stop this broker and copy \
+                 their directories from it."
+            );
+        }
+    }
+
+    /// Cancels the creations of a deleted topic.
+    pub(crate) fn cancel_creations(&self, topic: TopicId, out: &mut Vec<Output>) {
+        let (queued, opened) = self.pending_creations().cancel(topic);
+        for creation in queued {
+            self.directories().release_plan(creation.plan);
+        }
+        for partition in opened {
+            self.retire_created(partition, out);
+        }
+    }
+
+    /// Retires a partition that was never hosted, since its topic was deleted.
+    fn retire_created(&self, partition: Arc<Partition>, out: &mut Vec<Output>) {
+        partition.retire(out);
+        let directory = self.directories().retire(partition);
+        out.extend(directory.map(Output::RemovePartitions));
+    }
+
+    /// Hosts the partitions whose logs are open, in addition to `others`, or to the currently hosted ones without
+    /// `others`.
+    pub(crate) fn host_finished(
+        &self,
+        now: Now,
+        image: &Image,
+        others: Option<Partitions>,
+        out: &mut Vec<Output>,
+    ) -> Vec<ApplyFault> {
+        let finished = self.pending_creations().take_finished();
+        if finished.is_empty() && others.is_none() {
+            return Vec::new();
+        }
+        let mut partitions =
+            others.unwrap_or_else(|| Partitions::clone(&self.partitions_cell().load()));
+        let ids: Vec<Id> = finished.iter().map(|it| it.creation.id()).collect();
+        let mut faults = Vec::new();
+        let mut lacking_space = Vec::new();
+        let hosted = finished.into_iter().filter_map(|finished| {
+            let Finished { creation, outcome } = finished;
+            let of_topic = &creation.image;
+            match outcome {
+                Ok(opened) => return Some((creation, opened)),
+                Err(source) if source.is_shortage() && of_topic.is_retry => {
+                    lacking_space.push(creation.id());
+                }
+                Err(source) => {
+                    lacking_space.extend(source.is_shortage().then(|| creation.id()));
+                    faults.push(ApplyFault::of(&of_topic.topic, creation.index, source));
+                }
+            }
+            None
+        });
+        let hosted: Vec<_> = hosted.collect();
+        for (creation, opened) in &hosted {
+            self.apply_newer_image(now, image, creation, &opened.partition, out);
+            self.role_changed(now, &opened.partition, out);
+        }
+        let partition = |(_, opened): &(_, OpenedPartition)| Arc::clone(&opened.partition);
+        partitions.extend(hosted.iter().map(partition));
+        self.partitions_cell().store(Arc::new(partitions));
+        self.pending_creations().end_hosting(lacking_space);
+        self.assignments().review(ids);
+        self.process_disk_failures(out);
+        for (creation, opened) in hosted {
+            let partition = opened.partition;
+            match opened.moving_to {
+                Ok(None) => {}
+                // An earlier process has not finished a move: continue it.
+                Ok(Some((dir_index, directory))) => {
+                    self.start_move(&partition, dir_index, directory, out)
+                }
+                Err(source) => {
+                    faults.push(ApplyFault::of(
+                        &creation.image.topic,
+                        creation.index,
+                        source,
+                    ));
+                }
+            }
+            // The log directory may have failed between the opening of the log and the hosting of the partition.
+            if let Some(cause) = self.directories().fault_of(partition.directory()) {
+                self.take_out_of_service(&partition, cause, out);
+            }
+        }
+        faults
+    }
+
+    /// Applies the changes of newer images to a new partition (C3).
+    fn apply_newer_image(
+        &self,
+        now: Now,
+        image: &Image,
+        creation: &Creation,
+        partition: &Arc<Partition>,
+        out: &mut Vec<Output>,
+    ) {
+        let name = &creation.image.topic.name;
+        let topic = image.topics().by_id(creation.image.topic.id);
+        let Some(record) = topic.and_then(|topic| topic.partition(creation.index)) else {
+            return;
+        };
+        if creation.image.offset < image.position().offset {
+            self.follow_record(now, image, record, partition, out);
+            let (config, log_config) = self.topic_configs(image, name);
+            partition.reconfigure(config, log_config, out);
+        }
+    }
+}

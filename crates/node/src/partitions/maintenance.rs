@@ -1,0 +1,343 @@
+//! Maintenance of the log directories: periodic flushes, checkpoints and retention, the clean shutdown, and disk
+//! failures.
+//!
+//! If a write or sync of a log fails, its whole log directory goes offline: its partitions are neither served nor
+//! written any more, and the controller is notified. The other directories continue. A write that is refused for
+//! lack of space is not a failure: see `disk_space`.
+//!
+//! U1  every request to a log in a failed directory returns that failure
+//! U2  periodic tasks run for each log directory separately, so that none waits for the disk of another
+//!
+//! Spec: KIP-112, KIP-858 (failures of log directories).
+
+use std::{cmp::Reverse, collections::BTreeSet, path::PathBuf, sync::Arc};
+
+use ottla_storage::{Fault, Log, StorageError, close_together};
+use ottla_types::{Now, Offset, Uuid};
+
+use crate::{
+    node::Node,
+    partitions::{
+        directories::{Directory, DirectoryError, paths},
+        output::Output,
+        partition::Partition,
+    },
+};
+
+/// Number of threads that close logs at the shutdown. Each waits for the disk most of the time.
+const CLOSERS: usize = 8;
+
+/// A log directory that has just been taken offline.
+#[derive(Clone, Debug)]
+pub struct FailedDirectory {
+    /// The directory id.
+    pub id: Uuid,
+    /// The path.
+    pub path: PathBuf,
+    /// The error.
+    pub cause: Fault,
+    /// The partitions that were served from it.
+    pub partitions: Vec<Arc<Partition>>,
+    /// Apache Kafka's message if the process must end because of this failure.
+    pub fatal: Option<String>,
+}
+
+impl Node {
+    /// Processes the end of a sync: the partition's log is durable up to `end`.
+    pub fn synced(&self, now: Now, partition: &Arc<Partition>, end: Offset, out: &mut Vec<Output>) {
+        partition.synced(end, out);
+        self.coordinators().watermark_moved(now, partition, out);
+        partition.sync_ended(out);
+        self.count_sync(partition.directory(), out);
+        if !partition.is_led() {
+            out.push(Output::Fetch);
+        }
+    }
+
+    /// Processes an error of the partition's log. If data may be lost, the log directory goes offline, and
+    /// waiting requests for its partitions are answered. Otherwise, for example if a file could not be opened or
+    /// the disk is full, the next append or checkpoint tries again.
+    pub fn log_failed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
+        partition.sync_ended(out);
+        if let Some(fault) = partition.log().fault() {
+            self.directories().report(partition.directory(), fault);
+        }
+        self.process_disk_failures(out);
+    }
+
+    /// Marks the directories of deleted topics' partitions in one log directory as deleted, including the copies
+    /// of moves. [`Self::remove_deleted`] deletes them.
+    ///
+    /// # Errors
+    /// When the disk fails. The next start marks the remaining directories as strays.
+    pub fn remove_partitions(
+        &self,
+        directory: Uuid,
+        out: &mut Vec<Output>,
+    ) -> Result<(), DirectoryError> {
+        self.delete_cancelled_copies(directory);
+        self.in_directory(directory, out, |directory| {
+            self.directories().remove_retired(directory)
+        })
+    }
+
+    /// Deletes the directories in one log directory that are marked as deleted.
+    ///
+    /// # Errors
+    /// When the disk fails. The next start deletes the rest.
+    pub fn remove_deleted(
+        &self,
+        directory: Uuid,
+        out: &mut Vec<Output>,
+    ) -> Result<(), DirectoryError> {
+        self.in_directory(directory, out, |directory| {
+            self.directories().remove_deleted(directory)
+        })
+    }
+
+    /// Runs `work` on an online log directory, and processes its disk failures.
+    fn in_directory(
+        &self,
+        id: Uuid,
+        out: &mut Vec<Output>,
+        work: impl FnOnce(&Directory) -> Result<(), DirectoryError>,
+    ) -> Result<(), DirectoryError> {
+        let directory = self.directories().by_id(id);
+        let Some(directory) = directory.filter(|directory| directory.is_online()) else {
+            return Ok(());
+        };
+        let outcome = work(directory);
+        self.process_disk_failures(out);
+        outcome
+    }
+
+    /// Takes the partitions of newly failed log directories out of service.
+    pub fn process_disk_failures(&self, out: &mut Vec<Output>) {
+        for directory in self.directories().take_failed() {
+            let Some(cause) = directory.fault() else {
+                continue;
+            };
+            let partitions = self.partitions_in(directory.id());
+            for partition in &partitions {
+                self.take_out_of_service(partition, cause, out);
+            }
+            out.push(Output::DirectoryFailed(FailedDirectory {
+                id: directory.id(),
+                path: directory.path().to_owned(),
+                cause: cause.clone(),
+                partitions,
+                fatal: self.fatal_reason(directory.path()),
+            }));
+        }
+    }
+
+    pub(crate) fn partitions_in(&self, directory: Uuid) -> Vec<Arc<Partition>> {
+        let mut partitions = self.all_partitions();
+        partitions.retain(|partition| partition.directory() == directory);
+        partitions
+    }
+
+    /// Takes a partition out of service after its log directory has failed.
+    pub(crate) fn take_out_of_service(
+        &self,
+        partition: &Arc<Partition>,
+        cause: &Fault,
+        out: &mut Vec<Output>,
+    ) {
+        partition.log().take_out_of_service(cause);
+        partition.wake_all(out);
+        self.coordinators().log_failed(partition, out);
+        self.note_followed(partition, out);
+        // The controller may not know yet that the replica is in the failed directory.
+        self.review_directory(partition, out);
+    }
+
+    fn fatal_reason(&self, failed: &std::path::Path) -> Option<String> {
+        let directories = self.directories();
+        if directories.online().next().is_none() {
+            let all = directories.all().iter();
+            let mut all: Vec<PathBuf> = all.map(|directory| directory.path().to_owned()).collect();
+            all.extend_from_slice(directories.unopened());
+            let all = paths(&all);
+            return Some(format!(
+                "Shutdown broker because all log dirs in {all} have failed"
+            ));
+        }
+        let metadata = ottla_quorum::metadata_directory(self.static_config());
+        (metadata == failed).then(|| {
+            let path = failed.display();
+            format!("Shutdown broker because the metadata log dir {path} has failed")
+        })
+    }
+
+    /// Writes the index entries of a partition's active segment to the index files, so that Apache Kafka's tools
+    /// can read them.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub fn write_index_entries(
+        &self,
+        partition: &Arc<Partition>,
+        out: &mut Vec<Output>,
+    ) -> Result<(), StorageError> {
+        match partition.write_index_entries() {
+            Ok(()) | Err(StorageError::Latched(_)) => Ok(()),
+            Err(fault) => {
+                self.log_failed(partition, out);
+                Err(fault)
+            }
+        }
+    }
+
+    /// Flushes the logs of one log directory whose last flush is `flush.ms` ago. Called every
+    /// `log.flush.scheduler.interval.ms`.
+    ///
+    /// # Errors
+    /// The first error. The other logs are flushed nevertheless.
+    pub fn flush_old(
+        &self,
+        now: Now,
+        directory: Uuid,
+        out: &mut Vec<Output>,
+    ) -> Result<(), StorageError> {
+        let mut outcome = Ok(());
+        for partition in &self.partitions_in(directory) {
+            match partition.log().flush_if_old(now) {
+                Ok(false) | Err(StorageError::Closed | StorageError::Latched(_)) => {}
+                Ok(true) => self.synced(now, partition, partition.log().durable_end_offset(), out),
+                Err(fault) => {
+                    self.log_failed(partition, out);
+                    outcome = outcome.and(Err(fault));
+                }
+            }
+        }
+        outcome
+    }
+
+    /// Flushes logs of one log directory, and writes its recovery points, log start offsets and high watermarks.
+    /// After a crash, only later records need recovery.
+    ///
+    /// A flush takes some five syncs, for which others wait. So the logs with the most bytes to recover come first,
+    /// and the rest is left out once a start after a crash would read at most `bytes_left`.
+    ///
+    /// # Errors
+    /// When the disk fails. The previous checkpoints stay valid.
+    pub fn checkpoint(
+        &self,
+        now: Now,
+        directory: Uuid,
+        bytes_left: u64,
+        out: &mut Vec<Output>,
+    ) -> Result<(), DirectoryError> {
+        let mut outcome = Ok(());
+        let partitions = self.partitions_in(directory);
+        let changed = partitions.iter().filter_map(|partition| {
+            let log = partition.log();
+            let is_changed = log.recovery_point() < log.log_end_offset() && log.fault().is_none();
+            is_changed.then(|| (log.bytes_to_recover(), partition))
+        });
+        let mut changed: Vec<_> = changed.collect();
+        changed.sort_by_key(|(bytes, _)| Reverse(*bytes));
+        let mut to_recover: u64 = changed.iter().map(|(bytes, _)| bytes).sum();
+        for (bytes, partition) in changed {
+            if to_recover <= bytes_left {
+                break;
+            }
+            to_recover -= bytes;
+            let log = partition.log();
+            match log.checkpoint() {
+                Ok(_) => self.synced(now, partition, log.durable_end_offset(), out),
+                // The topic was deleted meanwhile.
+                Err(StorageError::Closed) => {}
+                // The other partitions still get a checkpoint.
+                Err(fault) => {
+                    self.log_failed(partition, out);
+                    outcome = outcome.and_then(|()| Err(fault.into()));
+                }
+            }
+        }
+        // Load the partitions again, since one may have been moved here meanwhile.
+        let written = self.in_directory(directory, out, |directory| {
+            let hosted = self.partitions_cell().load_full();
+            self.directories().checkpoint_one(directory, &hosted)
+        });
+        let log_dir = self.directories().by_id(directory);
+        if let Some(log_dir) = log_dir.filter(|log_dir| log_dir.is_online()) {
+            self.look_for_space(now.mono, log_dir, out);
+        }
+        if log_dir.is_some_and(|log_dir| log_dir.journal().is_half_full()) {
+            out.push(Output::KeepJournal(directory));
+        }
+        outcome.and(written)
+    }
+
+    /// Closes all logs and writes the clean shutdown markers. The node must not be used after this. Directories
+    /// that are offline are not touched.
+    ///
+    /// # Errors
+    /// When a write fails. The next start then recovers the logs of that directory.
+    pub fn close(&self) -> Result<(), DirectoryError> {
+        let partitions = self.partitions_cell().load_full();
+        let mut outcome = Ok(());
+        let mut unclean = BTreeSet::new();
+        for directory in self.directories().online() {
+            let inside = |partition: &&Arc<Partition>| partition.directory() == directory.id();
+            let logs: Vec<_> = partitions
+                .iter()
+                .filter(inside)
+                .map(|it| it.log())
+                .collect();
+            let logs: Vec<&Log> = logs.iter().map(|log| &**log).collect();
+            // If one log fails to close, the others are still closed.
+            for closed in close_together(self.directories().fs(), &logs, CLOSERS) {
+                if let Err(fault) = closed {
+                    unclean.insert(directory.id());
+                    outcome = outcome.and(Err(fault));
+                }
+            }
+            // Remove the journal, which Apache Kafka would ignore. If it is still needed for a log that was not
+            // closed, it stays, and the next start recovers it.
+            match directory.journal().remove() {
+                Ok(true) => {}
+                Ok(false) => drop(unclean.insert(directory.id())),
+                Err(fault) => {
+                    unclean.insert(directory.id());
+                    outcome = outcome.and_then(|()| Err(fault.into()));
+                }
+            }
+        }
+        // The offsets of logs that could not be closed may be above what is on the disk.
+        let written = self.directories().checkpoint(&partitions, &unclean);
+        if written.is_ok() {
+            self.directories()
+                .mark_clean(self.broker_epoch(), &unclean)?;
+        }
+        outcome?;
+        written
+    }
+
+    /// Applies retention in one log directory: rolls and deletes the segments that are due. Returns the first
+    /// error.
+    ///
+    /// # Errors
+    /// When a log could not be changed.
+    pub fn apply_retention(
+        &self,
+        now: Now,
+        directory: Uuid,
+        out: &mut Vec<Output>,
+    ) -> Result<(), StorageError> {
+        let mut outcome = Ok(());
+        for partition in &self.partitions_in(directory) {
+            match partition.apply_retention(now) {
+                // The topic was deleted meanwhile, or the directory is offline.
+                Ok(()) | Err(StorageError::Closed | StorageError::Latched(_)) => {}
+                Err(fault) => {
+                    self.log_failed(partition, out);
+                    outcome = outcome.and(Err(fault));
+                }
+            }
+        }
+        outcome
+    }
+}

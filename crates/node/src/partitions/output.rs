@@ -1,0 +1,90 @@
+//! [`Output`]: the tasks that the node returns to the program that runs it (`ottla-broker`).
+
+use std::{fmt, sync::Arc};
+
+use ottla_quorum::MetadataRequest;
+use ottla_types::{Mono, Now, RequestToken, Uuid};
+
+use crate::{
+    messages::Message,
+    partitions::{maintenance::FailedDirectory, partition::Partition},
+};
+
+/// A task for the program that runs the node. The outputs of one call can be processed in any order.
+#[derive(Debug)]
+pub enum Output {
+    /// Call [`Node::resume`](crate::Node::resume) for the parked request with this token.
+    Wake(RequestToken),
+    /// Make the partition's log durable. If its log directory [has a journal](crate::Node::has_journal), call
+    /// [`Node::sync`](crate::Node::sync) for all partitions of the directory that wait for a sync; otherwise
+    /// do as for `Flush`.
+    Sync(Arc<Partition>),
+    /// Sync the files of the partition's log with [`Partition::sync`], then tell the node with
+    /// [`Node::synced`](crate::Node::synced) or [`Node::log_failed`](crate::Node::log_failed).
+    Flush(Arc<Partition>),
+    /// The journal of the log directory with this id does not exist yet, or is almost full: call
+    /// [`Node::keep_journal`](crate::Node::keep_journal).
+    KeepJournal(Uuid),
+    /// An append to the partition's log has failed: call [`Node::log_failed`](crate::Node::log_failed).
+    LogFailed(Arc<Partition>),
+    /// The partition's log has index entries in memory that are not in its files, where other programs could
+    /// read them: call [`Node::write_index_entries`](crate::Node::write_index_entries) within seconds.
+    WriteIndex(Arc<Partition>),
+    /// Partitions of deleted topics are to be removed from the log directory with this id: call
+    /// [`Node::remove_partitions`](crate::Node::remove_partitions).
+    RemovePartitions(Uuid),
+    /// A partition is to be moved to another log directory: see [`Node::take_move`](crate::Node::take_move).
+    Move,
+    /// A log directory was taken offline. Tell the quorum with
+    /// [`Quorum::directory_failed`](crate::Quorum::directory_failed), or end the process if it is fatal.
+    DirectoryFailed(FailedDirectory),
+    /// A command for the active controller, or a request to the metadata quorum: pass it to the thread that
+    /// runs the [`Quorum`](crate::Quorum).
+    Metadata(MetadataRequest),
+    /// Load the coordinator of this partition of an internal topic, off the request path, with
+    /// [`Node::load_coordinator`](crate::Node::load_coordinator).
+    LoadCoordinator(Arc<Partition>),
+    /// A task of the coordinator for one partition, off the request path: call
+    /// [`Node::run_coordinator_task`](crate::Node::run_coordinator_task). Tasks for different log directories
+    /// must not wait for each other.
+    Coordinator(CoordinatorTask),
+    /// A change of the partition's role had to wait for an append, and has happened now: call
+    /// [`Node::role_changed`](crate::Node::role_changed).
+    RoleChanged(Arc<Partition>),
+    /// Run the [`ReplicaFetchers`](crate::ReplicaFetchers): partitions have changed their leader or role, or
+    /// can be fetched again.
+    Fetch,
+    /// Pass this message to the [`Messenger`](crate::Messenger).
+    Message(Message),
+    /// A client has changed log levels: read them again from [`Loggers`](crate::Loggers).
+    LogLevels,
+    /// Call [`Node::tick`](crate::Node::tick) not later than this.
+    Tick(Mono),
+}
+
+/// A task of a coordinator, which may have to wait for the disk of its partition: see
+/// [`Node::run_coordinator_task`](crate::Node::run_coordinator_task).
+#[derive(Debug)]
+pub struct CoordinatorTask(Box<dyn Task>);
+
+/// The work of a [`CoordinatorTask`], for any kind of coordinator.
+pub(crate) trait Task: fmt::Debug + Send {
+    fn partition(&self) -> &Arc<Partition>;
+    fn run(self: Box<Self>, now: Now, out: &mut Vec<Output>);
+}
+
+impl CoordinatorTask {
+    pub(crate) fn new(task: impl Task + 'static) -> Self {
+        Self(Box::new(task))
+    }
+
+    /// The partition of the coordinator.
+    #[must_use]
+    pub fn partition(&self) -> &Arc<Partition> {
+        self.0.partition()
+    }
+
+    pub(crate) fn run(self, now: Now, out: &mut Vec<Output>) {
+        self.0.run(now, out);
+    }
+}

@@ -1,0 +1,414 @@
+//! Appends to a partition that this node leads: batches of producers, records of coordinators, and transaction
+//! markers.
+
+use std::sync::Arc;
+
+use ottla_config::{CompressionPolicy, TopicConfig};
+use ottla_records::{
+    BatchBuilder, Compression, Decompressor, RecordDraft, TimestampType,
+    control::EndTxnMarker,
+    validate::{Rules, TargetCompression, ValidatedBatch, validate_produce_batch},
+};
+use ottla_storage::{AppendError, Appended, Verification};
+use ottla_transactions::{Producer, TransactionVersion};
+use ottla_types::{
+    ErrorCode, LeaderEpoch, Now, Offset, ProducerEpoch, ProducerId, RequestToken, Saturate, WallMs,
+};
+
+use super::{CommitWait, Partition, produce_refusal::ProduceRefusal, progress::AppendTerms};
+use crate::partitions::output::Output;
+
+/// The `acks` setting of a producer: when its request is answered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Acks {
+    /// `0`: the request gets no response.
+    None,
+    /// `1`: when the leader has appended the records.
+    Leader,
+    /// `-1`: when all in-sync replicas have the records.
+    All,
+}
+
+impl Acks {
+    pub(crate) const fn from_wire(acks: i16) -> Option<Self> {
+        match acks {
+            0 => Some(Self::None),
+            1 => Some(Self::Leader),
+            -1 => Some(Self::All),
+            _ => None,
+        }
+    }
+}
+
+/// A validated batch to append.
+#[derive(Debug)]
+pub(crate) struct Append<'a> {
+    pub(crate) batch: ValidatedBatch<'a>,
+    pub(crate) acks: Acks,
+    /// The request to wake when the batch is committed; 0 for none.
+    pub(crate) token: RequestToken,
+    /// The proof that the transaction of the batch is open.
+    pub(crate) verification: Verification,
+}
+
+/// What the leader state machine has to know of an append.
+#[derive(Clone, Copy, Debug)]
+struct AppendFacts {
+    acks: Acks,
+    token: RequestToken,
+    bytes: i64,
+}
+
+impl AppendFacts {
+    fn of(append: &Append<'_>) -> Self {
+        Self {
+            acks: append.acks,
+            token: append.token,
+            bytes: append.batch.size_in_bytes().saturate(),
+        }
+    }
+}
+
+/// A batch that this broker has built. It is always appended with `acks=all`.
+#[derive(Debug)]
+pub(crate) struct BuiltBatch {
+    bytes: Vec<u8>,
+    /// Number of records.
+    count: i64,
+    verification: Verification,
+}
+
+/// The marker that ends the transaction of a producer in one partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct ProducerMarker {
+    pub(crate) producer: Producer,
+    pub(crate) marker: EndTxnMarker,
+    /// The level of the feature `transaction.version` at which the transaction has ended.
+    pub(crate) version: TransactionVersion,
+}
+
+impl ProducerMarker {
+    pub(crate) fn build(&self, now: Now) -> Result<BuiltBatch, ErrorCode> {
+        let Producer { id, epoch } = self.producer;
+        let bytes = self.marker.batch(id, epoch, now.wall.0);
+        Ok(BuiltBatch {
+            bytes: bytes.map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?,
+            count: 1,
+            verification: if self.version.bumps_epoch() {
+                Verification::LowerEpoch
+            } else {
+                Verification::Off
+            },
+        })
+    }
+}
+
+/// An accepted append.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Produced {
+    pub(crate) base_offset: Offset,
+    /// -1 unless the topic has `message.timestamp.type=LogAppendTime`.
+    pub(crate) log_append_time: WallMs,
+    pub(crate) log_start_offset: Offset,
+    /// Set if the append has to be committed before the producer gets its answer.
+    pub(crate) wait_for: Option<CommitWait>,
+}
+
+/// The form of a coordinator's batches.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct BatchFormat {
+    pub(crate) compression: Compression,
+    /// Apache Kafka writes 0 for groups and share state, even without a producer id, and -1 for transactions.
+    pub(crate) base_sequence: i32,
+}
+
+/// The records of one append by a coordinator.
+#[derive(Debug)]
+pub(crate) struct InternalRecords {
+    /// Keys and values. `None` is a tombstone.
+    pub(crate) records: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+    /// The producer in whose transaction the records are appended, and the proof that it is open.
+    pub(crate) transaction: Option<(Producer, Verification)>,
+}
+
+impl Partition {
+    /// Validates the records that a producer has sent. Checks that depend on earlier batches, such as that of
+    /// the sequence number, follow in the append.
+    pub(crate) fn check<'a>(
+        &self,
+        now: Now,
+        produce_version: i16,
+        records: &'a [u8],
+        decompressor: &mut Decompressor,
+    ) -> Result<ValidatedBatch<'a>, ProduceRefusal> {
+        let rules = rules(&self.config.load(), produce_version);
+        validate_produce_batch(records, &rules, now.wall, decompressor)
+            .map_err(|refusal| ProduceRefusal::of_batch(&refusal, self))
+    }
+
+    /// Appends records of a coordinator, if this node still leads in `leader_epoch`.
+    pub(crate) fn append_internal(
+        self: &Arc<Self>,
+        now: Now,
+        leader_epoch: LeaderEpoch,
+        appended: &InternalRecords,
+        format: BatchFormat,
+        out: &mut Vec<Output>,
+    ) -> Result<CommitWait, ErrorCode> {
+        let InternalRecords {
+            records,
+            transaction,
+        } = appended;
+        let builder = BatchBuilder::new().compression(format.compression);
+        let (mut builder, verification) = match transaction {
+            Some((Producer { id, epoch }, verification)) => {
+                let builder = builder
+                    .producer(*id, *epoch, format.base_sequence)
+                    .transactional();
+                (builder, *verification)
+            }
+            None => {
+                let builder =
+                    builder.producer(ProducerId::NONE, ProducerEpoch::NONE, format.base_sequence);
+                (builder, Verification::Off)
+            }
+        };
+        for (key, value) in records {
+            builder.append(&RecordDraft {
+                timestamp: now.wall.0,
+                key: Some(key),
+                value: value.as_deref(),
+                ..RecordDraft::default()
+            });
+        }
+        let bytes = builder
+            .build()
+            .map_err(|_| ErrorCode::RECORD_LIST_TOO_LARGE)?;
+        let config = self.config.load();
+        if bytes.len() > config.max_message_bytes.saturate() {
+            return Err(ErrorCode::MESSAGE_TOO_LARGE);
+        }
+        if bytes.len() > config.segment_bytes.saturate() {
+            return Err(ErrorCode::RECORD_LIST_TOO_LARGE);
+        }
+        let batch = BuiltBatch {
+            bytes,
+            count: records.len().saturate(),
+            verification,
+        };
+        self.append_built(now, Some(leader_epoch), &batch, RequestToken(0), out)
+    }
+
+    /// Appends a batch that this broker has built. Refuses it if the leader epoch is not `expected`, if that is
+    /// given. `token` is that of the request to wake when the batch is committed; 0 for none.
+    pub(crate) fn append_built(
+        self: &Arc<Self>,
+        now: Now,
+        expected: Option<LeaderEpoch>,
+        batch: &BuiltBatch,
+        token: RequestToken,
+        out: &mut Vec<Output>,
+    ) -> Result<CommitWait, ErrorCode> {
+        let facts = AppendFacts {
+            acks: Acks::All,
+            token,
+            bytes: batch.bytes.len().saturate(),
+        };
+        let mut epoch = LeaderEpoch::NONE;
+        let write = |terms: AppendTerms| {
+            epoch = terms.leader_epoch;
+            let check = self.check_in_service().and(terms.for_acks_all);
+            let written = check.map_err(ProduceRefusal::bare).and_then(|()| {
+                self.log()
+                    .append_control_verified(now, &batch.bytes, epoch, batch.verification)
+                    .map_err(|error| ProduceRefusal::of_append(&error, self))
+            });
+            vec![written]
+        };
+        let produced = self
+            .append_in(now, expected, std::iter::once(facts), write, out)
+            .pop()
+            .unwrap_or_else(|| Err(ProduceRefusal::bare(ErrorCode::UNKNOWN_SERVER_ERROR)))
+            .map_err(|refusal| refusal.code)?;
+        Ok(CommitWait {
+            offset: Offset(produced.base_offset.0.saturating_add(batch.count)),
+            leader_epoch: epoch,
+        })
+    }
+
+    /// Appends batches in order, with as few writes as possible. Returns an outcome for each.
+    pub(crate) fn append_each<'a>(
+        self: &Arc<Self>,
+        now: Now,
+        appends: impl Iterator<Item = &'a Append<'a>> + Clone,
+        out: &mut Vec<Output>,
+    ) -> Vec<Result<Produced, ProduceRefusal>> {
+        let facts = appends.clone().map(AppendFacts::of);
+        let write = |terms| self.write_each(now, terms, appends);
+        self.append_in(now, None, facts, write, out)
+    }
+
+    /// Appends batches with `write`, and reports them to the leader state machine. Refuses all if the leader
+    /// epoch is not `expected`, if that is given.
+    fn append_in(
+        self: &Arc<Self>,
+        now: Now,
+        expected: Option<LeaderEpoch>,
+        appends: impl Iterator<Item = AppendFacts> + Clone,
+        write: impl FnOnce(AppendTerms) -> Vec<Result<Appended, ProduceRefusal>>,
+        out: &mut Vec<Output>,
+    ) -> Vec<Result<Produced, ProduceRefusal>> {
+        let log = self.log();
+        let _request = match log.begin_request() {
+            Ok(request) => request,
+            Err(code) => return appends.map(|_| Err(ProduceRefusal::bare(code))).collect(),
+        };
+        let appending = self.append_lock.lock();
+        let terms = self.progress.lock().append_terms();
+        let is_expected = |terms: &AppendTerms| expected.is_none_or(|it| it == terms.leader_epoch);
+        let terms = match terms {
+            Ok(terms) if is_expected(&terms) => terms,
+            _ => {
+                drop(appending);
+                self.finish_role_change(now, out);
+                let refusal = ProduceRefusal::bare(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+                return appends.map(|_| Err(refusal.clone())).collect();
+            }
+        };
+        let was_good = self.log().fault().is_none();
+        let written = write(terms);
+        let (outcomes, wants_sync) = self.record_each(terms, appends, written, out);
+        drop(appending);
+        self.finish_role_change(now, out);
+        if was_good {
+            self.report_log_failure(out);
+        }
+        if wants_sync {
+            self.ask_sync(out);
+        }
+        self.request_index_write(out);
+        outcomes
+    }
+
+    /// Writes the batches to the log, except those with `acks=all` while too few replicas are in sync. Called
+    /// with the append lock; waits for the disk.
+    fn write_each<'a>(
+        &self,
+        now: Now,
+        terms: AppendTerms,
+        appends: impl Iterator<Item = &'a Append<'a>> + Clone,
+    ) -> Vec<Result<Appended, ProduceRefusal>> {
+        if let Err(code) = self.check_in_service() {
+            return appends.map(|_| Err(ProduceRefusal::bare(code))).collect();
+        }
+        let check = |append: &Append<'_>| match append.acks {
+            Acks::All => terms.for_acks_all,
+            Acks::None | Acks::Leader => Ok(()),
+        };
+        let batches = appends
+            .clone()
+            .filter(|append| check(append).is_ok())
+            .map(|append| (&append.batch, append.verification));
+        let mut written = self
+            .log()
+            .append_each_as_leader(now, batches, terms.leader_epoch)
+            .into_iter();
+        let mut take = |append: &Append<'_>| {
+            check(append)
+                .map_err(|code| ProduceRefusal::by_log(code, self.log().log_start_offset()))?;
+            written
+                .next()
+                .unwrap_or(Err(AppendError::Empty))
+                .map_err(|error| ProduceRefusal::of_append(&error, self))
+        };
+        appends.map(&mut take).collect()
+    }
+
+    /// Reports each append to the leader state machine, and registers those with `acks=all` as waiting.
+    /// Called with the append lock (P1). Also returns whether an append waits for a sync.
+    fn record_each(
+        &self,
+        terms: AppendTerms,
+        appends: impl Iterator<Item = AppendFacts> + Clone,
+        written: Vec<Result<Appended, ProduceRefusal>>,
+        out: &mut Vec<Output>,
+    ) -> (Vec<Result<Produced, ProduceRefusal>>, bool) {
+        let syncs_for_ack = self.config.load().acks_all_sync;
+        let log = self.log();
+        let mut progress = self.progress.lock();
+        for (append, appended) in appends.clone().zip(&written) {
+            if let Ok(appended) = appended
+                && !appended.duplicate
+            {
+                let waits_for_sync = append.acks == Acks::All && syncs_for_ack;
+                progress.appended(
+                    appended.last_offset.next(),
+                    append.bytes,
+                    waits_for_sync,
+                    out,
+                );
+            }
+        }
+        progress.role.synced(log.durable_end_offset());
+        self.publish(&mut progress, out);
+        let mut wants_sync = false;
+        let mut conclude = |append: AppendFacts, appended: Appended| {
+            let offset = appended.last_offset.next();
+            let waits = append.acks == Acks::All && progress.role.high_watermark() < offset;
+            if waits && progress.role.leader_epoch() != terms.leader_epoch {
+                return Err(ProduceRefusal::bare(ErrorCode::NOT_LEADER_OR_FOLLOWER));
+            }
+            if waits
+                && append.token != RequestToken(0)
+                && let Some(leader) = progress.role.leader()
+            {
+                leader.wait(append.token, offset);
+            }
+            wants_sync |= waits && syncs_for_ack;
+            Ok(Produced {
+                base_offset: appended.first_offset,
+                log_append_time: appended.log_append_time,
+                log_start_offset: log.log_start_offset(),
+                wait_for: waits.then_some(CommitWait {
+                    offset,
+                    leader_epoch: terms.leader_epoch,
+                }),
+            })
+        };
+        let each = appends.zip(written);
+        let outcomes = each.map(|(append, appended)| conclude(append, appended?));
+        (outcomes.collect(), wants_sync)
+    }
+}
+
+/// The `message.timestamp.type` of a topic.
+pub(crate) const fn timestamp_type(config: &TopicConfig) -> TimestampType {
+    match config.timestamp_type {
+        ottla_config::TimestampType::CreateTime => TimestampType::CreateTime,
+        ottla_config::TimestampType::LogAppendTime => TimestampType::LogAppendTime,
+    }
+}
+
+fn rules(config: &TopicConfig, produce_version: i16) -> Rules {
+    Rules {
+        produce_version,
+        max_batch_bytes: config.max_message_bytes.saturate(),
+        segment_bytes: config.segment_bytes.saturate(),
+        compacted: config.cleanup.compact,
+        timestamp_type: timestamp_type(config),
+        timestamp_before_max_ms: config.before_max_ms,
+        timestamp_after_max_ms: config.after_max_ms,
+        compression: match config.compression {
+            CompressionPolicy::Producer => TargetCompression::Producer,
+            CompressionPolicy::Uncompressed => codec(Compression::None, None),
+            CompressionPolicy::Gzip { level } => codec(Compression::Gzip, Some(level)),
+            CompressionPolicy::Snappy => codec(Compression::Snappy, None),
+            CompressionPolicy::Lz4 { level } => codec(Compression::Lz4, Some(level)),
+            CompressionPolicy::Zstd { level } => codec(Compression::Zstd, Some(level)),
+        },
+    }
+}
+
+const fn codec(codec: Compression, level: Option<i32>) -> TargetCompression {
+    TargetCompression::Codec { codec, level }
+}

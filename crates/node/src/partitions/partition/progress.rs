@@ -1,0 +1,125 @@
+//! The replication state of a partition, and the requests that wait for it to change.
+
+use std::sync::Arc;
+
+use ottla_types::{ErrorCode, LeaderEpoch, Offset};
+
+use super::{
+    role::{LeaderAndIsr, Role},
+    uncommitted_bytes::UncommittedBytes,
+};
+use crate::partitions::{fetch_wait::FetchWait, output::Output};
+
+/// The state machine of the leader or follower, and the waiting fetches. The lock of this value is never held
+/// during a call that may wait for a disk.
+pub(super) struct Progress {
+    pub(super) role: Role,
+    /// A change of the role that waits for the end of an append.
+    pub(super) next_role: Option<Box<LeaderAndIsr>>,
+    /// Fetches of consumers, which wait for the high watermark.
+    fetches: Vec<Arc<FetchWait>>,
+    /// Fetches of followers, which wait for the log end.
+    followers: Vec<Arc<FetchWait>>,
+    pub(super) uncommitted: UncommittedBytes,
+}
+
+/// What the leader state machine prescribes for an append.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct AppendTerms {
+    /// Leader epoch for the batch headers.
+    pub(super) leader_epoch: LeaderEpoch,
+    /// The error for appends with `acks=all`, if there are fewer in-sync replicas than `min.insync.replicas`.
+    pub(super) for_acks_all: Result<(), ErrorCode>,
+}
+
+/// An append with `acks=all` is committed when the high watermark reaches `offset` in `leader_epoch`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct CommitWait {
+    pub(crate) offset: Offset,
+    pub(crate) leader_epoch: LeaderEpoch,
+}
+
+impl Progress {
+    pub(super) fn new(role: Role) -> Self {
+        Self {
+            role,
+            next_role: None,
+            fetches: Vec::new(),
+            followers: Vec::new(),
+            uncommitted: UncommittedBytes::default(),
+        }
+    }
+
+    pub(super) fn append_terms(&self) -> Result<AppendTerms, ErrorCode> {
+        match &self.role {
+            Role::Leader(leader) => Ok(AppendTerms {
+                leader_epoch: leader.leader_epoch(),
+                for_acks_all: leader.check_enough_replicas(),
+            }),
+            Role::Follower(_) => Err(ErrorCode::NOT_LEADER_OR_FOLLOWER),
+        }
+    }
+
+    /// Reports an append of `bytes` after which the log ends at `end`. With `waits_for_sync`, the high
+    /// watermark does not pass the append before it is synced.
+    pub(super) fn appended(
+        &mut self,
+        end: Offset,
+        bytes: i64,
+        waits_for_sync: bool,
+        out: &mut Vec<Output>,
+    ) {
+        self.uncommitted.add(end, bytes);
+        if let Some(leader) = self.role.leader() {
+            leader.appended(end, waits_for_sync);
+        }
+        wake_satisfied(&mut self.followers, bytes, out);
+    }
+
+    pub(super) fn subscribe(&mut self, wait: &Arc<FetchWait>, is_follower: bool) {
+        let waiting = if is_follower {
+            &mut self.followers
+        } else {
+            &mut self.fetches
+        };
+        waiting.push(Arc::clone(wait));
+    }
+
+    pub(super) fn unsubscribe(&mut self, wait: &Arc<FetchWait>) {
+        for waiting in [&mut self.fetches, &mut self.followers] {
+            waiting.retain(|other| !Arc::ptr_eq(other, wait));
+        }
+    }
+
+    /// Wakes the consumers' fetches that have enough bytes to read, after the high watermark has risen.
+    pub(super) fn wake_satisfied_fetches(&mut self, out: &mut Vec<Output>) {
+        let bytes = self.uncommitted.committed(self.role.high_watermark());
+        wake_satisfied(&mut self.fetches, bytes, out);
+    }
+
+    /// Wakes all fetches.
+    pub(super) fn wake_all_fetches(&mut self, out: &mut Vec<Output>) {
+        let waiting = self.fetches.drain(..).chain(self.followers.drain(..));
+        let woken = waiting.filter_map(|wait| wait.wake());
+        out.extend(woken.map(Output::Wake));
+    }
+
+    /// Wakes the produce requests whose appends are committed or have failed.
+    pub(super) fn wake_completed_appends(&mut self, out: &mut Vec<Output>) {
+        if let Some(leader) = self.role.leader() {
+            let completed = leader.completed().into_iter();
+            out.extend(completed.map(|(token, _)| Output::Wake(token)));
+        }
+    }
+}
+
+/// Counts `bytes` for each fetch, and wakes those that have enough.
+fn wake_satisfied(waiting: &mut Vec<Arc<FetchWait>>, bytes: i64, out: &mut Vec<Output>) {
+    waiting.retain(|wait| match wait.arrived(bytes) {
+        Some(token) => {
+            out.push(Output::Wake(token));
+            false
+        }
+        None => true,
+    });
+}

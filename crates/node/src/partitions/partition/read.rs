@@ -1,0 +1,315 @@
+//! Reads from a partition: records, offsets by timestamp, and the end offsets of leader epochs.
+
+use std::sync::atomic::Ordering;
+
+use ottla_replication::FollowerFetch;
+use ottla_storage::{AbortedTransaction, Log, ReadError, StorageError};
+use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, Saturate, WallMs};
+use ottla_wire::Chunk;
+
+use super::Partition;
+use crate::{partitions::output::Output, support::summary::with_causes};
+
+/// Up to which offset a client may read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ReadBound {
+    /// The log end, for followers.
+    LogEnd,
+    /// The high watermark, for consumers with `read_uncommitted`.
+    HighWatermark,
+    /// The last stable offset, for consumers with `read_committed`.
+    LastStable,
+}
+
+/// The part of a fetch request that is about one partition.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ReadRequest {
+    pub(crate) offset: i64,
+    pub(crate) max_bytes: usize,
+    /// Whether to return the first batch even if it is larger than `max_bytes`.
+    pub(crate) min_one: bool,
+    /// More bytes than this stay in their file, if possible.
+    pub(crate) copy_bytes: usize,
+    pub(crate) bound: ReadBound,
+    pub(crate) current_leader_epoch: i32,
+    pub(crate) last_fetched_epoch: i32,
+    /// The leader epoch in which the request began to wait, if it has waited. The read fails if the epoch has
+    /// changed since.
+    pub(crate) waited_in: Option<LeaderEpoch>,
+    /// The time of the request, and the position of the follower that has sent it. `None` for consumers.
+    pub(crate) follower: Option<(Mono, FollowerFetch)>,
+}
+
+/// The result of a read.
+#[derive(Debug)]
+pub(crate) struct ReadOutcome {
+    pub(crate) records: Vec<Chunk>,
+    pub(crate) size: usize,
+    pub(crate) high_watermark: i64,
+    pub(crate) last_stable_offset: i64,
+    pub(crate) log_start_offset: i64,
+    /// The leader epoch in which it was read.
+    pub(crate) leader_epoch: LeaderEpoch,
+    /// The offset up to which the client could read.
+    pub(crate) visible_end: Offset,
+    /// The last common leader epoch and its end offset, if the client's log differs from this one.
+    pub(crate) diverging: Option<(i32, i64)>,
+    pub(crate) aborted: Vec<AbortedTransaction>,
+}
+
+/// What ListOffsets asks for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OffsetQuery {
+    Earliest,
+    Latest,
+    MaxTimestamp,
+    /// An offset in tiered storage, which does not exist here.
+    Tiered,
+    /// First record at or after this time.
+    Timestamp(i64),
+}
+
+/// An offset with the timestamp and the leader epoch of its record; -1 where there is none.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct FoundOffset {
+    pub(crate) offset: Offset,
+    pub(crate) timestamp: WallMs,
+    pub(crate) leader_epoch: LeaderEpoch,
+}
+
+impl Partition {
+    /// The offset up to which a client may read.
+    pub(crate) fn visible_end(&self, bound: ReadBound) -> Offset {
+        match bound {
+            ReadBound::LogEnd => Offset(self.log_end.load(Ordering::Acquire)),
+            ReadBound::HighWatermark => self.high_watermark(),
+            ReadBound::LastStable => self.last_stable_offset(),
+        }
+    }
+
+    fn last_stable_offset(&self) -> Offset {
+        self.log().last_stable_offset(self.high_watermark())
+    }
+
+    fn check_epoch(&self, current_leader_epoch: i32) -> Result<(), ErrorCode> {
+        if self.retired.load(Ordering::Acquire) {
+            return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+        }
+        let ours = self.leader_epoch().0;
+        match current_leader_epoch {
+            -1 => Ok(()),
+            theirs if theirs < ours => Err(ErrorCode::FENCED_LEADER_EPOCH),
+            theirs if theirs > ours => Err(ErrorCode::UNKNOWN_LEADER_EPOCH),
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn read(
+        &self,
+        request: &ReadRequest,
+        out: &mut Vec<Output>,
+    ) -> Result<ReadOutcome, ErrorCode> {
+        let log = self.log();
+        let _request = log.begin_request()?;
+        let outcome = self.read_from(&log, request, out);
+        let current = self.log();
+        if log.is(&current) {
+            return outcome;
+        }
+        // The partition was moved to another log directory during the read, and there may be appends to the
+        // new log.
+        self.read_from(&current, request, out)
+    }
+
+    /// Returns the offsets of the partition without records, for a consumer that is sent to another replica.
+    pub(crate) fn read_offsets(&self, request: &ReadRequest) -> Result<ReadOutcome, ErrorCode> {
+        let leader_epoch = self.check_request(request)?;
+        Ok(self.without_records(&self.log(), request.bound, leader_epoch))
+    }
+
+    /// Checks the leader epochs of the request, and returns the current one.
+    fn check_request(&self, request: &ReadRequest) -> Result<LeaderEpoch, ErrorCode> {
+        self.check_epoch(request.current_leader_epoch)?;
+        let leader_epoch = self.leader_epoch();
+        match request.waited_in {
+            Some(epoch) if epoch != leader_epoch => Err(ErrorCode::NOT_LEADER_OR_FOLLOWER),
+            _ => Ok(leader_epoch),
+        }
+    }
+
+    fn without_records(
+        &self,
+        log: &Log,
+        bound: ReadBound,
+        leader_epoch: LeaderEpoch,
+    ) -> ReadOutcome {
+        let high_watermark = self.high_watermark();
+        let last_stable_offset = log.last_stable_offset(high_watermark);
+        ReadOutcome {
+            records: Vec::new(),
+            size: 0,
+            high_watermark: high_watermark.0,
+            last_stable_offset: last_stable_offset.0,
+            log_start_offset: log.log_start_offset().0,
+            leader_epoch,
+            visible_end: match bound {
+                ReadBound::LastStable => last_stable_offset,
+                bound => self.visible_end(bound),
+            },
+            diverging: None,
+            aborted: Vec::new(),
+        }
+    }
+
+    fn read_from(
+        &self,
+        log: &Log,
+        request: &ReadRequest,
+        out: &mut Vec<Output>,
+    ) -> Result<ReadOutcome, ErrorCode> {
+        let leader_epoch = self.check_request(request)?;
+        let diverging = diverging(log, request)?;
+        if let (Some((now, fetch)), None) = (request.follower, diverging) {
+            if fetch.offset < log.log_start_offset() {
+                return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
+            }
+            self.follower_fetched(now, fetch, out)?;
+        }
+        let mut outcome = self.without_records(log, request.bound, leader_epoch);
+        if diverging.is_some() {
+            outcome.diverging = diverging;
+            return Ok(outcome);
+        }
+        let chunk = log
+            .read_to_send_within(
+                Offset(request.offset),
+                request.max_bytes,
+                outcome.visible_end,
+                request.min_one,
+                request.copy_bytes,
+            )
+            .map_err(|error| match &error {
+                ReadError::OutOfRange { .. } => error.code(),
+                ReadError::Storage(error) => self.storage_failed(error),
+                _ => self.read_failed(&error, error.code()),
+            })?;
+        outcome.size = chunk.len();
+        if request.bound == ReadBound::LastStable {
+            let aborted =
+                log.aborted_transactions_read(Offset(request.offset), outcome.size.saturate());
+            outcome.aborted = aborted.map_err(|error| self.storage_failed(&error))?;
+        }
+        if outcome.size > 0 {
+            outcome.records.push(chunk);
+        }
+        Ok(outcome)
+    }
+
+    fn storage_failed(&self, error: &StorageError) -> ErrorCode {
+        match error {
+            // The log is out of service, which was reported when it happened.
+            StorageError::Closed | StorageError::Latched(_) => error.code(),
+            _ => self.read_failed(error, error.code()),
+        }
+    }
+
+    /// Logs the cause of a failed read, of which the client gets only `code`.
+    fn read_failed(&self, error: &(dyn std::error::Error + 'static), code: ErrorCode) -> ErrorCode {
+        tracing::error!(
+            "Cannot read partition {}-{}: {}. Check the disk, or move the leadership to another replica.",
+            self.topic(),
+            self.index().0,
+            with_causes(error)
+        );
+        code
+    }
+
+    /// Fails while the high watermark of a new leader is before the start of its epoch. Until then, it may be
+    /// lower than the high watermark of the former leader, up to which consumers have read.
+    fn check_offsets_known(&self) -> Result<(), ErrorCode> {
+        let mut progress = self.progress.lock();
+        match progress.role.leader() {
+            Some(leader) if leader.high_watermark() < leader.epoch_start() => {
+                Err(ErrorCode::OFFSET_NOT_AVAILABLE)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn list_offset(
+        &self,
+        query: OffsetQuery,
+        bound: ReadBound,
+        current_leader_epoch: i32,
+    ) -> Result<FoundOffset, ErrorCode> {
+        self.check_epoch(current_leader_epoch)?;
+        if query != OffsetQuery::Earliest && bound != ReadBound::LogEnd {
+            self.check_offsets_known()?;
+        }
+        let end = self.visible_end(bound);
+        let bare = |offset: Offset, leader_epoch: LeaderEpoch| FoundOffset {
+            offset,
+            timestamp: WallMs(-1),
+            leader_epoch,
+        };
+        let nothing = bare(Offset(-1), LeaderEpoch(-1));
+        let storage = |error: StorageError| self.storage_failed(&error);
+        let log = self.log();
+        let _request = log.begin_request()?;
+        match query {
+            OffsetQuery::Latest => Ok(bare(end, self.leader_epoch())),
+            OffsetQuery::Earliest => {
+                let start = self.log().log_start_offset();
+                let epoch = self.log().epoch_at(start).unwrap_or(LeaderEpoch(-1));
+                Ok(bare(start, epoch))
+            }
+            OffsetQuery::Tiered => Ok(nothing),
+            OffsetQuery::MaxTimestamp => Ok(self
+                .log()
+                .max_timestamp_offset()
+                .map_err(storage)?
+                .filter(|found| found.offset < end)
+                .map_or(nothing, found)),
+            OffsetQuery::Timestamp(timestamp) => Ok(self
+                .log()
+                .offset_for_timestamp(timestamp)
+                .map_err(storage)?
+                .filter(|found| found.offset < end)
+                .map_or(nothing, found)),
+        }
+    }
+
+    /// The largest leader epoch up to `epoch` that has records, and its end offset.
+    pub(crate) fn epoch_end(
+        &self,
+        epoch: LeaderEpoch,
+        current_leader_epoch: i32,
+    ) -> Result<(LeaderEpoch, Offset), ErrorCode> {
+        self.check_epoch(current_leader_epoch)?;
+        Ok(self
+            .log()
+            .end_offset_for_epoch(epoch)
+            .unwrap_or((LeaderEpoch(-1), Offset(-1))))
+    }
+}
+
+/// The largest leader epoch up to that of the follower's last record, and its end offset, if the follower's
+/// log differs from this one.
+fn diverging(log: &Log, request: &ReadRequest) -> Result<Option<(i32, i64)>, ErrorCode> {
+    if request.last_fetched_epoch < 0 {
+        return Ok(None);
+    }
+    let (epoch, end) = log
+        .end_offset_for_epoch(LeaderEpoch(request.last_fetched_epoch))
+        .ok_or(ErrorCode::OFFSET_OUT_OF_RANGE)?;
+    let departs = epoch.0 < request.last_fetched_epoch || end.0 < request.offset;
+    Ok(departs.then_some((epoch.0, end.0)))
+}
+
+fn found(found: ottla_storage::TimestampedOffset) -> FoundOffset {
+    FoundOffset {
+        offset: found.offset,
+        timestamp: WallMs(found.timestamp),
+        leader_epoch: found.leader_epoch,
+    }
+}

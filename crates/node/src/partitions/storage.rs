@@ -1,0 +1,411 @@
+//! Opens the log directories at the start, and formats new ones.
+//!
+//! S1  directories are formatted only if none has a `meta.properties` and this node may create a cluster.
+//!     Otherwise a voter whose disk is not mounted would start without its vote
+//! S2  a first start that finds partitions which the bootstrap records do not name fails without changing
+//!     anything
+//! S3  a node writes itself as the only voter only if its configuration names no other controller
+
+mod unknown_partitions;
+
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use ottla_config::BrokerConfig;
+use ottla_metadata::{Bootstrap, MetadataVersion, VersionedRecord};
+use ottla_protocol::messages::{VotersRecord, voters_record};
+use ottla_quorum::is_sole_voter;
+use ottla_storage::{
+    directory::{
+        DirectoryError as StorageDirectoryError, LogDirectory, METADATA_LOG,
+        meta_properties::{Expected, Identity, agree},
+    },
+    fs::FileSystem,
+    journal,
+    snapshot::{self, BOOTSTRAP_FILE, SnapshotError},
+};
+use ottla_types::{Uuid, WallMs};
+use tracing::warn;
+
+use crate::{partitions::directories::paths, support::random::Random};
+
+/// Why a node's log directories cannot be opened or formatted.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum FormatError {
+    /// A log directory cannot be used.
+    #[error(transparent)]
+    Directory(#[from] StorageDirectoryError),
+    /// An I/O error in the directory of the metadata log.
+    #[error(
+        "Encountered I/O error in metadata log directory {}. Cannot continue.",
+        path.display()
+    )]
+    MetadataDirectory {
+        /// The directory.
+        path: PathBuf,
+        /// The error.
+        source: StorageDirectoryError,
+    },
+    /// No directory is formatted, and the cluster id is unknown.
+    #[error(
+        "No readable meta.properties files found. If the disk is not mounted, mount it. If it is new, run 'ottla \
+         storage format --cluster-id ID --config FILE' with the cluster.id from another node's meta.properties, \
+         or with one id from 'ottla storage random-uuid' for all nodes of a new cluster."
+    )]
+    Unformatted,
+    /// An unformatted controller cannot know whether it creates a quorum or joins one.
+    #[error(
+        "This controller is not formatted, and controller.quorum.bootstrap.servers names other nodes, so the first \
+         voters are unknown. For a new cluster, set controller.quorum.voters on all nodes, or run 'ottla storage \
+         format' with --initial-controllers (--standalone for a single controller). To join an existing cluster, \
+         format with --no-initial-controllers."
+    )]
+    UnknownVoters,
+    /// A `meta.properties` without a node id, since it was not written completely.
+    #[error("Error: node ID not found in {}", .0.display())]
+    NoNodeId(PathBuf),
+    /// `bootstrap.checkpoint` cannot be used.
+    #[error("{}: {source}", path.display())]
+    Bootstrap {
+        /// The file.
+        path: PathBuf,
+        /// The error.
+        source: SnapshotError,
+    },
+    /// The records of `bootstrap.checkpoint` are invalid.
+    #[error("{}: {reason}", path.display())]
+    BootstrapRecords {
+        /// The file.
+        path: PathBuf,
+        /// The error.
+        reason: String,
+    },
+    /// A first start found partitions that the bootstrap records do not name.
+    #[error(
+        "{}: {partitions} partitions of {topics} topics would be lost, because there is no metadata log in {}. \
+         Nothing was changed. If they are of a broker that used ZooKeeper, \
+         'ottla storage adopt --config server.properties' makes their topics. If they are of a node with \
+         KRaft, metadata.log.dir must name the directory that has its {METADATA_LOG}.",
+        paths(.directories),
+        metadata_path.display()
+    )]
+    UnknownPartitions {
+        /// The log directories with these partitions.
+        directories: Vec<PathBuf>,
+        /// Number of their topics.
+        topics: usize,
+        /// Number of partitions.
+        partitions: usize,
+        /// The configured directory of the metadata log.
+        metadata_path: PathBuf,
+    },
+}
+
+/// The opened and formatted log directories of a node.
+#[derive(Debug)]
+pub struct OpenedStorage {
+    /// The cluster id and node id in their `meta.properties`.
+    pub identity: Identity,
+    /// The directories in `log.dirs`.
+    pub directories: Vec<LogDirectory>,
+    /// The directories in `log.dirs` that cannot be used, with the errors.
+    pub unusable: Vec<(PathBuf, StorageDirectoryError)>,
+    /// The first records of the cluster.
+    pub bootstrap: Bootstrap,
+    /// Id of the directory that has the metadata log.
+    pub metadata_id: Uuid,
+    /// Whether this start has formatted them.
+    pub is_new: bool,
+    /// What was recovered from the journals of an earlier process, by directory.
+    pub journals: Vec<(PathBuf, journal::Recovered)>,
+}
+
+/// Opens all log directories. On the first start of a node that may create a cluster, formats them.
+///
+/// New ids are generated from `seed`, which must be random.
+///
+/// # Errors
+/// When the metadata log's directory cannot be used, when a directory belongs to another node or cluster, when
+/// none is formatted and this node may not create a cluster, or when a first start finds unknown partitions (S2).
+pub fn open_storage(
+    fs: &Arc<dyn FileSystem>,
+    config: &BrokerConfig,
+    cluster_id: Option<&str>,
+    now: WallMs,
+    seed: u64,
+) -> Result<OpenedStorage, FormatError> {
+    let metadata_path = Path::new(&config.metadata_log.dir);
+    let mut paths: Vec<&Path> = config.logs.dirs.iter().map(Path::new).collect();
+    if !paths.contains(&metadata_path) {
+        paths.push(metadata_path);
+    }
+    let mut handles = Vec::new();
+    let mut unusable = Vec::new();
+    for path in paths {
+        let handle = match LogDirectory::open(Arc::clone(fs), path) {
+            Ok(handle) => handle,
+            Err(error) if error.is_unknown_format() => return Err(error.into()),
+            Err(error @ StorageDirectoryError::Locked(_)) => return Err(error.into()),
+            Err(error) if path == metadata_path => return Err(metadata_unusable(path, error)),
+            Err(error) => {
+                unusable.push((path.to_owned(), error));
+                continue;
+            }
+        };
+        if handle
+            .meta_properties()
+            .is_some_and(|properties| properties.node_id.is_none())
+        {
+            return Err(FormatError::NoNodeId(path.to_owned()));
+        }
+        handles.push(handle);
+    }
+    unknown_partitions::check(&**fs, config, &handles)?;
+    let ids = Random::new(seed);
+    let is_new = unusable.is_empty()
+        && handles
+            .iter()
+            .all(|handle| handle.meta_properties().is_none());
+    if is_new {
+        check_may_format(config, cluster_id)?;
+    }
+    let expected = Expected {
+        cluster_id: cluster_id.map(str::to_owned),
+        node_id: Some(config.identity.node_id),
+    };
+    let mut metadata_id = ids.uuid();
+    let identity = if is_new {
+        let cluster_id = match cluster_id {
+            Some(id) => id.to_owned(),
+            None => ids.uuid().to_string(),
+        };
+        write_first_files(&**fs, metadata_path, config, metadata_id, now)?;
+        Identity {
+            cluster_id,
+            node_id: config.identity.node_id,
+        }
+    } else {
+        let found = handles
+            .iter()
+            .filter_map(|handle| Some((handle.path(), handle.meta_properties()?)));
+        agree(found, expected).map_err(StorageDirectoryError::from)?
+    };
+    let mut usable = Vec::new();
+    for mut handle in handles {
+        let is_metadata = handle.path() == metadata_path;
+        let new_id = if is_metadata { metadata_id } else { ids.uuid() };
+        if !is_new && handle.meta_properties().is_none() {
+            warn!(
+                "Formatting {} as a new log directory, because it has no meta.properties. If its disk is only \
+                 not mounted, stop this node and mount it.",
+                handle.path().display()
+            );
+        }
+        match handle.complete(&identity, new_id) {
+            Ok(id) if is_metadata => metadata_id = id,
+            Ok(_) => {}
+            Err(error) if is_metadata => return Err(metadata_unusable(metadata_path, error)),
+            Err(error) => {
+                unusable.push((handle.path().to_owned(), error));
+                continue;
+            }
+        }
+        usable.push(handle);
+    }
+    let bootstrap = read_bootstrap(&**fs, metadata_path)?;
+    let is_data = |handle: &LogDirectory| {
+        config
+            .logs
+            .dirs
+            .iter()
+            .any(|path| Path::new(path) == handle.path())
+    };
+    let (handles, mut separate_metadata): (Vec<_>, Vec<_>) = usable.into_iter().partition(is_data);
+    let (mut directories, journals) = write_journals_back(fs, config, handles, &mut unusable)?;
+    if let Some((first, metadata)) = directories.first_mut().zip(separate_metadata.pop()) {
+        first.hold_lock_of(metadata);
+    }
+    Ok(OpenedStorage {
+        is_new,
+        metadata_id,
+        identity,
+        directories,
+        unusable,
+        bootstrap,
+        journals,
+    })
+}
+
+/// Checks that a node whose directories are all empty may format them (S1, S3).
+fn check_may_format(config: &BrokerConfig, cluster_id: Option<&str>) -> Result<(), FormatError> {
+    let has_dynamic_quorum = config.identity.roles.controller && config.quorum.voters.is_empty();
+    if cluster_id.is_none() && !is_sole_voter(config) {
+        Err(FormatError::Unformatted)
+    } else if has_dynamic_quorum && !names_only_itself(config) {
+        Err(FormatError::UnknownVoters)
+    } else {
+        Ok(())
+    }
+}
+
+/// Whether this is the only controller that its configuration names, by a loopback address or by the host of its
+/// controller or inter-broker listener. Other listeners may advertise a host that all nodes share.
+fn names_only_itself(config: &BrokerConfig) -> bool {
+    let listeners = &config.listeners;
+    let endpoints = || {
+        listeners
+            .listeners
+            .iter()
+            .chain(&listeners.advertised)
+            .filter(|it| {
+                listeners.is_controller(&it.listener) || it.listener == listeners.inter_broker
+            })
+    };
+    let is_own = |(host, port): &(String, u16)| {
+        endpoints().any(|it| it.host.as_ref() == Some(host))
+            && listeners
+                .advertised_controllers()
+                .any(|it| it.port == *port)
+    };
+    let quorum = &config.quorum;
+    is_sole_voter(config)
+        || config.identity.roles.controller
+            && quorum.voters.is_empty()
+            && quorum.bootstrap_servers.iter().all(is_own)
+}
+
+/// The usable directories, and what was recovered from their journals.
+type WrittenBack = (Vec<LogDirectory>, Vec<(PathBuf, journal::Recovered)>);
+
+/// Recovers the logs from the journals of an earlier process. Directories in which that fails are added to
+/// `unusable`.
+fn write_journals_back(
+    fs: &Arc<dyn FileSystem>,
+    config: &BrokerConfig,
+    handles: Vec<LogDirectory>,
+    unusable: &mut Vec<(PathBuf, StorageDirectoryError)>,
+) -> Result<WrittenBack, FormatError> {
+    let metadata_path = Path::new(&config.metadata_log.dir);
+    let (mut usable, mut journals) = (Vec::new(), Vec::new());
+    for handle in handles {
+        let path = handle.path().to_owned();
+        match journal::recover(fs, &path, metadata_path, config.identity.node_id) {
+            Ok(recovered) => {
+                journals.extend(recovered.map(|recovered| (path, recovered)));
+                usable.push(handle);
+            }
+            Err(error) if error.is_unknown_format() => return Err(error.into()),
+            Err(error) if path == metadata_path => {
+                return Err(metadata_unusable(metadata_path, error));
+            }
+            Err(error) => unusable.push((path, error)),
+        }
+    }
+    Ok((usable, journals))
+}
+
+/// The error for a metadata log directory that cannot be used.
+fn metadata_unusable(path: &Path, error: StorageDirectoryError) -> FormatError {
+    match error {
+        StorageDirectoryError::Io { .. } => FormatError::MetadataDirectory {
+            path: path.to_owned(),
+            source: error,
+        },
+        _ => error.into(),
+    }
+}
+
+/// Writes the bootstrap records of a new cluster and, unless the voters are configured, the first voter set.
+fn write_first_files(
+    fs: &dyn FileSystem,
+    directory: &Path,
+    config: &BrokerConfig,
+    directory_id: Uuid,
+    now: WallMs,
+) -> Result<(), FormatError> {
+    let path = directory.join(BOOTSTRAP_FILE);
+    let mut records = Vec::new();
+    for written in Bootstrap::for_version(MetadataVersion::LATEST).records() {
+        let bytes = written.record.encode(written.version).map_err(|error| {
+            FormatError::BootstrapRecords {
+                path: path.clone(),
+                reason: error.to_string(),
+            }
+        })?;
+        records.push(bytes);
+    }
+    let failed = |source| FormatError::Bootstrap {
+        path: path.clone(),
+        source,
+    };
+    snapshot::write_bootstrap(fs, directory, records, now).map_err(failed)?;
+    if config.quorum.voters.is_empty() && config.identity.roles.controller {
+        let voters = first_voters(config, directory_id);
+        let log = directory.join(METADATA_LOG);
+        snapshot::write_first_voters(fs, &log, &voters, now)
+            .map_err(|source| FormatError::Bootstrap { path: log, source })?;
+    }
+    Ok(())
+}
+
+fn first_voters(config: &BrokerConfig, directory_id: Uuid) -> VotersRecord<'static> {
+    let endpoints = config
+        .listeners
+        .advertised_controllers()
+        .map(|endpoint| voters_record::Endpoint {
+            name: endpoint.listener.clone().into(),
+            host: endpoint
+                .host
+                .clone()
+                .unwrap_or_else(|| "localhost".to_owned())
+                .into(),
+            port: endpoint.port,
+            ..voters_record::Endpoint::default()
+        })
+        .collect();
+    VotersRecord {
+        version: 0,
+        voters: vec![voters_record::Voter {
+            voter_id: config.identity.node_id.0,
+            voter_directory_id: directory_id,
+            endpoints,
+            k_raft_version_feature: voters_record::KRaftVersionFeature {
+                min_supported_version: 0,
+                max_supported_version: 1,
+                ..voters_record::KRaftVersionFeature::default()
+            },
+            ..voters_record::Voter::default()
+        }],
+        ..VotersRecord::default()
+    }
+}
+
+fn read_bootstrap(fs: &dyn FileSystem, directory: &Path) -> Result<Bootstrap, FormatError> {
+    let path = directory.join(BOOTSTRAP_FILE);
+    let failed = |source| FormatError::Bootstrap {
+        path: path.clone(),
+        source,
+    };
+    let bytes = match fs.read(&path) {
+        Ok(bytes) => bytes,
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
+            return Ok(Bootstrap::for_version(MetadataVersion::LATEST));
+        }
+        Err(error) => return Err(failed(error.into())),
+    };
+    let content = snapshot::decode(&bytes).map_err(failed)?;
+    let refused = |reason: String| FormatError::BootstrapRecords {
+        path: path.clone(),
+        reason,
+    };
+    let mut records = Vec::new();
+    for record in &content.records {
+        let (record, version) = ottla_protocol::metadata::MetadataRecord::decode(record)
+            .map_err(|error| refused(error.to_string()))?;
+        records.push(VersionedRecord::new(record.into_owned(), version));
+    }
+    Bootstrap::from_records(records).map_err(|error| refused(error.to_string()))
+}

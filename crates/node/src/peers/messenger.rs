@@ -1,0 +1,228 @@
+//! The messages that this broker sends to other brokers for transactions and share groups.
+//!
+//! As the leader of a partition, a broker asks the transaction coordinator whether the partition belongs to a
+//! transaction before it appends the first batch (`questions.rs`). As the coordinator, it has the leaders write the
+//! markers that end a transaction (`markers.rs`). The state of share partitions is kept by share coordinators
+//! (`share_states.rs`), and how far a share group lags behind is known by the leaders (`end_offsets.rs`). One caller drives the messenger; it passes the time, and owns the
+//! sockets. This broker is no exception: it reaches itself over its own listener too.
+//!
+//! M1  each broker has one unanswered request of a kind, or of a kind and share group; whatever is to be sent meanwhile
+//!     goes into the next one
+//! M2  every question gets one verdict
+//! M3  markers are sent until their partitions have them, or the coordinator is no longer on this broker
+
+mod end_offsets;
+mod markers;
+mod questions;
+mod share_states;
+
+use std::{collections::BTreeSet, time::Duration};
+
+use ottla_config::BrokerConfig;
+use ottla_links::{LinkEvent, LinkId, LinkOrder, Links};
+use ottla_types::{BrokerId, Mono, Now, Saturate};
+
+use self::{
+    end_offsets::EndOffsetQueue,
+    markers::{MarkerQueue, SentMarkers},
+    questions::{QuestionQueue, Retries},
+    share_states::{ANSWER_LIMIT, Queued, StateQueue},
+};
+use crate::{
+    coordinators::groups::GroupEvent,
+    messages::{Content, EndOffsetQuestion, Message, Question, Receiver, ReplyCollector},
+    node::Node,
+    partitions::output::Output,
+    peers::PeerClient,
+};
+
+/// First connection id of the messenger. The replica fetchers use lower ones.
+const FIRST_LINK: u64 = 1 << 33;
+
+/// The use of a connection. Responses arrive in the order of the requests, so requests that may wait long have a
+/// connection of their own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Purpose {
+    /// Questions to transaction coordinators.
+    Verification,
+    /// Transaction markers for the leaders of partitions.
+    Markers,
+    /// Requests to share coordinators.
+    ShareStates,
+    /// Requests for the end offsets of logs.
+    EndOffsets,
+}
+
+/// The content of an unanswered request.
+#[derive(Debug)]
+enum Sent {
+    Questions(Vec<Question>),
+    Markers(Vec<SentMarkers>),
+    ShareStates(Vec<Queued>),
+    EndOffsets(Vec<EndOffsetQuestion>),
+}
+
+/// Sends messages to other brokers, and processes the responses.
+#[derive(Debug)]
+pub struct Messenger {
+    links: Links<Purpose, (BrokerId, Sent)>,
+    /// The brokers with an unanswered request (M1); those for share groups are known to their queue.
+    busy: BTreeSet<(Purpose, BrokerId)>,
+    questions: QuestionQueue,
+    markers: MarkerQueue,
+    share_states: StateQueue,
+    end_offsets: EndOffsetQueue,
+    /// Time limit of a response (`request.timeout.ms`).
+    limit: Duration,
+    /// When the queues were last looked through.
+    checked_at: Mono,
+}
+
+impl Messenger {
+    /// Creates the messenger, without messages.
+    #[must_use]
+    pub fn new(config: &BrokerConfig) -> Self {
+        let millis = |ms: i32| Duration::from_millis(ms.saturate());
+        let local = config.identity.node_id;
+        let retries = Retries {
+            longest_pause: millis(config.transactions.add_partitions_backoff_ms),
+            limit: millis(config.transactions.add_partitions_backoff_max_ms),
+        };
+        Self {
+            links: Links::new(format!("broker-{local}-messenger"), FIRST_LINK),
+            busy: BTreeSet::new(),
+            questions: QuestionQueue::new(retries),
+            markers: MarkerQueue::default(),
+            share_states: StateQueue::default(),
+            end_offsets: EndOffsetQueue::default(),
+            limit: millis(config.network.request_timeout_ms),
+            checked_at: Mono(0),
+        }
+    }
+
+    /// Whether a connection belongs to the messenger.
+    #[must_use]
+    pub const fn owns(link: LinkId) -> bool {
+        link.0 >= FIRST_LINK
+    }
+
+    fn send(&mut self, node: &Node, now: Now, (purpose, broker): (Purpose, BrokerId), sent: Sent) {
+        let request = match &sent {
+            Sent::Questions(questions) => questions::request(questions),
+            Sent::Markers(markers) => markers::request(markers),
+            Sent::ShareStates(requests) => share_states::request(requests),
+            Sent::EndOffsets(questions) => end_offsets::request(questions),
+        };
+        let limit = if purpose == Purpose::ShareStates {
+            ANSWER_LIMIT.min(self.limit)
+        } else {
+            self.busy.insert((purpose, broker));
+            self.limit
+        };
+        match node.address_of(broker) {
+            Some(address) => {
+                let to = (purpose, &address);
+                self.links
+                    .send(now.mono, to, request, (broker, sent), limit);
+            }
+            None => self.links.fail((broker, sent)),
+        }
+    }
+}
+
+impl PeerClient for Messenger {
+    type Message = Message;
+
+    fn receive(&mut self, now: Now, message: Message) {
+        match message.0 {
+            Content::Question(question) => self.questions.add(now.mono, question),
+            Content::Markers(order) => self.markers.add(now.mono, order),
+            Content::ShareState(request) => self.share_states.add(now.mono, request),
+            Content::EndOffset(question) => self.end_offsets.0.push(question),
+        }
+    }
+
+    fn turn(&mut self, node: &Node, now: Now, out: &mut Vec<Output>) -> Vec<LinkOrder> {
+        self.checked_at = now.mono;
+        self.links.expire(now.mono);
+        loop {
+            while let Some(((broker, sent), result)) = self.links.take_completed() {
+                match sent {
+                    Sent::Questions(questions) => {
+                        self.busy.remove(&(Purpose::Verification, broker));
+                        self.questions
+                            .on_answer(node, now.mono, questions, &result, out);
+                    }
+                    Sent::Markers(markers) => {
+                        self.busy.remove(&(Purpose::Markers, broker));
+                        self.markers
+                            .on_answer(node, now.mono, markers, &result, out);
+                    }
+                    Sent::ShareStates(requests) => {
+                        let sent = (broker, requests);
+                        self.share_states
+                            .on_answer(node, now.mono, sent, &result, out);
+                    }
+                    Sent::EndOffsets(questions) => {
+                        self.busy.remove(&(Purpose::EndOffsets, broker));
+                        end_offsets::on_answer(node, &questions, &result, out);
+                    }
+                }
+            }
+            let busy = &self.busy;
+            let is_busy = |purpose| move |broker| busy.contains(&(purpose, broker));
+            let mut due: Vec<((Purpose, BrokerId), Sent)> = Vec::new();
+            let purpose = Purpose::Verification;
+            let questions = self
+                .questions
+                .take_due(node, now.mono, is_busy(purpose), out);
+            due.extend(to_each(purpose, questions, Sent::Questions));
+            let purpose = Purpose::Markers;
+            let markers = self.markers.take_due(node, now.mono, is_busy(purpose), out);
+            due.extend(to_each(purpose, markers, Sent::Markers));
+            let requests = self.share_states.take_due(node, now.mono, out);
+            due.extend(to_each(Purpose::ShareStates, requests, Sent::ShareStates));
+            let purpose = Purpose::EndOffsets;
+            let questions = self.end_offsets.take_due(node, is_busy(purpose), out);
+            due.extend(to_each(purpose, questions, Sent::EndOffsets));
+            if due.is_empty() {
+                return self.links.take_orders();
+            }
+            for (to, sent) in due {
+                self.send(node, now, to, sent);
+            }
+        }
+    }
+
+    fn link_event(&mut self, now: Now, link: LinkId, event: LinkEvent) {
+        self.links.on_event(now.mono, link, event);
+    }
+
+    fn next_deadline(&self) -> Option<Mono> {
+        let queued = self.questions.deadlines().chain(self.markers.deadlines());
+        let queued = queued.chain(self.share_states.next_deadline());
+        // Those in the past wait for a response.
+        let queued = queued.filter(|at| *at > self.checked_at);
+        queued.chain(self.links.next_deadline()).min()
+    }
+}
+
+fn to_each<T>(
+    purpose: Purpose,
+    due: impl IntoIterator<Item = (BrokerId, Vec<T>)>,
+    content: impl Fn(Vec<T>) -> Sent,
+) -> impl Iterator<Item = ((Purpose, BrokerId), Sent)> {
+    let due = due.into_iter();
+    due.map(move |(broker, messages)| ((purpose, broker), content(messages)))
+}
+
+/// Notifies the receiver of a collector that has all its replies.
+fn notify_receiver(node: &Node, replies: &ReplyCollector, out: &mut Vec<Output>) {
+    match replies.receiver() {
+        Receiver::Request(token) => out.push(Output::Wake(*token)),
+        Receiver::GroupCoordinator(place, call) => {
+            let event = GroupEvent::ShareStateAnswered(call.clone(), replies.state_results());
+            node.coordinators().groups.tell(*place, event, out);
+        }
+    }
+}

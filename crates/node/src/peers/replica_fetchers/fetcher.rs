@@ -1,0 +1,515 @@
+//! One replica fetcher: a fetch session with one leader.
+//!
+//! Spec: KIP-227 (sessions), KIP-516 (topic ids), KIP-595 (diverging epochs), KIP-903 (broker epochs).
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use ottla_links::{Address, OutgoingRequest, RawResponse};
+use ottla_protocol::messages::{
+    FetchRequest, FetchResponse,
+    fetch_request::{FetchPartition, FetchTopic, ForgottenTopic, ReplicaState},
+    fetch_response::PartitionData,
+};
+use ottla_replication::{EpochEnd, FetchPosition, Reaction};
+use ottla_types::{
+    BrokerEpoch, ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, Saturate as _, TopicId,
+};
+
+use super::{
+    FetchSettings, Id,
+    stalls::{Cause, Stalls},
+};
+use crate::{
+    node::Node,
+    partitions::{
+        output::Output,
+        partition::{CopyError, Fetched, Partition},
+    },
+    support::summary::with_causes,
+};
+
+/// How long a fetcher waits for a partition whose log is being synced.
+const SYNC_WAIT: Duration = Duration::from_millis(100);
+
+/// Pause after the first error of a partition. It doubles with each further one.
+const FIRST_PAUSE: Duration = Duration::from_millis(20);
+
+/// A partition with a longer pause than this does not interrupt the fetch of the others.
+const MAX_INTERRUPTING_PAUSE: Duration = Duration::from_millis(200);
+
+/// A leader that has records to send answers within this time.
+const RESPONSE_DELAY: Duration = Duration::from_millis(10);
+
+/// First version of Fetch with the broker epoch of the follower.
+const WITH_REPLICA_STATE: i16 = 15;
+
+/// A partition that is fetched from the leader.
+#[derive(Debug)]
+struct SessionPartition {
+    partition: Arc<Partition>,
+    /// Leader epoch in the last request for this partition; `None` while it is not in the fetch session.
+    requested_epoch: Option<LeaderEpoch>,
+    requested_offset: Offset,
+    /// Earliest time of the next request, and the pause after the last error.
+    not_before: Mono,
+    pause: Duration,
+}
+
+/// The fetch session with a leader, and its partitions.
+#[derive(Debug, Default)]
+pub(super) struct Fetcher {
+    members: BTreeMap<Id, SessionPartition>,
+    /// Id of the last session, 0 if there is none.
+    session_id: i32,
+    /// 0 if the next request starts a new session. The leader then closes the one with `session_id`.
+    session_epoch: i32,
+    /// Whether the leader has responded without a session, because its cache is full.
+    is_sessionless: bool,
+    /// Partitions that the next request must contain, since they are new or their fetch offset has changed.
+    to_include: BTreeSet<Id>,
+    /// Partitions that the next request removes from the session.
+    forgotten: BTreeSet<Id>,
+    /// Where the unanswered Fetch request was sent to, if there is one.
+    sent_to: Option<Address>,
+    /// When that request was sent, and from when on a partition that it lacks can be fetched, if there is one.
+    sent_at: Mono,
+    others_from: Option<Mono>,
+    /// Whether the connection was closed to fetch these partitions sooner.
+    is_interrupted: bool,
+    /// When the partitions were last checked for a request.
+    checked_at: Mono,
+    /// Until when the next request waits for partitions that are being synced.
+    syncing_until: Option<Mono>,
+    not_before: Mono,
+    /// Bytes fetched for throttled partitions since the last [`Self::take_throttled_bytes`].
+    throttled_bytes: u64,
+    pub(super) stalls: Stalls,
+}
+
+impl Fetcher {
+    pub(super) fn add(&mut self, id: Id, partition: Arc<Partition>) {
+        let member = SessionPartition {
+            partition,
+            requested_epoch: None,
+            requested_offset: Offset::NONE,
+            not_before: Mono(0),
+            pause: Duration::ZERO,
+        };
+        self.members.insert(id, member);
+        self.to_include.insert(id);
+        self.others_from = Some(Mono(0));
+    }
+
+    /// The address whose connection must be closed, so that partitions are fetched soon that the unanswered request
+    /// lacks: the leader has no records for those in it, and delays its response by up to
+    /// `replica.fetch.wait.max.ms`.
+    pub(super) fn interrupt(&mut self, now: Mono) -> Option<Address> {
+        let is_due = self.interrupt_at().is_some_and(|at| at <= now);
+        let address = self.sent_to.clone().filter(|_| is_due)?;
+        self.is_interrupted = true;
+        Some(address)
+    }
+
+    /// Whether the current request opens a session. Such a request does not wait for records and is not
+    /// interrupted: without the id in its response, the session could never be closed.
+    const fn opens_session(&self) -> bool {
+        self.session_epoch == 0 && !self.is_sessionless
+    }
+
+    fn interrupt_at(&self) -> Option<Mono> {
+        let is_kept = self.sent_to.is_some() && !self.is_interrupted && !self.opens_session();
+        let others_from = self.others_from.filter(|_| is_kept)?;
+        Some(others_from.max(self.sent_at + RESPONSE_DELAY))
+    }
+
+    pub(super) fn remove(&mut self, id: Id) {
+        if let Some(member) = self.members.remove(&id)
+            && member.requested_epoch.is_some()
+        {
+            self.forgotten.insert(id);
+        }
+        self.to_include.remove(&id);
+    }
+
+    pub(super) fn partition(&self, id: Id) -> Option<&Arc<Partition>> {
+        self.members.get(&id).map(|member| &member.partition)
+    }
+
+    pub(super) fn partitions(&self) -> impl Iterator<Item = &Arc<Partition>> {
+        self.members.values().map(|member| &member.partition)
+    }
+
+    /// Whether it has no partitions, no unanswered request, and no session to close.
+    pub(super) fn is_idle(&self) -> bool {
+        self.members.is_empty() && self.sent_to.is_none() && self.session_id == 0
+    }
+
+    /// Includes a partition in the next request, since its fetch offset has changed.
+    pub(super) fn include(&mut self, id: Id) {
+        if self.members.contains_key(&id) {
+            self.to_include.insert(id);
+        }
+    }
+
+    /// Fetches a partition again after a pause, which grows up to `replica.fetch.backoff.ms`. The first is short:
+    /// a new leader often learns of its election a moment after its followers.
+    pub(super) fn try_later(&mut self, id: Id, now: Mono, settings: &FetchSettings) {
+        if let Some(member) = self.members.get_mut(&id) {
+            let longest = settings.backoff.max(FIRST_PAUSE);
+            member.pause = (member.pause * 2).clamp(FIRST_PAUSE, longest);
+            member.not_before = now + member.pause;
+            self.to_include.insert(id);
+        }
+    }
+
+    /// The request for the leader's log start and end has failed. The partition is fetched again, and finds out
+    /// anew whether it is out of range.
+    pub(super) fn bounds_unknown(&mut self, id: Id, now: Mono, settings: &FetchSettings) {
+        if let Some(partition) = self.partition(id) {
+            partition.bounds_unknown();
+        }
+        self.try_later(id, now, settings);
+    }
+
+    /// The request has failed. Starts a new session after `pause`.
+    pub(super) fn fail(&mut self, now: Mono, pause: Duration, cause: &Cause) {
+        if !self.is_interrupted {
+            for member in self.members.values() {
+                self.stalls.failed(now, &member.partition, cause);
+            }
+        }
+        self.sent_to = None;
+        self.not_before = if self.is_interrupted {
+            Mono(0)
+        } else {
+            now + pause
+        };
+        self.is_interrupted = false;
+        self.begin_session();
+    }
+
+    fn begin_session(&mut self) {
+        self.session_epoch = 0;
+        self.forgotten.clear();
+        for (id, member) in &mut self.members {
+            member.requested_epoch = None;
+            self.to_include.insert(*id);
+        }
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        if self.sent_to.is_some() || self.members.is_empty() {
+            return self.interrupt_at();
+        }
+        // Only the partitions in `to_include` wait for a time. None is requested before the whole fetcher may
+        // send.
+        let earliest = self.not_before.max(self.syncing_until.unwrap_or_default());
+        let waiting = self.to_include.iter().filter_map(|id| self.members.get(id));
+        let refused = waiting.map(|member| member.not_before.max(earliest));
+        let all = refused.chain([self.not_before]).chain(self.syncing_until);
+        all.filter(|at| *at > self.checked_at).min()
+    }
+
+    /// Whether the next request may be sent now.
+    pub(super) fn may_send(&mut self, now: Mono) -> bool {
+        if self.sent_to.is_some() || self.members.is_empty() || now < self.not_before {
+            return false;
+        }
+        if let Some(until) = self.syncing_until {
+            let mut to_include = self.to_include.iter().filter_map(|id| self.members.get(id));
+            if now < until && to_include.any(|member| member.partition.waits_for_sync()) {
+                return false;
+            }
+            self.syncing_until = None;
+        }
+        true
+    }
+
+    /// Leaves the throttled partitions out of the requests until `until`.
+    pub(super) fn pause_throttled(&mut self, until: Mono) {
+        for (id, member) in &mut self.members {
+            if member.partition.is_throttled_follower() {
+                member.not_before = member.not_before.max(until);
+                self.to_include.insert(*id);
+            }
+        }
+    }
+
+    pub(super) const fn take_throttled_bytes(&mut self) -> u64 {
+        std::mem::replace(&mut self.throttled_bytes, 0)
+    }
+
+    /// The next Fetch request, for `leader`. `None` while no partition can be fetched.
+    pub(super) fn request(
+        &mut self,
+        (now, leader): (Mono, &Address),
+        settings: &FetchSettings,
+        broker_epoch: BrokerEpoch,
+    ) -> Option<OutgoingRequest> {
+        self.checked_at = now;
+        let mut positions = BTreeMap::new();
+        let mut waiting = BTreeSet::new();
+        self.others_from = None;
+        for id in std::mem::take(&mut self.to_include) {
+            let Some(member) = self.members.get_mut(&id) else {
+                continue;
+            };
+            let next = member.partition.next_fetch();
+            let is_ready = next.is_some();
+            match next.filter(|_| member.not_before <= now) {
+                Some(position) => {
+                    member.requested_epoch = Some(position.leader_epoch);
+                    member.requested_offset = position.offset;
+                    self.forgotten.remove(&id);
+                    positions.insert(id, position);
+                }
+                None => {
+                    if member.requested_epoch.take().is_some() {
+                        self.forgotten.insert(id);
+                    }
+                    // After several errors, the leader's response is soon enough.
+                    if is_ready && (FIRST_PAUSE..MAX_INTERRUPTING_PAUSE).contains(&member.pause) {
+                        let others_from = self.others_from.unwrap_or(member.not_before);
+                        self.others_from = Some(others_from.min(member.not_before));
+                    }
+                    waiting.insert(id);
+                }
+            }
+        }
+        self.to_include = waiting;
+        let has_any = self
+            .members
+            .values()
+            .any(|member| member.requested_epoch.is_some());
+        if !has_any {
+            // The session would be empty. The next request starts a new one.
+            self.session_epoch = 0;
+            self.forgotten.clear();
+            return None;
+        }
+        let forgotten = std::mem::take(&mut self.forgotten);
+        let forgotten = if self.session_epoch == 0 {
+            Vec::new()
+        } else {
+            by_topic(forgotten.into_iter().map(|id| (id, ())), |index, ()| {
+                index.0
+            })
+        };
+        let topics = by_topic(positions.into_iter(), |index, position| {
+            partition_of(index, &position, settings.partition_max_bytes)
+        });
+        let (session_id, session_epoch) = (self.session_id, self.session_epoch);
+        let max_wait_ms = if self.opens_session() {
+            0
+        } else {
+            settings.max_wait_ms
+        };
+        let settings = settings.clone();
+        self.sent_to = Some(leader.clone());
+        self.sent_at = now;
+        Some(OutgoingRequest::by_version(move |version| {
+            let mut request = FetchRequest {
+                max_wait_ms,
+                min_bytes: settings.min_bytes,
+                max_bytes: settings.max_bytes,
+                session_id,
+                session_epoch,
+                topics: topics
+                    .iter()
+                    .map(|(topic_id, partitions)| FetchTopic {
+                        topic_id: *topic_id,
+                        partitions: partitions.clone(),
+                        ..FetchTopic::default()
+                    })
+                    .collect(),
+                forgotten_topics_data: forgotten
+                    .iter()
+                    .map(|(topic_id, partitions)| ForgottenTopic {
+                        topic_id: *topic_id,
+                        partitions: partitions.clone(),
+                        ..ForgottenTopic::default()
+                    })
+                    .collect(),
+                ..FetchRequest::default()
+            };
+            if version < WITH_REPLICA_STATE {
+                request.replica_id = settings.local.0;
+            } else {
+                request.replica_state = ReplicaState {
+                    replica_id: settings.local.0,
+                    replica_epoch: broker_epoch.0,
+                    ..ReplicaState::default()
+                };
+            }
+            request
+        }))
+    }
+
+    /// Processes a response. Returns the partitions whose fetch offsets are out of the leader's range.
+    pub(super) fn on_response(
+        &mut self,
+        node: &Node,
+        now: Now,
+        settings: &FetchSettings,
+        answer: &RawResponse,
+        out: &mut Vec<Output>,
+    ) -> Vec<Id> {
+        let Some(response) = answer.read(FetchResponse::decode) else {
+            self.fail(now.mono, settings.backoff, &Cause::UnusableResponse);
+            return Vec::new();
+        };
+        (self.sent_to, self.is_interrupted) = (None, false);
+        if !response.error_code.is_none() {
+            // If the leader has dropped the session, a new one starts at once.
+            let was_incremental = self.session_epoch != 0;
+            let pause = if was_incremental {
+                Duration::ZERO
+            } else {
+                settings.backoff
+            };
+            if response.error_code == ErrorCode::FETCH_SESSION_ID_NOT_FOUND {
+                self.session_id = 0;
+            }
+            self.fail(now.mono, pause, &Cause::Refused(response.error_code));
+            return Vec::new();
+        }
+        self.session_id = response.session_id;
+        self.is_sessionless = response.session_id == 0;
+        self.session_epoch = match response.session_id {
+            0 => 0,
+            _ => self.session_epoch.checked_add(1).unwrap_or(1),
+        };
+        let mut out_of_range = Vec::new();
+        for topic in &response.responses {
+            for data in &topic.partitions {
+                let id = (topic.topic_id, PartitionIndex(data.partition_index));
+                match self.process_partition(node, now, (id, data), out) {
+                    None => {}
+                    // Damaged records on the leader's disk must not be fetched in a tight loop.
+                    Some(Reaction::Retry | Reaction::RetryLater) => {
+                        self.try_later(id, now.mono, settings)
+                    }
+                    Some(Reaction::AskBounds) => out_of_range.push(id),
+                    // [`ReplicaFetchers`](super::ReplicaFetchers) adds it again when the metadata changes.
+                    Some(Reaction::AwaitMetadata) => self.remove(id),
+                }
+            }
+        }
+        if self.session_id == 0 {
+            self.begin_session();
+        }
+        let mut to_include = self.to_include.iter().filter_map(|id| self.members.get(id));
+        let is_syncing = to_include.any(|member| member.partition.waits_for_sync());
+        self.syncing_until = is_syncing.then(|| now.mono + SYNC_WAIT);
+        out_of_range
+    }
+
+    /// Processes the response for one partition. Returns how to react if its fetch has failed.
+    fn process_partition(
+        &mut self,
+        node: &Node,
+        now: Now,
+        (id, data): (Id, &PartitionData<'_>),
+        out: &mut Vec<Output>,
+    ) -> Option<Reaction> {
+        let member = self.members.get(&id)?;
+        let leader_epoch = member.requested_epoch?;
+        let partition = &member.partition;
+        if !data.error_code.is_none() {
+            self.to_include.insert(id);
+            self.stalls
+                .failed(now.mono, partition, &Cause::Refused(data.error_code));
+            return partition.fetch_refused(leader_epoch, data.error_code);
+        }
+        let diverging = &data.diverging_epoch;
+        if diverging.epoch >= 0 {
+            self.to_include.insert(id);
+            let theirs = EpochEnd {
+                epoch: LeaderEpoch(diverging.epoch),
+                end: Offset(diverging.end_offset),
+            };
+            let cut = partition.diverged(leader_epoch, theirs)?;
+            let error = node.truncate_replica(now, partition, cut, out).err()?;
+            self.log_refused(now.mono, id, &error);
+            return Some(Reaction::RetryLater);
+        }
+        let records = data.records.as_ref().and_then(|records| records.as_slice());
+        let records = records.unwrap_or_default();
+        let fetched = Fetched {
+            leader_epoch,
+            offset: member.requested_offset,
+            records,
+            high_watermark: Offset(data.high_watermark),
+            log_start: Offset(data.log_start_offset),
+        };
+        if partition.is_throttled_follower() {
+            let bytes: u64 = records.len().saturate();
+            self.throttled_bytes += bytes;
+        }
+        let start = partition.log().log_start_offset();
+        let mut appended = partition.append_fetched(now, &fetched, out);
+        if let Err(CopyError::EndsInsideBatch(cut)) = appended {
+            appended = node.truncate_replica(now, partition, cut, out);
+            // A truncation removes whole batches, so the log may now end before the fetched records.
+            if appended.is_ok() && partition.log().log_end_offset() == cut.offset() {
+                appended = partition.append_fetched(now, &fetched, out);
+            }
+        }
+        let has_moved = !records.is_empty() || partition.log().log_start_offset() != start;
+        if has_moved || appended.is_err() {
+            self.to_include.insert(id);
+        }
+        match appended {
+            Ok(()) => {
+                self.members
+                    .entry(id)
+                    .and_modify(|it| it.pause = Duration::ZERO);
+                self.stalls.end(id);
+                None
+            }
+            Err(error) => {
+                self.log_refused(now.mono, id, &error);
+                Some(Reaction::RetryLater)
+            }
+        }
+    }
+
+    /// Notes that the log of a partition could not be appended to or truncated.
+    pub(super) fn log_refused(&mut self, now: Mono, id: Id, error: &CopyError) {
+        if let Some(member) = self.members.get(&id) {
+            self.stalls
+                .failed(now, &member.partition, &Cause::Log(with_causes(error)));
+        }
+    }
+}
+
+fn partition_of(
+    index: PartitionIndex,
+    position: &FetchPosition,
+    max_bytes: i32,
+) -> FetchPartition<'static> {
+    FetchPartition {
+        partition: index.0,
+        current_leader_epoch: position.leader_epoch.0,
+        fetch_offset: position.offset.0,
+        last_fetched_epoch: position.last_fetched_epoch.0,
+        log_start_offset: position.log_start.0,
+        partition_max_bytes: max_bytes,
+        ..FetchPartition::default()
+    }
+}
+
+fn by_topic<T, P>(
+    partitions: impl Iterator<Item = (Id, T)>,
+    item: impl Fn(PartitionIndex, T) -> P,
+) -> Vec<(TopicId, Vec<P>)> {
+    let mut topics: BTreeMap<TopicId, Vec<P>> = BTreeMap::new();
+    for ((topic, index), it) in partitions {
+        topics.entry(topic).or_default().push(item(index, it));
+    }
+    topics.into_iter().collect()
+}

@@ -1,0 +1,208 @@
+//! Applies changes of dynamic broker, topic and group configuration, and logs the keys that are not applied.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use ottla_config::{
+    ConfigMap, Scope, SkippedKey, TopicConfig, invalid_keys, no_dynamic_effect,
+    resolve_group_lenient,
+};
+use ottla_metadata::{ConfigKind, ConfigResource, Image};
+
+use super::TopicConfigs;
+use crate::{
+    coordinators::groups::{GroupEvent, own_settings},
+    node::Node,
+    partitions::{output::Output, partition::Partition},
+    shares::SharePartitionSettings,
+    support::summary::Summary,
+};
+
+impl Node {
+    /// The configuration of a topic. Skipped keys are logged when the configuration changes.
+    pub(crate) fn topic_configs(&self, image: &Image, topic: &str) -> TopicConfigs {
+        let (config, _) =
+            TopicConfig::resolve_lenient(&self.config(), stored(image, ConfigKind::TOPIC, topic));
+        let log_config = self.directories().log_config(&config);
+        (Arc::new(config), log_config)
+    }
+
+    /// Whether `resource` is the dynamic configuration of this broker or of all brokers.
+    fn is_own_config(&self, resource: &ConfigResource) -> bool {
+        resource.kind == ConfigKind::BROKER
+            && (resource.name.is_empty() || resource.name.parse() == Ok(self.node_id().0))
+    }
+
+    /// The cluster-wide and the per-broker dynamic configuration of this node.
+    fn broker_layers<'a>(&self, image: &'a Image) -> [&'a ConfigMap; 2] {
+        ["", &self.node_id().to_string()].map(|name| stored(image, ConfigKind::BROKER, name))
+    }
+
+    /// Replaces the node's configuration if its dynamic part has changed.
+    pub(super) fn apply_broker_config(&self, image: &Image, changed: &[ConfigResource]) {
+        if changed.iter().any(|it| self.is_own_config(it)) {
+            let [shared, own] = self.broker_layers(image);
+            self.set_config(self.static_config().with_dynamic_lenient(shared, own).0);
+        }
+    }
+
+    /// Reconfigures the partitions and groups that depend on the changed resources.
+    pub(super) fn apply_configs(
+        &self,
+        old: &Image,
+        image: &Image,
+        changed: &[ConfigResource],
+        out: &mut Vec<Output>,
+    ) {
+        self.log_config_changes(old, image, changed);
+        let names = |kind| {
+            changed
+                .iter()
+                .filter(move |it| it.kind == kind)
+                .map(|it| &*it.name)
+        };
+        for group in names(ConfigKind::GROUP) {
+            self.apply_group_config(image, group, out);
+        }
+        let hosted = self.partitions_cell().load();
+        if changed.iter().any(|it| self.is_own_config(it)) {
+            // The number of fetchers may have changed.
+            out.push(Output::Fetch);
+            // Groups inherit the keys that they do not override.
+            for (group, _) in image.configs().resources(ConfigKind::GROUP) {
+                self.apply_group_config(image, group, out);
+            }
+            for partitions in hosted.topics() {
+                self.reconfigure_topic(image, &partitions, out);
+            }
+            return;
+        }
+        for topic in names(ConfigKind::TOPIC).filter_map(|name| image.topics().by_name(name)) {
+            let indexes = topic.partitions.indexes();
+            let partitions: Vec<_> = indexes
+                .filter_map(|index| hosted.by_id(topic.id, index.0))
+                .collect();
+            self.reconfigure_topic(image, &partitions, out);
+        }
+    }
+
+    fn reconfigure_topic(
+        &self,
+        image: &Image,
+        partitions: &[&Arc<Partition>],
+        out: &mut Vec<Output>,
+    ) {
+        let Some(first) = partitions.first() else {
+            return;
+        };
+        let (config, log_config) = self.topic_configs(image, first.topic());
+        for partition in partitions {
+            partition.reconfigure(Arc::clone(&config), Arc::clone(&log_config), out);
+        }
+    }
+
+    fn apply_group_config(&self, image: &Image, group: &str, out: &mut Vec<Output>) {
+        let overrides = image.configs().group(group);
+        let settings = overrides.map(|overrides| own_settings(&self.config(), overrides));
+        let group: Arc<str> = group.into();
+        let of_shares = SharePartitionSettings::new(&self.config(), overrides.map(|map| &**map));
+        self.share_partitions().settings_changed(&group, &of_shares);
+        let coordinators = &self.coordinators().groups;
+        coordinators.settings().set(&group, settings);
+        coordinators.tell_all(&GroupEvent::SettingsChanged(group, settings), out);
+    }
+
+    fn skipped_keys(
+        &self,
+        image: &Image,
+        scope: Scope,
+        resource: &ConfigResource,
+    ) -> Vec<SkippedKey> {
+        let stored = stored(image, resource.kind, &resource.name);
+        if scope != Scope::Broker {
+            return invalid_keys(scope, stored);
+        }
+        let [shared, own] = self.broker_layers(image);
+        let (_, mut skipped) = self.static_config().with_dynamic_lenient(shared, own);
+        skipped.retain(|it| stored.contains_key(&it.key));
+        skipped
+    }
+
+    /// Logs the settings that are not applied as stored, in one line per cause.
+    fn log_config_changes(&self, old: &Image, image: &Image, changed: &[ConfigResource]) {
+        let [mut skipped, mut suspending, mut repaired, mut clamped] = <[Summary; 4]>::default();
+        let mut ineffective = BTreeMap::<_, Summary>::new();
+        for resource in changed {
+            let name = &*resource.name;
+            let (scope, owner) = match resource.kind {
+                ConfigKind::TOPIC => (Scope::Topic, format!("topic {name}")),
+                ConfigKind::GROUP => (Scope::Group, format!("group {name}")),
+                ConfigKind::CLIENT_METRICS => {
+                    (Scope::ClientMetrics, format!("subscription {name}"))
+                }
+                _ if !self.is_own_config(resource) => continue,
+                _ if name.is_empty() => (Scope::Broker, "all brokers".to_owned()),
+                _ => (Scope::Broker, format!("broker {name}")),
+            };
+            let [before, after] =
+                [old, image].map(|image| self.skipped_keys(image, scope, resource));
+            for key in after.iter().filter(|key| !before.contains(key)) {
+                let list = if key.suspends_deletion() {
+                    &mut suspending
+                } else {
+                    &mut skipped
+                };
+                list.add(format_args!("{owner}: {key}"));
+            }
+            if after.is_empty() && !before.is_empty() {
+                repaired.add(&owner);
+            }
+            let current = stored(image, resource.kind, name);
+            let previous = stored(old, resource.kind, name);
+            for (key, value) in current {
+                if previous.get(key) != Some(value)
+                    && let Some(reason) = no_dynamic_effect(scope, key)
+                {
+                    ineffective
+                        .entry(reason)
+                        .or_default()
+                        .add(format_args!("{key} of {owner}"));
+                }
+            }
+            if scope == Scope::Group {
+                for (key, value) in resolve_group_lenient(&self.config(), current).0 {
+                    if current[&key].trim().parse::<i64>() != value.trim().parse() {
+                        clamped.add(format_args!("{owner}: {key}={value}"));
+                    }
+                }
+            }
+        }
+        for (reason, keys) in ineffective {
+            tracing::warn!("Setting {keys} has no effect: {reason}");
+        }
+        if skipped.count().is_some() {
+            tracing::warn!(
+                "Skipped invalid settings; the others apply. Correct or delete them with kafka-configs.sh: {skipped}"
+            );
+        }
+        if suspending.count().is_some() {
+            tracing::warn!(
+                "Retention and compaction are suspended for the topics that depend on invalid settings. \
+                 Correct or delete them with kafka-configs.sh: {suspending}"
+            );
+        }
+        if clamped.count().is_some() {
+            tracing::warn!(
+                "Group settings are outside this broker's bounds, which apply instead: {clamped}"
+            );
+        }
+        if repaired.count().is_some() {
+            tracing::info!("No invalid settings remain for {repaired}");
+        }
+    }
+}
+
+/// The stored configuration of a resource; empty if it has none.
+fn stored<'a>(image: &'a Image, kind: ConfigKind, name: &str) -> &'a ConfigMap {
+    static NONE: ConfigMap = ConfigMap::new();
+    image.configs().of(kind, name).map_or(&NONE, |map| map)
+}

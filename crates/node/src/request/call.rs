@@ -1,0 +1,160 @@
+//! [`Call`]: one request, and how its handler answers or parks it.
+
+use std::sync::Arc;
+
+use ottla_protocol::{Response, encode_response};
+use ottla_types::{Mono, Now, RequestToken};
+
+use crate::{
+    admission::{Access, Admitted, Answered, ConnectionFacts, Operation, Resource},
+    coordinators::groups::TopicRights,
+    node::Node,
+    partitions::output::Output,
+    request::{
+        api_row::Api,
+        envelope::{self, EnvelopeHeader},
+        parked::WaitingRequest,
+        reply::{Parked, Reply},
+        slow::{SLOW_REQUEST, log_slow, waits_by_design},
+    },
+};
+
+/// The properties of a request that its response depends on.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RequestContext {
+    /// The row of its API in the table of `api/mod.rs`.
+    pub(crate) api: &'static Api,
+    pub(crate) version: i16,
+    pub(crate) correlation_id: i32,
+    /// Size of the request frame, without its length prefix.
+    pub(crate) request_bytes: usize,
+    /// When the request was received.
+    pub(crate) received_at: Mono,
+    /// Set if a broker has forwarded the request in an Envelope request.
+    pub(crate) envelope: Option<EnvelopeHeader>,
+}
+
+/// A request that is being handled.
+pub(crate) struct Call<'c> {
+    pub(crate) node: &'c Node,
+    pub(crate) now: Now,
+    pub(crate) connection: &'c ConnectionFacts,
+    /// Identifies the request while it is parked: [`Output::Wake`] has it.
+    pub(crate) token: RequestToken,
+    pub(crate) context: RequestContext,
+    pub(crate) client_id: &'c str,
+    pub(crate) out: &'c mut Vec<Output>,
+}
+
+impl Call<'_> {
+    pub(crate) const fn version(&self) -> i16 {
+        self.context.version
+    }
+
+    pub(crate) fn listener(&self) -> &str {
+        &self.connection.listener
+    }
+
+    pub(crate) const fn is_controller_listener(&self) -> bool {
+        self.connection.is_controller
+    }
+
+    /// Checks what the client may do with this request.
+    pub(crate) fn access(&self) -> Access<'_> {
+        Access::new(self.node, self.connection, &self.context.api.rights)
+    }
+
+    /// The topics that the client may describe.
+    pub(crate) fn topic_rights(&self) -> TopicRights {
+        TopicRights(self.node.shared_admission().map(|admission| {
+            let client = self.connection.clone();
+            let allows = move |operation, topic: &str| {
+                admission.allows(&client, operation, Resource::Topic(topic))
+                    || operation == Operation::Create
+                        && admission.allows(&client, operation, Resource::Cluster)
+            };
+            Arc::new(allows) as _
+        }))
+    }
+
+    /// Answers the request. Every response passes here, and counts for the client's quotas.
+    ///
+    /// If the response cannot be encoded at the version of the request, which is a bug of the handler, the
+    /// connection is closed.
+    pub(crate) fn respond<R: Response>(&self, mut response: R) -> Reply {
+        let RequestContext {
+            version,
+            correlation_id,
+            ..
+        } = self.context;
+        let encode = |response: &R| {
+            encode_response(version, correlation_id, response).inspect_err(|error| {
+                let key = self.context.api.key;
+                self.connection.closing(format_args!(
+                    "its {key:?} response of version {version} cannot be encoded: {error}"
+                ));
+            })
+        };
+        let Ok(frame) = encode(&response) else {
+            return Reply::Close;
+        };
+        let throttle_time_ms = self.count(frame.len());
+        if let Some(envelope) = self.context.envelope {
+            return envelope::wrap(envelope, &frame).map_or(Reply::Close, Reply::Ready);
+        }
+        if throttle_time_ms == 0 {
+            return Reply::Ready(frame);
+        }
+        response.set_throttle_time_ms(throttle_time_ms);
+        encode(&response).map_or(Reply::Close, Reply::Ready)
+    }
+
+    /// Ends a request that gets no response (produce with `acks=0`).
+    pub(crate) fn end_without_response(&self) -> Reply {
+        self.count(0);
+        Reply::NoReply
+    }
+
+    /// Reports the request to the quotas, and logs it if it was slow. Returns the throttle time in
+    /// milliseconds.
+    fn count(&self, response_bytes: usize) -> i32 {
+        let took = self.now.mono.since(self.context.received_at);
+        let api_key = self.context.api.key;
+        if took >= SLOW_REQUEST && !waits_by_design(api_key) {
+            log_slow(self.connection, api_key, took);
+        }
+        let Some(admission) = self.node.admission() else {
+            return 0;
+        };
+        let answered = Answered {
+            api_key,
+            version: self.context.version,
+            quota: self.context.api.quota,
+            request_bytes: self.context.request_bytes,
+            response_bytes,
+            took,
+        };
+        admission.answered(self.connection, &answered)
+    }
+
+    /// Parks the request until it is woken, or until `deadline`.
+    pub(crate) fn park<W: WaitingRequest + 'static>(
+        &self,
+        deadline: Option<Mono>,
+        waiting: Box<W>,
+    ) -> Reply {
+        Reply::Parked(Parked {
+            token: self.token,
+            deadline,
+            context: self.context,
+            holds_others: waiting.holds_others(),
+            waiting,
+        })
+    }
+
+    /// Asks the controller to create a topic that a client has named, unless it is being created. Does not
+    /// wait.
+    pub(crate) fn auto_create_topic(&mut self, name: Admitted<&str>) {
+        self.node.auto_create_topic(name.into_inner(), self.out);
+    }
+}

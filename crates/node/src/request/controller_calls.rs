@@ -1,0 +1,99 @@
+//! Requests that wait for the active controller.
+
+use std::{fmt, time::Duration};
+
+use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
+use ottla_types::{ErrorCode, Mono, RequestToken, Saturate};
+
+use crate::{
+    admission::Admitted,
+    node::Node,
+    partitions::output::Output,
+    request::{call::Call, envelope, parked::WaitingRequest, reply::Reply},
+};
+
+/// A parked request whose command was sent to the active controller.
+struct PendingCommand<F> {
+    /// The reply that applies if the controller does not answer in time.
+    timed_out: MetadataReply,
+    /// Outcomes of the items of the request that are not part of the command: the client lacks the right, or
+    /// this node has decided them.
+    decided: Option<MetadataReply>,
+    respond: F,
+}
+
+impl<F> fmt::Debug for PendingCommand<F> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("PendingCommand")
+    }
+}
+
+impl Call<'_> {
+    /// Sends `command` to the active controller, and parks the request until the reply or the timeout. Then
+    /// `respond` answers the request.
+    pub(crate) fn ask_controller(
+        &mut self,
+        command: Admitted<MetadataCommand>,
+        timeout_ms: i32,
+        respond: impl FnOnce(&Call<'_>, MetadataReply) -> Reply + Send + 'static,
+    ) -> Reply {
+        self.ask_controller_for_rest(None, command, timeout_ms, respond)
+    }
+
+    /// Like [`Self::ask_controller`], for the rest of a request of which this node has decided some items
+    /// itself. `decided` has the outcomes of those items; they are added to the controller's reply.
+    pub(crate) fn ask_controller_for_rest(
+        &mut self,
+        decided: Option<MetadataReply>,
+        command: Admitted<MetadataCommand>,
+        timeout_ms: i32,
+        respond: impl FnOnce(&Call<'_>, MetadataReply) -> Reply + Send + 'static,
+    ) -> Reply {
+        let command = command.into_inner();
+        let timeout_ms: u64 = timeout_ms.saturate();
+        self.node.controller_replies().expect(self.token);
+        let deadline = self.now.mono + Duration::from_millis(timeout_ms);
+        let waiting = Box::new(PendingCommand {
+            timed_out: command.refuse(ErrorCode::REQUEST_TIMED_OUT),
+            decided,
+            respond,
+        });
+        self.out.push(Output::Metadata(MetadataRequest {
+            token: Some(self.token),
+            command,
+            may_forward: !self.is_controller_listener(),
+        }));
+        self.park(Some(deadline), waiting)
+    }
+}
+
+impl<F> WaitingRequest for PendingCommand<F>
+where
+    F: FnOnce(&Call<'_>, MetadataReply) -> Reply + Send + 'static,
+{
+    fn resume(self: Box<Self>, call: &mut Call<'_>, deadline: Mono) -> Reply {
+        let replies = call.node.controller_replies();
+        let reply = match replies.take(call.token) {
+            Some(reply) => reply,
+            None if call.now.mono >= deadline => {
+                replies.forget(call.token);
+                self.timed_out
+            }
+            None => return call.park(Some(deadline), self),
+        };
+        let reply = match self.decided {
+            Some(decided) => reply.with_refused(decided),
+            None => reply,
+        };
+        if let Some(envelope) = call.context.envelope
+            && reply.is_not_controller()
+        {
+            return envelope::not_controller(envelope);
+        }
+        (self.respond)(call, reply)
+    }
+
+    fn cancel(self: Box<Self>, node: &Node, token: RequestToken) {
+        node.controller_replies().forget(token);
+    }
+}

@@ -1,0 +1,56 @@
+//! The results of handling a request.
+
+use ottla_types::{Mono, RequestToken};
+use ottla_wire::Frame;
+
+use crate::request::{call::RequestContext, parked::WaitingRequest};
+
+/// Why the node hands over outputs before it has replied to the requests that cause them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Early {
+    /// The next append goes to another log directory, whose disk may hang. Process the outputs without waiting.
+    BeforeNextDisk,
+    /// Requests wait for the syncs among the outputs. Those whose records are durable when the outputs were processed
+    /// are answered at once, others are parked. So a thread that may wait for a disk can save a request two switches.
+    BeforeReplies,
+}
+
+/// The result of handling a request.
+#[derive(Debug)]
+pub enum Reply {
+    /// Send this response.
+    Ready(Frame),
+    /// The request has no response (a produce request with acks=0).
+    NoReply,
+    /// Close the connection without an answer, as Kafka does for bytes it cannot understand.
+    Close,
+    /// The request waits. Keep it until [`Output::Wake`](crate::Output::Wake) has its token or its deadline passes, then call
+    /// [`Node::resume`](crate::Node::resume).
+    Parked(Parked),
+}
+
+/// A request that waits. Its connection keeps it, and passes it back to the node.
+#[derive(Debug)]
+pub struct Parked {
+    pub(crate) token: RequestToken,
+    pub(crate) deadline: Option<Mono>,
+    pub(crate) context: RequestContext,
+    pub(crate) waiting: Box<dyn WaitingRequest>,
+    /// A copy of [`WaitingRequest::holds_others`], since a `const fn` cannot call it.
+    pub(crate) holds_others: bool,
+}
+
+impl Parked {
+    /// When to resume the request if it has not been woken.
+    #[must_use]
+    pub const fn deadline(&self) -> Option<Mono> {
+        self.deadline
+    }
+
+    /// Whether later requests of the connection must not be handled before this one is resumed, even if they follow
+    /// one another otherwise.
+    #[must_use]
+    pub const fn holds_others(&self) -> bool {
+        self.holds_others
+    }
+}

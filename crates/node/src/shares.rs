@@ -1,0 +1,593 @@
+//! The partitions that this node leads, as share groups see them, and the sessions of the groups' members.
+//!
+//! The rules are in the state machines of `ottla_shares`. This module reads the state of a share partition from its
+//! coordinator when a member first fetches from it, has changes stored there, and wakes the requests that wait for either.
+//!
+//! Q1  a share partition serves one leader epoch; for a new one its state is read again
+//! Q2  a fetch registers with the share partition before it looks for records, so that it misses no change
+//! Q3  the lock of a share partition is never held while the log is read, since the disk may be slow
+
+mod index;
+mod settings;
+
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+};
+
+use ottla_config::OffsetReset;
+use ottla_shares::{
+    Acknowledge, AcknowledgementBatch, AcquireLimits, AcquiredRecords, LogBatch, LogRead,
+    PartitionOutput, Reply, Request, SessionKey, SharePartition, SharePartitionKey, ShareSessions,
+    StateWriteId, StoredState,
+};
+use ottla_types::{ErrorCode, LeaderEpoch, Mono, Now, Offset, RequestToken};
+use ottla_wire::Chunk;
+use parking_lot::{Mutex, MutexGuard};
+use tracing::error;
+
+use self::index::ShareIndex;
+use crate::{
+    messages::{Message, ShareHandle, StateRequest, StateSender},
+    node::Node,
+    partitions::{
+        output::Output,
+        partition::{OffsetQuery, Partition, ReadBound, SharedRead},
+    },
+};
+
+pub(crate) use settings::SharePartitionSettings;
+
+/// The share partitions of this node.
+#[derive(Debug)]
+pub(crate) struct SharePartitions {
+    partitions: Mutex<ShareIndex>,
+    sessions: Mutex<ShareSessions>,
+    acknowledgements: Mutex<Acknowledgements>,
+    /// When the first lock of a record lapses, as [`Mono`]; [`NO_DEADLINE`] for never.
+    deadline: AtomicU64,
+}
+
+const NO_DEADLINE: u64 = u64::MAX;
+
+/// The acknowledgements whose outcome was not taken yet.
+#[derive(Debug, Default)]
+struct Acknowledgements {
+    last: u64,
+    /// The request of each, and the outcome.
+    pending: BTreeMap<RequestToken, (RequestToken, Option<ErrorCode>)>,
+}
+
+/// An acknowledgement: its outcome, or the token under which that will be known.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum PendingAcknowledgement {
+    Done(ErrorCode),
+    Waiting(RequestToken),
+}
+
+/// A partition as one share group sees it.
+#[derive(Debug)]
+pub(crate) struct SharedPartition {
+    key: SharePartitionKey,
+    partition: Arc<Partition>,
+    /// The leader epoch that it serves (Q1).
+    leader_epoch: LeaderEpoch,
+    state: Mutex<SharedState>,
+}
+
+#[derive(Debug)]
+struct SharedState {
+    /// The state as the share coordinator has it; `None` until it was read.
+    stored: Option<StoredState>,
+    /// `None` before the first fetch that finds the state.
+    machine: Option<SharePartition>,
+    /// Why the state cannot be read, or is out of date.
+    fault: Option<ErrorCode>,
+    settings: SharePartitionSettings,
+    /// Fetches that wait for a change (Q2).
+    waiting: Vec<RequestToken>,
+}
+
+/// Records that a member has acquired.
+#[derive(Debug)]
+pub(crate) struct Acquired {
+    /// Whole batches of the log.
+    pub(crate) records: Chunk,
+    /// The records in them that belong to the member.
+    pub(crate) ranges: Vec<AcquiredRecords>,
+}
+
+impl SharePartitions {
+    pub(crate) fn new(max_sessions: usize) -> Self {
+        Self {
+            partitions: Mutex::default(),
+            sessions: Mutex::new(ShareSessions::new(max_sessions)),
+            acknowledgements: Mutex::default(),
+            deadline: AtomicU64::new(NO_DEADLINE),
+        }
+    }
+
+    pub(crate) fn sessions(&self) -> MutexGuard<'_, ShareSessions> {
+        self.sessions.lock()
+    }
+
+    fn get(&self, key: &SharePartitionKey) -> Option<Arc<SharedPartition>> {
+        self.partitions.lock().get(key)
+    }
+
+    fn all(&self) -> Vec<Arc<SharedPartition>> {
+        self.partitions.lock().all()
+    }
+
+    fn of_group(&self, group: &Arc<str>) -> Vec<Arc<SharedPartition>> {
+        self.partitions.lock().of_group(group)
+    }
+
+    /// The outcome of an acknowledgement, once it is known.
+    pub(crate) fn outcome(&self, pending: PendingAcknowledgement) -> Option<ErrorCode> {
+        let token = match pending {
+            PendingAcknowledgement::Done(code) => return Some(code),
+            PendingAcknowledgement::Waiting(token) => token,
+        };
+        let mut acknowledgements = self.acknowledgements.lock();
+        let code = acknowledgements.pending.get(&token)?.1?;
+        acknowledgements.pending.remove(&token);
+        Some(code)
+    }
+
+    /// The request no longer waits for an acknowledgement.
+    pub(crate) fn forget(&self, pending: PendingAcknowledgement) {
+        if let PendingAcknowledgement::Waiting(token) = pending {
+            self.acknowledgements.lock().pending.remove(&token);
+        }
+    }
+
+    /// Takes a share partition out of service, since its state must be read again.
+    fn remove(&self, shared: &Arc<SharedPartition>) {
+        self.partitions.lock().remove(shared);
+    }
+
+    /// Carries out what a state machine orders. Called with the lock of the share partition.
+    fn process(
+        &self,
+        shared: &Arc<SharedPartition>,
+        state: &mut SharedState,
+        out: &mut Vec<Output>,
+    ) {
+        let Some(machine) = &mut state.machine else {
+            return;
+        };
+        while let Some(output) = machine.poll_output() {
+            match output {
+                PartitionOutput::WriteState { write, state } => {
+                    let key = shared.key.clone();
+                    let asked = StateRequest {
+                        request: Request::Write { key, state },
+                        sender: StateSender::Writer(shared.handle(), write),
+                    };
+                    out.push(Output::Message(Message::share_state(asked)));
+                }
+                PartitionOutput::Acknowledged { token, code } => {
+                    let mut acknowledgements = self.acknowledgements.lock();
+                    if let Some((caller, outcome)) = acknowledgements.pending.get_mut(&token) {
+                        *outcome = Some(code);
+                        out.push(Output::Wake(*caller));
+                    }
+                }
+                PartitionOutput::RecordsAvailable => {
+                    out.extend(state.waiting.drain(..).map(Output::Wake));
+                }
+                PartitionOutput::Reload => {
+                    state.fault = Some(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+                    self.remove(shared);
+                    out.extend(state.waiting.drain(..).map(Output::Wake));
+                }
+            }
+        }
+        if let Some(deadline) = machine.next_deadline() {
+            self.deadline.fetch_min(deadline.0, Ordering::AcqRel);
+            out.push(Output::Tick(deadline));
+        }
+    }
+
+    /// Releases the records whose lock has lapsed.
+    pub(crate) fn tick(&self, now: Mono, out: &mut Vec<Output>) {
+        if Mono(self.deadline.load(Ordering::Acquire)) > now {
+            return;
+        }
+        self.deadline.store(NO_DEADLINE, Ordering::Release);
+        for shared in self.all() {
+            let mut state = shared.state.lock();
+            if let Some(machine) = &mut state.machine {
+                machine.tick(now);
+            }
+            self.process(&shared, &mut state, out);
+        }
+    }
+
+    /// When [`Self::tick`] is due.
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        let deadline = self.deadline.load(Ordering::Acquire);
+        (deadline != NO_DEADLINE).then_some(Mono(deadline))
+    }
+
+    /// To be called when a partition was removed from this node.
+    pub(crate) fn partition_removed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
+        let of_partition = self.partitions.lock().of_partition(partition);
+        for shared in of_partition {
+            self.close(&shared, out);
+        }
+    }
+
+    /// To be called when the leader or the leader epoch of a partition has changed (Q1).
+    pub(crate) fn role_changed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
+        let of_partition = self.partitions.lock().of_partition(partition);
+        for shared in of_partition {
+            let is_served = partition.is_led() && partition.leader_epoch() == shared.leader_epoch;
+            if !is_served {
+                self.close(&shared, out);
+            }
+        }
+    }
+
+    fn close(&self, shared: &Arc<SharedPartition>, out: &mut Vec<Output>) {
+        self.remove(shared);
+        let mut state = shared.state.lock();
+        state.fault = Some(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+        if let Some(machine) = &mut state.machine {
+            machine.close();
+        }
+        self.process(shared, &mut state, out);
+        out.extend(state.waiting.drain(..).map(Output::Wake));
+    }
+
+    /// Drops a share partition from memory if its group has no session here, and all changes are stored.
+    fn remove_unused(&self, shared: &Arc<SharedPartition>, state: &SharedState) {
+        let machine = state.machine.as_ref();
+        if machine.is_some_and(SharePartition::has_unstored_changes) {
+            return;
+        }
+        // A session that begins now looks for the share partition afterwards, and does not find it.
+        let mut partitions = self.partitions.lock();
+        if !self.sessions.lock().has_sessions(&shared.key.group) {
+            partitions.remove(shared);
+        }
+    }
+
+    /// Ends the session of a member, if that has not happened yet, and releases its records.
+    pub(crate) fn session_ended(&self, session: &SessionKey, out: &mut Vec<Output>) {
+        self.sessions.lock().end(session);
+        for shared in self.of_group(&session.group) {
+            let mut state = shared.state.lock();
+            if let Some(machine) = &mut state.machine {
+                machine.release_member(&session.member);
+            }
+            self.process(&shared, &mut state, out);
+            self.remove_unused(&shared, &state);
+        }
+    }
+
+    /// Ends the sessions of a closed connection.
+    pub(crate) fn connection_closed(&self, connection: u64, out: &mut Vec<Output>) {
+        let connection = ottla_shares::ConnectionId(connection);
+        let ended = self.sessions.lock().connection_closed(connection);
+        for session in ended {
+            self.session_ended(&session, out);
+        }
+    }
+
+    /// Gives the share partitions of a group its new settings.
+    pub(crate) fn settings_changed(&self, group: &Arc<str>, settings: &SharePartitionSettings) {
+        for shared in self.of_group(group) {
+            let mut state = shared.state.lock();
+            state.settings = settings.clone();
+            if let Some(machine) = &mut state.machine {
+                machine.set_config(settings.config.clone());
+            }
+        }
+    }
+}
+
+impl SharedPartition {
+    fn handle(self: &Arc<Self>) -> ShareHandle {
+        Arc::<Self>::clone(self)
+    }
+
+    /// Removes a fetch from those that wait for a change.
+    pub(crate) fn stop_waiting(&self, token: RequestToken) {
+        self.state
+            .lock()
+            .waiting
+            .retain(|waiting| *waiting != token);
+    }
+
+    pub(crate) const fn partition(&self) -> &Arc<Partition> {
+        &self.partition
+    }
+
+    /// How far the group reads.
+    pub(crate) fn bound(&self) -> ReadBound {
+        self.state.lock().settings.bound
+    }
+}
+
+impl Node {
+    /// The settings of a share group.
+    pub(crate) fn share_settings(&self, group: &str) -> SharePartitionSettings {
+        let image = self.image();
+        SharePartitionSettings::new(
+            &self.config(),
+            image.configs().group(group).map(|map| &**map),
+        )
+    }
+
+    /// A share partition. Its state is read from the share coordinator when it is first used.
+    pub(crate) fn shared_partition(
+        &self,
+        group: &Arc<str>,
+        partition: &Arc<Partition>,
+        out: &mut Vec<Output>,
+    ) -> Arc<SharedPartition> {
+        let key = SharePartitionKey {
+            group: Arc::clone(group),
+            topic_id: partition.topic_id(),
+            partition: partition.index(),
+        };
+        let leader_epoch = partition.leader_epoch();
+        let shares = self.share_partitions();
+        if let Some(known) = shares.get(&key) {
+            if known.leader_epoch == leader_epoch && Arc::ptr_eq(&known.partition, partition) {
+                return known;
+            }
+            shares.close(&known, out);
+        }
+        let shared = Arc::new(SharedPartition {
+            key: key.clone(),
+            partition: Arc::clone(partition),
+            leader_epoch,
+            state: Mutex::new(SharedState {
+                stored: None,
+                machine: None,
+                fault: None,
+                settings: self.share_settings(group),
+                waiting: Vec::new(),
+            }),
+        });
+        let other = shares.partitions.lock().get_or_insert(&shared);
+        if !Arc::ptr_eq(&other, &shared) {
+            // Another request was faster.
+            return other;
+        }
+        let asked = StateRequest {
+            request: Request::Read { key, leader_epoch },
+            sender: StateSender::Reader(shared.handle()),
+        };
+        out.push(Output::Message(Message::share_state(asked)));
+        shared
+    }
+
+    /// Passes a member's acknowledgements to a share partition. `caller` is woken when they are stored.
+    pub(crate) fn acknowledge(
+        &self,
+        now: Now,
+        caller: RequestToken,
+        (session, partition): (&SessionKey, &Partition),
+        (batches, is_renewal): (Vec<AcknowledgementBatch>, bool),
+        out: &mut Vec<Output>,
+    ) -> PendingAcknowledgement {
+        let shares = self.share_partitions();
+        let key = SharePartitionKey {
+            group: Arc::clone(&session.group),
+            topic_id: partition.topic_id(),
+            partition: partition.index(),
+        };
+        let unknown = PendingAcknowledgement::Done(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+        let Some(shared) = shares.get(&key) else {
+            return unknown;
+        };
+        let mut state = shared.state.lock();
+        let Some(machine) = &mut state.machine else {
+            return unknown;
+        };
+        let token = {
+            let mut acknowledgements = shares.acknowledgements.lock();
+            acknowledgements.last += 1;
+            let token = RequestToken(acknowledgements.last);
+            acknowledgements.pending.insert(token, (caller, None));
+            token
+        };
+        let request = Acknowledge {
+            token,
+            member: Arc::clone(&session.member),
+            batches,
+            is_renewal,
+        };
+        machine.acknowledge(now.mono, &request);
+        shares.process(&shared, &mut state, out);
+        PendingAcknowledgement::Waiting(token)
+    }
+
+    /// Acquires records for a member. If there are none, `waiting` is woken when that may have changed; new records of the
+    /// log do not wake it.
+    pub(crate) fn acquire(
+        &self,
+        now: Now,
+        (shared, member): (&Arc<SharedPartition>, &Arc<str>),
+        (limits, max_bytes): (AcquireLimits, usize),
+        waiting: RequestToken,
+        out: &mut Vec<Output>,
+    ) -> Result<Option<Acquired>, ErrorCode> {
+        for _ in 0..MAX_READS {
+            let next = self.next_read(now, shared, waiting, out)?;
+            let Some((from, bound)) = next else {
+                return Ok(None);
+            };
+            let read = match shared.partition.read_shared(from, max_bytes, bound) {
+                Ok(read) => read,
+                // The group begins behind the end of the log, and waits for the records there.
+                Err(ErrorCode::OFFSET_OUT_OF_RANGE) => return Ok(None),
+                Err(code) => return Err(code),
+            };
+            let batches: Vec<LogBatch> = read.batches.iter().map(|(batch, _)| *batch).collect();
+            let log_read = LogRead {
+                from,
+                batches: &batches,
+            };
+            let mut state = shared.state.lock();
+            if let Some(fault) = state.fault {
+                return Err(fault);
+            }
+            let Some(machine) = &mut state.machine else {
+                return Ok(None);
+            };
+            let ranges = machine.acquire(now.mono, member, log_read, limits);
+            let is_at_end = batches.is_empty() || machine.fetch_offset() == Some(from);
+            self.share_partitions().process(shared, &mut state, out);
+            if !ranges.is_empty() {
+                state.waiting.retain(|token| *token != waiting);
+                return Ok(Some(Acquired::new(&read, ranges)));
+            }
+            if is_at_end {
+                return Ok(None);
+            }
+            // All of it was aborted, or other members were faster.
+        }
+        // Others have their turn first.
+        out.push(Output::Wake(waiting));
+        Ok(None)
+    }
+
+    /// Where to read the log for the next fetch of a share partition, and how far; `None` if there is nothing to fetch.
+    /// Registers the fetch (Q2).
+    fn next_read(
+        &self,
+        now: Now,
+        shared: &Arc<SharedPartition>,
+        waiting: RequestToken,
+        out: &mut Vec<Output>,
+    ) -> Result<Option<(Offset, ReadBound)>, ErrorCode> {
+        let mut state = shared.state.lock();
+        if let Some(fault) = state.fault {
+            return Err(fault);
+        }
+        if !state.waiting.contains(&waiting) {
+            state.waiting.push(waiting);
+        }
+        if state.machine.is_none()
+            && let Some(stored) = state.stored.clone()
+        {
+            let settings = state.settings.clone();
+            drop(state);
+            let stored = with_start(now, &shared.partition, &settings, stored);
+            state = shared.state.lock();
+            if state.machine.is_none() {
+                let machine = SharePartition::new(settings.config, shared.leader_epoch, &stored);
+                state.machine = Some(machine);
+            }
+        }
+        let bound = state.settings.bound;
+        let Some(machine) = &mut state.machine else {
+            return Ok(None);
+        };
+        machine.log_start_moved(shared.partition.log().log_start_offset());
+        let from = machine.fetch_offset();
+        self.share_partitions().process(shared, &mut state, out);
+        Ok(from.map(|from| (from, bound)))
+    }
+
+    /// Takes the reply of a share coordinator: to `write`, or to the read of the state.
+    pub(crate) fn share_state_answered(
+        &self,
+        sender: ShareHandle,
+        write: Option<StateWriteId>,
+        reply: Reply,
+        out: &mut Vec<Output>,
+    ) {
+        let Ok(shared) = &sender.downcast::<SharedPartition>() else {
+            error!("The reply of a share coordinator is for no share partition. This is a bug.");
+            return;
+        };
+        let shares = self.share_partitions();
+        let mut state = shared.state.lock();
+        match (write, reply) {
+            (Some(write), reply) => {
+                if let Some(machine) = &mut state.machine {
+                    match reply {
+                        Reply::Refused(code) => machine.failed(write, code),
+                        Reply::Done | Reply::State(_) | Reply::Summary(_) => machine.stored(write),
+                    }
+                }
+            }
+            (None, Reply::State(stored)) => {
+                state.stored = Some(stored);
+                out.extend(state.waiting.drain(..).map(Output::Wake));
+            }
+            (None, Reply::Refused(code)) => {
+                state.fault = Some(match code {
+                    // The group coordinator has not initialized it yet, or has deleted it.
+                    ErrorCode::INVALID_REQUEST => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
+                    _ => ErrorCode::NOT_LEADER_OR_FOLLOWER,
+                });
+                shares.remove(shared);
+                out.extend(state.waiting.drain(..).map(Output::Wake));
+            }
+            (None, Reply::Done | Reply::Summary(_)) => {}
+        }
+        shares.process(shared, &mut state, out);
+        shares.remove_unused(shared, &state);
+    }
+}
+
+/// Number of reads in which a fetch may find nothing before other requests have their turn.
+const MAX_READS: usize = 8;
+
+impl Acquired {
+    /// `ranges` is not empty.
+    fn new(read: &SharedRead, ranges: Vec<AcquiredRecords>) -> Self {
+        let first = ranges.first().map_or(Offset::NONE, |it| it.first_offset);
+        let last = ranges.last().map_or(Offset::NONE, |it| it.last_offset);
+        let belongs = |batch: &LogBatch| batch.last_offset >= first && batch.first_offset <= last;
+        let mut places = read.batches.iter().filter(|(batch, _)| belongs(batch));
+        let begin = places.next().map_or(0..0, |(_, place)| place.clone());
+        let end = places.next_back().map_or(begin.end, |(_, place)| place.end);
+        let mut records = read.data.slice(begin.start..end);
+        if records.len() < read.data.len() / 2 {
+            // The response would keep the whole read in memory, but count only this part.
+            records = records.to_vec().into();
+        }
+        Self {
+            records: records.into(),
+            ranges,
+        }
+    }
+}
+
+/// The state with the offset at which the group begins, if no leader has stored one yet.
+fn with_start(
+    now: Now,
+    partition: &Partition,
+    settings: &SharePartitionSettings,
+    stored: StoredState,
+) -> StoredState {
+    if stored.start_offset != Offset::NONE {
+        return stored;
+    }
+    let end = partition.visible_end(settings.bound);
+    let start_offset = match settings.reset {
+        OffsetReset::Earliest => partition.log().log_start_offset(),
+        OffsetReset::Latest => end,
+        OffsetReset::ByDuration(ms) => {
+            let query = OffsetQuery::Timestamp(now.wall.0.saturating_sub(ms));
+            let found = partition.list_offset(query, settings.bound, -1);
+            let found = found.map_or(Offset::NONE, |found| found.offset);
+            if found == Offset::NONE { end } else { found }
+        }
+    };
+    StoredState {
+        start_offset,
+        ..stored
+    }
+}
