@@ -6,7 +6,8 @@
 //!
 //! A logger has the name of the module that logs, such as `ottla_net::connection`. As in log4j, a logger
 //! without its own level inherits that of its parent (`ottla_net`), and finally that of the root logger.
-//! Common logger names of Apache Kafka set the levels of the modules that do the same work.
+//! Common logger names of Apache Kafka set the levels of the modules that do the same work, and so do the former
+//! names of modules that have moved.
 
 use std::collections::BTreeMap;
 
@@ -14,6 +15,7 @@ use ottla_metadata::{ConfigChange, ConfigOperation, Refusal};
 use ottla_types::ErrorCode;
 use parking_lot::RwLock;
 
+mod former_names;
 mod kafka_names;
 
 /// The level of a log line, or the lowest level that a logger writes.
@@ -69,7 +71,13 @@ const ROOT: &str = "root";
 
 /// Parents of all loggers of this program. They exist from the start, so that clients can set their levels
 /// before a module has logged.
-const CRATES: [&str; 4] = ["ottla", "ottla_broker", "ottla_net", "ottla_node"];
+const CRATES: [&str; 5] = [
+    "ottla",
+    "ottla_broker",
+    "ottla_net",
+    "ottla_node",
+    "ottla_quorum",
+];
 
 /// Every logger that exists, with its level. Several threads use it at once.
 #[derive(Debug)]
@@ -105,6 +113,9 @@ impl Loggers {
         if !self.levels.read().own.contains_key(name) {
             let mut levels = self.levels.write();
             levels.own.entry(name.to_owned()).or_default();
+            if let Some(former) = former_names::of(name) {
+                levels.own.entry(former).or_default();
+            }
         }
     }
 
@@ -152,7 +163,11 @@ impl Levels {
     fn level_of(&self, name: &str) -> LogLevel {
         let own = |name: &str| self.own.get(name).copied().flatten();
         // Of several Kafka loggers for one module, the most verbose applies.
-        let direct = |module| own(module).or_else(|| kafka_names::of(module).filter_map(own).max());
+        let direct = |module| {
+            own(module)
+                .or_else(|| own(&former_names::of(module)?))
+                .or_else(|| kafka_names::of(module).filter_map(own).max())
+        };
         let of_package = |module| {
             kafka_names::of(module)
                 .filter_map(|name| with_parents(name).find_map(own))
@@ -208,6 +223,10 @@ fn with_parents(name: &str) -> impl Iterator<Item = &str> {
 
 /// The parent of a logger; `None` if it is the root logger.
 fn parent(name: &str) -> Option<&str> {
+    if name == "ottla_quorum" {
+        // The quorum is a part of the node, although it is a crate of its own.
+        return Some("ottla_node");
+    }
     let end = name.rfind([':', '.'])?;
     Some(name.get(..end)?.trim_end_matches(':'))
 }
@@ -239,7 +258,7 @@ mod tests {
                 value: Some(level.to_owned()),
             };
             loggers.change(&[change], false).unwrap();
-            loggers.level_of("ottla_node::partition::read")
+            loggers.level_of("ottla_node::partitions::partition::read")
         };
         let (manager, set) = ("kafka.server.ReplicaManager", ConfigOperation::Set);
         assert_eq!(change(manager, set, "ERROR"), LogLevel::Error);
@@ -248,6 +267,44 @@ mod tests {
         assert_eq!(change(manager, ConfigOperation::Delete, ""), LogLevel::Warn);
         assert_eq!(change("ottla_node", set, "TRACE"), LogLevel::Trace);
         assert_eq!(change(manager, set, "DEBUG"), LogLevel::Debug);
+    }
+
+    #[test]
+    fn former_names_set_the_levels_of_modules_that_have_moved() {
+        for (module, former) in [
+            ("ottla_quorum::peers", "ottla_node"),
+            ("ottla_quorum::peers", "ottla_node::quorum"),
+            ("ottla_quorum::peers", "ottla_node::quorum::peers"),
+            ("ottla_node::publish::configs", "ottla_node::apply"),
+            (
+                "ottla_node::publish::log_messages::isr",
+                "ottla_node::announce::isr",
+            ),
+            (
+                "ottla_node::partitions::log_creation",
+                "ottla_node::creations",
+            ),
+        ] {
+            let loggers = Loggers::default();
+            loggers.set(former, LogLevel::Trace);
+            assert_eq!(loggers.level_of(module), LogLevel::Trace, "{former}");
+            assert_eq!(loggers.level_of("ottla_net"), LogLevel::Info);
+            loggers.set(module, LogLevel::Error);
+            assert_eq!(loggers.level_of(module), LogLevel::Error, "{former}");
+        }
+    }
+
+    #[test]
+    fn clients_can_name_a_logger_by_its_former_name() {
+        let loggers = Loggers::default();
+        loggers.register("ottla_quorum::peers");
+        let change = ConfigChange {
+            name: "ottla_node::quorum::peers".to_owned(),
+            operation: ConfigOperation::Set,
+            value: Some("DEBUG".to_owned()),
+        };
+        loggers.change(&[change], false).unwrap();
+        assert_eq!(loggers.level_of("ottla_quorum::peers"), LogLevel::Debug);
     }
 
     #[test]

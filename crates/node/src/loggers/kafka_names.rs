@@ -28,7 +28,7 @@ const MODULES: &[(&[&str], &[&str])] = &[
             "kafka.server.KafkaConfig",
             "kafka.server.DynamicBrokerConfig",
         ],
-        &["ottla_node::apply::configs"],
+        &["ottla_node::publish::configs"],
     ),
     (
         &[
@@ -40,9 +40,10 @@ const MODULES: &[(&[&str], &[&str])] = &[
         ],
         &[
             "ottla_node::api",
-            "ottla_node::call",
+            "ottla_node::admission::connection",
+            "ottla_node::request::call",
             "ottla_node::handle",
-            "ottla_node::slow",
+            "ottla_node::request::slow",
         ],
     ),
     (&["kafka.authorizer.logger"], &["ottla_node::admission"]),
@@ -61,16 +62,17 @@ const MODULES: &[(&[&str], &[&str])] = &[
     ),
     (
         &["org.apache.kafka.clients.NetworkClient"],
-        &["ottla_broker::peers", "ottla_node::links"],
+        &["ottla_broker::peers", "ottla_links"],
     ),
     (
         &["kafka.server.ReplicaManager", "kafka.cluster.Partition"],
         &[
-            "ottla_node::partition",
-            "ottla_node::creations",
-            "ottla_node::in_sync_changes",
-            "ottla_node::announce::isr",
-            "ottla_node::replicas",
+            "ottla_node::partitions::partition",
+            "ottla_node::partitions::log_creation",
+            "ottla_node::partitions::isr_proposals",
+            "ottla_node::publish::log_messages::isr",
+            "ottla_node::partitions::roles",
+            "ottla_node::peers::replica_fetchers",
         ],
     ),
     (
@@ -78,18 +80,21 @@ const MODULES: &[(&[&str], &[&str])] = &[
             "kafka.server.ReplicaFetcherManager",
             "kafka.server.ReplicaFetcherThread",
         ],
-        &["ottla_node::replicas"],
+        &[
+            "ottla_node::partitions::roles",
+            "ottla_node::peers::replica_fetchers",
+        ],
     ),
     (
         &["kafka.server.ReplicaAlterLogDirsThread"],
-        &["ottla_node::moves", "ottla_broker::movers"],
+        &["ottla_node::partitions::moves", "ottla_broker::movers"],
     ),
     (
         &["state.change.logger"],
         &[
-            "ottla_node::announce",
-            "ottla_node::creations",
-            "ottla_node::in_sync_changes",
+            "ottla_node::publish::log_messages",
+            "ottla_node::partitions::log_creation",
+            "ottla_node::partitions::isr_proposals",
         ],
     ),
     (
@@ -102,9 +107,9 @@ const MODULES: &[(&[&str], &[&str])] = &[
         ],
         &[
             "ottla_storage",
-            "ottla_node::directories",
-            "ottla_node::disk_space",
-            "ottla_node::journals",
+            "ottla_node::partitions::directories",
+            "ottla_node::partitions::disk_space",
+            "ottla_node::partitions::journals",
             "ottla_broker::housekeeping",
             "ottla_broker::new_logs",
             "ottla_broker::disk_threads",
@@ -117,7 +122,7 @@ const MODULES: &[(&[&str], &[&str])] = &[
             "org.apache.kafka.storage.internals.log.LogCleaner$CleanerThread",
             "org.apache.kafka.storage.internals.log.Cleaner",
         ],
-        &["ottla_broker::cleaner", "ottla_node::cleaning"],
+        &["ottla_broker::cleaner", "ottla_node::partitions::cleaning"],
     ),
     (
         &[
@@ -126,7 +131,7 @@ const MODULES: &[(&[&str], &[&str])] = &[
             "org.apache.kafka.controller.ReplicationControlManager",
             "org.apache.kafka.controller.ClusterControlManager",
         ],
-        &["ottla_node::quorum::active_controller"],
+        &["ottla_quorum::active_controller"],
     ),
     (
         &[
@@ -136,14 +141,14 @@ const MODULES: &[(&[&str], &[&str])] = &[
             "kafka.server.BrokerLifecycleManager",
             "org.apache.kafka.server.BrokerLifecycleManager",
         ],
-        &["ottla_node::quorum", "ottla_broker::metadata"],
+        &["ottla_quorum", "ottla_broker::metadata"],
     ),
     (
         &[
             "kafka.server.metadata.BrokerMetadataPublisher",
             "org.apache.kafka.image.loader.MetadataLoader",
         ],
-        &["ottla_node::apply", "ottla_broker::publisher"],
+        &["ottla_node::publish", "ottla_broker::publisher"],
     ),
     (
         &[
@@ -161,8 +166,8 @@ const MODULES: &[(&[&str], &[&str])] = &[
         ],
         &[
             "ottla_node::coordinators::transactions",
-            "ottla_node::messenger::markers",
-            "ottla_node::producer_ids",
+            "ottla_node::peers::messenger::markers",
+            "ottla_node::coordinators::producer_ids",
         ],
     ),
     (
@@ -171,9 +176,9 @@ const MODULES: &[(&[&str], &[&str])] = &[
             "org.apache.kafka.coordinator.share.ShareCoordinatorService",
         ],
         &[
-            "ottla_node::share_partitions",
+            "ottla_node::shares",
             "ottla_node::coordinators::shares",
-            "ottla_node::messenger::share_states",
+            "ottla_node::peers::messenger::share_states",
         ],
     ),
 ];
