@@ -10,7 +10,7 @@
 //! G4  a coordinator serves one leader epoch: for a new epoch the partition is loaded again, and requests
 //!     that wait for the old coordinator are answered with an error
 //! G5  the lock of a state machine may be held while the disk of its partition is busy: threads that serve
-//!     other partitions too return a [`CoordinatorTask`] instead of waiting for it
+//!     other partitions too return a [`CoordinatorTask`](crate::CoordinatorTask) instead of waiting for it
 
 pub(crate) mod groups;
 mod load;
@@ -37,20 +37,23 @@ use parking_lot::{Mutex, RwLock};
 use tracing::{info, warn};
 
 use self::{
-    groups::Groups, load::Load, shares::Shares, task::TaskKind, transactions::Transactions,
+    groups::{GroupSettings, Groups},
+    load::Load,
+    log_settings::LogSettings,
+    producer_ids::ProducerIds,
+    shares::{ShareSettings, Shares},
+    task::TaskKind,
+    transactions::{TransactionSettings, Transactions},
 };
 use crate::{
+    context::NodeContext,
     messages::CoordinatorPlace,
-    node::Node,
     partitions::{
-        alarm::Alarm,
-        output::{CoordinatorTask, Output},
-        partition::{BatchFormat, CommitWait, InternalRecords, Partition, ProducerMarker},
+        Alarm, BatchFormat, CommitWait, InternalRecords, Output, Partition, ProducerMarker,
     },
 };
 
 pub(crate) use load::{Loaded, Unreadable};
-pub(crate) use log_settings::LogSettings;
 
 /// A state machine that keeps its state in one partition of an internal topic.
 pub(crate) trait Machine: fmt::Debug + Send + Sized + 'static {
@@ -208,6 +211,40 @@ struct CoordinatorState<M: Machine> {
 }
 
 impl AllCoordinators {
+    pub(crate) fn new(context: &NodeContext, producer_ids: Arc<ProducerIds>, seed: u64) -> Self {
+        let (config, image) = (context.static_config(), context.image_cell());
+        Self {
+            groups: Coordinators::new(
+                Arc::new(GroupSettings::new(config, Arc::clone(image))),
+                LogSettings::of_groups(config),
+                seed,
+            ),
+            transactions: Coordinators::new(
+                TransactionSettings::new(config, producer_ids),
+                LogSettings::of_transactions(config),
+                seed,
+            ),
+            shares: Coordinators::new(
+                ShareSettings::new(config, Arc::clone(image)),
+                LogSettings::of_shares(config),
+                seed,
+            ),
+        }
+    }
+
+    /// Loads the coordinator for a partition, if it has one. Waits for the disk.
+    pub(crate) fn load(
+        &self,
+        now: Now,
+        partition: &Arc<Partition>,
+        out: &mut Vec<Output>,
+    ) -> Result<(), ErrorCode> {
+        match self.of(partition) {
+            Some(host) => host.load(now, partition, out),
+            None => Ok(()),
+        }
+    }
+
     /// The coordinators for the partitions of a topic, if it is an internal one.
     fn of(&self, partition: &Partition) -> Option<&dyn Host> {
         match partition.topic() {
@@ -280,7 +317,7 @@ trait Host {
 }
 
 impl<M: Machine> Coordinators<M> {
-    pub(crate) fn new(settings: M::Settings, log_settings: LogSettings, seed: u64) -> Self {
+    fn new(settings: M::Settings, log_settings: LogSettings, seed: u64) -> Self {
         Self {
             coordinators: RwLock::new(BTreeMap::new()),
             next_call_id: AtomicU64::new(0),
@@ -312,7 +349,7 @@ impl<M: Machine> Coordinators<M> {
     }
 
     /// Passes a request to a coordinator. If another thread uses its state machine, orders a
-    /// [`CoordinatorTask`] instead of waiting (G5). `token` is that of the request to wake with the reply.
+    /// [`CoordinatorTask`](crate::CoordinatorTask) instead of waiting (G5). `token` is that of the request to wake with the reply.
     pub(crate) fn ask(
         &self,
         coordinator: &Arc<PartitionCoordinator<M>>,
@@ -599,30 +636,6 @@ impl<M: Machine> PartitionCoordinator<M> {
             if let Some((_, write)) = state.writes.pop_front() {
                 state.machine.committed(now, write);
             }
-        }
-    }
-}
-
-impl Node {
-    /// Runs a task of a coordinator. Waits for the disk of its partition.
-    pub fn run_coordinator_task(&self, now: Now, task: CoordinatorTask, out: &mut Vec<Output>) {
-        task.run(now, out);
-    }
-
-    /// Loads the coordinator for a partition from the whole log. Waits for the disk.
-    ///
-    /// # Errors
-    /// When the log cannot be read. The coordinator then answers `COORDINATOR_LOAD_IN_PROGRESS`, and
-    /// [`Self::tick`] orders another load.
-    pub fn load_coordinator(
-        &self,
-        now: Now,
-        partition: &Arc<Partition>,
-        out: &mut Vec<Output>,
-    ) -> Result<(), ErrorCode> {
-        match self.coordinators().of(partition) {
-            Some(host) => host.load(now, partition, out),
-            None => Ok(()),
         }
     }
 }

@@ -16,12 +16,8 @@ use crate::{
         produce::{Added, ProduceRequests, RequestOrigin},
     },
     node::Node,
-    partitions::output::Output,
-    request::{
-        admit::{Refused, admit},
-        call::{Call, RequestContext},
-        reply::{Early, Reply},
-    },
+    partitions::Output,
+    request::{Call, Early, Refused, Reply, RequestContext, admit},
 };
 
 /// A request frame after its header was parsed and checked.

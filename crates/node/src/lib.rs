@@ -1,10 +1,11 @@
-//! The broker and controller logic of one Ottla process: API handlers, partitions, coordinators,
-//! requests that wait, and this node's part in the metadata quorum.
+//! The broker logic of one Ottla process: API handlers, partitions, coordinators and parked requests.
 //!
-//! [`Node`] answers requests ([`Node::handle`]) from the metadata image and from the partitions and group
-//! coordinators of this process. [`Quorum`] takes part in the metadata quorum. Not responsible for sockets,
-//! threads, clocks and entropy: time and random seeds are arguments, and everything that the calling program
-//! has to do, such as to sync a log or to wake a request, is returned as an [`Output`].
+//! [`Node`] answers requests ([`Node::handle`]) from the metadata image, and from the partitions and coordinators of
+//! this process. The images come from the [`Quorum`] of `ottla_quorum`. Neither has sockets, threads, a clock or
+//! entropy: time and random seeds are arguments, and every task for the calling program, such as syncing a log or
+//! waking a request, is returned as an [`Output`].
+//!
+//! The modules are layers whose imports point one way. `docs/ARCHITECTURE.md` draws them.
 //!
 //! N1  the high watermark passes an append that has to be synced only after its sync, also if later appends
 //!     need none
@@ -18,6 +19,7 @@
 
 mod admission;
 mod api;
+mod context;
 mod coordinators;
 mod fetch_session;
 mod handle;
@@ -42,17 +44,12 @@ pub use ottla_quorum::{
     Quorum, QuorumOutput, QuorumReplica, QuorumStart, QuorumStatus, RaftCall, VoterChange,
     is_sole_voter, metadata_directory, quorum_state,
 };
-pub use partitions::cleaning::{CleaningFault, CleaningJob};
-pub use partitions::directories::{Directories, Directory, DirectoryError};
-pub use partitions::maintenance::FailedDirectory;
-pub use partitions::moves::{Move, MoveFault, MoveStep};
-pub use partitions::output::{CoordinatorTask, Output};
-pub use partitions::partition::Partition;
-pub use partitions::storage::{FormatError, OpenedStorage, open_storage};
-pub use peers::PeerClient;
-pub use peers::messenger::Messenger;
-pub use peers::replica_fetchers::ReplicaFetchers;
-pub use publish::{ApplyFault, Publication};
-pub use request::reply::{Early, Parked, Reply};
-pub use request::slow::SLOW_REQUEST;
+pub use partitions::{
+    ApplyFault, CleaningFault, CleaningJob, CoordinatorTask, Directories, Directory,
+    DirectoryError, FailedDirectory, FormatError, Move, MoveFault, MoveStep, OpenedStorage, Output,
+    Partition, open_storage,
+};
+pub use peers::{Messenger, PeerClient, ReplicaFetchers};
+pub use publish::Publication;
+pub use request::{Early, Parked, Reply, SLOW_REQUEST};
 pub use topics::{OFFSETS_TOPIC, is_internal_topic};

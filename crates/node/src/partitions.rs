@@ -1,19 +1,175 @@
 //! The replicas that this node hosts: their logs, roles and log directories.
+//!
+//! [`HostedPartitions`] owns them. Its methods are in the files of their subjects:
+//!
+//! | file | subject |
+//! |---|---|
+//! | `lookup.rs` | finding the partition of a request |
+//! | `topic_changes.rs`, `log_creation.rs` | new, changed and deleted partitions |
+//! | `roles.rs`, `isr_proposals.rs` | leader changes, truncation, ISR changes |
+//! | `journals.rs`, `maintenance.rs`, `cleaning.rs` | syncs, checkpoints, retention, compaction, disk failures |
+//! | `moves.rs`, `assignments.rs`, `disk_space.rs` | the log directory of each replica |
+//!
+//! This module knows neither requests nor coordinators. It reports to the layers above through [`Output`] and
+//! [`PartitionObserver`].
 
-pub(crate) mod alarm;
-pub(crate) mod assignments;
-pub(crate) mod cleaning;
-pub(crate) mod deletions;
-pub(crate) mod directories;
-pub(crate) mod disk_space;
-pub(crate) mod fetch_wait;
-pub(crate) mod isr_proposals;
-pub(crate) mod journals;
-pub(crate) mod log_config;
-pub(crate) mod log_creation;
-pub(crate) mod maintenance;
-pub(crate) mod map;
-pub(crate) mod moves;
-pub(crate) mod output;
-pub(crate) mod partition;
-pub(crate) mod storage;
+mod alarm;
+mod assignments;
+mod cleaning;
+mod deletions;
+mod directories;
+mod disk_space;
+mod fetch_wait;
+mod isr_proposals;
+mod journals;
+mod log_config;
+mod log_creation;
+mod lookup;
+mod maintenance;
+mod map;
+mod moves;
+mod observer;
+mod output;
+mod partition;
+mod roles;
+mod storage;
+mod topic_changes;
+
+use std::{sync::Arc, time::Duration};
+
+use arc_swap::{ArcSwap, Guard};
+use ottla_config::BrokerConfig;
+use ottla_replication::Throttle;
+use ottla_types::{Mono, Now, Saturate, Uuid};
+use parking_lot::Mutex;
+
+use self::{
+    assignments::DirectoryAssignments, cleaning::Cleaning, deletions::WaitingDeletions,
+    isr_proposals::IsrProposals, log_creation::PendingCreations, moves::Moves,
+};
+use crate::{context::NodeContext, topics::is_internal_topic};
+
+pub(crate) use alarm::Alarm;
+pub use cleaning::{CleaningFault, CleaningJob};
+pub use directories::{Directories, Directory, DirectoryError};
+pub(crate) use fetch_wait::FetchWait;
+pub use log_creation::ApplyFault;
+pub(crate) use lookup::PartitionError;
+pub use maintenance::FailedDirectory;
+pub(crate) use map::Partitions;
+pub use moves::{Move, MoveFault, MoveStep};
+pub(crate) use observer::PartitionObserver;
+pub(crate) use output::Task;
+pub use output::{CoordinatorTask, Output};
+pub use partition::Partition;
+pub(crate) use partition::{
+    Acks, Append, BatchFormat, CommitWait, CopyError, Fetched, FirstBatch, FoundOffset,
+    InternalRecords, OffsetQuery, ProduceRefusal, Produced, ProducerMarker, ReadBound, ReadOutcome,
+    ReadRequest, SharedRead, first_batch,
+};
+pub use storage::{FormatError, OpenedStorage, open_storage};
+
+/// The replicas on this node, and the log directories that hold them.
+#[derive(Debug)]
+pub(crate) struct HostedPartitions {
+    context: Arc<NodeContext>,
+    observer: Arc<dyn PartitionObserver>,
+    map: ArcSwap<Partitions>,
+    directories: Directories,
+    pending_creations: PendingCreations,
+    assignments: DirectoryAssignments,
+    isr_proposals: IsrProposals,
+    /// When the next check for followers that lag behind is due.
+    lag_check: Alarm,
+    /// Measures the bytes sent to followers that count for `leader.replication.throttled.rate`.
+    leader_throttle: Mutex<Throttle>,
+    /// Partitions whose leader or role has changed since the [`ReplicaFetchers`](crate::ReplicaFetchers) last
+    /// took this list.
+    fetcher_updates: Mutex<Vec<Arc<Partition>>>,
+    deletions: WaitingDeletions,
+    moves: Moves,
+    cleaning: Cleaning,
+    /// Incarnation ids of this broker's registrations that were seen in the metadata log.
+    incarnations: Mutex<Vec<Uuid>>,
+}
+
+impl HostedPartitions {
+    /// No partitions are hosted until the first image is published.
+    pub(crate) fn new(
+        context: Arc<NodeContext>,
+        directories: Directories,
+        observer: Arc<dyn PartitionObserver>,
+        seed: u64,
+    ) -> Self {
+        directories.cordon(&context.static_config().logs.cordoned_dirs);
+        Self {
+            leader_throttle: Mutex::new(replication_throttle(context.static_config())),
+            context,
+            observer,
+            map: ArcSwap::from_pointee(Partitions::new(seed)),
+            directories,
+            pending_creations: PendingCreations::default(),
+            assignments: DirectoryAssignments::default(),
+            isr_proposals: IsrProposals::default(),
+            lag_check: Alarm::default(),
+            fetcher_updates: Mutex::default(),
+            deletions: WaitingDeletions::default(),
+            moves: Moves::default(),
+            cleaning: Cleaning::default(),
+            incarnations: Mutex::default(),
+        }
+    }
+
+    /// The partitions that are hosted now.
+    pub(crate) fn map(&self) -> Guard<Arc<Partitions>> {
+        self.map.load()
+    }
+
+    pub(crate) const fn directories(&self) -> &Directories {
+        &self.directories
+    }
+
+    pub(crate) const fn leader_throttle(&self) -> &Mutex<Throttle> {
+        &self.leader_throttle
+    }
+
+    pub(crate) const fn deletions(&self) -> &WaitingDeletions {
+        &self.deletions
+    }
+
+    /// Runs the periodic work that is due. Never blocks.
+    pub(crate) fn tick(&self, now: Now, out: &mut Vec<Output>) {
+        self.follow_disk_space(now.mono, out);
+        if self.assignments.next_review.take_if_due(now.mono) {
+            self.send_assignments(now.mono, out);
+        }
+        if self.lag_check.take_if_due(now.mono) {
+            self.remove_lagging_followers(now, out);
+        }
+    }
+
+    /// When [`Self::tick`] is due.
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        let deadlines = [
+            self.has_disk_space_changed().then_some(Mono(0)),
+            self.assignments.next_review.due(),
+            self.lag_check.due(),
+        ];
+        deadlines.into_iter().flatten().min()
+    }
+
+    /// Must be called after every change that can raise the high watermark, so that a coordinator on the
+    /// partition sends the replies that wait for it.
+    fn watermark_moved(&self, now: Now, partition: &Partition, out: &mut Vec<Output>) {
+        if is_internal_topic(partition.topic()) {
+            self.observer.watermark_moved(now, partition, out);
+        }
+    }
+}
+
+/// A throttle that measures the rate as `replication.quota.window.num` and `.size.seconds` say.
+pub(crate) fn replication_throttle(config: &BrokerConfig) -> Throttle {
+    let seconds: u64 = config.replication.quota_sample_seconds.saturate();
+    let samples = config.replication.quota_samples.saturate();
+    Throttle::new(samples, Duration::from_secs(seconds))
+}

@@ -1,12 +1,15 @@
 //! The parts of a node that send requests to other brokers.
 
-pub(crate) mod messenger;
-pub(crate) mod replica_fetchers;
+mod messenger;
+mod replica_fetchers;
 
 use ottla_links::{LinkEvent, LinkId, LinkOrder};
 use ottla_types::{Mono, Now};
 
-use crate::{node::Node, partitions::output::Output};
+use crate::{node::Node, partitions::Output};
+
+pub use messenger::Messenger;
+pub use replica_fetchers::ReplicaFetchers;
 
 /// A part of the node that sends requests to other nodes. The code that drives it owns its sockets and passes the
 /// time: it calls [`turn`](Self::turn) after each event and message, and when a deadline is reached.

@@ -1,17 +1,28 @@
 //! The life of a request apart from its handler: admission, parking, and the response.
 //!
-//! A handler gets a [`Call`](call::Call). It answers the request with it, or parks the request with a
-//! [`WaitingRequest`](parked::WaitingRequest) that continues it later. No file here names a handler.
+//! A handler gets a [`Call`]. It answers the request with it, or parks the request with a
+//! [`WaitingRequest`] that continues it later. No file here names a handler.
 
-pub(crate) mod admit;
-pub(crate) mod api_row;
-pub(crate) mod call;
-pub(crate) mod controller_calls;
-pub(crate) mod coordinator_calls;
-pub(crate) mod endpoints;
-pub(crate) mod envelope;
-pub(crate) mod parked;
-pub(crate) mod refusal;
-pub(crate) mod reply;
-pub(crate) mod slow;
-pub(crate) mod verification;
+mod admit;
+mod api_row;
+mod call;
+mod controller_calls;
+mod coordinator_calls;
+mod endpoints;
+mod envelope;
+mod parked;
+mod refusal;
+mod reply;
+mod slow;
+mod verification;
+
+pub(crate) use admit::{Refused, admit};
+pub(crate) use api_row::{Api, ServedOn};
+pub(crate) use call::{Call, RequestContext};
+pub(crate) use coordinator_calls::answer_when_complete;
+pub(crate) use endpoints::node_endpoints;
+pub(crate) use envelope::EnvelopeHeader;
+pub(crate) use parked::WaitingRequest;
+pub(crate) use refusal::{CLUSTER_REFUSED, Refusal};
+pub use reply::{Early, Parked, Reply};
+pub use slow::SLOW_REQUEST;

@@ -24,19 +24,16 @@ use ottla_shares::{
     PartitionOutput, Reply, Request, SessionKey, SharePartition, SharePartitionKey, ShareSessions,
     StateWriteId, StoredState,
 };
-use ottla_types::{ErrorCode, LeaderEpoch, Mono, Now, Offset, RequestToken};
+use ottla_types::{ErrorCode, LeaderEpoch, Mono, Now, Offset, RequestToken, Saturate};
 use ottla_wire::Chunk;
 use parking_lot::{Mutex, MutexGuard};
 use tracing::error;
 
 use self::index::ShareIndex;
 use crate::{
+    context::NodeContext,
     messages::{Message, ShareHandle, StateRequest, StateSender},
-    node::Node,
-    partitions::{
-        output::Output,
-        partition::{OffsetQuery, Partition, ReadBound, SharedRead},
-    },
+    partitions::{OffsetQuery, Output, Partition, ReadBound, SharedRead},
 };
 
 pub(crate) use settings::SharePartitionSettings;
@@ -44,6 +41,7 @@ pub(crate) use settings::SharePartitionSettings;
 /// The share partitions of this node.
 #[derive(Debug)]
 pub(crate) struct SharePartitions {
+    context: Arc<NodeContext>,
     partitions: Mutex<ShareIndex>,
     sessions: Mutex<ShareSessions>,
     acknowledgements: Mutex<Acknowledgements>,
@@ -101,8 +99,10 @@ pub(crate) struct Acquired {
 }
 
 impl SharePartitions {
-    pub(crate) fn new(max_sessions: usize) -> Self {
+    pub(crate) fn new(context: Arc<NodeContext>) -> Self {
+        let max_sessions = context.static_config().shares.max_sessions.saturate();
         Self {
+            context,
             partitions: Mutex::default(),
             sessions: Mutex::new(ShareSessions::new(max_sessions)),
             acknowledgements: Mutex::default(),
@@ -314,12 +314,12 @@ impl SharedPartition {
     }
 }
 
-impl Node {
+impl SharePartitions {
     /// The settings of a share group.
     pub(crate) fn share_settings(&self, group: &str) -> SharePartitionSettings {
-        let image = self.image();
+        let image = self.context.image();
         SharePartitionSettings::new(
-            &self.config(),
+            &self.context.config(),
             image.configs().group(group).map(|map| &**map),
         )
     }
@@ -337,12 +337,11 @@ impl Node {
             partition: partition.index(),
         };
         let leader_epoch = partition.leader_epoch();
-        let shares = self.share_partitions();
-        if let Some(known) = shares.get(&key) {
+        if let Some(known) = self.get(&key) {
             if known.leader_epoch == leader_epoch && Arc::ptr_eq(&known.partition, partition) {
                 return known;
             }
-            shares.close(&known, out);
+            self.close(&known, out);
         }
         let shared = Arc::new(SharedPartition {
             key: key.clone(),
@@ -356,7 +355,7 @@ impl Node {
                 waiting: Vec::new(),
             }),
         });
-        let other = shares.partitions.lock().get_or_insert(&shared);
+        let other = self.partitions.lock().get_or_insert(&shared);
         if !Arc::ptr_eq(&other, &shared) {
             // Another request was faster.
             return other;
@@ -378,14 +377,13 @@ impl Node {
         (batches, is_renewal): (Vec<AcknowledgementBatch>, bool),
         out: &mut Vec<Output>,
     ) -> PendingAcknowledgement {
-        let shares = self.share_partitions();
         let key = SharePartitionKey {
             group: Arc::clone(&session.group),
             topic_id: partition.topic_id(),
             partition: partition.index(),
         };
         let unknown = PendingAcknowledgement::Done(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
-        let Some(shared) = shares.get(&key) else {
+        let Some(shared) = self.get(&key) else {
             return unknown;
         };
         let mut state = shared.state.lock();
@@ -393,7 +391,7 @@ impl Node {
             return unknown;
         };
         let token = {
-            let mut acknowledgements = shares.acknowledgements.lock();
+            let mut acknowledgements = self.acknowledgements.lock();
             acknowledgements.last += 1;
             let token = RequestToken(acknowledgements.last);
             acknowledgements.pending.insert(token, (caller, None));
@@ -406,7 +404,7 @@ impl Node {
             is_renewal,
         };
         machine.acknowledge(now.mono, &request);
-        shares.process(&shared, &mut state, out);
+        self.process(&shared, &mut state, out);
         PendingAcknowledgement::Waiting(token)
     }
 
@@ -445,7 +443,7 @@ impl Node {
             };
             let ranges = machine.acquire(now.mono, member, log_read, limits);
             let is_at_end = batches.is_empty() || machine.fetch_offset() == Some(from);
-            self.share_partitions().process(shared, &mut state, out);
+            self.process(shared, &mut state, out);
             if !ranges.is_empty() {
                 state.waiting.retain(|token| *token != waiting);
                 return Ok(Some(Acquired::new(&read, ranges)));
@@ -494,7 +492,7 @@ impl Node {
         };
         machine.log_start_moved(shared.partition.log().log_start_offset());
         let from = machine.fetch_offset();
-        self.share_partitions().process(shared, &mut state, out);
+        self.process(shared, &mut state, out);
         Ok(from.map(|from| (from, bound)))
     }
 
@@ -510,7 +508,6 @@ impl Node {
             error!("The reply of a share coordinator is for no share partition. This is a bug.");
             return;
         };
-        let shares = self.share_partitions();
         let mut state = shared.state.lock();
         match (write, reply) {
             (Some(write), reply) => {
@@ -531,13 +528,13 @@ impl Node {
                     ErrorCode::INVALID_REQUEST => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
                     _ => ErrorCode::NOT_LEADER_OR_FOLLOWER,
                 });
-                shares.remove(shared);
+                self.remove(shared);
                 out.extend(state.waiting.drain(..).map(Output::Wake));
             }
             (None, Reply::Done | Reply::Summary(_)) => {}
         }
-        shares.process(shared, &mut state, out);
-        shares.remove_unused(shared, &state);
+        self.process(shared, &mut state, out);
+        self.remove_unused(shared, &state);
     }
 }
 

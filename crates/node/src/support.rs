@@ -1,4 +1,7 @@
 //! Small helpers that depend on no other part of the node.
 
-pub(crate) mod random;
-pub(crate) mod summary;
+mod random;
+mod summary;
+
+pub(crate) use random::Random;
+pub(crate) use summary::{Summary, with_causes};

@@ -6,7 +6,7 @@ use ottla_metadata::ConfigKind;
 use ottla_types::{ErrorCode, TopicId};
 
 use super::{Admission, Operation, Resource};
-use crate::{admission::ConnectionFacts, node::Node};
+use crate::{admission::ConnectionFacts, context::NodeContext};
 
 /// The operations for which requests of an API need a right, by type of resource.
 #[derive(Clone, Copy, Debug)]
@@ -82,7 +82,7 @@ pub(crate) enum TopicKey<'t> {
 /// Checks what the client may do with one request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Access<'a> {
-    node: &'a Node,
+    context: &'a NodeContext,
     admission: Option<&'a dyn Admission>,
     client: &'a ConnectionFacts,
     rights: &'static Rights,
@@ -90,13 +90,14 @@ pub(crate) struct Access<'a> {
 
 impl<'a> Access<'a> {
     pub(crate) fn new(
-        node: &'a Node,
+        context: &'a NodeContext,
+        admission: Option<&'a dyn Admission>,
         client: &'a ConnectionFacts,
         rights: &'static Rights,
     ) -> Self {
         Self {
-            node,
-            admission: node.admission(),
+            context,
+            admission,
             client,
             rights,
         }
@@ -113,7 +114,7 @@ impl<'a> Access<'a> {
             TopicKey::Id(_) if self.admission.is_none() => {
                 self.may(self.rights.topics, Resource::AnyTopic)
             }
-            TopicKey::Id(id) => match self.node.image().topics().by_id(id) {
+            TopicKey::Id(id) => match self.context.image().topics().by_id(id) {
                 Some(topic) => self.may(self.rights.topics, Resource::Topic(&topic.name)),
                 None => true,
             },

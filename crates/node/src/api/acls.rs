@@ -14,7 +14,7 @@ use ottla_types::ErrorCode;
 
 use crate::{
     admission::Admitted,
-    request::{call::Call, refusal::CLUSTER_REFUSED, reply::Reply},
+    request::{CLUSTER_REFUSED, Call, Reply},
 };
 
 const NO_AUTHORIZER_TO_ASK: &str = "No Authorizer is configured on the broker";

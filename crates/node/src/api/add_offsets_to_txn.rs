@@ -12,7 +12,7 @@ use ottla_types::{ErrorCode, PartitionIndex, ProducerEpoch, ProducerId, Saturate
 
 use crate::{
     api::transactions::{CoordinatorRequest, ask_one, spelled},
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
     topics::{OFFSETS_TOPIC, group_coordinator_index},
 };
 

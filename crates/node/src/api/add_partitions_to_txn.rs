@@ -17,7 +17,7 @@ use ottla_types::{ErrorCode, PartitionIndex, ProducerEpoch, ProducerId, TopicPar
 use crate::{
     admission::TopicKey,
     api::transactions::{CoordinatorRequest, ask, spelled},
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
     topics::is_internal_topic,
 };
 

@@ -24,8 +24,8 @@ use ottla_types::ErrorCode;
 use self::check::{Key, check};
 use crate::{
     admission::Admitted,
-    partitions::output::Output,
-    request::{call::Call, refusal::Refusal, reply::Reply},
+    partitions::Output,
+    request::{Call, Refusal, Reply},
 };
 
 /// Timeout for the controller's reply, since these requests have none.

@@ -10,7 +10,7 @@ use ottla_types::ErrorCode;
 
 use crate::{
     admission::Admitted,
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
 };
 
 /// Timeout for the controller's reply.

@@ -17,7 +17,7 @@ use ottla_types::{BrokerId, ErrorCode, PartitionIndex};
 
 use crate::{
     admission::Admitted,
-    request::{call::Call, refusal::CLUSTER_REFUSED, reply::Reply},
+    request::{CLUSTER_REFUSED, Call, Reply},
 };
 
 pub(crate) fn handle(

@@ -14,7 +14,7 @@ use ottla_types::{ErrorCode, TopicPartition};
 
 use crate::{
     admission::Admitted,
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
 };
 
 pub(crate) fn handle(
@@ -23,7 +23,9 @@ pub(crate) fn handle(
 ) -> Reply {
     let results = each(&request, |partition, path| {
         let partition = request.with(partition);
-        call.node.alter_log_dir(&partition, path, call.out)
+        call.node
+            .partitions()
+            .alter_log_dir(&partition, path, call.out)
     });
     respond(call, results)
 }

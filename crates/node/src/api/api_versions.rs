@@ -18,7 +18,7 @@ use ottla_types::ErrorCode;
 
 use crate::{
     api::served,
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
 };
 
 pub(crate) fn handle(call: &mut Call<'_>, request: ApiVersionsRequest<'_>) -> Reply {

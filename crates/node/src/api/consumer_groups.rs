@@ -15,7 +15,7 @@ use crate::{
         groups::ask_one,
         newer_groups::{Protocol, admit_member, describe_groups},
     },
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
 };
 
 pub(crate) fn heartbeat(call: &mut Call<'_>, request: ConsumerGroupHeartbeatRequest<'_>) -> Reply {

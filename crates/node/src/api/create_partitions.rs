@@ -12,7 +12,7 @@ use ottla_protocol::messages::{
 use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{BrokerId, ErrorCode};
 
-use crate::request::{call::Call, reply::Reply};
+use crate::request::{Call, Reply};
 
 pub(crate) fn handle(call: &mut Call<'_>, request: CreatePartitionsRequest<'_>) -> Reply {
     let (admitted, refused) = call.access().topics(request.topics, |topic| &topic.name);

@@ -16,7 +16,7 @@ use ottla_types::ErrorCode;
 use crate::{
     admission::{Operation, Resource},
     node::Node,
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
     topics::new_topic,
 };
 
@@ -94,7 +94,7 @@ fn may_see_configs(call: &Call<'_>, topic: &str) -> bool {
 
 /// The configuration of a new topic, ordered by name as in Apache Kafka.
 fn configs(node: &Node, own: &ConfigMap) -> Vec<CreatableTopicConfigs<'static>> {
-    let mut described = node.describe_topic(own);
+    let mut described = node.context().describe_topic(own);
     described.sort_unstable_by(|one, other| one.name.cmp(&other.name));
     described
         .into_iter()

@@ -13,8 +13,8 @@ use ottla_types::{ErrorCode, Mono, Offset, RequestToken, Saturate};
 use crate::{
     admission::TopicKey,
     node::Node,
-    partitions::partition::Partition,
-    request::{call::Call, parked::WaitingRequest, reply::Reply},
+    partitions::Partition,
+    request::{Call, Reply, WaitingRequest},
     topics::is_internal_topic,
 };
 
@@ -68,18 +68,18 @@ impl WaitingRequest for Deletion {
     }
 
     fn cancel(self: Box<Self>, node: &Node, token: RequestToken) {
-        node.deletions().remove(token);
+        node.partitions().deletions().remove(token);
     }
 }
 
 /// Answers the request if all live replicas have deleted the records, or if the deadline has passed.
 fn finish_or_park(call: &Call<'_>, deletion: Deletion, deadline: Mono) -> Reply {
     // Has to be before the check of the followers: see `WaitingDeletions::add`.
-    call.node.deletions().add(call.token);
+    call.node.partitions().deletions().add(call.token);
     if call.now.mono < deadline && !deletion.is_done() {
         return call.park(Some(deadline), Box::new(deletion));
     }
-    call.node.deletions().remove(call.token);
+    call.node.partitions().deletions().remove(call.token);
     let topics = deletion.topics.into_iter().map(|(name, partitions)| {
         let partitions = partitions.into_iter();
         let partitions = partitions.map(|(index, outcome)| result(index, outcome));
@@ -113,7 +113,7 @@ fn result(index: i32, outcome: Outcome) -> DeleteRecordsPartitionResult<'static>
 fn delete(call: &mut Call<'_>, topic: &str, index: i32, offset: i64) -> Outcome {
     let before = (offset != HIGH_WATERMARK).then_some(Offset(offset));
     let topic = call.access().topic(TopicKey::Name(topic))?;
-    let found = call.node.partition(topic, index);
+    let found = call.node.partitions().leader(topic, index);
     let partition = not_internal(found.map_err(|error| error.error_code)?)?;
     let deleted = partition.delete_records(before);
     partition.finish_role_change(call.now, call.out);

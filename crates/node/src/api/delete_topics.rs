@@ -14,7 +14,7 @@ use ottla_types::{ErrorCode, Uuid};
 
 use crate::{
     admission::{Admitted, Operation, Resource, TopicKey},
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
 };
 
 pub(crate) fn handle(call: &mut Call<'_>, request: DeleteTopicsRequest<'_>) -> Reply {

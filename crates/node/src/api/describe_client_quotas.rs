@@ -15,7 +15,7 @@ use ottla_types::ErrorCode;
 
 use crate::{
     admission::Admitted,
-    request::{call::Call, refusal::Refusal, reply::Reply},
+    request::{Call, Refusal, Reply},
 };
 
 const USER: &str = "user";

@@ -13,7 +13,7 @@ use ottla_types::ErrorCode;
 
 use crate::{
     admission::{Operation, Resource},
-    request::{call::Call, refusal::CLUSTER_REFUSED, reply::Reply},
+    request::{CLUSTER_REFUSED, Call, Reply},
 };
 
 const BROKERS: i8 = 1;

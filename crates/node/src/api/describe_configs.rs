@@ -20,7 +20,7 @@ use crate::{
     admission::Admitted,
     api::MALFORMED,
     node::Node,
-    request::{call::Call, refusal::Refusal, reply::Reply},
+    request::{Call, Refusal, Reply},
 };
 
 /// Maximum number of configuration entries in a response, which is some dozen megabytes with synonyms and

@@ -18,8 +18,8 @@ use ottla_types::{ErrorCode, Saturate};
 
 use crate::{
     admission::Admitted,
-    partitions::partition::Partition,
-    request::{call::Call, reply::Reply},
+    partitions::Partition,
+    request::{Call, Reply},
 };
 
 pub(crate) fn refuse(call: &Call<'_>, _: &DescribeLogDirsRequest<'_>) -> Reply {
@@ -44,7 +44,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
             .is_none_or(|asked| asked.contains(&partition))
     };
     let partitions = call.node.all_partitions();
-    let moves = call.node.moves_to_show();
+    let moves = call.node.partitions().moves_to_show();
     let directories = call.node.directories();
     let lost = directories.failed().map(|(directory, _)| directory.path());
     let lost = lost.chain(directories.unopened().iter().map(PathBuf::as_path));

@@ -15,7 +15,7 @@ use ottla_types::{ErrorCode, ProducerId};
 
 use crate::{
     admission::{Admitted, TopicKey},
-    request::{call::Call, refusal::Refusal, reply::Reply},
+    request::{Call, Refusal, Reply},
 };
 
 /// Apache Kafka's message for an unknown topic.
@@ -86,7 +86,7 @@ fn describe(
     topic: Admitted<TopicKey<'_>>,
     index: i32,
 ) -> PartitionResponse<'static> {
-    let partition = match call.node.partition(topic, index) {
+    let partition = match call.node.partitions().leader(topic, index) {
         Ok(partition) => partition,
         Err(error) => return refuse(index, error.error_code, None),
     };

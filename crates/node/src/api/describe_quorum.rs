@@ -15,7 +15,7 @@ use ottla_types::{BrokerId, ErrorCode, Uuid, WallMs};
 use crate::{
     admission::Admitted,
     node::Node,
-    request::{call::Call, refusal::CLUSTER_REFUSED, reply::Reply},
+    request::{CLUSTER_REFUSED, Call, Reply},
 };
 
 /// The metadata log is the only partition with a quorum.

@@ -18,7 +18,7 @@ use ottla_types::{ErrorCode, PartitionIndex, Saturate};
 use crate::{
     admission::{Resource, TopicKey},
     api::metadata::{ids, offline_replicas},
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
     topics::is_internal_topic,
 };
 

@@ -14,7 +14,7 @@ use ottla_types::ErrorCode;
 use crate::{
     admission::TopicKey,
     api::transactions::ask,
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
 };
 
 pub(crate) fn handle(call: &mut Call<'_>, request: DescribeTransactionsRequest<'_>) -> Reply {

@@ -15,7 +15,7 @@ use ottla_types::{ErrorCode, PartitionIndex};
 
 use crate::{
     admission::Admitted,
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
 };
 
 pub(crate) fn refuse(call: &Call<'_>, request: &ElectLeadersRequest<'_>) -> Reply {

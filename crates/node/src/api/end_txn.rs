@@ -8,7 +8,7 @@ use ottla_types::{ErrorCode, ProducerEpoch, ProducerId};
 
 use crate::{
     api::transactions::{ask_one, spelled},
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
 };
 
 /// First version with a new epoch for the next transaction.

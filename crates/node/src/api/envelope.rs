@@ -12,11 +12,7 @@ use ottla_types::ErrorCode;
 use super::{dispatch, row};
 use crate::{
     admission::Admitted,
-    request::{
-        call::{Call, RequestContext},
-        envelope::EnvelopeHeader,
-        reply::Reply,
-    },
+    request::{Call, EnvelopeHeader, Reply, RequestContext},
 };
 
 pub(crate) fn refuse(call: &Call<'_>, _: &EnvelopeRequest<'_>) -> Reply {

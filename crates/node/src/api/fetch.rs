@@ -32,11 +32,8 @@ use super::raft;
 use crate::{
     fetch_session::{FetchPartition, FetchPlan, PartitionAnswer, SessionRequest, TopicRef},
     node::Node,
-    partitions::{
-        fetch_wait::FetchWait,
-        partition::{Partition, ReadBound, ReadOutcome, ReadRequest},
-    },
-    request::{call::Call, endpoints::node_endpoints, parked::WaitingRequest, reply::Reply},
+    partitions::{FetchWait, Partition, ReadBound, ReadOutcome, ReadRequest},
+    request::{Call, Reply, WaitingRequest, node_endpoints},
 };
 
 /// A fetch request that was not answered yet.
@@ -352,9 +349,9 @@ fn read_one(
     };
     // Consumers that know about preferred read replicas may read from followers.
     let found = if reader.replica_id < 0 && call.version() >= WITH_RACKS {
-        call.node.replica(topic, asked.partition)
+        call.node.partitions().replica(topic, asked.partition)
     } else {
-        call.node.partition(topic, asked.partition)
+        call.node.partitions().leader(topic, asked.partition)
     };
     let partition = match found {
         Ok(partition) => partition,
@@ -371,7 +368,9 @@ fn read_one(
         None => partition.read(&request, call.out),
     };
     if request.follower.is_some() {
-        call.node.update_in_sync_set(call.now, &partition, call.out);
+        call.node
+            .partitions()
+            .update_in_sync_set(call.now, &partition, call.out);
     }
     match read {
         Ok(read) => PartitionResult {

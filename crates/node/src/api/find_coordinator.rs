@@ -13,7 +13,7 @@ use ottla_types::{ErrorCode, PartitionIndex, Uuid};
 
 use crate::{
     api::MALFORMED,
-    request::{call::Call, refusal::Refusal, reply::Reply},
+    request::{Call, Refusal, Reply},
     topics::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC},
 };
 

@@ -24,7 +24,7 @@ use crate::{
         groups::{ClientRequest, GroupAnswer, GroupCall, Groups},
     },
     node::Node,
-    request::{call::Call, coordinator_calls::answer_when_complete, reply::Reply},
+    request::{Call, Reply, answer_when_complete},
     topics::group_coordinator_index,
 };
 

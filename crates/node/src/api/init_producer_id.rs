@@ -11,7 +11,7 @@ use ottla_types::{ErrorCode, ProducerEpoch, ProducerId};
 
 use crate::{
     api::transactions::{ask_one, spelled},
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
 };
 
 /// First version that knows `PRODUCER_FENCED`.

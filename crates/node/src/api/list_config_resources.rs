@@ -13,7 +13,7 @@ use ottla_types::ErrorCode;
 
 use crate::{
     admission::Admitted,
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
 };
 
 /// All types of resources, in the order of Apache Kafka's responses.

@@ -14,8 +14,8 @@ use ottla_types::ErrorCode;
 
 use crate::{
     admission::{Admitted, TopicKey},
-    partitions::partition::{FoundOffset, OffsetQuery, ReadBound},
-    request::{call::Call, reply::Reply},
+    partitions::{FoundOffset, OffsetQuery, ReadBound},
+    request::{Call, Reply},
 };
 
 const LATEST: i64 = -1;
@@ -103,7 +103,8 @@ fn answer(
     let found = query_of(asked.timestamp, call.version()).and_then(|query| {
         let partition = call
             .node
-            .partition(topic, asked.partition_index)
+            .partitions()
+            .leader(topic, asked.partition_index)
             .map_err(|error| error.error_code)?;
         partition.list_offset(query, bound, asked.current_leader_epoch)
     });

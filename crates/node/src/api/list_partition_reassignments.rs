@@ -17,7 +17,7 @@ use ottla_types::{ErrorCode, PartitionIndex};
 use crate::{
     admission::Admitted,
     api::metadata::ids,
-    request::{call::Call, refusal::CLUSTER_REFUSED, reply::Reply},
+    request::{CLUSTER_REFUSED, Call, Reply},
 };
 
 pub(crate) fn refuse(call: &Call<'_>, _: &ListPartitionReassignmentsRequest<'_>) -> Reply {

@@ -11,7 +11,7 @@ use ottla_transactions::{Listed, Reply as Answer, Request};
 use ottla_types::{ErrorCode, ProducerId};
 use regex::Regex;
 
-use crate::request::{call::Call, coordinator_calls::answer_when_complete, reply::Reply};
+use crate::request::{Call, Reply, answer_when_complete};
 
 /// The states that a transaction can be in.
 const STATES: [&str; 8] = [

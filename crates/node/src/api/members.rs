@@ -23,7 +23,7 @@ use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Offset, PartitionIndex};
 
 use crate::{
     admission::Admitted,
-    request::{call::Call, refusal::CLUSTER_REFUSED, reply::Reply},
+    request::{CLUSTER_REFUSED, Call, Reply},
 };
 
 /// Timeout for the controller's reply.

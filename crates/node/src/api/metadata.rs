@@ -16,7 +16,7 @@ use ottla_types::{BrokerId, ErrorCode, PartitionIndex, Uuid};
 
 use crate::{
     admission::{Resource, TopicKey},
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
     topics::is_internal_topic,
 };
 

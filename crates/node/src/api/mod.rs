@@ -92,11 +92,7 @@ use ottla_wire::Reader;
 
 use crate::{
     admission::{Operation, QuotaClass, Rights},
-    request::{
-        api_row::{Api, ServedOn},
-        call::Call,
-        reply::Reply,
-    },
+    request::{Api, Call, Reply, ServedOn},
 };
 
 /// Apache Kafka's message for invalid requests without a specific message.

@@ -7,7 +7,7 @@ use ottla_types::ErrorCode;
 
 use crate::{
     admission::{Admitted, TopicKey},
-    request::call::Call,
+    request::Call,
 };
 
 /// A group protocol that can be switched off.

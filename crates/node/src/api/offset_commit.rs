@@ -17,7 +17,7 @@ use ottla_types::{ErrorCode, PartitionIndex};
 use crate::{
     admission::TopicKey,
     api::groups::ask,
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
 };
 
 /// The partitions of a topic that were refused before the coordinator was called.

@@ -17,7 +17,7 @@ use ottla_types::{ErrorCode, PartitionIndex};
 use crate::{
     admission::TopicKey,
     api::groups::ask,
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
 };
 
 pub(crate) fn handle(call: &mut Call<'_>, request: OffsetDeleteRequest<'_>) -> Reply {

@@ -20,7 +20,7 @@ use ottla_types::ErrorCode;
 use crate::{
     admission::TopicKey,
     api::groups::ask,
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
 };
 
 /// First version with several groups.

@@ -12,7 +12,7 @@ use ottla_types::LeaderEpoch;
 
 use crate::{
     admission::TopicKey,
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
 };
 
 pub(crate) fn handle(call: &mut Call<'_>, request: OffsetForLeaderEpochRequest<'_>) -> Reply {
@@ -28,7 +28,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: OffsetForLeaderEpochRequest<'
                         .access()
                         .topic(TopicKey::Name(&topic.topic))
                         .and_then(|topic| {
-                            let found = call.node.partition(topic, asked.partition);
+                            let found = call.node.partitions().leader(topic, asked.partition);
                             found.map_err(|error| error.error_code)
                         })
                         .and_then(|partition| {

@@ -38,14 +38,8 @@ use self::{
 use crate::{
     admission::{Access, ConnectionFacts, TopicKey},
     node::Node,
-    partitions::{
-        output::Output,
-        partition::{Acks, Append, Partition, ProduceRefusal},
-    },
-    request::{
-        call::{Call, RequestContext},
-        reply::{Early, Reply},
-    },
+    partitions::{Acks, Append, Output, Partition, ProduceRefusal},
+    request::{Call, Early, Reply, RequestContext},
     topics::is_internal_topic,
 };
 
@@ -110,7 +104,7 @@ impl<'a> ProduceRequests<'a> {
             node,
             now,
             connection,
-            decompressor: Decompressor::with_limit(node.output_limit()),
+            decompressor: Decompressor::with_limit(node.context().output_limit()),
             requests: Vec::new(),
             appends: Vec::new(),
         }
@@ -216,7 +210,8 @@ impl<'a> ProduceRequests<'a> {
     }
 
     fn access(&self, origin: RequestOrigin<'_>) -> Access<'a> {
-        Access::new(self.node, self.connection, &origin.context.api.rights)
+        self.node
+            .access(self.connection, &origin.context.api.rights)
     }
 
     fn add_topic(
@@ -275,7 +270,7 @@ impl<'a> ProduceRequests<'a> {
             TopicKey::Name(&topic.name)
         };
         let admitted = self.access(origin).topic(key).map_err(bare)?;
-        let found = self.node.partition(admitted, data.index);
+        let found = self.node.partitions().leader(admitted, data.index);
         let partition =
             found.map_err(|error| refused(ProduceRefusal::bare(error.error_code), error.leader))?;
         let acks = acks.ok_or_else(|| bare(ErrorCode::INVALID_REQUIRED_ACKS))?;

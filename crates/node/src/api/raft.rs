@@ -18,7 +18,7 @@ use ottla_types::{BrokerId, ErrorCode};
 
 use crate::{
     admission::Admitted,
-    request::{call::Call, reply::Reply},
+    request::{Call, Reply},
 };
 
 /// Timeout for the reply of the quorum. The senders of these requests have shorter ones.

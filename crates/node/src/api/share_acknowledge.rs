@@ -15,9 +15,9 @@ use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex, RequestToken};
 
 use crate::{
     admission::TopicKey,
-    node::{Node, PartitionError},
-    partitions::partition::Partition,
-    request::{call::Call, endpoints::node_endpoints, parked::WaitingRequest, reply::Reply},
+    node::Node,
+    partitions::{Partition, PartitionError},
+    request::{Call, Reply, WaitingRequest, node_endpoints},
     shares::PendingAcknowledgement,
 };
 
@@ -50,6 +50,7 @@ impl Acknowledged {
                 let sent = (batches, is_renewal);
                 let pending = call
                     .node
+                    .share_partitions()
                     .acknowledge(call.now, call.token, of, sent, call.out);
                 (pending, None)
             }
@@ -102,7 +103,8 @@ pub(crate) fn find(
     };
     let topic = call.access().topic(TopicKey::Id(place.topic_id));
     call.node
-        .partition(topic.map_err(refused)?, place.partition.0)
+        .partitions()
+        .leader(topic.map_err(refused)?, place.partition.0)
 }
 
 /// The session of a request, if the client may use the group.
@@ -174,7 +176,11 @@ pub(crate) fn handle(call: &mut Call<'_>, request: ShareAcknowledgeRequest<'_>) 
             .share_partitions()
             .session_ended(&session, call.out);
     }
-    let lock_ms = call.node.share_settings(&session.group).lock_ms();
+    let lock_ms = call
+        .node
+        .share_partitions()
+        .share_settings(&session.group)
+        .lock_ms();
     finish_or_park(call, acknowledged, lock_ms)
 }
 

@@ -26,8 +26,8 @@ use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex, RequestToken, Saturat
 use super::share_acknowledge::{Acknowledged, find, session_of};
 use crate::{
     node::Node,
-    partitions::fetch_wait::FetchWait,
-    request::{call::Call, endpoints::node_endpoints, parked::WaitingRequest, reply::Reply},
+    partitions::FetchWait,
+    request::{Call, Reply, WaitingRequest, node_endpoints},
     shares::{Acquired, SharedPartition},
 };
 
@@ -153,7 +153,11 @@ fn begin(
     Ok(ShareFetchState {
         max_bytes: (max_bytes / partitions.len().max(1)).min(READ_SIZE),
         member: session.member,
-        lock_ms: call.node.share_settings(&session.group).lock_ms(),
+        lock_ms: call
+            .node
+            .share_partitions()
+            .share_settings(&session.group)
+            .lock_ms(),
         partitions,
         acknowledged,
         limits: AcquireLimits {
@@ -189,9 +193,11 @@ impl PartitionState {
         };
         match find(call, place) {
             Ok(partition) => {
-                let shared = call
-                    .node
-                    .shared_partition(&session.group, &partition, call.out);
+                let shared = call.node.share_partitions().shared_partition(
+                    &session.group,
+                    &partition,
+                    call.out,
+                );
                 found.shared = Some(shared);
             }
             Err(error) => (found.error, found.leader) = (error.error_code, error.leader),
@@ -251,6 +257,7 @@ impl ShareFetchState {
             let member = (shared, &self.member);
             match call
                 .node
+                .share_partitions()
                 .acquire(call.now, member, limits, call.token, call.out)
             {
                 Ok(acquired) => {

@@ -27,8 +27,8 @@ use crate::{
     api::groups::ask,
     messages::{EndOffsetQuestion, Message, Receiver, ReplyCollector, StateRequest, StateSender},
     node::Node,
-    partitions::output::Output,
-    request::{call::Call, parked::WaitingRequest, reply::Reply},
+    partitions::Output,
+    request::{Call, Reply, WaitingRequest},
 };
 
 /// Where the topic of a partition does not exist, or the state was never initialized.

@@ -24,7 +24,7 @@ use ottla_types::{ErrorCode, LeaderEpoch, Offset, PartitionIndex};
 use crate::{
     admission::Admitted,
     coordinators::PendingCall,
-    request::{call::Call, coordinator_calls::answer_when_complete, reply::Reply},
+    request::{Call, Reply, answer_when_complete},
     topics::share_coordinator_index,
 };
 

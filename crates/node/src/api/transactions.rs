@@ -12,7 +12,7 @@ use crate::{
     admission::Admitted,
     coordinators::{PartitionCoordinator, PendingCall, transactions::Transactions},
     node::Node,
-    request::{call::Call, coordinator_calls::answer_when_complete, reply::Reply},
+    request::{Call, Reply, answer_when_complete},
     topics::transaction_coordinator_index,
 };
 

@@ -20,7 +20,7 @@ use crate::{
     api::groups::{call_coordinator, coordinator_of, replies_of},
     coordinators::{PartitionCoordinator, groups::Groups},
     messages::Question,
-    request::{call::Call, coordinator_calls::answer_when_complete, reply::Reply},
+    request::{Call, Reply, answer_when_complete},
 };
 
 /// First version whose offsets are added to the transaction.

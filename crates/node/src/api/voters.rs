@@ -15,7 +15,7 @@ use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Uuid};
 
 use crate::{
     admission::Admitted,
-    request::{call::Call, refusal::CLUSTER_REFUSED, reply::Reply},
+    request::{CLUSTER_REFUSED, Call, Reply},
 };
 
 /// Timeout for the quorum's reply if the request has none.

@@ -27,10 +27,8 @@ use crate::{
         groups::{GroupAnswer, GroupCall, Groups},
     },
     node::Node,
-    partitions::partition::{CommitWait, Partition, ProducerMarker},
-    request::{
-        call::Call, coordinator_calls::answer_when_complete, parked::WaitingRequest, reply::Reply,
-    },
+    partitions::{CommitWait, Partition, ProducerMarker},
+    request::{Call, Reply, WaitingRequest, answer_when_complete},
     topics::OFFSETS_TOPIC,
 };
 
@@ -134,7 +132,7 @@ impl MarkerState {
         place: Place,
         marker: ProducerMarker,
     ) {
-        let found = call.node.partition(topic, index);
+        let found = call.node.partitions().leader(topic, index);
         let written = found
             .map_err(|error| error.error_code)
             .and_then(|partition| {

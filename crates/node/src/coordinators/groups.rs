@@ -29,10 +29,7 @@ use super::{CoordinatorPlace, Job, Loaded, Machine, MachineOutput, Unreadable};
 use crate::{
     admission::Operation,
     messages::{Message, Receiver, ReplyCollector, StateRequest, StateSender},
-    partitions::{
-        output::Output as NodeOutput,
-        partition::{InternalRecords, ProducerMarker},
-    },
+    partitions::{InternalRecords, Output as NodeOutput, ProducerMarker},
     topics::{OFFSETS_TOPIC, new_topic},
 };
 

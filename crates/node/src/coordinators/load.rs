@@ -17,8 +17,8 @@ use super::{
     PartitionCoordinator,
 };
 use crate::{
-    partitions::{output::Output, partition::Partition},
-    support::summary::with_causes,
+    partitions::{Output, Partition},
+    support::with_causes,
 };
 
 /// Pause after the first failed load. It doubles with each further one.

@@ -4,7 +4,7 @@ use ottla_config::{BrokerConfig, Value};
 use ottla_records::Compression;
 use ottla_types::Saturate;
 
-use crate::partitions::partition::BatchFormat;
+use crate::partitions::BatchFormat;
 
 /// The settings for one internal topic.
 #[derive(Clone, Copy, Debug)]

@@ -10,7 +10,7 @@ use ottla_shares::{Call, Coordinator, CoordinatorConfig, Output, Reply, Request,
 use ottla_types::{ErrorCode, Mono, Now, Offset, RequestToken, Saturate, TopicId};
 
 use super::{CoordinatorPlace, Loaded, Machine, MachineOutput, Unreadable};
-use crate::{partitions::partition::InternalRecords, topics::SHARE_STATE_TOPIC};
+use crate::{partitions::InternalRecords, topics::SHARE_STATE_TOPIC};
 
 /// The share coordinator for one partition of `__share_group_state`.
 #[derive(Debug)]

@@ -5,10 +5,7 @@ use std::sync::Arc;
 use ottla_types::{ErrorCode, Now};
 
 use super::{CallId, Job, Load, Machine, PartitionCoordinator};
-use crate::partitions::{
-    output::{CoordinatorTask, Output, Task},
-    partition::Partition,
-};
+use crate::partitions::{CoordinatorTask, Output, Partition, Task};
 
 #[derive(Debug)]
 pub(super) enum TaskKind<M: Machine> {

@@ -22,7 +22,7 @@ use super::{CoordinatorPlace, Loaded, Machine, MachineOutput, Unreadable};
 use crate::{
     coordinators::producer_ids::ProducerIds,
     messages::{MarkerOrder, Message},
-    partitions::{output::Output as NodeOutput, partition::InternalRecords},
+    partitions::{InternalRecords, Output as NodeOutput},
     topics::TRANSACTION_TOPIC,
 };
 

@@ -5,7 +5,7 @@
 
 use ottla_protocol::{ApiKey, messages::FetchRequest, parse_request};
 
-use crate::{admission::ConnectionFacts, api::fetch, request::reply::Parked};
+use crate::{admission::ConnectionFacts, api::fetch, request::Parked};
 
 /// The APIs with large responses, other than Fetch.
 const LARGE_RESPONSES: &[ApiKey] = &[

@@ -2,7 +2,7 @@
 
 use ottla_types::{Mono, Now};
 
-use crate::{node::Node, partitions::output::Output};
+use crate::{node::Node, partitions::Output};
 
 impl Node {
     /// Runs the periodic work that is due: timeouts of coordinators, reports of log directories, and the check
@@ -10,13 +10,7 @@ impl Node {
     pub fn tick(&self, now: Now, out: &mut Vec<Output>) {
         self.coordinators().tick(now.mono, out);
         self.share_partitions().tick(now.mono, out);
-        self.follow_disk_space(now.mono, out);
-        if self.assignments().next_review.take_if_due(now.mono) {
-            self.send_assignments(now.mono, out);
-        }
-        if self.lag_check().take_if_due(now.mono) {
-            self.remove_lagging_followers(now, out);
-        }
+        self.partitions.tick(now, out);
     }
 
     /// When [`Self::tick`] is due.
@@ -25,9 +19,7 @@ impl Node {
         let deadlines = [
             self.coordinators().next_deadline(),
             self.share_partitions().next_deadline(),
-            self.has_disk_space_changed().then_some(Mono(0)),
-            self.assignments().next_review.due(),
-            self.lag_check().due(),
+            self.partitions.next_deadline(),
         ];
         deadlines.into_iter().flatten().min()
     }

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_types::Mono;
 
-use crate::partitions::output::Output;
+use super::output::Output;
 
 const NEVER: u64 = u64::MAX;
 

@@ -14,7 +14,7 @@ use std::{
 
 use ottla_metadata::{
     AssignReplicasToDirs, DirectoryAssignment, Image, Partition as PartitionRecord, PartitionEpoch,
-    Refusal,
+    Refusal, TopicChanges,
 };
 use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex, TopicId, Uuid};
@@ -22,11 +22,8 @@ use parking_lot::Mutex;
 use tracing::{debug, error, warn};
 
 use self::choice::{Choice, LocalLog, choose};
-use crate::{
-    node::Node,
-    partitions::{alarm::Alarm, output::Output, partition::Partition},
-    support::summary::Summary,
-};
+use super::{HostedPartitions, alarm::Alarm, output::Output, partition::Partition};
+use crate::support::Summary;
 
 /// Maximum number of replicas per request, as in Apache Kafka.
 const MAX_PER_REQUEST: usize = 2250;
@@ -108,21 +105,21 @@ impl DirectoryAssignments {
     }
 }
 
-impl Node {
+impl HostedPartitions {
     /// Reviews the directory id of one replica soon.
-    pub(crate) fn review_directory(&self, partition: &Partition, out: &mut Vec<Output>) {
-        self.assignments()
+    pub(super) fn review_directory(&self, partition: &Partition, out: &mut Vec<Output>) {
+        self.assignments
             .review([(partition.topic_id(), partition.index())]);
-        self.assignments().next_review.set(Mono(0), out);
+        self.assignments.next_review.set(Mono(0), out);
     }
 
     /// Reviews the unsettled replicas, and reports the ids that must change, unless a request is in flight.
-    pub(crate) fn send_assignments(&self, now: Mono, out: &mut Vec<Output>) {
-        let mut state = self.assignments().state.lock();
+    pub(super) fn send_assignments(&self, now: Mono, out: &mut Vec<Output>) {
+        let mut state = self.assignments.state.lock();
         // The image is loaded under the lock, so it is at least as new as the changes that added the replicas.
-        let image = self.image();
+        let image = self.context.image();
         // An image from before this registration may show a leader that is long gone.
-        let Some(own) = self.own_registration(&image) else {
+        let Some(own) = self.context.own_registration(&image) else {
             return;
         };
         if !image.features().metadata_version().has_directories() {
@@ -195,10 +192,32 @@ impl Node {
         }
     }
 
-    pub(crate) fn review_assignments_later(&self, now: Mono, out: &mut Vec<Output>) {
-        self.assignments()
-            .next_review
-            .set(now + REVIEW_INTERVAL, out);
+    /// Processes the controller's reply to a report.
+    pub(crate) fn assignments_decided(
+        &self,
+        now: Mono,
+        reply: &Result<Vec<Result<(), ErrorCode>>, Refusal>,
+        out: &mut Vec<Output>,
+    ) {
+        if self.assignments.answered(reply) {
+            self.send_assignments(now, out);
+        } else {
+            self.review_assignments_later(now, out);
+        }
+    }
+
+    /// Reviews the replicas that a published image has changed.
+    pub(crate) fn review_changed(&self, now: Mono, changes: &TopicChanges, out: &mut Vec<Output>) {
+        if self.context.config().identity.roles.broker {
+            let changed = changes.changed.iter();
+            self.assignments
+                .review(changed.map(|(topic, index)| (topic.id, *index)));
+        }
+        self.send_assignments(now, out);
+    }
+
+    fn review_assignments_later(&self, now: Mono, out: &mut Vec<Output>) {
+        self.assignments.next_review.set(now + REVIEW_INTERVAL, out);
     }
 
     /// The topic name and the metadata of a partition of which this broker is a replica.
@@ -209,17 +228,17 @@ impl Node {
     ) -> Option<(&'a str, &'a PartitionRecord)> {
         let topic = image.topics().by_id(topic)?;
         let record = topic.partition(index)?;
-        let is_replica = record.replicas.contains(&self.node_id());
+        let is_replica = record.replicas.contains(&self.context.node_id());
         is_replica.then_some((&*topic.name, record))
     }
 
     fn choose_directory(&self, (topic, index): Id, record: &PartitionRecord) -> Choice {
-        if self.pending_creations().contains(topic, index) {
+        if self.pending_creations.contains(topic, index) {
             // The end of the creation starts another review.
             return Choice::Keep;
         }
-        let directories = self.directories();
-        let hosted = self.partitions_cell().load();
+        let directories = &self.directories;
+        let hosted = self.map.load();
         let log = hosted.by_id(topic, index.0).and_then(|partition| {
             let destination = self
                 .reported_destination(partition)
@@ -234,14 +253,14 @@ impl Node {
                 allows_unclean_election: partition.config().unclean_leader_election,
             })
         });
-        let assigned = record.directory_of(self.node_id());
-        let mut recreated = self.assignments().recreated.lock();
+        let assigned = record.directory_of(self.context.node_id());
+        let mut recreated = self.assignments.recreated.lock();
         if assigned != Some(Uuid::LOST_DIR) {
             recreated.remove(&(topic, index));
         }
         let is_gone = recreated.contains(&(topic, index))
             || assigned.is_some_and(|id| directories.is_gone(id));
-        choose(self.node_id(), record, is_gone, log)
+        choose(self.context.node_id(), record, is_gone, log)
     }
 }
 

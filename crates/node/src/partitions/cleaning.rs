@@ -17,11 +17,8 @@ use ottla_storage::{
 use ottla_types::{Now, PartitionIndex, TopicId};
 use parking_lot::Mutex;
 
-use crate::{
-    Node,
-    partitions::{directories::DirectoryError, partition::Partition},
-    support::summary::with_causes,
-};
+use super::{HostedPartitions, directories::DirectoryError, partition::Partition};
+use crate::support::with_causes;
 
 /// The state that the cleaner threads share.
 #[derive(Debug, Default)]
@@ -67,23 +64,22 @@ impl CleaningFault {
     }
 }
 
-impl Node {
-    /// Chooses the log with the highest dirty ratio, and reserves it until [`Node::clean`] returns. Logs whose
-    /// dirty range cannot be determined are added to `faults`.
-    pub fn take_filthiest(
+impl HostedPartitions {
+    /// Implements [`Node::take_filthiest`](crate::Node::take_filthiest).
+    pub(crate) fn take_filthiest(
         &self,
         now: Now,
         faults: &mut Vec<(Arc<Partition>, StorageError)>,
     ) -> Option<CleaningJob> {
-        let mut state = self.cleaning().state.lock();
+        let mut state = self.cleaning.state.lock();
         let mut found = Vec::new();
-        for partition in self.partitions_cell().load().iter() {
+        for partition in self.map.load().iter() {
             let config = partition.config();
             let id = id_of(partition);
             if !config.cleanup.compact
                 || partition.is_retired()
                 || partition.log().fault().is_some()
-                || self.moves().of(partition).is_some()
+                || self.moves.of(partition).is_some()
                 || state.in_progress.contains(&id)
                 || state.uncleanable.contains(&id)
             {
@@ -120,11 +116,8 @@ impl Node {
         })
     }
 
-    /// Cleans a log, with `map` for its keys. `pace` limits the rate. Blocks.
-    ///
-    /// # Errors
-    /// [`CleaningFault`]. Unless it is temporary, the log is not chosen again.
-    pub fn clean(
+    /// Implements [`Node::clean`](crate::Node::clean).
+    pub(crate) fn clean(
         &self,
         now: Now,
         job: &CleaningJob,
@@ -134,17 +127,17 @@ impl Node {
         let mut tools = CleanTools {
             map,
             // The log may have records that were accepted under a higher limit.
-            limit: self.output_limit().max(OutputLimit::default()),
+            limit: self.context.output_limit().max(OutputLimit::default()),
             throttle: pace,
         };
         let outcome = job.partition.log().clean(now, &job.dirty, &mut tools);
         let outcome = outcome.map_err(CleaningFault::from).and_then(|cleaned| {
-            self.directories()
+            self.directories
                 .store_first_dirty(&job.partition, cleaned.end)?;
             Ok(cleaned)
         });
         let id = id_of(&job.partition);
-        let mut state = self.cleaning().state.lock();
+        let mut state = self.cleaning.state.lock();
         state.in_progress.remove(&id);
         if outcome.as_ref().is_err_and(|fault| !fault.is_passing()) {
             state.uncleanable.insert(id);
@@ -153,14 +146,14 @@ impl Node {
     }
 
     fn dirtiness(&self, now: Now, partition: &Partition) -> Result<Dirtiness, StorageError> {
-        let kept = self.directories().first_dirty(partition);
+        let kept = self.directories.first_dirty(partition);
         let log = partition.log();
         let dirty = log.dirtiness(now.wall, partition.high_watermark(), kept)?;
         if dirty.was_reset {
             // The checkpointed offset was invalid, but would look valid once the log has grown past it. If this
             // write fails, the next check repeats it.
             let stored = self
-                .directories()
+                .directories
                 .store_first_dirty(partition, dirty.first_dirty);
             if let Err(error) = stored {
                 tracing::warn!(

@@ -46,14 +46,12 @@ use parking_lot::Mutex;
 use tracing::warn;
 
 use self::{checkpoints::Checkpoints, cuts::Cuts, unclaimed::UnclaimedReplicas};
-use crate::{
-    partitions::{
-        log_config::log_config,
-        map::Partitions,
-        partition::{DirectoryRequests, DirectorySpace, Partition, PartitionLog},
-    },
-    support::random::Random,
+use super::{
+    log_config::log_config,
+    map::Partitions,
+    partition::{DirectoryRequests, DirectorySpace, Partition, PartitionLog},
 };
+use crate::support::Random;
 
 pub(crate) use moving::CaughtUpCopy;
 pub(crate) use placing::Plan;

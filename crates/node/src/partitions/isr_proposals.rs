@@ -16,10 +16,7 @@ use ottla_types::{BrokerEpoch, ErrorCode, Now, PartitionIndex, Saturate, TopicId
 use parking_lot::Mutex;
 use tracing::warn;
 
-use crate::{
-    node::Node,
-    partitions::{output::Output, partition::Partition},
-};
+use super::{HostedPartitions, output::Output, partition::Partition};
 
 type PartitionId = (TopicId, PartitionIndex);
 
@@ -28,7 +25,7 @@ const MAX_PER_REQUEST: usize = 5000;
 
 /// Proposals that the controller has not answered.
 #[derive(Debug, Default)]
-pub(crate) struct InSyncChanges {
+pub(crate) struct IsrProposals {
     state: Mutex<State>,
 }
 
@@ -39,7 +36,7 @@ struct State {
     in_flight: BTreeMap<PartitionId, IsrProposal>,
 }
 
-impl Node {
+impl HostedPartitions {
     /// Sends a proposal for the in-sync set of a partition if it should change, and wakes the requests that
     /// wait for followers. To be called after each fetch of a follower, and periodically.
     pub(crate) fn update_in_sync_set(
@@ -50,19 +47,19 @@ impl Node {
     ) {
         if let Some(proposal) = partition.propose_isr(now.mono, out) {
             let id = (partition.topic_id(), partition.index());
-            let mut state = self.in_sync_changes().state.lock();
+            let mut state = self.isr_proposals.state.lock();
             state.pending.insert(id, proposal);
             drop(state);
             self.send_proposals(out);
         }
-        self.coordinators().watermark_moved(now, partition, out);
-        let deletions = self.deletions().take();
+        self.watermark_moved(now, partition, out);
+        let deletions = self.deletions.take();
         out.extend(deletions.into_iter().map(Output::Wake));
     }
 
     /// Tells the leader of a partition which replicas may be in its ISR: those in an online directory of an
     /// active broker. Also starts the periodic check for lagging followers.
-    pub(crate) fn update_followers(
+    pub(super) fn update_followers(
         &self,
         now: Now,
         image: &Image,
@@ -85,14 +82,14 @@ impl Node {
     }
 
     fn schedule_lag_check(&self, now: Now, out: &mut Vec<Output>) {
-        let lag_ms: u64 = self.config().replication.lag_time_max_ms.saturate();
+        let lag_ms: u64 = self.context.config().replication.lag_time_max_ms.saturate();
         let next = now.mono + Duration::from_millis((lag_ms / 2).max(1));
-        self.lag_check().set(next, out);
+        self.lag_check.set(next, out);
     }
 
     /// Proposes to remove the followers that lag behind from the ISRs of all partitions that this node leads.
-    pub(crate) fn remove_lagging_followers(&self, now: Now, out: &mut Vec<Output>) {
-        for partition in self.partitions_cell().load().iter() {
+    pub(super) fn remove_lagging_followers(&self, now: Now, out: &mut Vec<Output>) {
+        for partition in self.map.load().iter() {
             if partition.has_followers() {
                 self.update_in_sync_set(now, partition, out);
                 self.schedule_lag_check(now, out);
@@ -107,8 +104,8 @@ impl Node {
         reply: Result<&[IsrOutcome], &Refusal>,
         out: &mut Vec<Output>,
     ) {
-        let in_flight = std::mem::take(&mut self.in_sync_changes().state.lock().in_flight);
-        let partitions = self.partitions_cell().load();
+        let in_flight = std::mem::take(&mut self.isr_proposals.state.lock().in_flight);
+        let partitions = self.map.load();
         let outcomes = reply.unwrap_or_else(|refusal| {
             let (count, code) = (in_flight.len(), refusal.code);
             warn!("The ISR changes of {count} partition(s) did not reach an active controller, or were refused: {code}. Retrying.");
@@ -125,17 +122,17 @@ impl Node {
                 outcome.outcome.as_ref().map_err(|code| *code)
             });
             if let Some(again) = partition.isr_decided(&proposal, outcome, out) {
-                let mut state = self.in_sync_changes().state.lock();
+                let mut state = self.isr_proposals.state.lock();
                 state.pending.entry(id).or_insert(again);
             }
-            self.coordinators().watermark_moved(now, partition, out);
+            self.watermark_moved(now, partition, out);
         }
         self.send_proposals(out);
     }
 
     fn send_proposals(&self, out: &mut Vec<Output>) {
-        let broker_epoch = self.broker_epoch();
-        let mut state = self.in_sync_changes().state.lock();
+        let broker_epoch = self.context.broker_epoch();
+        let mut state = self.isr_proposals.state.lock();
         if broker_epoch == BrokerEpoch::NONE
             || !state.in_flight.is_empty()
             || state.pending.is_empty()
@@ -163,7 +160,7 @@ impl Node {
             leader_recovery_state: 0,
         };
         let command = MetadataCommand::AlterPartitions(AlterPartitions {
-            broker: self.node_id(),
+            broker: self.context.node_id(),
             broker_epoch,
             partitions: state.in_flight.iter().map(proposal).collect(),
         });

@@ -17,15 +17,13 @@ use ottla_metadata::Image;
 use ottla_storage::{Log, StorageError, put_on_file_together};
 use ottla_types::{Now, Uuid};
 
-use crate::{
-    node::Node,
-    partitions::{
-        directories::{Directories, DirectoryError},
-        output::Output,
-        partition::Partition,
-    },
-    support::summary::{Summary, with_causes},
+use super::{
+    HostedPartitions,
+    directories::{Directories, DirectoryError},
+    output::Output,
+    partition::Partition,
 };
+use crate::support::{Summary, with_causes};
 
 /// Bytes per write when logs are written to their files to empty a journal.
 const WRITE_BYTES: u64 = 128 << 10;
@@ -47,17 +45,16 @@ fn incarnation(image: &Image, config: &BrokerConfig) -> Option<Uuid> {
     broker.map(|broker| broker.incarnation_id)
 }
 
-impl Node {
-    /// Makes all appends to these partitions durable through the journal of their log directory. Partitions that
-    /// the journal does not accept are left to [`Output::Flush`].
-    pub fn sync(
+impl HostedPartitions {
+    /// Implements [`Node::sync`](crate::Node::sync).
+    pub(crate) fn sync(
         &self,
         now: Now,
         directory: Uuid,
         partitions: &[Arc<Partition>],
         out: &mut Vec<Output>,
     ) {
-        let Some(log_dir) = self.directories().by_id(directory) else {
+        let Some(log_dir) = self.directories.by_id(directory) else {
             return;
         };
         let journal = log_dir.journal();
@@ -92,35 +89,28 @@ impl Node {
     }
 
     /// Counts a sync, and orders the creation of the directory's journal once there were enough (O3).
-    pub(crate) fn count_sync(&self, directory: Uuid, out: &mut Vec<Output>) {
-        let log_dir = self.directories().by_id(directory);
+    pub(super) fn count_sync(&self, directory: Uuid, out: &mut Vec<Output>) {
+        let log_dir = self.directories.by_id(directory);
         if log_dir.is_some_and(|log_dir| log_dir.journal().count_sync()) {
             out.push(Output::KeepJournal(directory));
         }
     }
 
-    /// Whether the directory has a journal, so that [`Self::sync`] needs one disk sync for all its logs.
-    #[must_use]
-    pub fn has_journal(&self, directory: Uuid) -> bool {
-        let log_dir = self.directories().by_id(directory);
+    /// Implements [`Node::has_journal`](crate::Node::has_journal).
+    pub(crate) fn has_journal(&self, directory: Uuid) -> bool {
+        let log_dir = self.directories.by_id(directory);
         log_dir.is_some_and(|log_dir| log_dir.journal().is_ready())
     }
 
-    /// Creates the journal of a log directory, or empties it if it is half full. If it has become too small for the
-    /// number of partitions, removes it then, and a larger one is created after some more syncs. Blocks as long as a
-    /// sync of its logs. The logs are written in small portions, since commits would wait behind a large write. `pause` is
-    /// called between these, with a percentage of the longest pause: the fuller the journal, the lower.
-    ///
-    /// # Errors
-    /// When the disk fails. Without a journal each log is synced separately.
-    pub fn keep_journal(
+    /// Implements [`Node::keep_journal`](crate::Node::keep_journal).
+    pub(crate) fn keep_journal(
         &self,
         now: Now,
         directory: Uuid,
         pause: impl Fn(u32),
         out: &mut Vec<Output>,
     ) -> Result<(), DirectoryError> {
-        let Some(log_dir) = self.directories().by_id(directory) else {
+        let Some(log_dir) = self.directories.by_id(directory) else {
             return Ok(());
         };
         let journal = log_dir.journal();
@@ -129,7 +119,7 @@ impl Node {
                 return Ok(());
             }
             let logs = self.partitions_in(directory).len();
-            let incarnations = self.incarnations().lock().clone();
+            let incarnations = self.incarnations.lock().clone();
             return Ok(journal
                 .make(logs, &incarnations, pause)
                 .map_err(StorageError::from)?);
@@ -169,7 +159,7 @@ impl Node {
             if can_sync_volume && is_urgent && later.len() >= MIN_LOGS_FOR_VOLUME_SYNC {
                 let rest = logs.get(flushed.len()..).unwrap_or_default();
                 rest.iter().for_each(|log| begin_writing(log));
-                let ends = put_on_file_together(self.directories().fs(), rest);
+                let ends = put_on_file_together(self.directories.fs(), rest);
                 can_sync_volume = ends.is_some();
                 flushed.extend(ends.unwrap_or_default());
             } else {
@@ -212,15 +202,15 @@ impl Node {
 
     /// Whether the published image has the registration of this process, not that of an earlier one.
     fn is_registered(&self) -> bool {
-        let image = self.image();
-        let broker = image.cluster().broker(self.node_id());
-        broker.is_some_and(|broker| broker.epoch == self.broker_epoch())
+        let image = self.context.image();
+        let broker = image.cluster().broker(self.context.node_id());
+        broker.is_some_and(|broker| broker.epoch == self.context.broker_epoch())
     }
 
     /// Stores this process's incarnation id from the image. Its journals may be recovered under it (O2).
     pub(crate) fn note_registration(&self, image: &Image) {
-        let mut incarnations = self.incarnations().lock();
-        if let Some(id) = incarnation(image, self.static_config())
+        let mut incarnations = self.incarnations.lock();
+        if let Some(id) = incarnation(image, self.context.static_config())
             && incarnations.last() != Some(&id)
         {
             incarnations.push(id);

@@ -4,7 +4,7 @@ use ottla_config::TopicConfig;
 use ottla_storage::LogConfig;
 use ottla_types::Saturate;
 
-use crate::partitions::partition::timestamp_type;
+use super::partition::timestamp_type;
 
 /// The log configuration for the partitions of a topic.
 pub(crate) fn log_config(topic: &TopicConfig) -> LogConfig {

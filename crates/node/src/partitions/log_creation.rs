@@ -17,32 +17,57 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    panic::resume_unwind,
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering},
     },
+    time::Duration,
 };
 
 use ottla_metadata::{Image, Partition as PartitionRecord, Topic};
 use ottla_replication::LeaderUpdate;
 use ottla_storage::directory::PartitionDirectory;
-use ottla_types::{BrokerId, Now, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
+use ottla_types::{BrokerId, Now, Offset, PartitionIndex, Saturate, TopicId, TopicPartition, Uuid};
 use parking_lot::Mutex;
 use tracing::{error, warn};
 
-use crate::{
-    node::Node,
-    partitions::{
-        directories::{DirectoryError, Plan},
-        map::Partitions,
-        output::Output,
-        partition::Partition,
-    },
-    publish::{ApplyFault, TopicConfigs, update_of},
-    support::summary::Summary,
+use super::{
+    HostedPartitions,
+    directories::{DirectoryError, Plan},
+    map::Partitions,
+    output::Output,
+    partition::{LeaderAndIsr, Partition, PartitionIdentity},
+    topic_changes::{TopicConfigs, update_of},
 };
+use crate::support::Summary;
 
 type Id = (TopicId, PartitionIndex);
+
+/// Least number of items for another thread.
+const MIN_ITEMS_PER_THREAD: usize = 8;
+
+/// An error while a partition was created for a new image. The node continues without the partition.
+#[derive(Debug, thiserror::Error)]
+#[error("{topic}-{}: {source}", index.0)]
+pub struct ApplyFault {
+    /// The topic.
+    pub topic: Arc<str>,
+    /// The partition.
+    pub index: PartitionIndex,
+    /// The error.
+    pub source: DirectoryError,
+}
+
+impl ApplyFault {
+    pub(crate) fn of(topic: &Topic, index: PartitionIndex, source: DirectoryError) -> Self {
+        Self {
+            topic: Arc::clone(&topic.name),
+            index,
+            source,
+        }
+    }
+}
 
 /// Pending creations: logs to create or to open.
 #[derive(Debug, Default)]
@@ -213,12 +238,10 @@ impl PendingCreations {
     }
 }
 
-impl Node {
-    /// The log directories with pending creations. [`Self::make_partitions`] must be called for each, on its own
-    /// thread.
-    #[must_use]
-    pub fn directories_with_creations(&self) -> BTreeSet<Uuid> {
-        let state = self.pending_creations().state.lock();
+impl HostedPartitions {
+    /// Implements [`Node::directories_with_creations`](crate::Node::directories_with_creations).
+    pub(crate) fn directories_with_creations(&self) -> BTreeSet<Uuid> {
+        let state = self.pending_creations.state.lock();
         let pending = state.pending.values();
         let is_unfinished =
             |pending: &&Pending| matches!(pending.stage, Stage::Unfinished | Stage::Cancelled);
@@ -226,18 +249,15 @@ impl Node {
         unfinished.map(|pending| pending.directory).collect()
     }
 
-    /// Number of creations since the start that have succeeded or failed. If it stops growing, the disks of all
-    /// pending ones hang.
-    #[must_use]
-    pub fn finished_creations(&self) -> u64 {
-        let creations = self.pending_creations();
+    /// Implements [`Node::finished_creations`](crate::Node::finished_creations).
+    pub(crate) fn finished_creations(&self) -> u64 {
+        let creations = &self.pending_creations;
         creations.finished_count.load(Ordering::Acquire)
     }
 
-    /// Creates or opens the pending logs of one log directory. Blocks on its disk. Only one thread at a time may
-    /// call this for a directory. [`Self::publish`] or [`Self::host_created`] host the partitions.
-    pub fn make_partitions(&self, now: Now, directory: Uuid, out: &mut Vec<Output>) {
-        let pending = self.pending_creations();
+    /// Implements [`Node::make_partitions`](crate::Node::make_partitions).
+    pub(crate) fn make_partitions(&self, now: Now, directory: Uuid, out: &mut Vec<Output>) {
+        let pending = &self.pending_creations;
         let creations = pending.take_queued(directory);
         let outcomes = self.in_parallel(&creations, |creation| {
             let outcome = self.open(now, creation);
@@ -252,29 +272,25 @@ impl Node {
         self.process_disk_failures(out);
     }
 
-    /// Hosts the partitions whose logs were opened only after their image was published. Called by the thread
-    /// that publishes images.
-    ///
-    /// Returns the errors. Creations that fail for lack of space wait for [`Self::retry_creations`].
-    pub fn host_created(&self, now: Now, out: &mut Vec<Output>) -> Vec<ApplyFault> {
-        let faults = self.host_finished(now, &self.image(), None, out);
+    /// Implements [`Node::host_created`](crate::Node::host_created).
+    pub(crate) fn host_created(&self, now: Now, out: &mut Vec<Output>) -> Vec<ApplyFault> {
+        let faults = self.host_finished(now, &self.context.image(), None, out);
         self.send_assignments(now.mono, out);
         faults
     }
 
-    /// Whether creations have failed for lack of space.
-    #[must_use]
-    pub fn lacks_space(&self) -> bool {
-        let state = self.pending_creations().state.lock();
+    /// Implements [`Node::lacks_space`](crate::Node::lacks_space).
+    pub(crate) fn lacks_space(&self) -> bool {
+        let state = self.pending_creations.state.lock();
         !state.lacking_space.is_empty()
     }
 
-    /// Queues the creations again that have failed for lack of space. Called by the thread that publishes images.
-    pub fn retry_creations(&self) {
-        let creations = self.pending_creations();
+    /// Implements [`Node::retry_creations`](crate::Node::retry_creations).
+    pub(crate) fn retry_creations(&self) {
+        let creations = &self.pending_creations;
         let lacking_space = std::mem::take(&mut creations.state.lock().lacking_space);
-        let image = self.image();
-        let partitions = self.partitions_cell().load();
+        let image = self.context.image();
+        let partitions = self.map.load();
         let wanted = lacking_space.iter().filter_map(|(id, index)| {
             let topic = image.topics().by_id(*id)?;
             let record = topic.partition(*index)?;
@@ -286,7 +302,7 @@ impl Node {
     }
 
     /// Queues the creation of the `missing` partitions, each in the log directory that has or will have its log.
-    pub(crate) fn create(
+    pub(super) fn create(
         &self,
         image: &Image,
         missing: &[(&Arc<Topic>, PartitionIndex, &PartitionRecord)],
@@ -314,23 +330,26 @@ impl Node {
                     topic: Arc::clone(&topic.name),
                     partition: *index,
                 };
-                let assigned = record.directory_of(self.node_id());
+                let assigned = record.directory_of(self.context.node_id());
                 let assigned = assigned.unwrap_or(Uuid::UNASSIGNED_DIR);
-                let plan = self.directories().plan(&name, assigned);
+                let plan = self.directories.plan(&name, assigned);
                 // Once this broker serves, `LOST` means that the log could not be created earlier.
-                let is_starting = || self.own_registration(image).is_none_or(|own| own.fenced);
+                let is_starting = || {
+                    self.context
+                        .own_registration(image)
+                        .is_none_or(|own| own.fenced)
+                };
                 let was_full = plan.is_new() && assigned == Uuid::LOST_DIR && is_starting();
                 if was_full {
-                    self.assignments().note_recreated((topic.id, *index));
+                    self.assignments.note_recreated((topic.id, *index));
                 }
-                if plan.is_new() && !is_retry && (was_full || self.directories().is_gone(assigned))
-                {
+                if plan.is_new() && !is_retry && (was_full || self.directories.is_gone(assigned)) {
                     match record.replicas.len() {
                         1 => without_copy.add(&name),
                         _ => recreated.add(&name),
                     }
                 }
-                self.pending_creations().queue(Creation {
+                self.pending_creations.queue(Creation {
                     image: Arc::clone(&at_creation),
                     index: *index,
                     leader: self.assignment(image, record).leader,
@@ -355,10 +374,10 @@ impl Node {
     }
 
     /// Cancels the creations of a deleted topic.
-    pub(crate) fn cancel_creations(&self, topic: TopicId, out: &mut Vec<Output>) {
-        let (queued, opened) = self.pending_creations().cancel(topic);
+    pub(super) fn cancel_creations(&self, topic: TopicId, out: &mut Vec<Output>) {
+        let (queued, opened) = self.pending_creations.cancel(topic);
         for creation in queued {
-            self.directories().release_plan(creation.plan);
+            self.directories.release_plan(creation.plan);
         }
         for partition in opened {
             self.retire_created(partition, out);
@@ -368,7 +387,7 @@ impl Node {
     /// Retires a partition that was never hosted, since its topic was deleted.
     fn retire_created(&self, partition: Arc<Partition>, out: &mut Vec<Output>) {
         partition.retire(out);
-        let directory = self.directories().retire(partition);
+        let directory = self.directories.retire(partition);
         out.extend(directory.map(Output::RemovePartitions));
     }
 
@@ -381,12 +400,11 @@ impl Node {
         others: Option<Partitions>,
         out: &mut Vec<Output>,
     ) -> Vec<ApplyFault> {
-        let finished = self.pending_creations().take_finished();
+        let finished = self.pending_creations.take_finished();
         if finished.is_empty() && others.is_none() {
             return Vec::new();
         }
-        let mut partitions =
-            others.unwrap_or_else(|| Partitions::clone(&self.partitions_cell().load()));
+        let mut partitions = others.unwrap_or_else(|| Partitions::clone(&self.map.load()));
         let ids: Vec<Id> = finished.iter().map(|it| it.creation.id()).collect();
         let mut faults = Vec::new();
         let mut lacking_space = Vec::new();
@@ -412,9 +430,9 @@ impl Node {
         }
         let partition = |(_, opened): &(_, OpenedPartition)| Arc::clone(&opened.partition);
         partitions.extend(hosted.iter().map(partition));
-        self.partitions_cell().store(Arc::new(partitions));
-        self.pending_creations().end_hosting(lacking_space);
-        self.assignments().review(ids);
+        self.map.store(Arc::new(partitions));
+        self.pending_creations.end_hosting(lacking_space);
+        self.assignments.review(ids);
         self.process_disk_failures(out);
         for (creation, opened) in hosted {
             let partition = opened.partition;
@@ -433,7 +451,7 @@ impl Node {
                 }
             }
             // The log directory may have failed between the opening of the log and the hosting of the partition.
-            if let Some(cause) = self.directories().fault_of(partition.directory()) {
+            if let Some(cause) = self.directories.fault_of(partition.directory()) {
                 self.take_out_of_service(&partition, cause, out);
             }
         }
@@ -459,5 +477,63 @@ impl Node {
             let (config, log_config) = self.topic_configs(image, name);
             partition.reconfigure(config, log_config, out);
         }
+    }
+
+    /// Creates or opens the log of a partition. Blocks on the disk.
+    fn open(&self, now: Now, creation: &Creation) -> Result<OpenedPartition, DirectoryError> {
+        let (topic, index) = (&creation.image.topic, creation.index);
+        let record = &creation.record;
+        let (config, log_config) = creation.image.configs.clone();
+        let directories = &self.directories;
+        let opened = directories.open_log(now, topic, index, log_config, creation.plan)?;
+        let log = &opened.log.log;
+        let assigned = LeaderAndIsr {
+            leader: creation.leader,
+            update: LeaderUpdate::clone(record),
+        };
+        if assigned.leader == self.context.node_id() {
+            log.assign_epoch(record.leader_epoch)?;
+        }
+        let lag_time_max =
+            Duration::from_millis(self.context.config().replication.lag_time_max_ms.saturate());
+        let identity = PartitionIdentity {
+            topic: Arc::clone(&topic.name),
+            topic_id: topic.id,
+            index,
+            local: self.context.node_id(),
+        };
+        let start = (now, &assigned, opened.high_watermark);
+        let partition = Partition::new(identity, opened.log, config, start, lag_time_max);
+        Ok(OpenedPartition {
+            moving_to: self.find_move(topic, &partition),
+            partition: Arc::new(partition),
+        })
+    }
+
+    /// Runs `work` for every item of one log directory, on `num.recovery.threads.per.data.dir` threads. The
+    /// results are in the order of the items.
+    fn in_parallel<T: Sync, R: Send>(&self, items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+        let threads: usize = self
+            .context
+            .config()
+            .logs
+            .recovery_threads
+            .max(1)
+            .saturate();
+        let share = items.len().div_ceil(threads).max(MIN_ITEMS_PER_THREAD);
+        if items.len() <= share {
+            return items.iter().map(work).collect();
+        }
+        let work = &work;
+        std::thread::scope(|scope| {
+            let running: Vec<_> = items
+                .chunks(share)
+                .map(|items| scope.spawn(move || items.iter().map(work).collect::<Vec<R>>()))
+                .collect();
+            let finished = running.into_iter().map(|thread| thread.join());
+            finished
+                .flat_map(|results| results.unwrap_or_else(|panic| resume_unwind(panic)))
+                .collect()
+        })
     }
 }

@@ -15,13 +15,11 @@ use std::{cmp::Reverse, collections::BTreeSet, path::PathBuf, sync::Arc};
 use ottla_storage::{Fault, Log, StorageError, close_together};
 use ottla_types::{Now, Offset, Uuid};
 
-use crate::{
-    node::Node,
-    partitions::{
-        directories::{Directory, DirectoryError, paths},
-        output::Output,
-        partition::Partition,
-    },
+use super::{
+    HostedPartitions,
+    directories::{Directory, DirectoryError, paths},
+    output::Output,
+    partition::Partition,
 };
 
 /// Number of threads that close logs at the shutdown. Each waits for the disk most of the time.
@@ -42,11 +40,17 @@ pub struct FailedDirectory {
     pub fatal: Option<String>,
 }
 
-impl Node {
-    /// Processes the end of a sync: the partition's log is durable up to `end`.
-    pub fn synced(&self, now: Now, partition: &Arc<Partition>, end: Offset, out: &mut Vec<Output>) {
+impl HostedPartitions {
+    /// Implements [`Node::synced`](crate::Node::synced).
+    pub(crate) fn synced(
+        &self,
+        now: Now,
+        partition: &Arc<Partition>,
+        end: Offset,
+        out: &mut Vec<Output>,
+    ) {
         partition.synced(end, out);
-        self.coordinators().watermark_moved(now, partition, out);
+        self.watermark_moved(now, partition, out);
         partition.sync_ended(out);
         self.count_sync(partition.directory(), out);
         if !partition.is_led() {
@@ -54,44 +58,35 @@ impl Node {
         }
     }
 
-    /// Processes an error of the partition's log. If data may be lost, the log directory goes offline, and
-    /// waiting requests for its partitions are answered. Otherwise, for example if a file could not be opened or
-    /// the disk is full, the next append or checkpoint tries again.
-    pub fn log_failed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
+    /// Implements [`Node::log_failed`](crate::Node::log_failed).
+    pub(crate) fn log_failed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
         partition.sync_ended(out);
         if let Some(fault) = partition.log().fault() {
-            self.directories().report(partition.directory(), fault);
+            self.directories.report(partition.directory(), fault);
         }
         self.process_disk_failures(out);
     }
 
-    /// Marks the directories of deleted topics' partitions in one log directory as deleted, including the copies
-    /// of moves. [`Self::remove_deleted`] deletes them.
-    ///
-    /// # Errors
-    /// When the disk fails. The next start marks the remaining directories as strays.
-    pub fn remove_partitions(
+    /// Implements [`Node::remove_partitions`](crate::Node::remove_partitions).
+    pub(crate) fn remove_partitions(
         &self,
         directory: Uuid,
         out: &mut Vec<Output>,
     ) -> Result<(), DirectoryError> {
         self.delete_cancelled_copies(directory);
         self.in_directory(directory, out, |directory| {
-            self.directories().remove_retired(directory)
+            self.directories.remove_retired(directory)
         })
     }
 
-    /// Deletes the directories in one log directory that are marked as deleted.
-    ///
-    /// # Errors
-    /// When the disk fails. The next start deletes the rest.
-    pub fn remove_deleted(
+    /// Implements [`Node::remove_deleted`](crate::Node::remove_deleted).
+    pub(crate) fn remove_deleted(
         &self,
         directory: Uuid,
         out: &mut Vec<Output>,
     ) -> Result<(), DirectoryError> {
         self.in_directory(directory, out, |directory| {
-            self.directories().remove_deleted(directory)
+            self.directories.remove_deleted(directory)
         })
     }
 
@@ -102,7 +97,7 @@ impl Node {
         out: &mut Vec<Output>,
         work: impl FnOnce(&Directory) -> Result<(), DirectoryError>,
     ) -> Result<(), DirectoryError> {
-        let directory = self.directories().by_id(id);
+        let directory = self.directories.by_id(id);
         let Some(directory) = directory.filter(|directory| directory.is_online()) else {
             return Ok(());
         };
@@ -111,9 +106,9 @@ impl Node {
         outcome
     }
 
-    /// Takes the partitions of newly failed log directories out of service.
-    pub fn process_disk_failures(&self, out: &mut Vec<Output>) {
-        for directory in self.directories().take_failed() {
+    /// Implements [`Node::process_disk_failures`](crate::Node::process_disk_failures).
+    pub(crate) fn process_disk_failures(&self, out: &mut Vec<Output>) {
+        for directory in self.directories.take_failed() {
             let Some(cause) = directory.fault() else {
                 continue;
             };
@@ -131,14 +126,14 @@ impl Node {
         }
     }
 
-    pub(crate) fn partitions_in(&self, directory: Uuid) -> Vec<Arc<Partition>> {
+    pub(super) fn partitions_in(&self, directory: Uuid) -> Vec<Arc<Partition>> {
         let mut partitions = self.all_partitions();
         partitions.retain(|partition| partition.directory() == directory);
         partitions
     }
 
     /// Takes a partition out of service after its log directory has failed.
-    pub(crate) fn take_out_of_service(
+    pub(super) fn take_out_of_service(
         &self,
         partition: &Arc<Partition>,
         cause: &Fault,
@@ -146,14 +141,14 @@ impl Node {
     ) {
         partition.log().take_out_of_service(cause);
         partition.wake_all(out);
-        self.coordinators().log_failed(partition, out);
+        self.observer.log_failed(partition, out);
         self.note_followed(partition, out);
         // The controller may not know yet that the replica is in the failed directory.
         self.review_directory(partition, out);
     }
 
     fn fatal_reason(&self, failed: &std::path::Path) -> Option<String> {
-        let directories = self.directories();
+        let directories = &self.directories;
         if directories.online().next().is_none() {
             let all = directories.all().iter();
             let mut all: Vec<PathBuf> = all.map(|directory| directory.path().to_owned()).collect();
@@ -163,19 +158,15 @@ impl Node {
                 "Shutdown broker because all log dirs in {all} have failed"
             ));
         }
-        let metadata = ottla_quorum::metadata_directory(self.static_config());
+        let metadata = ottla_quorum::metadata_directory(self.context.static_config());
         (metadata == failed).then(|| {
             let path = failed.display();
             format!("Shutdown broker because the metadata log dir {path} has failed")
         })
     }
 
-    /// Writes the index entries of a partition's active segment to the index files, so that Apache Kafka's tools
-    /// can read them.
-    ///
-    /// # Errors
-    /// When the disk fails.
-    pub fn write_index_entries(
+    /// Implements [`Node::write_index_entries`](crate::Node::write_index_entries).
+    pub(crate) fn write_index_entries(
         &self,
         partition: &Arc<Partition>,
         out: &mut Vec<Output>,
@@ -189,12 +180,8 @@ impl Node {
         }
     }
 
-    /// Flushes the logs of one log directory whose last flush is `flush.ms` ago. Called every
-    /// `log.flush.scheduler.interval.ms`.
-    ///
-    /// # Errors
-    /// The first error. The other logs are flushed nevertheless.
-    pub fn flush_old(
+    /// Implements [`Node::flush_old`](crate::Node::flush_old).
+    pub(crate) fn flush_old(
         &self,
         now: Now,
         directory: Uuid,
@@ -214,15 +201,8 @@ impl Node {
         outcome
     }
 
-    /// Flushes logs of one log directory, and writes its recovery points, log start offsets and high watermarks.
-    /// After a crash, only later records need recovery.
-    ///
-    /// A flush takes some five syncs, for which others wait. So the logs with the most bytes to recover come first,
-    /// and the rest is left out once a start after a crash would read at most `bytes_left`.
-    ///
-    /// # Errors
-    /// When the disk fails. The previous checkpoints stay valid.
-    pub fn checkpoint(
+    /// Implements [`Node::checkpoint`](crate::Node::checkpoint).
+    pub(crate) fn checkpoint(
         &self,
         now: Now,
         directory: Uuid,
@@ -258,10 +238,10 @@ impl Node {
         }
         // Load the partitions again, since one may have been moved here meanwhile.
         let written = self.in_directory(directory, out, |directory| {
-            let hosted = self.partitions_cell().load_full();
-            self.directories().checkpoint_one(directory, &hosted)
+            let hosted = self.map.load_full();
+            self.directories.checkpoint_one(directory, &hosted)
         });
-        let log_dir = self.directories().by_id(directory);
+        let log_dir = self.directories.by_id(directory);
         if let Some(log_dir) = log_dir.filter(|log_dir| log_dir.is_online()) {
             self.look_for_space(now.mono, log_dir, out);
         }
@@ -271,16 +251,12 @@ impl Node {
         outcome.and(written)
     }
 
-    /// Closes all logs and writes the clean shutdown markers. The node must not be used after this. Directories
-    /// that are offline are not touched.
-    ///
-    /// # Errors
-    /// When a write fails. The next start then recovers the logs of that directory.
-    pub fn close(&self) -> Result<(), DirectoryError> {
-        let partitions = self.partitions_cell().load_full();
+    /// Implements [`Node::close`](crate::Node::close).
+    pub(crate) fn close(&self) -> Result<(), DirectoryError> {
+        let partitions = self.map.load_full();
         let mut outcome = Ok(());
         let mut unclean = BTreeSet::new();
-        for directory in self.directories().online() {
+        for directory in self.directories.online() {
             let inside = |partition: &&Arc<Partition>| partition.directory() == directory.id();
             let logs: Vec<_> = partitions
                 .iter()
@@ -289,7 +265,7 @@ impl Node {
                 .collect();
             let logs: Vec<&Log> = logs.iter().map(|log| &**log).collect();
             // If one log fails to close, the others are still closed.
-            for closed in close_together(self.directories().fs(), &logs, CLOSERS) {
+            for closed in close_together(self.directories.fs(), &logs, CLOSERS) {
                 if let Err(fault) = closed {
                     unclean.insert(directory.id());
                     outcome = outcome.and(Err(fault));
@@ -307,21 +283,17 @@ impl Node {
             }
         }
         // The offsets of logs that could not be closed may be above what is on the disk.
-        let written = self.directories().checkpoint(&partitions, &unclean);
+        let written = self.directories.checkpoint(&partitions, &unclean);
         if written.is_ok() {
-            self.directories()
-                .mark_clean(self.broker_epoch(), &unclean)?;
+            self.directories
+                .mark_clean(self.context.broker_epoch(), &unclean)?;
         }
         outcome?;
         written
     }
 
-    /// Applies retention in one log directory: rolls and deletes the segments that are due. Returns the first
-    /// error.
-    ///
-    /// # Errors
-    /// When a log could not be changed.
-    pub fn apply_retention(
+    /// Implements [`Node::apply_retention`](crate::Node::apply_retention).
+    pub(crate) fn apply_retention(
         &self,
         now: Now,
         directory: Uuid,

@@ -10,7 +10,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use ottla_types::{PartitionIndex, TopicId, TopicPartition};
 
 use self::sharded_map::ShardedMap;
-use crate::partitions::partition::Partition;
+use super::partition::Partition;
 
 /// The partitions of one topic, by index. `None` for those without a replica on this node.
 pub(crate) type Hosted = Arc<Vec<Option<Arc<Partition>>>>;

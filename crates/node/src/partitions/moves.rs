@@ -39,15 +39,15 @@ use ottla_types::{
 use parking_lot::Mutex;
 use tracing::warn;
 
+use super::{
+    HostedPartitions,
+    directories::{CaughtUpCopy, Directory, DirectoryError},
+    output::Output,
+    partition::Partition,
+};
 use crate::{
     admission::{Admitted, TopicKey},
-    node::Node,
-    partitions::{
-        directories::{CaughtUpCopy, Directory, DirectoryError},
-        output::Output,
-        partition::Partition,
-    },
-    support::summary::with_causes,
+    support::with_causes,
 };
 
 /// Most bytes copied in one step.
@@ -204,7 +204,7 @@ impl Moves {
     }
 }
 
-impl Node {
+impl HostedPartitions {
     /// Starts a move of a partition into the log directory at `path`, or stores the choice if the partition does
     /// not exist here yet. Returns the error code of AlterReplicaLogDirs.
     pub(crate) fn alter_log_dir(
@@ -213,7 +213,7 @@ impl Node {
         path: &str,
         out: &mut Vec<Output>,
     ) -> ErrorCode {
-        let directories = self.directories();
+        let directories = &self.directories;
         // The name of the `-future` directory would be too long.
         if name.to_string().len() > MAX_NAME_LEN {
             return ErrorCode::INVALID_TOPIC_EXCEPTION;
@@ -264,10 +264,10 @@ impl Node {
     /// The current moves, with the ids of their destination directories.
     pub(crate) fn moves_to_show(&self) -> Vec<(Uuid, Arc<Move>)> {
         let with_directory = |moving: Arc<Move>| {
-            let log_dir = self.directories().at(moving.dir_index).ok()?;
+            let log_dir = self.directories.at(moving.dir_index).ok()?;
             Some((log_dir.id(), moving))
         };
-        self.moves()
+        self.moves
             .all()
             .into_iter()
             .filter_map(with_directory)
@@ -280,14 +280,14 @@ impl Node {
         dir_index: usize,
         out: &mut Vec<Output>,
     ) -> Result<(), DirectoryError> {
-        if let Some(moving) = self.moves().of(partition) {
+        if let Some(moving) = self.moves.of(partition) {
             if moving.dir_index == dir_index {
                 return Ok(());
             }
             self.cancel_move(&moving, out);
             self.delete_copy_unless_stepping(&moving);
         }
-        let directories = self.directories();
+        let directories = &self.directories;
         if directories.at(dir_index)?.id() == partition.directory() {
             return Ok(());
         }
@@ -304,14 +304,14 @@ impl Node {
         Ok(())
     }
 
-    pub(crate) fn start_move(
+    pub(super) fn start_move(
         &self,
         partition: &Arc<Partition>,
         dir_index: usize,
         directory: PartitionDirectory,
         out: &mut Vec<Output>,
     ) {
-        self.moves().add(Move {
+        self.moves.add(Move {
             partition: Arc::clone(partition),
             dir_index,
             directory,
@@ -325,26 +325,26 @@ impl Node {
     }
 
     /// The destination of a move that an earlier process has not finished, if there is one. Blocks on the disks.
-    pub(crate) fn find_move(
+    pub(super) fn find_move(
         &self,
         topic: &Topic,
         partition: &Partition,
     ) -> Result<Option<(usize, PartitionDirectory)>, DirectoryError> {
-        let found = self.directories().resume_future(&partition.name(), topic)?;
+        let found = self.directories.resume_future(&partition.name(), topic)?;
         let Some((dir_index, directory)) = found else {
             return Ok(None);
         };
-        if self.directories().at(dir_index)?.id() == partition.directory() {
-            self.directories().abandon_future(dir_index, &directory)?;
+        if self.directories.at(dir_index)?.id() == partition.directory() {
+            self.directories.abandon_future(dir_index, &directory)?;
             return Ok(None);
         }
         Ok(Some((dir_index, directory)))
     }
 
     /// The id of the directory to which a partition is being moved, once its copy has caught up.
-    pub(crate) fn reported_destination(&self, partition: &Partition) -> Option<Uuid> {
-        let moving = self.moves().of(partition)?;
-        let destination = self.directories().all().get(moving.dir_index)?;
+    pub(super) fn reported_destination(&self, partition: &Partition) -> Option<Uuid> {
+        let moving = self.moves.of(partition)?;
+        let destination = self.directories.all().get(moving.dir_index)?;
         moving
             .is_reported
             .load(Ordering::Acquire)
@@ -353,21 +353,21 @@ impl Node {
 
     /// Cancels the move of a removed partition, without disk access. The thread of the log directory deletes the
     /// copy.
-    pub(crate) fn cancel_move_of(&self, partition: &Partition, out: &mut Vec<Output>) {
-        if let Some(moving) = self.moves().of(partition) {
+    pub(super) fn cancel_move_of(&self, partition: &Partition, out: &mut Vec<Output>) {
+        if let Some(moving) = self.moves.of(partition) {
             self.cancel_move(&moving, out);
-            let log_dir = self.directories().at(moving.dir_index).map(Directory::id);
-            self.moves().cancelled.lock().push(moving);
+            let log_dir = self.directories.at(moving.dir_index).map(Directory::id);
+            self.moves.cancelled.lock().push(moving);
             out.extend(log_dir.map(Output::RemovePartitions));
         }
     }
 
     /// Deletes the copies in one log directory that were left by moves of deleted topics.
-    pub(crate) fn delete_cancelled_copies(&self, directory: Uuid) {
-        let log_dir = |moving: &Move| self.directories().at(moving.dir_index).map(Directory::id);
+    pub(super) fn delete_cancelled_copies(&self, directory: Uuid) {
+        let log_dir = |moving: &Move| self.directories.at(moving.dir_index).map(Directory::id);
         let is_here = |moving: &mut Arc<Move>| log_dir(moving).is_ok_and(|id| id == directory);
         let cancelled: Vec<_> = self
-            .moves()
+            .moves
             .cancelled
             .lock()
             .extract_if(.., is_here)
@@ -378,7 +378,7 @@ impl Node {
     }
 
     fn cancel_move(&self, moving: &Move, out: &mut Vec<Output>) {
-        self.moves().remove(moving.id());
+        self.moves.remove(moving.id());
         if moving.is_over.swap(true, Ordering::AcqRel) {
             return;
         }
@@ -406,7 +406,7 @@ impl Node {
                 .take()
                 .map_or(Ok(()), |log| log.abandon());
             let deleted = self
-                .directories()
+                .directories
                 .abandon_future(moving.dir_index, &moving.directory);
             if let Err(error) = closed.map_err(DirectoryError::from).and(deleted) {
                 let path = moving.directory.path.display();
@@ -418,9 +418,9 @@ impl Node {
         }
     }
 
-    /// Takes the next move that no other thread has. Call [`Node::put_back_move`] after the step.
-    pub fn take_move(&self) -> Option<Arc<Move>> {
-        let mut state = self.moves().state.lock();
+    /// Implements [`Node::take_move`](crate::Node::take_move).
+    pub(crate) fn take_move(&self) -> Option<Arc<Move>> {
+        let mut state = self.moves.state.lock();
         let is_free = |id: &&Id| !state.taken.contains(*id);
         let after = state.all.keys().filter(|id| Some(**id) > state.last);
         let next = after.chain(state.all.keys()).find(is_free).copied()?;
@@ -429,16 +429,13 @@ impl Node {
         state.all.get(&next).cloned()
     }
 
-    /// Releases a move, so that another thread may take it.
-    pub fn put_back_move(&self, moving: &Move) {
-        self.moves().state.lock().taken.remove(&moving.id());
+    /// Implements [`Node::put_back_move`](crate::Node::put_back_move).
+    pub(crate) fn put_back_move(&self, moving: &Move) {
+        self.moves.state.lock().taken.remove(&moving.id());
     }
 
-    /// Carries out the next step of a move. Blocks.
-    ///
-    /// # Errors
-    /// [`MoveFault`]. The partition stays in its directory, and the next start continues the move.
-    pub fn step_move(
+    /// Implements [`Node::step_move`](crate::Node::step_move).
+    pub(crate) fn step_move(
         &self,
         now: Now,
         moving: &Move,
@@ -451,7 +448,7 @@ impl Node {
         self.delete_copy_if_cancelled(moving);
         match stepped {
             Ok(MoveStep::Done) => {
-                self.moves().end(moving);
+                self.moves.end(moving);
                 Ok(MoveStep::Done)
             }
             Err(fault) if fault.is_no_space() => Ok(MoveStep::Waiting),
@@ -459,12 +456,12 @@ impl Node {
             Err(_) if moving.is_over.load(Ordering::Acquire) => Ok(MoveStep::Done),
             Err(fault) => {
                 moving.is_over.store(true, Ordering::Release);
-                self.moves().end(moving);
+                self.moves.end(moving);
                 let copy = moving.copy.lock().clone();
                 if let Some(broken) = copy.as_ref().and_then(|log| log.fault())
-                    && let Ok(log_dir) = self.directories().at(moving.dir_index)
+                    && let Ok(log_dir) = self.directories.at(moving.dir_index)
                 {
-                    self.directories().report(log_dir.id(), broken);
+                    self.directories.report(log_dir.id(), broken);
                 }
                 self.log_failed(&moving.partition, out);
                 Err(fault)
@@ -498,11 +495,16 @@ impl Node {
         }
         drop(current);
         copy.flush()?;
-        let destination = self.directories().at(moving.dir_index)?.id();
+        let destination = self.directories.at(moving.dir_index)?.id();
         moving.is_reported.store(true, Ordering::Release);
-        let has_directories = self.image().features().metadata_version().has_directories();
+        let has_directories = self
+            .context
+            .image()
+            .features()
+            .metadata_version()
+            .has_directories();
         if has_directories && self.assigned(partition) != Some(destination) {
-            self.assignments().review([moving.id()]);
+            self.assignments.review([moving.id()]);
             self.send_assignments(now.mono, out);
             return Ok(MoveStep::Waiting);
         }
@@ -518,19 +520,19 @@ impl Node {
         if let Some(log) = &*moving.copy.lock() {
             return Ok(Arc::clone(log));
         }
-        let config = self.directories().log_config(&moving.partition.config());
-        let directories = self.directories();
+        let config = self.directories.log_config(&moving.partition.config());
+        let directories = &self.directories;
         let log = directories.open_future(now, moving.dir_index, &moving.directory, config)?;
         Ok(Arc::clone(moving.copy.lock().insert(Arc::new(log))))
     }
 
     /// The log directory that the metadata assigns to this node's replica.
     fn assigned(&self, partition: &Partition) -> Option<Uuid> {
-        let image = self.image();
+        let image = self.context.image();
         let topic = image.topics().by_id(partition.topic_id())?;
         topic
             .partition(partition.index())?
-            .directory_of(self.node_id())
+            .directory_of(self.context.node_id())
     }
 
     /// Replaces the partition's log by the copy. Returns false if records were appended since the copy caught up.
@@ -543,9 +545,9 @@ impl Node {
     ) -> Result<bool, MoveFault> {
         let partition = &moving.partition;
         let old = partition.directory();
-        let first_dirty = self.directories().first_dirty(partition);
+        let first_dirty = self.directories.first_dirty(partition);
         let path = partition.log().dir().to_owned();
-        let config = self.directories().log_config(&partition.config());
+        let config = self.directories.log_config(&partition.config());
         let is_renamed = AtomicBool::new(false);
         let outcome: Result<bool, MoveFault> = partition.replace_log(out, |current, install| {
             let is_equal =
@@ -568,7 +570,7 @@ impl Node {
                 high_watermark: partition.high_watermark(),
                 is_renamed: &is_renamed,
             };
-            self.directories()
+            self.directories
                 .promote(now, moving.dir_index, &caught_up, config, install)?;
             Ok(true)
         });
@@ -580,7 +582,7 @@ impl Node {
                 // A follower may have left a full directory.
                 self.note_followed(partition, out);
                 let removed =
-                    self.directories()
+                    self.directories
                         .remove_old_replica(partition, old, &path, first_dirty);
                 if let Err(error) = removed {
                     // The next start finds two replicas, and marks the old one as a stray.

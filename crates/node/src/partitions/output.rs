@@ -5,10 +5,8 @@ use std::{fmt, sync::Arc};
 use ottla_quorum::MetadataRequest;
 use ottla_types::{Mono, Now, RequestToken, Uuid};
 
-use crate::{
-    messages::Message,
-    partitions::{maintenance::FailedDirectory, partition::Partition},
-};
+use super::{maintenance::FailedDirectory, partition::Partition};
+use crate::messages::Message;
 
 /// A task for the program that runs the node. The outputs of one call can be processed in any order.
 #[derive(Debug)]

@@ -57,10 +57,8 @@ use tracing::warn;
 use self::{
     directory_requests::DirectoryRequest, progress::Progress, role::Role, sync_turn::SyncTurn,
 };
-use crate::{
-    partitions::{fetch_wait::FetchWait, output::Output},
-    support::summary::with_causes,
-};
+use super::{fetch_wait::FetchWait, output::Output};
+use crate::support::with_causes;
 
 pub(crate) use directory_requests::DirectoryRequests;
 pub(crate) use directory_space::DirectorySpace;

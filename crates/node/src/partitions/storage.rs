@@ -29,7 +29,8 @@ use ottla_storage::{
 use ottla_types::{Uuid, WallMs};
 use tracing::warn;
 
-use crate::{partitions::directories::paths, support::random::Random};
+use super::directories::paths;
+use crate::support::Random;
 
 /// Why a node's log directories cannot be opened or formatted.
 #[derive(Debug, thiserror::Error)]

@@ -28,12 +28,12 @@ use self::{
     questions::{QuestionQueue, Retries},
     share_states::{ANSWER_LIMIT, Queued, StateQueue},
 };
+use super::PeerClient;
 use crate::{
     coordinators::groups::GroupEvent,
     messages::{Content, EndOffsetQuestion, Message, Question, Receiver, ReplyCollector},
     node::Node,
-    partitions::output::Output,
-    peers::PeerClient,
+    partitions::Output,
 };
 
 /// First connection id of the messenger. The replica fetchers use lower ones.
@@ -119,7 +119,7 @@ impl Messenger {
             self.busy.insert((purpose, broker));
             self.limit
         };
-        match node.address_of(broker) {
+        match node.context().address_of(broker) {
             Some(address) => {
                 let to = (purpose, &address);
                 self.links

@@ -26,22 +26,16 @@ use ottla_protocol::messages::{
 };
 use ottla_replication::Throttle;
 use ottla_types::{BrokerId, ErrorCode, Mono, Now, Offset, PartitionIndex, Saturate, TopicId};
-use tracing::{info, warn};
 
 use self::{
     fetcher::Fetcher,
     paused::{LogStartQuery, PausedFollowers},
     stalls::Cause,
 };
+use super::{PeerClient, messenger::Messenger};
 use crate::{
-    node::{Node, replication_throttle},
-    partitions::{
-        output::Output,
-        partition::{CopyError, Partition, Truncation},
-    },
-    peers::{PeerClient, messenger::Messenger},
-    support::summary::with_causes,
-    topics::TRANSACTION_TOPIC,
+    node::Node,
+    partitions::{Output, Partition, replication_throttle},
 };
 
 /// Id of a partition.
@@ -173,7 +167,7 @@ impl ReplicaFetchers {
             return;
         }
         let (leader, number) = id;
-        let Some(address) = node.address_of(leader) else {
+        let Some(address) = node.context().address_of(leader) else {
             fetcher.fail(now.mono, self.settings.backoff, &Cause::NoAddress);
             return;
         };
@@ -234,7 +228,8 @@ impl ReplicaFetchers {
         let Some(fetcher) = self.fetchers.get_mut(&fetcher_id) else {
             return;
         };
-        let (Some(partition), Some(address)) = (fetcher.partition(id), node.address_of(leader))
+        let (Some(partition), Some(address)) =
+            (fetcher.partition(id), node.context().address_of(leader))
         else {
             fetcher.bounds_unknown(id, now.mono, &self.settings);
             return;
@@ -284,7 +279,9 @@ impl ReplicaFetchers {
                 let cut = fetcher
                     .partition(id)
                     .and_then(|partition| Some((partition.out_of_range(start, end)?, partition)));
-                match cut.map(|(cut, partition)| node.truncate_replica(now, partition, cut, out)) {
+                match cut.map(|(cut, partition)| {
+                    node.partitions().truncate_replica(now, partition, cut, out)
+                }) {
                     Some(Err(error)) => {
                         fetcher.log_refused(now.mono, id, &error);
                         fetcher.try_later(id, now.mono, &self.settings);
@@ -305,7 +302,7 @@ impl PeerClient for ReplicaFetchers {
     /// Appends the fetched records, so it blocks on the disks of the partitions.
     fn turn(&mut self, node: &Node, now: Now, out: &mut Vec<Output>) -> Vec<LinkOrder> {
         self.set_fetchers_per_leader(node.config().replication.fetchers);
-        for partition in node.take_followed() {
+        for partition in node.partitions().take_followed() {
             self.assign_fetcher(&partition);
         }
         self.links.expire(now.mono);
@@ -324,7 +321,7 @@ impl PeerClient for ReplicaFetchers {
             }
         }
         for (leader, query) in self.paused.take_due(now.mono) {
-            if let Some(address) = node.address_of(leader) {
+            if let Some(address) = node.context().address_of(leader) {
                 let (to, request) = ((0, &address), query.request(self.settings.local));
                 self.links.send(
                     now.mono,
@@ -389,72 +386,4 @@ fn read_offset(answer: &RawResponse) -> Option<Offset> {
     let response = answer.read(ListOffsetsResponse::decode)?;
     let found = response.topics.first()?.partitions.first()?;
     (found.error_code == ErrorCode::NONE && found.offset >= 0).then_some(Offset(found.offset))
-}
-
-impl Node {
-    /// Notifies the coordinators and the fetchers that the leader of a partition or this broker's role in it has
-    /// changed.
-    pub fn role_changed(&self, now: Now, partition: &Arc<Partition>, out: &mut Vec<Output>) {
-        self.coordinators().role_changed(partition, out);
-        self.share_partitions().role_changed(partition, out);
-        if partition.is_led() && partition.topic() == TRANSACTION_TOPIC {
-            // So that the first producers need not wait for them.
-            self.keep_producer_ids(out);
-        }
-        // The update from a newer image, on the publisher's thread, must not be overwritten.
-        loop {
-            let image = self.image();
-            self.update_followers(now, &image, partition, out);
-            if Arc::ptr_eq(&image, &self.image()) {
-                break;
-            }
-        }
-        let is_uncommitted = partition.high_watermark() < partition.log().log_end_offset();
-        if partition.is_led() && is_uncommitted || partition.waits_for_sync() {
-            partition.ask_sync(out);
-        }
-        self.note_followed(partition, out);
-    }
-
-    /// Has the fetchers check whether, and from where, a partition must be fetched.
-    pub(crate) fn note_followed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
-        self.fetcher_updates().lock().push(Arc::clone(partition));
-        out.push(Output::Fetch);
-    }
-
-    fn take_followed(&self) -> Vec<Arc<Partition>> {
-        std::mem::take(&mut *self.fetcher_updates().lock())
-    }
-
-    /// Truncates the log of a follower.
-    fn truncate_replica(
-        &self,
-        now: Now,
-        partition: &Arc<Partition>,
-        cut: Truncation,
-        out: &mut Vec<Output>,
-    ) -> Result<(), CopyError> {
-        let note = |end| {
-            let noted = self.directories().note_cut(partition, end);
-            noted.map_err(|error| CopyError::Checkpoint(with_causes(&error)))
-        };
-        let log = partition.log();
-        let (start, end) = (log.log_start_offset(), log.log_end_offset());
-        let committed = partition.high_watermark();
-        let truncated = partition.truncate(now, cut, note, out);
-        self.process_disk_failures(out);
-        truncated?;
-        let (name, new_end) = (partition.name(), partition.log().log_end_offset());
-        if new_end.max(start) < committed {
-            warn!(
-                "Truncated {name} from offset {end} to {new_end}, below the high watermark {committed}. \
-                 Committed records are lost because the leader does not have them, as after an unclean election."
-            );
-        } else if start < end && new_end != end {
-            info!(
-                "Truncated {name} to match its leader: the log end offset changes from {end} to {new_end}."
-            );
-        }
-        Ok(())
-    }
 }

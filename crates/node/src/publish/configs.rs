@@ -3,29 +3,20 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_config::{
-    ConfigMap, Scope, SkippedKey, TopicConfig, invalid_keys, no_dynamic_effect,
-    resolve_group_lenient,
+    ConfigMap, Scope, SkippedKey, invalid_keys, no_dynamic_effect, resolve_group_lenient,
 };
 use ottla_metadata::{ConfigKind, ConfigResource, Image};
 
-use super::TopicConfigs;
 use crate::{
+    context::stored_config,
     coordinators::groups::{GroupEvent, own_settings},
     node::Node,
-    partitions::{output::Output, partition::Partition},
+    partitions::Output,
     shares::SharePartitionSettings,
-    support::summary::Summary,
+    support::Summary,
 };
 
 impl Node {
-    /// The configuration of a topic. Skipped keys are logged when the configuration changes.
-    pub(crate) fn topic_configs(&self, image: &Image, topic: &str) -> TopicConfigs {
-        let (config, _) =
-            TopicConfig::resolve_lenient(&self.config(), stored(image, ConfigKind::TOPIC, topic));
-        let log_config = self.directories().log_config(&config);
-        (Arc::new(config), log_config)
-    }
-
     /// Whether `resource` is the dynamic configuration of this broker or of all brokers.
     fn is_own_config(&self, resource: &ConfigResource) -> bool {
         resource.kind == ConfigKind::BROKER
@@ -34,7 +25,7 @@ impl Node {
 
     /// The cluster-wide and the per-broker dynamic configuration of this node.
     fn broker_layers<'a>(&self, image: &'a Image) -> [&'a ConfigMap; 2] {
-        ["", &self.node_id().to_string()].map(|name| stored(image, ConfigKind::BROKER, name))
+        ["", &self.node_id().to_string()].map(|name| stored_config(image, ConfigKind::BROKER, name))
     }
 
     /// Replaces the node's configuration if its dynamic part has changed.
@@ -63,7 +54,7 @@ impl Node {
         for group in names(ConfigKind::GROUP) {
             self.apply_group_config(image, group, out);
         }
-        let hosted = self.partitions_cell().load();
+        let hosted = self.partitions().map();
         if changed.iter().any(|it| self.is_own_config(it)) {
             // The number of fetchers may have changed.
             out.push(Output::Fetch);
@@ -72,7 +63,7 @@ impl Node {
                 self.apply_group_config(image, group, out);
             }
             for partitions in hosted.topics() {
-                self.reconfigure_topic(image, &partitions, out);
+                self.partitions().reconfigure_topic(image, &partitions, out);
             }
             return;
         }
@@ -81,22 +72,7 @@ impl Node {
             let partitions: Vec<_> = indexes
                 .filter_map(|index| hosted.by_id(topic.id, index.0))
                 .collect();
-            self.reconfigure_topic(image, &partitions, out);
-        }
-    }
-
-    fn reconfigure_topic(
-        &self,
-        image: &Image,
-        partitions: &[&Arc<Partition>],
-        out: &mut Vec<Output>,
-    ) {
-        let Some(first) = partitions.first() else {
-            return;
-        };
-        let (config, log_config) = self.topic_configs(image, first.topic());
-        for partition in partitions {
-            partition.reconfigure(Arc::clone(&config), Arc::clone(&log_config), out);
+            self.partitions().reconfigure_topic(image, &partitions, out);
         }
     }
 
@@ -117,7 +93,7 @@ impl Node {
         scope: Scope,
         resource: &ConfigResource,
     ) -> Vec<SkippedKey> {
-        let stored = stored(image, resource.kind, &resource.name);
+        let stored = stored_config(image, resource.kind, &resource.name);
         if scope != Scope::Broker {
             return invalid_keys(scope, stored);
         }
@@ -156,8 +132,8 @@ impl Node {
             if after.is_empty() && !before.is_empty() {
                 repaired.add(&owner);
             }
-            let current = stored(image, resource.kind, name);
-            let previous = stored(old, resource.kind, name);
+            let current = stored_config(image, resource.kind, name);
+            let previous = stored_config(old, resource.kind, name);
             for (key, value) in current {
                 if previous.get(key) != Some(value)
                     && let Some(reason) = no_dynamic_effect(scope, key)
@@ -199,10 +175,4 @@ impl Node {
             tracing::info!("No invalid settings remain for {repaired}");
         }
     }
-}
-
-/// The stored configuration of a resource; empty if it has none.
-fn stored<'a>(image: &'a Image, kind: ConfigKind, name: &str) -> &'a ConfigMap {
-    static NONE: ConfigMap = ConfigMap::new();
-    image.configs().of(kind, name).map_or(&NONE, |map| map)
 }

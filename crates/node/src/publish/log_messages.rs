@@ -8,7 +8,7 @@ use ottla_metadata::{Image, Partition as PartitionRecord, Topic, TopicChanges};
 use ottla_types::PartitionIndex;
 use tracing::info;
 
-use crate::{node::Node, support::summary::Summary};
+use crate::{node::Node, support::Summary};
 
 impl Node {
     /// Logs the changes of topics since the image `old`.
@@ -49,7 +49,7 @@ impl Node {
             Some(_) => info!("Added {count} partition(s) to topic {name} with topic id {id}."),
         }
         self.auto_creations().created(name);
-        let partitions = self.partitions_cell().load();
+        let partitions = self.partitions().map();
         let hosted = new.iter().filter_map(|index| partitions.by_id(id, index.0));
         let created = Summary::from_iter(hosted.map(|partition| {
             let directory = partition.log().dir().display().to_string();
@@ -62,7 +62,7 @@ impl Node {
 
     /// Logs the partitions that this node leads in a new leader epoch.
     fn log_new_leaderships(&self, old: &Image, changes: &TopicChanges) {
-        if self.own_registration(&self.image()).is_none() {
+        if self.context().own_registration(&self.image()).is_none() {
             // The leaderships in this image are those of an earlier process.
             return;
         }

@@ -3,11 +3,8 @@
 use ottla_protocol::{ApiKey, messages::RequestHeader};
 use ottla_types::Now;
 
-use crate::{
-    admission::ConnectionFacts,
-    node::Node,
-    request::{api_row::Api, call::RequestContext},
-};
+use super::{api_row::Api, call::RequestContext};
+use crate::{admission::ConnectionFacts, node::Node};
 
 /// Why a request is not passed to its handler.
 pub(crate) enum Refused {

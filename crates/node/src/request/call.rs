@@ -5,18 +5,18 @@ use std::sync::Arc;
 use ottla_protocol::{Response, encode_response};
 use ottla_types::{Mono, Now, RequestToken};
 
+use super::{
+    api_row::Api,
+    envelope::{self, EnvelopeHeader},
+    parked::WaitingRequest,
+    reply::{Parked, Reply},
+    slow::{SLOW_REQUEST, log_slow, waits_by_design},
+};
 use crate::{
     admission::{Access, Admitted, Answered, ConnectionFacts, Operation, Resource},
     coordinators::groups::TopicRights,
     node::Node,
-    partitions::output::Output,
-    request::{
-        api_row::Api,
-        envelope::{self, EnvelopeHeader},
-        parked::WaitingRequest,
-        reply::{Parked, Reply},
-        slow::{SLOW_REQUEST, log_slow, waits_by_design},
-    },
+    partitions::Output,
 };
 
 /// The properties of a request that its response depends on.
@@ -61,7 +61,7 @@ impl Call<'_> {
 
     /// Checks what the client may do with this request.
     pub(crate) fn access(&self) -> Access<'_> {
-        Access::new(self.node, self.connection, &self.context.api.rights)
+        self.node.access(self.connection, &self.context.api.rights)
     }
 
     /// The topics that the client may describe.

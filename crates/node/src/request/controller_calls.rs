@@ -5,12 +5,8 @@ use std::{fmt, time::Duration};
 use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
 use ottla_types::{ErrorCode, Mono, RequestToken, Saturate};
 
-use crate::{
-    admission::Admitted,
-    node::Node,
-    partitions::output::Output,
-    request::{call::Call, envelope, parked::WaitingRequest, reply::Reply},
-};
+use super::{call::Call, envelope, parked::WaitingRequest, reply::Reply};
+use crate::{admission::Admitted, node::Node, partitions::Output};
 
 /// A parked request whose command was sent to the active controller.
 struct PendingCommand<F> {

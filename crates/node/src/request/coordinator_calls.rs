@@ -7,10 +7,10 @@ use std::fmt;
 
 use ottla_types::{Mono, RequestToken};
 
+use super::{call::Call, parked::WaitingRequest, reply::Reply};
 use crate::{
     coordinators::{Machine, PendingCall},
     node::Node,
-    request::{call::Call, parked::WaitingRequest, reply::Reply},
 };
 
 /// The calls of a request, and the function that makes the response of their replies.

@@ -3,7 +3,7 @@
 use ottla_metadata::{Broker, Image};
 use ottla_types::BrokerId;
 
-use crate::request::call::Call;
+use super::call::Call;
 
 /// The `NodeEndpoints` of a response, with the `NodeEndpoint` of its module: the brokers of `$ids`.
 macro_rules! node_endpoints {
@@ -47,7 +47,12 @@ impl Call<'_> {
     pub(crate) fn advertised(&self, image: &Image, broker: &Broker) -> Option<(String, i32)> {
         let endpoint = broker.listener(self.listener())?;
         let alone = broker.id == self.node.node_id() && is_only_broker(image, broker.id);
-        if alone && self.node.advertises_local_address(self.listener()) {
+        if alone
+            && self
+                .node
+                .context()
+                .advertises_local_address(self.listener())
+        {
             return Some((self.connection.local.ip().to_string(), endpoint.port.into()));
         }
         Some((endpoint.host.clone(), endpoint.port.into()))

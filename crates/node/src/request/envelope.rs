@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use ottla_protocol::{Frame, encode_response, messages::EnvelopeResponse};
 use ottla_types::ErrorCode;
 
-use crate::request::reply::Reply;
+use super::reply::Reply;
 
 /// Header fields of the Envelope request (KIP-590) that contained a request.
 #[derive(Clone, Copy, Debug)]

@@ -4,15 +4,11 @@ use std::fmt;
 
 use ottla_types::{Mono, Now, RequestToken};
 
-use crate::{
-    admission::ConnectionFacts,
-    node::Node,
-    partitions::output::Output,
-    request::{
-        call::Call,
-        reply::{Parked, Reply},
-    },
+use super::{
+    call::Call,
+    reply::{Parked, Reply},
 };
+use crate::{admission::ConnectionFacts, node::Node, partitions::Output};
 
 /// A parked request that knows how it continues.
 pub(crate) trait WaitingRequest: fmt::Debug + Send {

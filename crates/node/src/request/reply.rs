@@ -3,7 +3,7 @@
 use ottla_types::{Mono, RequestToken};
 use ottla_wire::Frame;
 
-use crate::request::{call::RequestContext, parked::WaitingRequest};
+use super::{call::RequestContext, parked::WaitingRequest};
 
 /// Why the node hands over outputs before it has replied to the requests that cause them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

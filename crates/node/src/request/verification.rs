@@ -9,11 +9,11 @@ use std::fmt;
 
 use ottla_types::{ErrorCode, Mono, RequestToken};
 
+use super::{call::Call, parked::WaitingRequest, reply::Reply};
 use crate::{
     messages::{Message, Question, Verdict},
     node::Node,
-    partitions::output::Output,
-    request::{call::Call, parked::WaitingRequest, reply::Reply},
+    partitions::Output,
 };
 
 /// A parked request that waits for the verdict of a transaction coordinator, and the function that continues it.
@@ -67,16 +67,5 @@ where
 
     fn holds_others(&self) -> bool {
         true
-    }
-}
-
-impl Node {
-    /// Passes on the verdict to the requests that wait for it.
-    pub(crate) fn verified(&self, question: &Question, verdict: &Verdict, out: &mut Vec<Output>) {
-        for token in &question.tokens {
-            if self.verdicts().give(*token, verdict.clone()) {
-                out.push(Output::Wake(*token));
-            }
-        }
     }
 }

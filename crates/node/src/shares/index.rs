@@ -6,7 +6,7 @@ use ottla_shares::SharePartitionKey;
 use ottla_types::{PartitionIndex, TopicId};
 
 use super::SharedPartition;
-use crate::partitions::partition::Partition;
+use crate::partitions::Partition;
 
 #[derive(Debug, Default)]
 pub(super) struct ShareIndex {

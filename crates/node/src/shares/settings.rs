@@ -6,7 +6,7 @@ use ottla_config::{BrokerConfig, ConfigMap, OffsetReset, describe_group};
 use ottla_shares::ShareConfig;
 use ottla_types::Saturate;
 
-use crate::partitions::partition::ReadBound;
+use crate::partitions::ReadBound;
 
 /// The settings of a share group.
 #[derive(Clone, Debug)]

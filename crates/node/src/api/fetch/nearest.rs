@@ -9,7 +9,7 @@ use ottla_protocol::messages::FetchRequest;
 use ottla_types::BrokerId;
 
 use super::WITH_RACKS;
-use crate::request::call::Call;
+use crate::request::Call;
 
 /// Whether consumers are sent to the nearest replica.
 pub(super) fn is_enabled(call: &Call<'_>) -> bool {

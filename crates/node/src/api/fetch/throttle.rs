@@ -3,7 +3,7 @@
 
 use ottla_types::{BrokerId, Saturate as _};
 
-use crate::{partitions::partition::Partition, request::call::Call};
+use crate::{partitions::Partition, request::Call};
 
 /// How the throttle affects one partition of a fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,7 +31,7 @@ impl LeaderThrottle {
         }
         let rate = call.node.config().replication.leader_throttled_rate;
         (rate < i64::MAX).then(|| {
-            let mut throttle = call.node.leader_throttle().lock();
+            let mut throttle = call.node.partitions().leader_throttle().lock();
             let until = throttle.exceeded_until(call.now.mono, rate.saturate());
             Self {
                 follower: BrokerId(replica_id),
@@ -52,7 +52,7 @@ impl LeaderThrottle {
 /// Counts the records of throttled partitions that are sent to a follower.
 pub(super) fn count(call: &Call<'_>, bytes: usize) {
     if bytes > 0 {
-        let mut throttle = call.node.leader_throttle().lock();
+        let mut throttle = call.node.partitions().leader_throttle().lock();
         throttle.passed(call.now.mono, bytes.saturate());
     }
 }

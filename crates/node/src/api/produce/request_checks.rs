@@ -8,7 +8,7 @@ use ottla_types::ErrorCode;
 use super::bytes_of;
 use crate::{
     admission::Access,
-    partitions::partition::{FirstBatch, ProduceRefusal, first_batch},
+    partitions::{FirstBatch, ProduceRefusal, first_batch},
 };
 
 /// Checks the batch headers, and the right to use the transactional id.

@@ -13,8 +13,8 @@ use ottla_types::{BrokerId, ErrorCode, Mono, RequestToken};
 
 use crate::{
     node::Node,
-    partitions::partition::{CommitWait, Partition, ProduceRefusal, Produced},
-    request::{call::Call, endpoints::node_endpoints, parked::WaitingRequest, reply::Reply},
+    partitions::{CommitWait, Partition, ProduceRefusal, Produced},
+    request::{Call, Reply, WaitingRequest, node_endpoints},
 };
 
 /// The response to a request, and the appends that have to be committed before it is sent.

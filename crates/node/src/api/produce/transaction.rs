@@ -15,8 +15,8 @@ use super::{ProduceRequests, RequestOrigin};
 use crate::{
     messages::{Question, Verdict},
     node::Node,
-    partitions::partition::{Partition, ProduceRefusal},
-    request::{call::Call, reply::Reply},
+    partitions::{Partition, ProduceRefusal},
+    request::{Call, Reply},
 };
 
 /// First version whose partitions are added to the transaction, not only looked up in it.

@@ -3,21 +3,22 @@
 use ottla_storage::StorageError;
 use ottla_types::{Now, Uuid};
 
-use crate::Node;
+use crate::partitions::HostedPartitions;
 
-impl Node {
-    /// Forgets the producers in one log directory that were idle for `producer.id.expiration.ms`.
-    pub fn expire_producers(&self, now: Now, directory: Uuid) {
+impl HostedPartitions {
+    /// Implements [`Node::expire_producers`](crate::Node::expire_producers).
+    pub(crate) fn expire_producers(&self, now: Now, directory: Uuid) {
         for partition in self.partitions_in(directory) {
             partition.log().expire_producers(now);
         }
     }
 
-    /// Removes the files of the segments in one log directory that were deleted `file.delete.delay.ms` ago.
-    ///
-    /// # Errors
-    /// The first error. The other logs are processed nevertheless.
-    pub fn remove_deleted_segments(&self, now: Now, directory: Uuid) -> Result<(), StorageError> {
+    /// Implements [`Node::remove_deleted_segments`](crate::Node::remove_deleted_segments).
+    pub(crate) fn remove_deleted_segments(
+        &self,
+        now: Now,
+        directory: Uuid,
+    ) -> Result<(), StorageError> {
         let mut outcome = Ok(());
         for partition in self.partitions_in(directory) {
             let log = partition.log();

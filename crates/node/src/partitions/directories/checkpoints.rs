@@ -11,7 +11,7 @@ use ottla_types::{Offset, TopicPartition};
 use super::Directory;
 use crate::{
     partitions::{map::Partitions, partition::Partition},
-    support::summary::Summary,
+    support::Summary,
 };
 
 /// The offsets in the checkpoint files of one log directory.

@@ -8,7 +8,7 @@ use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, Saturate, WallMs};
 use ottla_wire::Chunk;
 
 use super::Partition;
-use crate::{partitions::output::Output, support::summary::with_causes};
+use crate::{partitions::output::Output, support::with_causes};
 
 /// Up to which offset a client may read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -10,7 +10,7 @@ use ottla_protocol::messages::{
 use ottla_types::{BrokerId, ErrorCode, Offset, PartitionIndex, TopicPartition};
 
 use super::{notify_receiver, questions::by_topic};
-use crate::{messages::EndOffsetQuestion, node::Node, partitions::output::Output};
+use crate::{messages::EndOffsetQuestion, node::Node, partitions::Output};
 
 /// The timestamp that stands for the end of the log.
 const LATEST: i64 = -1;

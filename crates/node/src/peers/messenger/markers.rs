@@ -21,8 +21,8 @@ use crate::{
     coordinators::transactions::MarkersWritten,
     messages::{CoordinatorPlace, MarkerOrder},
     node::Node,
-    partitions::output::Output,
-    support::summary::Summary,
+    partitions::Output,
+    support::Summary,
 };
 
 /// Pause before a marker is sent again.

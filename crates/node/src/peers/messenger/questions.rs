@@ -20,7 +20,7 @@ use ottla_types::{BrokerId, ErrorCode, Mono, PartitionIndex, TopicPartition};
 use crate::{
     messages::{Question, Verdict},
     node::Node,
-    partitions::output::Output,
+    partitions::Output,
     topics::{TRANSACTION_TOPIC, transaction_coordinator_index},
 };
 

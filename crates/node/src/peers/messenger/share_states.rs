@@ -30,7 +30,7 @@ use super::notify_receiver;
 use crate::{
     messages::{StateRequest, StateSender},
     node::Node,
-    partitions::output::Output,
+    partitions::Output,
     topics::{SHARE_STATE_TOPIC, share_coordinator_index},
 };
 
@@ -50,9 +50,12 @@ fn answer(node: &Node, asked: StateRequest, reply: Reply, out: &mut Vec<Output>)
                 notify_receiver(node, &replies, out);
             }
         }
-        StateSender::Reader(shared) => node.share_state_answered(shared, None, reply, out),
+        StateSender::Reader(shared) => node
+            .share_partitions()
+            .share_state_answered(shared, None, reply, out),
         StateSender::Writer(shared, write) => {
-            node.share_state_answered(shared, Some(write), reply, out)
+            node.share_partitions()
+                .share_state_answered(shared, Some(write), reply, out)
         }
     }
 }

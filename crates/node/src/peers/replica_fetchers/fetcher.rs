@@ -25,11 +25,8 @@ use super::{
 };
 use crate::{
     node::Node,
-    partitions::{
-        output::Output,
-        partition::{CopyError, Fetched, Partition},
-    },
-    support::summary::with_causes,
+    partitions::{CopyError, Fetched, Output, Partition},
+    support::with_causes,
 };
 
 /// How long a fetcher waits for a partition whose log is being synced.
@@ -433,7 +430,10 @@ impl Fetcher {
                 end: Offset(diverging.end_offset),
             };
             let cut = partition.diverged(leader_epoch, theirs)?;
-            let error = node.truncate_replica(now, partition, cut, out).err()?;
+            let error = node
+                .partitions()
+                .truncate_replica(now, partition, cut, out)
+                .err()?;
             self.log_refused(now.mono, id, &error);
             return Some(Reaction::RetryLater);
         }
@@ -453,7 +453,7 @@ impl Fetcher {
         let start = partition.log().log_start_offset();
         let mut appended = partition.append_fetched(now, &fetched, out);
         if let Err(CopyError::EndsInsideBatch(cut)) = appended {
-            appended = node.truncate_replica(now, partition, cut, out);
+            appended = node.partitions().truncate_replica(now, partition, cut, out);
             // A truncation removes whole batches, so the log may now end before the fetched records.
             if appended.is_ok() && partition.log().log_end_offset() == cut.offset() {
                 appended = partition.append_fetched(now, &fetched, out);

@@ -13,10 +13,7 @@ use ottla_types::{BrokerId, LeaderEpoch, Mono, Now, Offset};
 use tracing::debug;
 
 use super::{EARLIEST, Id};
-use crate::partitions::{
-    output::Output,
-    partition::{Fetched, Partition},
-};
+use crate::partitions::{Fetched, Output, Partition};
 
 const QUERY_INTERVAL: Duration = Duration::from_secs(10);
 

@@ -9,7 +9,7 @@ use ottla_types::{BrokerId, ErrorCode, Mono, TopicPartition};
 use tracing::{info, warn};
 
 use super::Id;
-use crate::{partitions::partition::Partition, support::summary::Summary};
+use crate::{partitions::Partition, support::Summary};
 
 const PATIENCE: Duration = Duration::from_secs(5);
 const REMINDER: Duration = Duration::from_secs(60);

@@ -6,7 +6,7 @@ use ottla_metadata::{Image, Partition as PartitionRecord, TopicChanges};
 use ottla_types::{BrokerId, Saturate};
 use tracing::{info, warn};
 
-use crate::{node::Node, support::summary::Summary};
+use crate::{node::Node, support::Summary};
 
 /// The reason why a replica has left an ISR.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -77,14 +77,15 @@ impl Node {
         let (image, local) = (self.image(), self.node_id());
         // Changes that this broker's own start or shutdown causes are expected.
         let is_serving = |image: &Image| {
-            self.own_registration(image)
+            self.context()
+                .own_registration(image)
                 .is_some_and(|own| own.is_active())
         };
         if !is_serving(&image) {
             return;
         }
         let was_serving = is_serving(old);
-        let hosted = self.partitions_cell().load();
+        let hosted = self.partitions().map();
         let mut report = Report::default();
         for (topic, index) in &changes.changed {
             let before = old

@@ -1,0 +1,141 @@
+//! [`NodeContext`]: the identity, configuration and metadata that all parts of a node read.
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicI64, Ordering},
+};
+
+use arc_swap::ArcSwap;
+use ottla_config::{BrokerConfig, ConfigMap, Described};
+use ottla_links::Address;
+use ottla_metadata::{Broker, ConfigKind, Image};
+use ottla_records::OutputLimit;
+use ottla_types::{BrokerEpoch, BrokerId, Saturate};
+
+/// The state that all parts of a node share. Reading it takes no lock.
+#[derive(Debug)]
+pub(crate) struct NodeContext {
+    node_id: BrokerId,
+    static_config: BrokerConfig,
+    config: ArcSwap<BrokerConfig>,
+    output_limit: OutputLimit,
+    image: Arc<ArcSwap<Image>>,
+    broker_epoch: AtomicI64,
+}
+
+impl NodeContext {
+    /// The context of a node that has no metadata and is not registered yet.
+    pub(crate) fn new(config: BrokerConfig) -> Self {
+        Self {
+            node_id: config.identity.node_id,
+            output_limit: OutputLimit(config.logs.decompressed_max_bytes.saturate()),
+            image: Arc::new(ArcSwap::from_pointee(Image::default())),
+            broker_epoch: AtomicI64::new(-1),
+            config: ArcSwap::from_pointee(config.clone()),
+            static_config: config,
+        }
+    }
+
+    pub(crate) const fn node_id(&self) -> BrokerId {
+        self.node_id
+    }
+
+    /// The published metadata image.
+    pub(crate) fn image(&self) -> Arc<Image> {
+        self.image.load_full()
+    }
+
+    /// The cell that holds the published image.
+    pub(crate) const fn image_cell(&self) -> &Arc<ArcSwap<Image>> {
+        &self.image
+    }
+
+    /// The effective configuration: the static one, overridden by the dynamic configuration of the cluster.
+    pub(crate) fn config(&self) -> Arc<BrokerConfig> {
+        self.config.load_full()
+    }
+
+    pub(crate) fn set_config(&self, config: BrokerConfig) {
+        self.config.store(Arc::new(config));
+    }
+
+    /// The configuration with which the node was started.
+    pub(crate) const fn static_config(&self) -> &BrokerConfig {
+        &self.static_config
+    }
+
+    /// The maximum size of a decompressed batch.
+    pub(crate) const fn output_limit(&self) -> OutputLimit {
+        self.output_limit
+    }
+
+    /// Epoch of this broker's registration, -1 before it is registered.
+    pub(crate) fn broker_epoch(&self) -> BrokerEpoch {
+        BrokerEpoch(self.broker_epoch.load(Ordering::Acquire))
+    }
+
+    pub(crate) fn set_broker_epoch(&self, epoch: BrokerEpoch) {
+        self.broker_epoch.store(epoch.0, Ordering::Release);
+    }
+
+    /// The registration of this process in an image; `None` if the image is older.
+    pub(crate) fn own_registration<'a>(&self, image: &'a Image) -> Option<&'a Broker> {
+        let own = image.cluster().broker(self.node_id);
+        own.filter(|own| own.epoch == self.broker_epoch())
+    }
+
+    /// Whether a listener is bound to all addresses and `advertised.listeners` is not set.
+    pub(crate) fn advertises_local_address(&self, listener: &str) -> bool {
+        let listeners = &self.static_config.listeners;
+        !listeners.advertised_given
+            && listeners
+                .listeners
+                .iter()
+                .find(|endpoint| endpoint.listener == listener)
+                .is_some_and(|endpoint| {
+                    matches!(endpoint.host.as_deref(), None | Some("" | "0.0.0.0" | "::"))
+                })
+    }
+
+    /// Address at which this broker reaches another one, or itself.
+    pub(crate) fn address_of(&self, broker: BrokerId) -> Option<Address> {
+        let image = self.image();
+        let listeners = &self.static_config.listeners;
+        let endpoint = image
+            .cluster()
+            .broker(broker)?
+            .listener(&listeners.inter_broker)?;
+        let advertised = Address {
+            host: endpoint.host.clone(),
+            port: endpoint.port,
+        };
+        if broker != self.node_id {
+            return Some(advertised);
+        }
+        // The advertised address may be one that works only from outside, such as that of a container.
+        let mut own = listeners.listeners.iter();
+        let own = own.find(|own| own.listener == listeners.inter_broker);
+        let (host, port) = own.map_or((None, 0), |own| (own.host.as_deref(), own.port));
+        Some(Address {
+            host: match host {
+                None | Some("" | "0.0.0.0" | "::") => LOOPBACK.to_owned(),
+                Some(host) => host.to_owned(),
+            },
+            port: if port == 0 { advertised.port } else { port },
+        })
+    }
+
+    /// The configuration of a topic as responses show it.
+    pub(crate) fn describe_topic(&self, overrides: &ConfigMap) -> Vec<Described> {
+        ottla_config::describe_topic(&self.config.load(), overrides, None)
+    }
+}
+
+/// The address of this machine for itself.
+const LOOPBACK: &str = "127.0.0.1";
+
+/// The stored configuration of a resource; empty if it has none.
+pub(crate) fn stored_config<'a>(image: &'a Image, kind: ConfigKind, name: &str) -> &'a ConfigMap {
+    static NONE: ConfigMap = ConfigMap::new();
+    image.configs().of(kind, name).map_or(&NONE, |map| map)
+}

@@ -1,0 +1,147 @@
+//! The methods of [`Node`] for background threads: checkpoints, retention, compaction, and moves between log
+//! directories.
+//!
+//! Each delegates to [`HostedPartitions`](crate::partitions::HostedPartitions).
+
+use std::sync::Arc;
+
+use ottla_storage::{Cleaned, OffsetMap, StorageError};
+use ottla_types::{Now, Uuid};
+
+use super::Node;
+use crate::partitions::{
+    CleaningFault, CleaningJob, DirectoryError, Move, MoveFault, MoveStep, Output, Partition,
+};
+
+impl Node {
+    /// Marks the directories of deleted topics' partitions in one log directory as deleted, including the copies
+    /// of moves. [`Self::remove_deleted`] deletes them.
+    ///
+    /// # Errors
+    /// When the disk fails. The next start marks the remaining directories as strays.
+    pub fn remove_partitions(
+        &self,
+        directory: Uuid,
+        out: &mut Vec<Output>,
+    ) -> Result<(), DirectoryError> {
+        self.partitions.remove_partitions(directory, out)
+    }
+
+    /// Deletes the directories in one log directory that are marked as deleted.
+    ///
+    /// # Errors
+    /// When the disk fails. The next start deletes the rest.
+    pub fn remove_deleted(
+        &self,
+        directory: Uuid,
+        out: &mut Vec<Output>,
+    ) -> Result<(), DirectoryError> {
+        self.partitions.remove_deleted(directory, out)
+    }
+
+    /// Flushes the logs of one log directory whose last flush is `flush.ms` ago. Called every
+    /// `log.flush.scheduler.interval.ms`.
+    ///
+    /// # Errors
+    /// The first error. The other logs are flushed nevertheless.
+    pub fn flush_old(
+        &self,
+        now: Now,
+        directory: Uuid,
+        out: &mut Vec<Output>,
+    ) -> Result<(), StorageError> {
+        self.partitions.flush_old(now, directory, out)
+    }
+
+    /// Flushes logs of one log directory, and writes its recovery points, log start offsets and high watermarks.
+    /// After a crash, only later records need recovery.
+    ///
+    /// A flush takes some five syncs, for which others wait. So the logs with the most bytes to recover come first,
+    /// and the rest is left out once a start after a crash would read at most `bytes_left`.
+    ///
+    /// # Errors
+    /// When the disk fails. The previous checkpoints stay valid.
+    pub fn checkpoint(
+        &self,
+        now: Now,
+        directory: Uuid,
+        bytes_left: u64,
+        out: &mut Vec<Output>,
+    ) -> Result<(), DirectoryError> {
+        self.partitions.checkpoint(now, directory, bytes_left, out)
+    }
+
+    /// Applies retention in one log directory: rolls and deletes the segments that are due. Returns the first
+    /// error.
+    ///
+    /// # Errors
+    /// When a log could not be changed.
+    pub fn apply_retention(
+        &self,
+        now: Now,
+        directory: Uuid,
+        out: &mut Vec<Output>,
+    ) -> Result<(), StorageError> {
+        self.partitions.apply_retention(now, directory, out)
+    }
+
+    /// Forgets the producers in one log directory that were idle for `producer.id.expiration.ms`.
+    pub fn expire_producers(&self, now: Now, directory: Uuid) {
+        self.partitions.expire_producers(now, directory);
+    }
+
+    /// Removes the files of the segments in one log directory that were deleted `file.delete.delay.ms` ago.
+    ///
+    /// # Errors
+    /// The first error. The other logs are processed nevertheless.
+    pub fn remove_deleted_segments(&self, now: Now, directory: Uuid) -> Result<(), StorageError> {
+        self.partitions.remove_deleted_segments(now, directory)
+    }
+
+    /// Chooses the log with the highest dirty ratio, and reserves it until [`Node::clean`] returns. Logs whose
+    /// dirty range cannot be determined are added to `faults`.
+    pub fn take_filthiest(
+        &self,
+        now: Now,
+        faults: &mut Vec<(Arc<Partition>, StorageError)>,
+    ) -> Option<CleaningJob> {
+        self.partitions.take_filthiest(now, faults)
+    }
+
+    /// Cleans a log, with `map` for its keys. `pace` limits the rate. Blocks.
+    ///
+    /// # Errors
+    /// [`CleaningFault`]. Unless it is temporary, the log is not chosen again.
+    pub fn clean(
+        &self,
+        now: Now,
+        job: &CleaningJob,
+        map: &mut OffsetMap,
+        pace: &mut dyn FnMut(u64) -> bool,
+    ) -> Result<Cleaned, CleaningFault> {
+        self.partitions.clean(now, job, map, pace)
+    }
+
+    /// Takes the next move that no other thread has. Call [`Node::put_back_move`] after the step.
+    pub fn take_move(&self) -> Option<Arc<Move>> {
+        self.partitions.take_move()
+    }
+
+    /// Releases a move, so that another thread may take it.
+    pub fn put_back_move(&self, moving: &Move) {
+        self.partitions.put_back_move(moving);
+    }
+
+    /// Carries out the next step of a move. Blocks.
+    ///
+    /// # Errors
+    /// [`MoveFault`]. The partition stays in its directory, and the next start continues the move.
+    pub fn step_move(
+        &self,
+        now: Now,
+        moving: &Move,
+        out: &mut Vec<Output>,
+    ) -> Result<MoveStep, MoveFault> {
+        self.partitions.step_move(now, moving, out)
+    }
+}

@@ -1,0 +1,76 @@
+//! The node's reaction when a replica becomes a leader or a follower, and the truncation of followers.
+
+use std::sync::Arc;
+
+use ottla_types::Now;
+use tracing::{info, warn};
+
+use super::{
+    HostedPartitions,
+    output::Output,
+    partition::{CopyError, Partition, Truncation},
+};
+use crate::support::with_causes;
+
+impl HostedPartitions {
+    /// Implements [`Node::role_changed`](crate::Node::role_changed).
+    pub(crate) fn role_changed(&self, now: Now, partition: &Arc<Partition>, out: &mut Vec<Output>) {
+        self.observer.role_changed(partition, out);
+        // The update from a newer image, on the publisher's thread, must not be overwritten.
+        loop {
+            let image = self.context.image();
+            self.update_followers(now, &image, partition, out);
+            if Arc::ptr_eq(&image, &self.context.image()) {
+                break;
+            }
+        }
+        let is_uncommitted = partition.high_watermark() < partition.log().log_end_offset();
+        if partition.is_led() && is_uncommitted || partition.waits_for_sync() {
+            partition.ask_sync(out);
+        }
+        self.note_followed(partition, out);
+    }
+
+    /// Has the fetchers check whether, and from where, a partition must be fetched.
+    pub(super) fn note_followed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
+        self.fetcher_updates.lock().push(Arc::clone(partition));
+        out.push(Output::Fetch);
+    }
+
+    /// Takes the partitions that the fetchers have to check.
+    pub(crate) fn take_followed(&self) -> Vec<Arc<Partition>> {
+        std::mem::take(&mut *self.fetcher_updates.lock())
+    }
+
+    /// Truncates the log of a follower.
+    pub(crate) fn truncate_replica(
+        &self,
+        now: Now,
+        partition: &Arc<Partition>,
+        cut: Truncation,
+        out: &mut Vec<Output>,
+    ) -> Result<(), CopyError> {
+        let note = |end| {
+            let noted = self.directories.note_cut(partition, end);
+            noted.map_err(|error| CopyError::Checkpoint(with_causes(&error)))
+        };
+        let log = partition.log();
+        let (start, end) = (log.log_start_offset(), log.log_end_offset());
+        let committed = partition.high_watermark();
+        let truncated = partition.truncate(now, cut, note, out);
+        self.process_disk_failures(out);
+        truncated?;
+        let (name, new_end) = (partition.name(), partition.log().log_end_offset());
+        if new_end.max(start) < committed {
+            warn!(
+                "Truncated {name} from offset {end} to {new_end}, below the high watermark {committed}. \
+                 Committed records are lost because the leader does not have them, as after an unclean election."
+            );
+        } else if start < end && new_end != end {
+            info!(
+                "Truncated {name} to match its leader: the log end offset changes from {end} to {new_end}."
+            );
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,184 @@
+//! Applies the changes of topics in a new metadata image to the hosted partitions.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use ottla_config::TopicConfig;
+use ottla_metadata::{ConfigKind, Image, Partition as PartitionRecord, Topic, TopicChanges};
+use ottla_replication::LeaderUpdate;
+use ottla_storage::LogConfig;
+use ottla_types::{BrokerId, Now, PartitionIndex, TopicPartition, Uuid};
+
+use super::{
+    HostedPartitions,
+    map::Partitions,
+    output::Output,
+    partition::{LeaderAndIsr, Partition},
+};
+use crate::context::stored_config;
+
+/// The configuration of a topic and of its logs, shared by its partitions.
+pub(crate) type TopicConfigs = (Arc<TopicConfig>, Arc<LogConfig>);
+
+impl HostedPartitions {
+    /// Applies the changes of topics. Returns the hosted partitions without those of deleted topics.
+    pub(crate) fn follow_topics(
+        &self,
+        now: Now,
+        image: &Image,
+        changes: &TopicChanges,
+        out: &mut Vec<Output>,
+    ) -> Partitions {
+        let mut partitions = Partitions::clone(&self.map.load());
+        let mut retired = BTreeSet::new();
+        for topic in &changes.removed {
+            self.cancel_creations(topic.id, out);
+            for partition in partitions.remove(topic.id) {
+                retired.extend(self.retire(partition, out));
+            }
+        }
+        let mut missing = Vec::new();
+        for (topic, index) in &changes.changed {
+            let Some(record) = topic.partition(*index) else {
+                continue;
+            };
+            let is_replica = record.replicas.contains(&self.context.node_id());
+            match partitions.by_id(topic.id, index.0) {
+                Some(partition) if is_replica => {
+                    self.follow_record(now, image, record, partition, out);
+                }
+                Some(_) => {
+                    if let Some(partition) = partitions.remove_one(topic.id, *index) {
+                        retired.extend(self.retire(partition, out));
+                    }
+                }
+                None if self.must_host(topic, *index, record)
+                    && !self.pending_creations.contains(topic.id, *index) =>
+                {
+                    missing.push((topic, *index, record));
+                }
+                None => {}
+            }
+        }
+        out.extend(retired.into_iter().map(Output::RemovePartitions));
+        self.create(image, &missing, false);
+        partitions
+    }
+
+    /// Stops serving a partition whose topic or replica was removed. Returns the id of its log directory.
+    fn retire(&self, partition: Arc<Partition>, out: &mut Vec<Output>) -> Option<Uuid> {
+        self.cancel_move_of(&partition, out);
+        partition.retire(out);
+        self.observer.removed(&partition, out);
+        self.note_followed(&partition, out);
+        self.directories.retire(partition)
+    }
+
+    /// Whether this node must open or create a log of the partition. It must not if the log may be in an offline
+    /// directory. A log whose directory was replaced or removed is created again.
+    pub(super) fn must_host(
+        &self,
+        topic: &Topic,
+        index: PartitionIndex,
+        record: &PartitionRecord,
+    ) -> bool {
+        let name = TopicPartition {
+            topic: Arc::clone(&topic.name),
+            partition: index,
+        };
+        let assigned = record.directory_of(self.context.node_id());
+        record.replicas.contains(&self.context.node_id())
+            && assigned.is_none_or(|id| !self.directories.may_be_offline(&name, id))
+    }
+
+    /// Applies the partition's record in the metadata: leader, epochs, replicas.
+    pub(super) fn follow_record(
+        &self,
+        now: Now,
+        image: &Image,
+        record: &PartitionRecord,
+        partition: &Arc<Partition>,
+        out: &mut Vec<Output>,
+    ) {
+        let before = partition.leader_and_epoch();
+        let is_done = partition.follow(now, self.assignment(image, record), out);
+        if is_done && partition.leader_and_epoch() != before {
+            self.role_changed(now, partition, out);
+        }
+        self.update_followers(now, image, partition, out);
+        self.watermark_moved(now, partition, out);
+    }
+
+    /// The role of this broker in a partition. It leads only if this process was elected, not an earlier one:
+    /// since then another broker may have been the leader.
+    pub(super) fn assignment(&self, image: &Image, record: &PartitionRecord) -> LeaderAndIsr {
+        let is_current = self.context.own_registration(image).is_some();
+        let leader = record
+            .leader
+            .filter(|id| *id != self.context.node_id() || is_current);
+        LeaderAndIsr {
+            leader: leader.unwrap_or(BrokerId::NONE),
+            update: update_of(record),
+        }
+    }
+
+    /// Updates the replicas that may be in the ISRs of this broker's leaders. Runs after the image is published,
+    /// because a role that changes on another thread starts from the published image.
+    pub(crate) fn follow_brokers(
+        &self,
+        now: Now,
+        old: &Image,
+        image: &Image,
+        changes: &TopicChanges,
+        out: &mut Vec<Output>,
+    ) {
+        let hosted = self.map.load();
+        let update = |partition: &Arc<Partition>| {
+            if partition.has_followers() {
+                self.update_followers(now, image, partition, out);
+                self.watermark_moved(now, partition, out);
+            }
+        };
+        if image.cluster().brokers().eq(old.cluster().brokers()) {
+            let changed = changes.changed.iter();
+            changed
+                .filter_map(|(topic, index)| hosted.by_id(topic.id, index.0))
+                .for_each(update);
+        } else {
+            hosted.iter().for_each(update);
+        }
+    }
+
+    /// The configuration of a topic. Skipped keys are logged when the configuration changes.
+    pub(super) fn topic_configs(&self, image: &Image, topic: &str) -> TopicConfigs {
+        let (config, _) = TopicConfig::resolve_lenient(
+            &self.context.config(),
+            stored_config(image, ConfigKind::TOPIC, topic),
+        );
+        let log_config = self.directories.log_config(&config);
+        (Arc::new(config), log_config)
+    }
+
+    pub(crate) fn reconfigure_topic(
+        &self,
+        image: &Image,
+        partitions: &[&Arc<Partition>],
+        out: &mut Vec<Output>,
+    ) {
+        let Some(first) = partitions.first() else {
+            return;
+        };
+        let (config, log_config) = self.topic_configs(image, first.topic());
+        for partition in partitions {
+            partition.reconfigure(Arc::clone(&config), Arc::clone(&log_config), out);
+        }
+    }
+}
+
+pub(crate) fn update_of(record: &PartitionRecord) -> LeaderUpdate {
+    LeaderUpdate {
+        leader_epoch: record.leader_epoch,
+        partition_epoch: record.partition_epoch.0,
+        replicas: record.replicas.clone(),
+        isr: record.isr.clone(),
+    }
+}
