@@ -1,7 +1,9 @@
 //! `cargo xtask tidy`: checks that the compiler does not make.
 //!
-//! They find dependencies between crates that `docs/edges.txt` does not allow, outdated generated files, marks of
-//! unfinished work, and files that are too long. Reports all findings.
+//! They find dependencies between crates or modules that `docs/edges.txt` does not allow, outdated generated files,
+//! marks of unfinished work, and files that are too long. Reports all findings.
+
+mod layers;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -9,7 +11,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use self::layers::Layers;
 use crate::codegen::{self, CodegenError};
+
+/// The table of allowed dependencies.
+const EDGES: &str = "docs/edges.txt";
 
 /// The maximum number of lines of a source file.
 const LINES_MAX: usize = 800;
@@ -70,7 +76,9 @@ fn lines(findings: &[Finding]) -> String {
 /// # Errors
 /// [`TidyError::Findings`] when there are violations.
 pub fn run(root: &Path) -> Result<(), TidyError> {
-    let mut findings = check_edges(&read(&root.join("docs/edges.txt"))?, &manifests(root)?);
+    let edges = read(&root.join(EDGES))?;
+    let mut findings = check_edges(&edges, &manifests(root)?);
+    let layers = Layers::parse(&edges, &mut findings);
     for (name, text) in codegen::generate(root)? {
         let path = root.join("crates/protocol/src/generated").join(&name);
         if fs::read_to_string(&path).ok().as_deref() != Some(&text) {
@@ -90,7 +98,9 @@ pub fn run(root: &Path) -> Result<(), TidyError> {
             .unwrap_or(&path)
             .display()
             .to_string();
-        findings.extend(check_text(&place, &read(&path)?));
+        let text = read(&path)?;
+        findings.extend(check_text(&place, &text));
+        findings.extend(layers.check(&place, &text));
     }
     findings.sort();
     if findings.is_empty() {
@@ -156,7 +166,7 @@ fn check_edges(table: &str, used: &BTreeMap<String, BTreeSet<String>>) -> Vec<Fi
         }
     }
     let finding = |what: String| Finding {
-        place: "docs/edges.txt".to_owned(),
+        place: EDGES.to_owned(),
         what,
     };
     let mut findings = Vec::new();
