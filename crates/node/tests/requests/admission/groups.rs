@@ -6,7 +6,7 @@ use ottla_protocol::{ApiKey, Request, messages as m};
 use ottla_testkit::TestNode;
 use ottla_types::Uuid;
 
-use crate::{UNKNOWN_ID, both, codes};
+use super::{UNKNOWN_ID, both, codes};
 
 pub(crate) fn groups(node: &mut TestNode, id: Uuid) -> BTreeSet<(ApiKey, i16)> {
     let mut tried = BTreeSet::new();

@@ -4,8 +4,8 @@ mod coordinators;
 mod disks;
 mod first_start;
 mod followers;
-#[path = "../lines/mod.rs"]
 mod lines;
+mod log_lines;
 
 use lines::Lines;
 use ottla_types::ErrorCode;

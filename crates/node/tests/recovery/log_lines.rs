@@ -1,7 +1,5 @@
 //! The log messages of a node.
 
-mod lines;
-
 use std::{sync::Arc, time::Duration};
 
 use ottla_protocol::messages::{
@@ -11,7 +9,7 @@ use ottla_storage::fs::MemoryFileSystem;
 use ottla_testkit::{Hold, TestNode, batch, config, produce_request};
 use ottla_types::ErrorCode;
 
-use lines::Lines;
+use crate::lines::Lines;
 
 /// Runs a test with a node and its log messages.
 fn with_node(test: impl FnOnce(&Arc<MemoryFileSystem>, &mut TestNode, &Lines)) {

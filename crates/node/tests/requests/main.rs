@@ -1,0 +1,31 @@
+//! Tests of one node through its requests, with `ottla-testkit`. They share a binary, which links much faster than
+//! one per file. Tests that capture log messages are in `tests/recovery`.
+
+mod admission;
+mod amplified;
+mod apis;
+mod broker_loggers;
+mod checkpoints;
+mod cluster_admin;
+mod consumer_groups;
+mod directories;
+mod faults;
+mod fetch;
+mod groups;
+mod hanging_disk;
+mod inspection;
+mod journal;
+mod late_logs;
+mod leader_epochs;
+mod log_settings;
+mod lost_vote;
+mod moving;
+mod odd_requests;
+mod produce;
+mod recreated;
+mod replicas;
+mod shares;
+mod streams_groups;
+mod threads;
+mod topics;
+mod transactions;
