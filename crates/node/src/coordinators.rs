@@ -1,8 +1,8 @@
 //! The coordinators of this node: one for each partition of an internal topic that it leads.
 //!
-//! The decisions are made by state machines, one kind for each internal topic: `coordinators/groups.rs`,
-//! `coordinators/transactions.rs` and `coordinators/shares.rs`. This module passes requests to them, appends their records to the partition,
-//! and returns their replies.
+//! The decisions are made by state machines, one kind for each internal topic: `groups.rs`, `transactions.rs` and
+//! `shares.rs`. This module passes requests to them, appends their records to the partition, and returns their
+//! replies.
 //!
 //! G1  records of the state machine are appended before its next output is processed
 //! G2  a reply that depends on an append is sent only after the high watermark has passed the append
@@ -65,7 +65,7 @@ pub(crate) trait Machine: fmt::Debug + Send + Sized + 'static {
     type Settings: Send + Sync;
     type Request: fmt::Debug + Clone + Send;
     type Reply: fmt::Debug + Send;
-    /// Something that has happened elsewhere and concerns the coordinator. Events wait for the end of the load.
+    /// An event from another part of the node. Events are queued until the load has ended.
     type Event: fmt::Debug + Clone + Send;
     /// Identifies an append.
     type Write: fmt::Debug + Send;
@@ -86,7 +86,7 @@ pub(crate) trait Machine: fmt::Debug + Send + Sized + 'static {
     fn appended(&mut self, _write: &Self::Write, _first: Offset) {}
     /// The high watermark has passed the records of an append.
     fn committed(&mut self, now: Now, write: Self::Write);
-    /// The records of an append are not in the log, or nobody will know whether they are committed.
+    /// The records of an append are not in the log, or it is unknown whether they will be committed.
     fn failed(&mut self, now: Now, write: Self::Write, code: ErrorCode);
     fn tick(&mut self, now: Now);
     fn next_deadline(&self) -> Option<Mono>;
@@ -106,9 +106,9 @@ pub(crate) enum MachineOutput<M: Machine> {
     Reply(RequestToken, M::Reply),
     /// Delete the records of the partition before this offset.
     DeleteRecords(Offset),
-    /// A task for others.
+    /// An output of the node, which is passed on unchanged.
     Order(Output),
-    /// Do this work outside of the state machine, and report the event that comes of it.
+    /// Do this work outside of the state machine, and report the resulting event.
     Job(Job<M::Event>),
 }
 
@@ -298,7 +298,7 @@ impl AllCoordinators {
     }
 }
 
-/// The coordinators of one internal topic, whatever their state machine is.
+/// The coordinators of one internal topic, independent of the type of their state machine.
 trait Host {
     fn role_changed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>);
     fn stop_coordinator(&self, partition: &Partition, out: &mut Vec<Output>);
@@ -424,7 +424,7 @@ impl<M: Machine> Coordinators<M> {
         out.push(Output::LoadCoordinator(Arc::clone(partition)));
     }
 
-    /// To be called after each load. Logs the number of coordinators when none is being loaded any more.
+    /// To be called after each load. Logs the number of coordinators after the last load has ended.
     fn load_ended(&self, has_succeeded: bool) {
         if self.loading.fetch_sub(1, Ordering::Relaxed) == 1 && has_succeeded {
             let count = self.coordinators.read().len();

@@ -27,9 +27,9 @@ pub enum LogLevel {
     Error,
     /// An operator should look at it.
     Warn,
-    /// What happens, in few lines.
+    /// Notable events, in few lines.
     Info,
-    /// Why it happens.
+    /// Details that explain the events.
     Debug,
     /// Everything.
     Trace,

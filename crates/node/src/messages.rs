@@ -44,7 +44,7 @@ impl Message {
     }
 }
 
-/// Whether some partitions belong to the open transaction of a producer.
+/// A question to a transaction coordinator: whether partitions belong to the open transaction of a producer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Question {
     pub(crate) transactional_id: Arc<str>,

@@ -1,7 +1,7 @@
 //! The partitions that this node leads, as share groups see them, and the sessions of the groups' members.
 //!
 //! The rules are in the state machines of `ottla_shares`. This module reads the state of a share partition from its
-//! coordinator when a member first fetches from it, has changes stored there, and wakes the requests that wait for either.
+//! coordinator when a member first fetches from it, stores changes there, and wakes the requests that wait for either.
 //!
 //! Q1  a share partition serves one leader epoch; for a new one its state is read again
 //! Q2  a fetch registers with the share partition before it looks for records, so that it misses no change
@@ -453,7 +453,7 @@ impl SharePartitions {
             }
             // All of it was aborted, or other members were faster.
         }
-        // Others have their turn first.
+        // Yield to other requests, and continue afterwards.
         out.push(Output::Wake(waiting));
         Ok(None)
     }

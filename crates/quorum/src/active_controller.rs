@@ -261,8 +261,9 @@ impl Quorum {
         self.decide(now, lost, Requester::Nobody, |()| None)
     }
 
-    /// Probes the brokers that are voters too, if that is due. One that ended together with the former controller had no
-    /// connection to this one, whose end would be noticed. Other brokers may need seconds to find the new controller.
+    /// Probes the brokers that are voters too, if that is due. A broker that died together with the former
+    /// controller never connected to this one, so no closed connection reveals its death. Other brokers may need
+    /// seconds to find the new controller.
     pub(crate) fn probe_all(&mut self, now: Now) -> bool {
         let due = self.probes_due_at().is_some_and(|at| now.mono >= at);
         let Some(since) = self.unprobed_since.take_if(|_| due) else {

@@ -26,7 +26,7 @@ pub(crate) enum Requester {
     Client(Option<RequestToken>),
     /// The lifecycle of this broker, which sends registrations and heartbeats.
     Lifecycle,
-    /// Nobody. If the request fails, it is not repeated.
+    /// The reply is discarded. If the request fails, it is not repeated.
     Nobody,
 }
 

@@ -8,7 +8,7 @@
 //! Q1  a vote or a new epoch is on the disk before any message or record that depends on it leaves this node
 //! Q2  the active controller applies records as soon as they are appended; the published image and the replies
 //!     have them only when the high watermark has passed them
-//! Q3  after an error of the metadata log, no command is decided any more
+//! Q3  after an error of the metadata log, no further command is decided
 //! Q4  no image is published before it has all records that the leader had committed when this node joined
 
 use std::{

@@ -16,7 +16,7 @@ const REPEAT: Duration = Duration::from_secs(60);
 /// The most problems that are remembered. Other nodes choose their ids and addresses.
 const MAX_PROBLEMS: usize = 1024;
 
-/// The subject of a problem. Those that best explain a failed start come first.
+/// The subject of a problem. Subjects are ordered by how well they explain a failed start, best first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Subject {
     Registration,

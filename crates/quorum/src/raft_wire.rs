@@ -38,7 +38,7 @@ pub struct RaftAnswer {
     pub(crate) leader_at: Option<Address>,
 }
 
-/// Encodes requests. Has the facts about this node that they contain.
+/// Encodes requests, with this node's cluster id, address and limits.
 #[derive(Clone, Debug)]
 pub(crate) struct RequestEncoder {
     pub(crate) cluster_id: String,

@@ -1,6 +1,6 @@
 //! AddOffsetsToTxn (key 25), versions 0-4: adds the committed offsets of a group to an open transaction.
 //!
-//! KIPs: 98, 890. What is added is the partition of `__consumer_offsets` that the group belongs to. Producers that use
+//! KIPs: 98, 890. The request adds the group's partition of `__consumer_offsets` to the transaction. Producers that use
 //! `transaction.version` 2 do not send this request.
 
 use ottla_protocol::{

@@ -1,6 +1,6 @@
 //! ApiVersions (key 18), versions 0-4: the APIs and features that a listener supports.
 //!
-//! KIPs: 35, 511 (client name and version), 584 (features, see `features.rs`), 896. A request of an unknown
+//! KIPs: 35, 511 (client name and version), 584 (features), 896. A request of an unknown
 //! version gets a response of version 0 with `UNSUPPORTED_VERSION` and the supported versions of ApiVersions,
 //! so that the client can choose one of them.
 

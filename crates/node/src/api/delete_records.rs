@@ -74,7 +74,7 @@ impl WaitingRequest for Deletion {
 
 /// Answers the request if all live replicas have deleted the records, or if the deadline has passed.
 fn finish_or_park(call: &Call<'_>, deletion: Deletion, deadline: Mono) -> Reply {
-    // Has to be before the check of the followers: see `WaitingDeletions::add`.
+    // This must precede the check of the followers: see `WaitingDeletions::add`.
     call.node.partitions().deletions().add(call.token);
     if call.now.mono < deadline && !deletion.is_done() {
         return call.park(Some(deadline), Box::new(deletion));

@@ -25,7 +25,7 @@ const STATES: [&str; 8] = [
     "PrepareEpochFence",
 ];
 
-/// Which transactional ids a client wants to see.
+/// The filter of a ListTransactions request.
 #[derive(Debug)]
 struct Filter {
     /// All states if `None`.
@@ -34,7 +34,7 @@ struct Filter {
     producers: BTreeSet<ProducerId>,
     /// Only transactions that have been open for longer, in ms; negative for all.
     duration_ms: i64,
-    /// Has to match the whole transactional id.
+    /// The pattern must match the whole transactional id.
     pattern: Option<Regex>,
 }
 

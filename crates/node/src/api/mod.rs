@@ -145,7 +145,7 @@ macro_rules! call_handler {
 }
 
 apis! {
-    // Has no handler here: `handle.rs` passes these requests to `produce::ProduceRequests`.
+    // Produce has no handler here: `handle.rs` passes these requests to `produce::ProduceRequests`.
     PRODUCE 3..=13, Brokers, { topics: Write, transactional_ids: Write }, Produce;
     FETCH 4..=18, All, { topics: Read, cluster: ClusterAction }, Fetch, FetchRequest => fetch::handle;
     LIST_OFFSETS 1..=11, Brokers, { topics: Describe }, Request,

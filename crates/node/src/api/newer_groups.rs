@@ -1,4 +1,4 @@
-//! What the APIs of consumer, share and streams groups have in common: who may be a member, and who may see a group.
+//! Authorization checks that the APIs of consumer, share and streams groups share: for members and for descriptions.
 
 use std::borrow::Cow;
 

@@ -68,7 +68,7 @@ pub(crate) struct RequestOrigin<'r> {
     pub(crate) frame: &'r [u8],
 }
 
-/// What follows for the next requests of the connection when a request was added.
+/// Whether the next request of the connection can be added too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Added {
     /// The next one can be added.

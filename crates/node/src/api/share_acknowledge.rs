@@ -62,7 +62,7 @@ impl Acknowledged {
         self.0.push((place, pending, leader));
     }
 
-    /// Takes the outcomes that are known. `true` if none is missing any more.
+    /// Takes the outcomes that are known. Returns `true` if all have arrived.
     pub(crate) fn is_complete(&mut self, node: &Node) -> bool {
         for (_, pending, _) in &mut self.0 {
             if let Some(code) = node.share_partitions().outcome(*pending) {

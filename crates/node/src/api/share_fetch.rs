@@ -277,7 +277,7 @@ impl ShareFetchState {
         }
     }
 
-    /// Has new records of the log wake the request. `false` if there are some already.
+    /// Subscribes the request to new records of the log. Returns `false` if there are some already.
     fn subscribe(&mut self, token: RequestToken) -> bool {
         self.unsubscribe_from_logs();
         let wait = Arc::new(FetchWait::new(token, 1));

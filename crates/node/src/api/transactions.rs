@@ -1,4 +1,4 @@
-//! What the APIs for transactions have in common: finding the coordinator of a transactional id, and asking it.
+//! Finds the coordinator of a transactional id and passes requests to it, for all transaction APIs.
 //!
 //! A request may concern several transactional ids. It is split into one call for each, and parked until all of
 //! them are answered.

@@ -1,7 +1,7 @@
 //! The group coordinators: the state machine of `ottla_groups`, and the transaction markers of their partitions.
 //!
-//! A marker decides over the offsets that a transaction has committed. So it is appended in turn with the records
-//! of the coordinator, which learns of the marker when it is committed itself.
+//! A marker commits or aborts the offsets that a transaction has written. So it is appended in sequence with the
+//! records of the coordinator, and the coordinator applies it once the marker is committed.
 
 mod settings;
 
@@ -72,7 +72,7 @@ pub(crate) struct ClientRequest {
     pub(crate) rights: TopicRights,
 }
 
-/// Says what a client may do with a topic. `None` if it may do everything.
+/// The rights of a client on topics. `None` if it may do everything.
 #[derive(Clone, Default)]
 pub(crate) struct TopicRights(pub(crate) Option<Arc<Allows>>);
 
@@ -92,14 +92,14 @@ impl fmt::Debug for TopicRights {
     }
 }
 
-/// What concerns the group coordinators.
+/// Events that group coordinators react to.
 #[derive(Clone, Debug)]
 pub(crate) enum GroupEvent {
     /// These partitions were deleted, and so are the offsets that were committed for them.
     PartitionsDeleted(Arc<[TopicPartition]>),
     /// The settings of a group have changed; `None` for the defaults.
     SettingsChanged(Arc<str>, Option<OwnSettings>),
-    /// The controller has created these topics, or has refused to, for the reason beside.
+    /// The controller has created these topics, or has refused them. A refused topic has the reason.
     TopicsDecided(Arc<[(String, Option<String>)]>),
     /// The share coordinators have answered a call.
     ShareStateAnswered(ShareCallId, Arc<[ShareStateResult]>),
@@ -159,7 +159,7 @@ impl Groups {
         self.outputs.push_back(adapted);
     }
 
-    /// Has the controller create the topics that a group of Kafka Streams needs, unless the client may not create one
+    /// Asks the controller to create the topics that a streams group needs, unless the client may not create one
     /// of them.
     fn create_topics(
         &mut self,
@@ -379,7 +379,7 @@ impl Machine for Groups {
     }
 }
 
-/// Messages that have the share coordinators do what a group coordinator asks for.
+/// Converts the call of a group coordinator to messages for the share coordinators.
 fn share_state_messages(place: CoordinatorPlace, call: ShareStateCall) -> Vec<Message> {
     let mut requests = Vec::new();
     let key = |group: &str, topic_id, partition| SharePartitionKey {

@@ -15,7 +15,7 @@ pub(super) enum TaskKind<M: Machine> {
     WatermarkMoved,
     /// The deadline of the state machine has passed.
     Tick,
-    /// Something has happened elsewhere.
+    /// An event from another part of the node.
     Event(M::Event),
     /// Do this work, and report its result to the state machine.
     Job(Job<M::Event>),

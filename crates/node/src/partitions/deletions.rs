@@ -19,7 +19,7 @@ pub(crate) struct WaitingDeletions {
 }
 
 impl WaitingDeletions {
-    /// Has the next fetch of a follower wake a request. To be called before the request checks the log starts
+    /// Registers a request, which the next fetch of a follower wakes. To be called before the request checks the log starts
     /// of the followers. The check and the fetch take the same lock of the partition, so either the request
     /// sees the progress of the follower, or the fetch finds the request here.
     pub(crate) fn add(&self, token: RequestToken) {

@@ -1,8 +1,8 @@
 //! Maintenance of the log directories: periodic flushes, checkpoints and retention, the clean shutdown, and disk
 //! failures.
 //!
-//! If a write or sync of a log fails, its whole log directory goes offline: its partitions are neither served nor
-//! written any more, and the controller is notified. The other directories continue. A write that is refused for
+//! If a write or sync of a log fails, its whole log directory goes offline: its partitions are no longer served
+//! or written, and the controller is notified. The other directories continue. A write that is refused for
 //! lack of space is not a failure: see `disk_space`.
 //!
 //! U1  every request to a log in a failed directory returns that failure

@@ -596,8 +596,8 @@ impl HostedPartitions {
                 Ok(true)
             }
             Err(fault) => {
-                // If the copy was renamed, the next start may use it. Nothing may be appended to the old replica
-                // any more.
+                // If the copy was renamed, the next start may use it. The old replica must take no more
+                // appends.
                 if is_renamed.load(Ordering::Acquire) {
                     partition.log().take_out_of_service(&fault.cause());
                 }

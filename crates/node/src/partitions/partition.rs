@@ -11,7 +11,7 @@
 //! P1  a thread that appends reports the append to the state machine before it releases `append_lock`, so the
 //!     state machine gets appends in offset order
 //! P2  the high watermark, and the log end up to which followers may read, never pass the last reported
-//!     append: nobody reads records that are written but not reported yet
+//!     append: records that are written but not reported yet cannot be read
 //! P3  an append that has to be synced holds back the high watermark as soon as it is reported; by P1 and P2
 //!     a later append that needs no sync cannot move the high watermark past it
 //! P4  a sync may end between a write and its report, and the state machine ignores the durable offsets that
@@ -408,7 +408,7 @@ impl Partition {
         }
     }
 
-    /// Has `wait` count the bytes that become readable in `leader_epoch`. `false` if there will be none,
+    /// Subscribes `wait` to the bytes that become readable in `leader_epoch`. `false` if there will be none,
     /// since that epoch has ended or the partition is out of service.
     #[must_use]
     pub(crate) fn subscribe(
@@ -447,7 +447,7 @@ impl Partition {
         self.wake_all(out);
     }
 
-    /// Closes the log of a retired partition, so that it does not access its files any more: a new topic may
+    /// Closes the log of a retired partition, so that it no longer accesses its files: a new topic may
     /// soon use the same directory. Waits for the disk.
     ///
     /// # Errors

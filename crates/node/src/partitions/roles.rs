@@ -31,7 +31,7 @@ impl HostedPartitions {
         self.note_followed(partition, out);
     }
 
-    /// Has the fetchers check whether, and from where, a partition must be fetched.
+    /// Makes the fetchers check whether, and from where, a partition must be fetched.
     pub(super) fn note_followed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
         self.fetcher_updates.lock().push(Arc::clone(partition));
         out.push(Output::Fetch);

@@ -120,7 +120,7 @@ pub struct OpenedStorage {
     pub metadata_id: Uuid,
     /// Whether this start has formatted them.
     pub is_new: bool,
-    /// What was recovered from the journals of an earlier process, by directory.
+    /// The results of recovering the journals of an earlier process, by directory.
     pub journals: Vec<(PathBuf, journal::Recovered)>,
 }
 
@@ -278,7 +278,7 @@ fn names_only_itself(config: &BrokerConfig) -> bool {
             && quorum.bootstrap_servers.iter().all(is_own)
 }
 
-/// The usable directories, and what was recovered from their journals.
+/// The usable directories, and the results of recovering their journals.
 type WrittenBack = (Vec<LogDirectory>, Vec<(PathBuf, journal::Recovered)>);
 
 /// Recovers the logs from the journals of an earlier process. Directories in which that fails are added to

@@ -1,13 +1,15 @@
 //! The messages that this broker sends to other brokers for transactions and share groups.
 //!
 //! As the leader of a partition, a broker asks the transaction coordinator whether the partition belongs to a
-//! transaction before it appends the first batch (`questions.rs`). As the coordinator, it has the leaders write the
-//! markers that end a transaction (`markers.rs`). The state of share partitions is kept by share coordinators
-//! (`share_states.rs`), and how far a share group lags behind is known by the leaders (`end_offsets.rs`). One caller drives the messenger; it passes the time, and owns the
-//! sockets. This broker is no exception: it reaches itself over its own listener too.
+//! transaction before it appends the first batch (`questions.rs`). As the coordinator, it sends the leaders the
+//! markers that end a transaction (`markers.rs`). For share groups, it reads and writes state at the share
+//! coordinators (`share_states.rs`), and asks leaders for end offsets to compute the lag (`end_offsets.rs`).
 //!
-//! M1  each broker has one unanswered request of a kind, or of a kind and share group; whatever is to be sent meanwhile
-//!     goes into the next one
+//! One caller drives the messenger; it passes the time, and owns the sockets. A message to this broker itself also
+//! goes over its listener.
+//!
+//! M1  each broker has one unanswered request of a kind, or of a kind and share group; later messages
+//!     go into the next one
 //! M2  every question gets one verdict
 //! M3  markers are sent until their partitions have them, or the coordinator is no longer on this broker
 
@@ -201,7 +203,7 @@ impl PeerClient for Messenger {
     fn next_deadline(&self) -> Option<Mono> {
         let queued = self.questions.deadlines().chain(self.markers.deadlines());
         let queued = queued.chain(self.share_states.next_deadline());
-        // Those in the past wait for a response.
+        // Messages whose time has passed wait for a response, not for a deadline.
         let queued = queued.filter(|at| *at > self.checked_at);
         queued.chain(self.links.next_deadline()).min()
     }

@@ -1,4 +1,4 @@
-//! Requests that wait: what they wait for, and how they continue.
+//! Parked requests: how they are resumed and cancelled.
 
 use std::fmt;
 

@@ -10,8 +10,8 @@ use super::{call::RequestContext, parked::WaitingRequest};
 pub enum Early {
     /// The next append goes to another log directory, whose disk may hang. Process the outputs without waiting.
     BeforeNextDisk,
-    /// Requests wait for the syncs among the outputs. Those whose records are durable when the outputs were processed
-    /// are answered at once, others are parked. So a thread that may wait for a disk can save a request two switches.
+    /// The requests wait for the syncs among the outputs. If the caller syncs before it returns, they are answered at
+    /// once, which saves two thread switches. Otherwise they are parked.
     BeforeReplies,
 }
 

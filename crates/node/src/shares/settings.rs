@@ -25,7 +25,7 @@ impl SharePartitionSettings {
         ms.saturate()
     }
 
-    /// The settings that the group has itself, with those of the node for the others.
+    /// The effective settings of a group: its own overrides, and the node's values for the other keys.
     pub(crate) fn new(node: &BrokerConfig, overrides: Option<&ConfigMap>) -> Self {
         let none = ConfigMap::new();
         let overrides = overrides.unwrap_or(&none);

@@ -236,7 +236,7 @@ fn acquired(node: &mut TestNode, token: RequestToken) -> Vec<Acquired> {
     ranges.collect()
 }
 
-/// Has the group begin elsewhere.
+/// Changes the offset at which the group begins.
 fn alter_start(node: &mut TestNode, start_offset: i64) {
     let topic = m::alter_share_group_offsets_request::AlterShareGroupOffsetsRequestTopic {
         topic_name: "orders".into(),
@@ -305,7 +305,7 @@ fn each_record_goes_to_one_member_until_it_is_accepted() {
     );
     assert_eq!(acquired(&mut node, token), [(1, 1, 2)]);
 
-    // What was accepted stays so after a restart. The lock of the last record is gone.
+    // Accepted records stay accepted after a restart. The lock of the last record is gone.
     drop(node);
     let mut node = TestNode::start(Arc::new(disk), config(&[])).expect("a start");
     // The start offset is the one before the last change, as in Apache Kafka.

@@ -38,7 +38,7 @@ struct Beat {
 }
 
 impl Beat {
-    /// What the member is told of internal topics that are missing.
+    /// The status messages about missing internal topics.
     fn missing_topics(&self) -> Option<&str> {
         let mut statuses = self.statuses.iter();
         let status = statuses.find(|(code, _)| *code == MISSING_INTERNAL_TOPICS)?;

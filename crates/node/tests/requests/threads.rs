@@ -26,7 +26,7 @@ const BATCHES: usize = 60;
 /// A request that waits this long has lost its wake-up, since no time passes for the node.
 const WAKE_UP_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// What the threads share.
+/// The state that the threads share.
 struct Process {
     node: Arc<Node>,
     now: Now,

@@ -1,4 +1,4 @@
-//! What the group coordinators of a node share: their settings, and the topics of the cluster.
+//! The state that all group coordinators of a node share: their settings, and the topics of the cluster.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -25,7 +25,7 @@ pub(crate) struct GroupSettings {
     topics: Mutex<KnownTopics>,
 }
 
-/// The topics as of some metadata image. They are brought up to date when a group needs them.
+/// The topics of a metadata image. They are updated when a group needs them.
 #[derive(Debug, Default)]
 struct KnownTopics {
     image: Arc<Image>,
@@ -123,7 +123,7 @@ fn with_racks(topic: &TopicRecord, racks: &BTreeMap<BrokerId, String>) -> Topic 
     Topic::new(Arc::clone(&topic.name), topic.id, &partitions)
 }
 
-/// The settings that a group has itself, with those of the node for the others.
+/// The effective settings of a group: its own overrides, and the node's values for the other keys.
 pub(crate) fn own_settings(node: &BrokerConfig, overrides: &ConfigMap) -> OwnSettings {
     let number = |name: &str| {
         let described = describe_group(node, overrides, Some(&[name]));

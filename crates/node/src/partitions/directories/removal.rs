@@ -27,7 +27,7 @@ impl Directories {
     }
 
     /// Renames the directories of retired partitions to `-delete` ones, which [`Self::remove_deleted`] deletes.
-    /// Those on a failed disk become strays when it is back.
+    /// Directories on a failed disk become strays when the disk is back.
     pub(crate) fn remove_retired(&self, directory: &Directory) -> Result<(), DirectoryError> {
         let _removing = directory.removing.lock();
         let retired = std::mem::take(&mut *directory.retired.lock());

@@ -147,7 +147,7 @@ impl Directories {
         Ok(claimed)
     }
 
-    /// Keeps the directories with the id of this topic, and empty ones without an id. Those of another topic with
+    /// Keeps the directories with the id of this topic, and empty ones without an id. Directories of another topic with
     /// the same name are marked as strays.
     fn owned(&self, found: Candidates, topic: &Topic) -> Result<Candidates, DirectoryError> {
         let mut owned = Candidates::new();

@@ -51,7 +51,7 @@ pub(crate) struct Append<'a> {
     pub(crate) verification: Verification,
 }
 
-/// What the leader state machine has to know of an append.
+/// The properties of an append that the leader state machine needs.
 #[derive(Clone, Copy, Debug)]
 struct AppendFacts {
     acks: Acks,

@@ -23,7 +23,7 @@ pub(super) struct Progress {
     pub(super) uncommitted: UncommittedBytes,
 }
 
-/// What the leader state machine prescribes for an append.
+/// The conditions that the leader state machine sets for an append.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct AppendTerms {
     /// Leader epoch for the batch headers.

@@ -57,7 +57,7 @@ pub(crate) struct ReadOutcome {
     pub(crate) aborted: Vec<AbortedTransaction>,
 }
 
-/// What ListOffsets asks for.
+/// The offset that a ListOffsets request asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OffsetQuery {
     Earliest,

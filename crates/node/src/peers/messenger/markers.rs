@@ -1,4 +1,4 @@
-//! Has the leaders of the partitions of a transaction write the markers that end it (WriteTxnMarkers).
+//! Sends the markers that end a transaction to the leaders of its partitions (WriteTxnMarkers).
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -62,7 +62,7 @@ pub(super) struct MarkerQueue(BTreeMap<Key, Ending>);
 /// Where a marker has to go.
 enum Destination {
     Leader(BrokerId),
-    /// There is no leader at the moment.
+    /// The partition has no leader at the moment.
     Nobody,
     /// The partition was deleted.
     Deleted,
@@ -240,7 +240,7 @@ impl Ending {
         }
     }
 
-    /// Reports to the coordinator that these partitions need no marker any more.
+    /// Reports to the coordinator that these partitions no longer need a marker.
     fn written(&mut self, node: &Node, partitions: Vec<TopicPartition>, out: &mut Vec<Output>) {
         if partitions.is_empty() {
             return;

@@ -1,4 +1,4 @@
-//! Has share coordinators read, store and delete the state of share partitions.
+//! Sends the requests to share coordinators that read, store and delete the state of share partitions.
 //!
 //! Spec: KIP-932.
 
