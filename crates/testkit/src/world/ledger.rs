@@ -10,8 +10,8 @@ pub(super) struct Ledger {
     acknowledged: BTreeMap<i32, i64>,
     /// The highest offset in a DeleteRecords request, by partition.
     deleted: BTreeMap<i32, i64>,
-    /// The partition of each producer's unacknowledged batch, and the lowest offset that the batch can have.
-    in_flight: BTreeMap<u32, (i32, i64)>,
+    /// The offset of each producer's last acknowledged record in each partition, or the lowest that its first can have.
+    last_records: BTreeMap<(i32, u32), i64>,
     values: u64,
     transactions: u32,
 }
@@ -19,8 +19,8 @@ pub(super) struct Ledger {
 impl Ledger {
     /// Notes a new batch of a producer. Returns a unique number for each of its `count` records.
     pub(super) fn begin_batch(&mut self, producer: u32, index: i32, count: u64) -> Range<u64> {
-        self.in_flight
-            .insert(producer, (index, self.acknowledged_end(index)));
+        let lowest = self.acknowledged_end(index);
+        self.last_records.entry((index, producer)).or_insert(lowest);
         self.values += count;
         self.values - count..self.values
     }
@@ -32,7 +32,7 @@ impl Ledger {
     }
 
     pub(super) fn acknowledge(&mut self, producer: u32, index: i32, offset: i64) {
-        self.in_flight.remove(&producer);
+        self.last_records.insert((index, producer), offset);
         let end = self.acknowledged.entry(index).or_default();
         *end = (offset + 1).max(*end);
     }
@@ -41,11 +41,11 @@ impl Ledger {
         self.acknowledged.get(&index).copied().unwrap_or(0)
     }
 
-    /// The offsets that a DeleteRecords request may name. A batch that may be sent again must stay in the log, or a
-    /// new replica could not recognize the duplicate.
+    /// The offsets that a DeleteRecords request may name. The last batch of each producer must stay in the log: a new
+    /// replica, of Apache Kafka too, knows its next sequence number only from that.
     pub(super) fn deletable(&self, index: i32) -> Range<i64> {
-        let in_flight = self.in_flight.values().filter(|(of, _)| *of == index);
-        let last = in_flight.fold(self.acknowledged_end(index), |last, (_, it)| last.min(*it));
+        let of_partition = self.last_records.range((index, 0)..=(index, u32::MAX));
+        let last = of_partition.map(|(_, offset)| *offset).min().unwrap_or(0);
         self.deleted_end(index)..last + 1
     }
 

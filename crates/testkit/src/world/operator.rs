@@ -50,13 +50,13 @@ async fn run_procedure(client: &Client) {
     };
     match client.below(6) {
         0 | 1 => replace_disk(client, id).await,
-        2 => {
+        2 if client.world().machines[place_of(id.0)].is_running() => {
             client.world().machines[place_of(id.0)].set_disk_full(true);
             client.count("full disks");
             client.pause(8_000).await;
             client.world().machines[place_of(id.0)].set_disk_full(false);
         }
-        3 => {
+        2 | 3 => {
             client.world().network.stall_fetchers(place_of(id.0));
             client.pause(8_000).await;
             client.world().network.resume_fetchers();
@@ -216,7 +216,9 @@ fn plan_drain(client: &Client, id: BrokerId) -> Vec<Move> {
         replicas.extend(unused.into_iter().take(count - replicas.len()));
         Move::new(topic, index, replicas.iter().map(|it| it.0))
     };
-    replicas_of(&world, id).map(plan).collect()
+    // A partition whose only replica was lost must start empty first. With more replicas, it would stay offline.
+    let online = replicas_of(&world, id).filter(|(.., it)| it.leader.is_some());
+    online.map(plan).collect()
 }
 
 impl Client {

@@ -14,9 +14,13 @@ pub(super) struct Change<R> {
 }
 
 impl Client {
-    /// Sends a change to a random broker, once.
+    /// Sends a change to a random broker, once. Fails if none serves: the operator may have stopped the node that the
+    /// brokers wait for.
     pub(super) async fn change<R: Request>(&self, change: &Change<R>) -> Result<(), ErrorCode> {
-        self.change_at(self.bootstrap().await.0, change).await
+        let serving = self.world().serving_brokers();
+        let place = self.choose(serving).unwrap_or(0);
+        let broker = self.world().machines[place].config.identity.node_id;
+        self.change_at(broker, change).await
     }
 
     pub(super) async fn change_at<R: Request>(

@@ -182,6 +182,8 @@ impl World {
                 let next = self.machines.get(place + 1);
                 self.restarting = next.map(|next| (place + 1, next.life));
                 self.report.seen.restarts += u64::from(self.restarting.is_none());
+                // Clients of a partition that needs both nodes must get through in between.
+                return self.after(Duration::from_secs(1), Event::Restart);
             }
         }
         self.after(Duration::from_millis(200), Event::Restart);

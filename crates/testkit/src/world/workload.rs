@@ -30,7 +30,7 @@ enum AdminRequest {
     Configure(String, u64),
 }
 
-/// What clients know of a topic.
+/// The state of a topic, as far as the responses tell.
 #[derive(Debug, Default)]
 struct Topic {
     is_created: bool,

@@ -49,6 +49,8 @@ pub(super) async fn run(client: &Client, protocol: Protocol) {
     let mut retired = Vec::new();
     let mut has_recovered = false;
     while client.phase() != Phase::Rest {
+        // A coordinator whose clock is ahead may abort a transaction before its timeout.
+        let must_succeed = client.phase() == Phase::Peace && !client.world().has_wrong_clocks;
         match producer.transact().await {
             Ok(Some(commits)) => has_recovered |= commits && client.phase() == Phase::Peace,
             Ok(None) if client.one_in(3) => {
@@ -58,11 +60,7 @@ pub(super) async fn run(client: &Client, protocol: Protocol) {
             }
             Ok(None) => producer.fence_zombie().await,
             Err(code) => {
-                assert_ne!(
-                    client.phase(),
-                    Phase::Peace,
-                    "V6: a transaction fails with {code}"
-                );
+                assert!(!must_succeed, "V6: a transaction fails with {code}");
                 producer.initialize().await;
             }
         }
