@@ -35,8 +35,11 @@ pub fn no_dynamic_effect(scope: Scope, name: &str) -> Option<&'static str> {
             Some("it is not supported yet")
         }
         Some(key) => {
-            let is_static =
-                !key.is_dynamic() || matches!(name, "listeners" | "listener.security.protocol.map");
+            let is_static = !key.is_dynamic()
+                || matches!(
+                    name,
+                    "listeners" | "listener.security.protocol.map" | "config.providers"
+                );
             is_static.then_some("only the static configuration can set it")
         }
     })

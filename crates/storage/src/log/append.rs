@@ -476,8 +476,26 @@ pub(super) fn marker_of(batch: &BatchView<'_>) -> Option<EndTxnMarker> {
         return None;
     }
     let mut decompressor = Decompressor::new();
-    let record = batch.records(&mut decompressor).ok()?.next()?.ok()?;
-    EndTxnMarker::parse(record.key?, record.value?)
+    let records = batch.records(&mut decompressor);
+    let cause = match records.and_then(|mut records| records.next().transpose()) {
+        // Compaction can leave a control batch without its record.
+        Ok(None) => return None,
+        Ok(Some(record)) => {
+            let fields = record.key.zip(record.value);
+            match fields.and_then(|(key, value)| EndTxnMarker::parse(key, value)) {
+                None => "it is neither a commit nor an abort marker".to_owned(),
+                marker => return marker,
+            }
+        }
+        Err(error) => error.to_string(),
+    };
+    tracing::warn!(
+        "Skipping the control batch of producer {} at offset {}: {cause}. If its transaction stays open, abort it \
+         with kafka-transactions.sh",
+        batch.producer_id(),
+        batch.base_offset()
+    );
+    None
 }
 
 /// Lack of space has an error of its own: the append can be tried again.

@@ -103,7 +103,11 @@ impl Log {
         config: impl Into<Arc<LogConfig>>,
         start: OpenState,
     ) -> Result<(Self, Recovered), StorageError> {
-        let is_new_dir = fs.metadata(&dir).is_err();
+        let is_new_dir = match fs.metadata(&dir) {
+            Ok(_) => false,
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => true,
+            Err(error) => return Err(Fault::new("inspect", &dir, error).into()),
+        };
         if is_new_dir {
             create_dir(&*fs, &dir)?;
         }

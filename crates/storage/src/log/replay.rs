@@ -223,8 +223,15 @@ fn replay_batch(
     let mut change = Change::default();
     match producers.plan(&mut change, header, marker, AppendOrigin::Replication) {
         Ok(()) => Ok(producers.commit(change)),
-        // Batches in the log were accepted once. None is refused now.
-        Err(_) => Ok(Vec::new()),
+        // The batch was accepted once, so it stays in the log.
+        Err(error) => {
+            tracing::warn!(
+                "The producer state skips the batch of producer {} at offset {}: {error}",
+                header.producer_id(),
+                header.base_offset()
+            );
+            Ok(Vec::new())
+        }
     }
 }
 

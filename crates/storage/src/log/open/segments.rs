@@ -216,14 +216,14 @@ impl Opening {
             return Ok(true);
         }
         match end_of(&segment) {
-            Some(end) => {
+            Ok(end) => {
                 self.end = end;
                 Ok(true)
             }
-            None => {
+            Err(error) => {
                 let path = segment.path(Kind::Log);
                 tracing::warn!(
-                    "Cannot find the end of {} through its index. Recovering it",
+                    "Cannot find the end of {} through its index: {error}. Recovering it",
                     path.display()
                 );
                 self.segments.pop();
@@ -360,20 +360,19 @@ impl Opening {
     }
 }
 
-/// The offset behind the last batch, found from the last index entry on. `None` if a batch there is
-/// damaged.
-fn end_of(segment: &Segment) -> Option<Offset> {
-    if segment.size() == 0 {
-        return Some(Offset(segment.base()));
-    }
-    let position = segment.floor_position(i64::MAX).ok()?;
-    let file = segment.log().ok()?;
-    let mut scan = Scan::new(&*file, position, segment.size());
+/// The offset after the last batch, found from the last index entry on.
+fn end_of(segment: &Segment) -> Result<Offset, Box<dyn std::error::Error>> {
     let mut end = Offset(segment.base());
-    while let Some(found) = scan.next().map_err(|e| scan_failed(segment, e)).ok()? {
+    if segment.size() == 0 {
+        return Ok(end);
+    }
+    let position = segment.floor_position(i64::MAX)?;
+    let file = segment.log()?;
+    let mut scan = Scan::new(&*file, position, segment.size());
+    while let Some(found) = scan.next().map_err(|error| scan_failed(segment, error))? {
         end = found.header.last_offset().next();
     }
-    Some(end)
+    Ok(end)
 }
 
 /// How many bytes are compared with zero at once.
