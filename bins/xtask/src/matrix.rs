@@ -86,7 +86,7 @@ fn flexible_from(message: &Message) -> String {
 const HEAD: &str = "<!-- Written by `cargo xtask codegen` from crates/protocol/schema; do not edit. -->
 # Protocol matrix
 
-What `ottla-protocol` encodes and decodes. What a node answers is what it lists in its ApiVersions response.
+The versions that `ottla-protocol` encodes and decodes. A node serves the versions in its ApiVersions response.
 
 ## APIs
 
