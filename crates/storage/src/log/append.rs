@@ -183,6 +183,7 @@ impl Log {
         let is_far = |offset: Offset| offset.0.saturating_sub(old_end.0) > i32::MAX.into();
         let mut end = old_end;
         let mut whole = 0;
+        let mut transactional = Vec::new();
         for batch in batches {
             let mut place = PlacedBatch::of(&batch, end);
             if place.epoch > epoch || (is_far(place.last) && !placed.is_empty()) {
@@ -203,6 +204,7 @@ impl Log {
                     marker_of(batch),
                     AppendOrigin::Replication,
                 )?;
+                transactional.extend(batch.is_transactional().then(|| batch.producer_id()));
             }
             end = place.last.next();
             whole += batch.bytes().len();
@@ -210,6 +212,10 @@ impl Log {
         }
         let parts = [IoSlice::new(bytes.get(..whole).unwrap_or_default())];
         let appended = self.write(&mut writer, now, &parts, &placed, change)?;
+        // This replica may have begun verifications while it was the leader.
+        for producer in transactional {
+            self.producers.verifications.lock().end(producer);
+        }
         let flush_messages = writer.config.flush_messages;
         drop(writer);
         if is_far(appended.last_offset) {

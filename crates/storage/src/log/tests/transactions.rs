@@ -314,6 +314,33 @@ fn a_transaction_begins_only_if_it_was_confirmed_and_has_not_ended_since() {
 }
 
 #[test]
+fn a_former_leader_forgets_verifications_of_transactions_that_it_has_replicated() {
+    let (leader, log) = (open_large(&disk()), open_large(&disk()));
+    let verify = |sequence| {
+        let first = UnverifiedBatch {
+            producer_id: ProducerId(1),
+            epoch: ProducerEpoch(0),
+            sequence,
+            supports_epoch_bump: false,
+        };
+        Verification::Required(log.start_verification(at(0), &first))
+    };
+    let stale = verify(0);
+    try_append(&leader, &transactional(1, 0, 0, &["v"]), EPOCH).unwrap();
+    end_transaction(&leader, 1, 0, true).unwrap();
+    let fetched = leader.read(Offset(0), 1 << 20, Offset(2), true).unwrap();
+    log.append_as_follower(at(0), &fetched.data, EPOCH).unwrap();
+
+    let bytes = transactional(1, 0, 1, &["v"]);
+    let append = |proof| log.append_as_leader_verified(at(0), &validated(&bytes), EPOCH, proof);
+    assert!(matches!(
+        append(stale),
+        Err(AppendError::UnverifiedTransaction(_))
+    ));
+    append(verify(1)).unwrap();
+}
+
+#[test]
 fn a_delayed_marker_does_not_end_the_next_transaction() {
     let fs = disk();
     let log = open_large(&fs);
