@@ -196,6 +196,20 @@ fn an_offline_partition_keeps_its_eligible_replicas_when_the_minimum_changes() {
 }
 
 #[test]
+fn a_broker_registers_again_right_after_its_controlled_shutdown() {
+    let (mut world, _) = world();
+    let refusal = world.decide(registration(2, 1)).reply.unwrap_err();
+    assert_eq!(refusal.code, ErrorCode::DUPLICATE_BROKER_REGISTRATION);
+    for _ in 0..2 {
+        let mut heartbeat = world.heartbeat_of(2);
+        heartbeat.want_shut_down = true;
+        world.decide(heartbeat).reply.unwrap();
+        world.heartbeat(1).reply.unwrap();
+    }
+    world.decide(registration(2, 1)).reply.unwrap();
+}
+
+#[test]
 fn a_clean_restart_keeps_eligibility_only_with_the_replicas_directory() {
     for (log_dirs, is_eligible) in [
         (vec![second(2)], true),
