@@ -75,6 +75,7 @@ impl Usage {
         let mut files = Vec::new();
         for package in [
             "crates/node",
+            "crates/quorum",
             "crates/broker",
             "crates/metadata",
             "bins/ottla",
