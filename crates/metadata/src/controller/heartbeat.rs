@@ -113,6 +113,10 @@ impl Command for BrokerHeartbeat {
         if next == BrokerState::ControlledShutdown {
             controller.sessions.begin_shutdown(id, draft.last_offset());
         }
+        if next == BrokerState::ShutdownNow {
+            // Its next process must not be refused as a duplicate.
+            controller.sessions.forget(id);
+        }
         controller.note_directories(&broker, &self, draft);
         Ok(HeartbeatReply {
             is_caught_up: self.metadata_offset >= registered_at,

@@ -161,9 +161,7 @@ impl Controller {
             let is_live = self
                 .sessions
                 .is_live(draft.mono(), request.broker, existing.epoch);
-            // Its controlled shutdown is complete, although its session has not expired yet.
-            let has_stopped = existing.fenced && existing.in_controlled_shutdown;
-            if is_live && !has_stopped && existing.incarnation_id != request.incarnation_id {
+            if is_live && existing.incarnation_id != request.incarnation_id {
                 let message = "Another broker is registered with that broker id. If the broker \
                     was recently restarted this should self-resolve once the heartbeat manager \
                     expires the broker's session.";
