@@ -33,6 +33,7 @@ use crate::{
     listeners::{Servers, advertised, runtime},
     metadata::{MetadataInbox, MetadataMessage, MetadataThread},
     movers, peer_clients,
+    publisher::log_faults,
     sockets::{bind, quota_limits},
     threads::Threads,
 };
@@ -120,6 +121,7 @@ impl Broker {
             .collect();
         let loading_since = clock.mono();
         let (node, quorum) = open_node(&options, opened, fs, clock, &addresses)?;
+        let mut guard = StartGuard(Some(Arc::clone(&node)));
         let (metadata, messages) = unbounded();
         let (deadlines, deadline_receiver) = unbounded();
         let (wake_movers, mover_wakeups) = bounded(1);
@@ -176,6 +178,7 @@ impl Broker {
         let cleaners = cleaner::start(&node, clock, &dispatch)?;
         let movers = movers::start(&node, config, clock, &dispatch, &mover_wakeups)?;
         servers.serve(for_clients, &runtime, false);
+        guard.0 = None;
         let broker = Self {
             node,
             clock,
@@ -240,8 +243,7 @@ impl Broker {
         self.timers.stop();
         self.dispatch.disks.stop();
         // A disk that hung may have created logs after the publisher thread had ended. They must be closed too.
-        let faults = self.node.host_created(self.clock.now(), &mut Vec::new());
-        faults.iter().for_each(|fault| warn!("{fault}"));
+        log_faults(&self.node.host_created(self.clock.now(), &mut Vec::new()));
         self.node.close()?;
         metadata_outcome?;
         info!(
@@ -252,6 +254,26 @@ impl Broker {
             _node: self.node,
             _runtime: self.runtime,
         })
+    }
+}
+
+/// The node of a start that has not succeeded yet.
+struct StartGuard(Option<Arc<Node>>);
+
+impl Drop for StartGuard {
+    fn drop(&mut self) {
+        if let Some(node) = &self.0 {
+            abandon_start(node.directories(), node.broker_epoch());
+        }
+    }
+}
+
+fn abandon_start(directories: &Directories, registered: BrokerEpoch) {
+    if let Err(error) = directories.abandon_start(registered) {
+        warn!(
+            "The last shutdown no longer counts as clean: {}",
+            with_causes(&error)
+        );
     }
 }
 
@@ -399,7 +421,8 @@ fn open_node(
             seed: entropy::seed()?,
         },
         clock.now(),
-    )?;
+    )
+    .inspect_err(|_| abandon_start(&directories, BrokerEpoch::NONE))?;
     if let Some(cut) = quorum.take_cut() {
         warn!("{cut}");
     }

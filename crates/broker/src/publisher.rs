@@ -8,6 +8,8 @@
 //! changed limits of connections.
 
 use std::{
+    collections::BTreeMap,
+    error::Error,
     sync::{
         Arc,
         atomic::{AtomicI64, Ordering},
@@ -19,15 +21,16 @@ use std::{
 use crossbeam_channel::{Receiver, Sender, after, never, unbounded};
 use ottla_config::Network;
 use ottla_metadata::Image;
-use ottla_node::{Node, Output};
-use ottla_quorum::QuorumOutput;
+use ottla_node::{ApplyFault, Node, Output};
+use ottla_quorum::{QuorumOutput, Summary};
 use ottla_types::{Mono, Offset};
-use tracing::{error, info, warn};
+use tracing::{info, warn};
 
 use crate::{
     StartError,
     clock::Clock,
     dispatch::Dispatch,
+    error::with_causes,
     memory,
     metadata::{MetadataMessage, Started},
     new_logs::NewLogs,
@@ -154,9 +157,7 @@ impl PublisherThread {
     fn publish(&mut self, image: Image, out: &mut Vec<Output>) {
         let publication = self.node.prepare(self.clock.now(), image, out);
         self.new_logs.create(&self.dispatch, self.started.is_some());
-        for fault in self.node.publish(self.clock.now(), publication, out) {
-            warn!("{fault}");
-        }
+        log_faults(&self.node.publish(self.clock.now(), publication, out));
         for cut in self.node.directories().take_cuts() {
             warn!("{cut}");
         }
@@ -164,9 +165,7 @@ impl PublisherThread {
 
     /// Starts to serve partitions whose logs were created after their image had been published.
     fn host_created(&mut self, out: &mut Vec<Output>) {
-        for fault in self.node.host_created(self.clock.now(), out) {
-            warn!("{fault}");
-        }
+        log_faults(&self.node.host_created(self.clock.now(), out));
         self.new_logs.forget_recovered(&self.dispatch);
     }
 
@@ -207,9 +206,8 @@ impl PublisherThread {
             PublisherMessage::Quorum(QuorumOutput::Leader(id)) => {
                 self.node.set_active_controller(id)
             }
-            PublisherMessage::Quorum(QuorumOutput::Conflict(fault)) => {
-                error!("Another member of the quorum contradicts what is known: {fault:?}");
-            }
+            // The quorum has logged it.
+            PublisherMessage::Quorum(QuorumOutput::Conflict(_)) => {}
             // Carried out by the metadata thread.
             PublisherMessage::Quorum(QuorumOutput::Link(_)) => {}
             PublisherMessage::NotifyQuorum => {
@@ -227,5 +225,27 @@ impl PublisherThread {
                 }
             }
         }
+    }
+}
+
+/// Logs the partitions whose logs could not be created or opened, in one line for each cause.
+pub(crate) fn log_faults(faults: &[ApplyFault]) {
+    let mut by_cause = BTreeMap::new();
+    for fault in faults {
+        let first: &dyn Error = fault;
+        let causes = std::iter::successors(Some(first), |error| (*error).source());
+        let root = causes.last().map(ToString::to_string);
+        let (_, names) = by_cause
+            .entry(root)
+            .or_insert_with(|| (fault, Summary::default()));
+        names.add(format_args!("{}-{}", fault.topic, fault.index.0));
+    }
+    for (first, names) in by_cause.values() {
+        warn!(
+            "{} partition(s) have no log on this broker ({names}): {}. After a lack of space or file descriptors, \
+             this is retried; otherwise repair the directory and restart the node.",
+            names.count().unwrap_or(0),
+            with_causes(first)
+        );
     }
 }

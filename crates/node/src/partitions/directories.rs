@@ -17,6 +17,7 @@ mod placing;
 mod removal;
 mod unclaimed;
 mod unclaimed_index;
+mod unconfirmed;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -56,6 +57,8 @@ use crate::support::Random;
 pub(crate) use moving::CaughtUpCopy;
 pub(crate) use placing::Plan;
 pub(crate) use unclaimed::is_replica;
+use unconfirmed::Unconfirmed;
+pub(crate) use unconfirmed::mark_unconfirmed;
 
 /// Why a partition's directory cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -285,6 +288,9 @@ pub struct Directories {
     cuts: Cuts,
     /// Partition directories found at the start whose logs are not opened yet.
     unclaimed: UnclaimedReplicas,
+    unconfirmed: Mutex<Unconfirmed>,
+    /// Set to false by the first log that is opened, or to true by [`Self::abandon_start`] before that.
+    is_abandoned: OnceLock<bool>,
     /// Log directories that clients have chosen (AlterReplicaLogDirs) for partitions that do not exist here yet.
     preferred: Mutex<BTreeMap<TopicPartition, usize>>,
     deleted: Mutex<Vec<(usize, PartitionDirectory)>>,
@@ -316,6 +322,7 @@ impl Directories {
             bytes_max,
             log_bytes_max: JOURNALED_MAX,
         };
+        let unconfirmed = Mutex::new(Unconfirmed::find(&*fs, &handles));
         let mut all = Vec::new();
         let mut unclaimed = UnclaimedReplicas::default();
         let mut epochs = vec![None; unopened.len()];
@@ -372,6 +379,8 @@ impl Directories {
             failed: Mutex::new(Vec::new()),
             cuts: Cuts::default(),
             unclaimed,
+            unconfirmed,
+            is_abandoned: OnceLock::new(),
             preferred: Mutex::default(),
             deleted: Mutex::new(Vec::new()),
             placing: Mutex::new(()),
@@ -507,6 +516,9 @@ impl Directories {
         config: Arc<LogConfig>,
         plan: Plan,
     ) -> Result<OpenedLog, DirectoryError> {
+        if *self.is_abandoned.get_or_init(|| false) {
+            return Err(DirectoryError::NoneOnline);
+        }
         let name = TopicPartition {
             topic: Arc::clone(&topic.name),
             partition: index,
@@ -643,6 +655,21 @@ impl Directories {
             outcome = outcome.and(marked);
         }
         outcome
+    }
+
+    /// Restores the clean shutdown markers after a start that has failed before it opened a log. No log can be opened
+    /// afterwards. Without the markers, the controller would no longer elect this broker's replicas.
+    ///
+    /// `registered` is the broker epoch of this process, or [`BrokerEpoch::NONE`].
+    ///
+    /// # Errors
+    /// When a marker cannot be written. The next start then recovers the logs.
+    pub fn abandon_start(&self, registered: BrokerEpoch) -> Result<(), DirectoryError> {
+        let is_untouched = *self.is_abandoned.get_or_init(|| true);
+        match self.previous_epoch.filter(|_| is_untouched) {
+            Some(previous) => self.mark_clean(previous.max(registered), &BTreeSet::new()),
+            None => Ok(()),
+        }
     }
 
     /// Total and free bytes of a directory's file system; `None` if they are unknown.

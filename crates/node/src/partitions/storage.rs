@@ -29,7 +29,7 @@ use ottla_storage::{
 use ottla_types::{Uuid, WallMs};
 use tracing::warn;
 
-use super::directories::paths;
+use super::directories::{mark_unconfirmed, paths};
 use crate::support::Random;
 
 /// Why a node's log directories cannot be opened or formatted.
@@ -198,14 +198,12 @@ pub fn open_storage(
     for mut handle in handles {
         let is_metadata = handle.path() == metadata_path;
         let new_id = if is_metadata { metadata_id } else { ids.uuid() };
-        if !is_new && handle.meta_properties().is_none() {
-            warn!(
-                "Formatting {} as a new log directory, because it has no meta.properties. If its disk is only \
-                 not mounted, stop this node and mount it.",
-                handle.path().display()
-            );
-        }
-        match handle.complete(&identity, new_id) {
+        let completed = if is_new || handle.meta_properties().is_some() {
+            handle.complete(&identity, new_id)
+        } else {
+            format_added(&**fs, &mut handle, &identity, new_id)
+        };
+        match completed {
             Ok(id) if is_metadata => metadata_id = id,
             Ok(_) => {}
             Err(error) if is_metadata => return Err(metadata_unusable(metadata_path, error)),
@@ -238,6 +236,22 @@ pub fn open_storage(
         bootstrap,
         journals,
     })
+}
+
+/// Formats an empty directory beside formatted ones. Returns its id.
+fn format_added(
+    fs: &dyn FileSystem,
+    handle: &mut LogDirectory,
+    identity: &Identity,
+    id: Uuid,
+) -> Result<Uuid, StorageDirectoryError> {
+    warn!(
+        "Formatting {} as a new log directory, because it has no meta.properties. If its disk is only not mounted, \
+         stop this node and mount it.",
+        handle.path().display()
+    );
+    mark_unconfirmed(fs, handle.path())?;
+    handle.complete(identity, id)
 }
 
 /// Checks that a node whose directories are all empty may format them (S1, S3).
@@ -344,6 +358,13 @@ fn write_first_files(
     };
     snapshot::write_bootstrap(fs, directory, records, now).map_err(failed)?;
     if config.quorum.voters.is_empty() && config.identity.roles.controller {
+        if !is_sole_voter(config) {
+            warn!(
+                "This controller starts a new metadata quorum, because controller.quorum.bootstrap.servers names no \
+                 other node. If it belongs to an existing cluster, stop it, empty its log directories, list all \
+                 controllers in that setting, and run 'ottla storage format --no-initial-controllers'."
+            );
+        }
         let voters = first_voters(config, directory_id);
         let log = directory.join(METADATA_LOG);
         snapshot::write_first_voters(fs, &log, &voters, now)

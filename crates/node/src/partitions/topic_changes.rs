@@ -87,7 +87,10 @@ impl HostedPartitions {
         };
         let assigned = record.directory_of(self.context.node_id());
         record.replicas.contains(&self.context.node_id())
-            && assigned.is_none_or(|id| !self.directories.may_be_offline(&name, id))
+            && assigned.is_none_or(|id| {
+                !self.directories.may_be_offline(&name, id)
+                    && !self.directories.withhold(&name, record, id)
+            })
     }
 
     /// Applies the partition's record in the metadata: leader, epochs, replicas.

@@ -154,7 +154,7 @@ fn start(disks: &Volumes, log_dirs: &str) -> TestNode {
 
 /// The disks of a stopped node with one record each in `/a/t-0` and `/b/t-1`.
 fn two_directories() -> Volumes {
-    let disks = Volumes::new(&["/meta", "/a", "/b"]);
+    let disks = Volumes::new(&["/meta", "/a", "/b", "/c"]);
     let mut node = start(&disks, "/a,/b");
     node.create_topic("t", 2, &[]);
     for index in 0..2 {
@@ -187,6 +187,42 @@ fn the_records_of_a_directory_that_was_removed_by_mistake_are_kept() {
         "ERROR 1 partition(s) had their only replica",
         "t-1 is in two log directories",
     ]);
+}
+
+#[test]
+fn a_sole_replica_does_not_start_empty_while_its_disk_may_be_unmounted() {
+    let (lines, _guard) = capture();
+    let disks = two_directories();
+    let append = |node: &mut TestNode| {
+        let produced = node.produce("t", 1, batch(node.now().wall, &["new"], None));
+        produced
+            .error_code
+            .is_none()
+            .then_some(produced.base_offset)
+    };
+    // `/c` stands for the mount point of `/b`. A second start must not confirm it.
+    for _ in 0..2 {
+        let mut node = start(&disks, "/a,/c");
+        assert_eq!(append(&mut node), None);
+        node.stop().expect("a clean stop");
+        lines.check(&["ERROR 1 partition(s) stay offline"]);
+    }
+    let mut node = start(&disks, "/a,/b");
+    assert_eq!(append(&mut node), Some(1));
+    node.stop().expect("a clean stop");
+
+    let marker = Path::new("/c/ottla.unconfirmed");
+    disks.remove_file(marker).expect("a marker");
+    assert_eq!(append(&mut start(&disks, "/a,/c")), Some(0));
+}
+
+#[test]
+fn a_directory_that_is_only_added_needs_no_confirmation() {
+    let _capture = capture();
+    let disks = two_directories();
+    start(&disks, "/a,/b,/c");
+    assert!(disks.metadata(Path::new("/c/meta.properties")).is_ok());
+    assert!(disks.metadata(Path::new("/c/ottla.unconfirmed")).is_err());
 }
 
 #[test]

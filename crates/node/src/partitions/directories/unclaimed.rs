@@ -221,6 +221,7 @@ impl Directories {
         image: &Image,
         node: BrokerId,
     ) -> Result<Vec<PathBuf>, DirectoryError> {
+        self.confirm_directories(image);
         let mut strays = Vec::new();
         let current = self.unclaimed.current.lock().take_all();
         let current = current
