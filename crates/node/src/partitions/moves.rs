@@ -147,6 +147,13 @@ impl MoveFault {
 }
 
 impl Move {
+    fn has_broken_copy(&self) -> bool {
+        self.copy
+            .lock()
+            .as_ref()
+            .is_some_and(|log| log.fault().is_some())
+    }
+
     fn id(&self) -> Id {
         (self.partition.topic_id(), self.partition.index())
     }
@@ -451,7 +458,16 @@ impl HostedPartitions {
                 self.moves.end(moving);
                 Ok(MoveStep::Done)
             }
-            Err(fault) if fault.is_no_space() => Ok(MoveStep::Waiting),
+            // A copy whose sync has failed stays out of service when there is space again.
+            Err(fault) if fault.is_no_space() && !moving.has_broken_copy() => {
+                if fault.cause().is_no_space() || matches!(fault, MoveFault::Append(_)) {
+                    self.directories
+                        .at(moving.dir_index)?
+                        .space()
+                        .set_full(true);
+                }
+                Ok(MoveStep::Waiting)
+            }
             // The error comes from the cancellation of the move.
             Err(_) if moving.is_over.load(Ordering::Acquire) => Ok(MoveStep::Done),
             Err(fault) => {

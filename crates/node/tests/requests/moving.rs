@@ -389,6 +389,8 @@ fn a_full_disk_makes_a_move_wait() {
     assert!(matches!(node.step_move(), Some(Ok(MoveStep::Waiting))));
     assert!(matches!(node.step_move(), Some(Ok(MoveStep::Waiting))));
     disk.limit_space(None);
+    // The periodic task notices the free space.
+    node.checkpoint().expect("healthy disks");
     node.move_replicas();
     assert_eq!(place_of(&mut node), ["/b"]);
     assert_eq!(values(&mut node), ["a"]);
