@@ -38,6 +38,7 @@ use ottla_protocol::{
     parse_response,
 };
 use ottla_types::{ErrorCode, Mono};
+use tracing::{debug, warn};
 
 /// Id of a connection to another node. Ids are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -298,6 +299,12 @@ impl<P: Copy + Ord, T> Links<P, T> {
         };
         if !can_continue {
             let (purpose, address) = key.clone();
+            warn!(
+                "Closing the connection to {}:{} after a response that does not match its request. Check that the \
+                 address is a plaintext listener of a Kafka node.",
+                address.host.escape_debug(),
+                address.port
+            );
             self.close(purpose, &address);
         }
     }
@@ -411,8 +418,16 @@ impl<T> Link<T> {
             client_id: Some(client_id.into()),
             ..RequestHeader::default()
         };
-        let Ok(frame) = (request.encode)(version, &header) else {
-            return context;
+        let frame = match (request.encode)(version, &header) {
+            Ok(frame) => frame,
+            // The caller gets `Unsupported`, and reports that.
+            Err(error) => {
+                debug!(
+                    "{} does not fit version {version}: {error}",
+                    request.api.name()
+                );
+                return context;
+            }
         };
         self.next_correlation = correlation_id.wrapping_add(1);
         self.sent.push_back(SentRequest {

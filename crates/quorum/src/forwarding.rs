@@ -262,7 +262,17 @@ impl Quorum {
 
     fn on_command_answered(&mut self, now: Now, pending: PendingCommand, result: RequestResult) {
         let reply = match result {
-            RequestResult::Answered(answer) => remote::decode(&pending.command, &answer),
+            RequestResult::Answered(answer) => {
+                let reply = remote::decode(&pending.command, &answer);
+                if reply.is_none() {
+                    self.problems.report(now.mono, Subject::UndecodableReply, || {
+                        "A response of the active controller cannot be decoded, and the request is repeated. Check \
+                         that all nodes run supported releases."
+                            .to_owned()
+                    });
+                }
+                reply
+            }
             RequestResult::Unsupported => {
                 Some(pending.command.refuse(ErrorCode::UNSUPPORTED_VERSION))
             }

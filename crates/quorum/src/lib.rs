@@ -236,7 +236,11 @@ impl Quorum {
             .collect();
         let current = voter_changes.last().map_or(&voters, |(_, newest)| newest);
         let may_have_voted = current.len() > 1 && current.iter().any(|voter| voter.covers(&local));
-        let was_lost = start.fs.metadata(&state_file).is_err();
+        let was_lost = match start.fs.metadata(&state_file) {
+            Ok(_) => false,
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => true,
+            Err(error) => return Err(error.into()),
+        };
         if was_lost && end > Offset(0) && may_have_voted {
             return Err(MetadataLogError::NoQuorumState(state_file));
         }
@@ -596,6 +600,7 @@ impl Quorum {
                 return Err(MetadataLogError::Quorum(fault));
             }
             RaftOutput::Fault(fault @ RaftFault::ConflictingLeader { .. }) => {
+                self.report_conflict(now.mono, &fault);
                 self.outputs.push(QuorumOutput::Conflict(fault));
             }
         }

@@ -37,7 +37,7 @@ use ottla_wire::{EncodeError, Reader};
 use tracing::warn;
 
 use super::LogCut;
-use super::features;
+use super::{features, problems::DIVERGED};
 
 /// Name of the directory of the metadata log's partition.
 pub const METADATA_DIRECTORY: &str = "__cluster_metadata-0";
@@ -80,7 +80,7 @@ pub enum MetadataLogError {
         .0.display()
     )]
     NoQuorumState(PathBuf),
-    #[error("committed records of the metadata quorum would be truncated: {0:?}")]
+    #[error("committed records of the metadata quorum would be truncated: {0:?}. {DIVERGED}")]
     Quorum(ottla_raft::Fault),
     #[error("Shutting down because couldn't communicate offline log dir {0} with controllers")]
     DirectoryNotReported(ottla_types::Uuid),
@@ -97,7 +97,7 @@ pub enum MetadataLogError {
     #[error("the record at offset {offset} of the metadata log cannot be read")]
     Framing { offset: i64 },
     #[error(
-        "the record at offset {offset} of the metadata log contradicts those before it: {source}"
+        "the record at offset {offset} of the metadata log contradicts those before it: {source}. {DIVERGED}"
     )]
     Replay { offset: i64, source: ReplayFault },
     #[error(

@@ -12,6 +12,10 @@ use tracing::{info, warn};
 
 use super::{Quorum, timing};
 
+/// The likely cause of metadata logs that contradict each other, and the remedy.
+pub(crate) const DIVERGED: &str = "A majority of the voters may have been formatted again, and have started a second \
+    metadata log. Stop all nodes, and see \"Lost metadata\" in the operations manual";
+
 const REPEAT: Duration = Duration::from_secs(60);
 /// The most problems that are remembered. Other nodes choose their ids and addresses.
 const MAX_PROBLEMS: usize = 1024;
@@ -27,6 +31,8 @@ pub(crate) enum Subject {
     Fenced,
     VoterDirectory,
     ControllerRegistration,
+    ConflictingLeaders,
+    UndecodableReply,
     /// The registration of another broker with this controller.
     Broker(BrokerId),
 }
@@ -84,6 +90,13 @@ impl Quorum {
                 )
             });
         }
+    }
+
+    /// Reports that two nodes lead in the same epoch.
+    pub(crate) fn report_conflict(&mut self, now: Mono, fault: &ottla_raft::Fault) {
+        self.problems.report(now, Subject::ConflictingLeaders, || {
+            format!("The members of the metadata quorum disagree about its leader ({fault:?}). {DIVERGED}")
+        });
     }
 
     fn leader_seen(&mut self, now: Mono) {

@@ -7,6 +7,7 @@
 //! R1  no operation fails because the reserve file is missing or cannot be created
 
 use std::{
+    io::ErrorKind,
     path::{Path, PathBuf},
     sync::Arc,
     time::Duration,
@@ -14,6 +15,7 @@ use std::{
 
 use ottla_storage::fs::{Access, FileSystem};
 use ottla_types::Mono;
+use tracing::{debug, warn};
 
 /// Name of the file, in `metadata.log.dir`. Apache Kafka ignores files there.
 const FILE: &str = ".ottla-reserve";
@@ -54,10 +56,24 @@ impl ReservedSpace {
             file.set_len(BYTES)
         });
         self.is_held = made.is_ok();
-        if !self.is_held {
-            // Remove a file that is only partly allocated.
-            drop(self.fs.remove_file(&self.path));
+        if let Err(error) = made {
+            debug!("Cannot create {}: {error}", self.path.display());
+            // The file may be partly allocated.
+            self.remove();
         }
+    }
+
+    /// Returns whether the file was removed.
+    fn remove(&self) -> bool {
+        let removed = self.fs.remove_file(&self.path);
+        if let Some(error) = removed
+            .as_ref()
+            .err()
+            .filter(|it| it.kind() != ErrorKind::NotFound)
+        {
+            warn!("Cannot remove {}: {error}", self.path.display());
+        }
+        removed.is_ok()
     }
 
     /// Deletes the file, so that its space is free. Returns whether there was one.
@@ -67,7 +83,7 @@ impl ReservedSpace {
         }
         self.is_held = false;
         self.not_before = now + PAUSE;
-        self.fs.remove_file(&self.path).is_ok()
+        self.remove()
     }
 }
 

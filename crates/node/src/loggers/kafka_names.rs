@@ -131,7 +131,7 @@ const MODULES: &[(&[&str], &[&str])] = &[
             "org.apache.kafka.controller.ReplicationControlManager",
             "org.apache.kafka.controller.ClusterControlManager",
         ],
-        &["ottla_quorum::active_controller"],
+        &["ottla_quorum::active_controller", "ottla_quorum::decisions"],
     ),
     (
         &[

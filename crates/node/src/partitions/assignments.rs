@@ -13,8 +13,8 @@ use std::{
 };
 
 use ottla_metadata::{
-    AssignReplicasToDirs, DirectoryAssignment, Image, Partition as PartitionRecord, PartitionEpoch,
-    Refusal, TopicChanges,
+    AssignReplicasToDirs, ConfigKind, DirectoryAssignment, Image, Partition as PartitionRecord,
+    PartitionEpoch, Refusal, TopicChanges,
 };
 use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex, TopicId, Uuid};
@@ -232,6 +232,20 @@ impl HostedPartitions {
         is_replica.then_some((&*topic.name, record))
     }
 
+    /// Whether the controller is known to hold unclean elections. The static setting of a broker that is not a
+    /// controller has no effect on them.
+    fn allows_unclean_election(&self, partition: &Partition) -> bool {
+        const KEY: &str = "unclean.leader.election.enable";
+        let image = self.context.image();
+        let configs = image.configs();
+        let is_dynamic = configs
+            .value(ConfigKind::TOPIC, partition.topic(), KEY)
+            .is_some()
+            || configs.value(ConfigKind::BROKER, "", KEY).is_some();
+        partition.config().unclean_leader_election
+            && (is_dynamic || self.context.config().identity.roles.controller)
+    }
+
     fn choose_directory(&self, (topic, index): Id, record: &PartitionRecord) -> Choice {
         if self.pending_creations.contains(topic, index) {
             // The end of the creation starts another review.
@@ -250,7 +264,7 @@ impl HostedPartitions {
                 is_full: directory.space().is_full(),
                 is_empty: partition.log().log_end_offset() == Offset(0),
                 is_behind: partition.is_behind(),
-                allows_unclean_election: partition.config().unclean_leader_election,
+                allows_unclean_election: self.allows_unclean_election(partition),
             })
         });
         let assigned = record.directory_of(self.context.node_id());
@@ -270,7 +284,8 @@ fn log_awaiting_leader(names: &Summary) {
             "{count} partition(s) have no leader, and this broker has lost its copy of them ({names}). It will \
              not lead them, because the other replicas would truncate their logs. Start the other replicas' \
              brokers. If the partitions stay offline, restore the old disk, or run kafka-leader-election.sh \
-             --election-type unclean, which loses the records that only this broker had."
+             --election-type unclean, which loses the records that only this broker had. If all replicas are \
+             lost, set unclean.leader.election.enable=true on the topics."
         );
     }
 }

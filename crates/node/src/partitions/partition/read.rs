@@ -188,11 +188,7 @@ impl Partition {
                 request.min_one,
                 request.copy_bytes,
             )
-            .map_err(|error| match &error {
-                ReadError::OutOfRange { .. } => error.code(),
-                ReadError::Storage(error) => self.storage_failed(error),
-                _ => self.read_failed(&error, error.code()),
-            })?;
+            .map_err(|error| self.code_of(&error))?;
         outcome.size = chunk.len();
         if request.bound == ReadBound::LastStable {
             let aborted =
@@ -205,7 +201,16 @@ impl Partition {
         Ok(outcome)
     }
 
-    fn storage_failed(&self, error: &StorageError) -> ErrorCode {
+    /// The error code for a failed read. Logs the cause, unless it is the client's.
+    pub(super) fn code_of(&self, error: &ReadError) -> ErrorCode {
+        match error {
+            ReadError::OutOfRange { .. } => error.code(),
+            ReadError::Storage(error) => self.storage_failed(error),
+            _ => self.read_failed(error, error.code()),
+        }
+    }
+
+    pub(super) fn storage_failed(&self, error: &StorageError) -> ErrorCode {
         match error {
             // The log is out of service, which was reported when it happened.
             StorageError::Closed | StorageError::Latched(_) => error.code(),

@@ -32,11 +32,11 @@ impl Partition {
         let _request = log.begin_request()?;
         let end = self.visible_end(bound);
         let slice = log.read(offset, max_bytes, end, true);
-        let data = slice.map_err(|error| error.code())?.data;
+        let data = slice.map_err(|error| self.code_of(&error))?.data;
         let mut aborted = if bound == ReadBound::LastStable {
             let size = data.len().saturate();
             let found = log.aborted_transactions_read(offset, size);
-            found.map_err(|error| error.code())?
+            found.map_err(|error| self.storage_failed(&error))?
         } else {
             Vec::new()
         };
@@ -61,7 +61,7 @@ impl Partition {
             let mut is_aborted = false;
             if let AnyBatch::V2(batch) = &batch {
                 let header = batch.header();
-                if header.is_control() && is_abort(batch) {
+                if header.is_control() && is_abort(batch).map_err(corrupt)? {
                     open.remove(&header.producer_id());
                 }
                 is_aborted = header.is_transactional() && open.contains(&header.producer_id());
@@ -82,14 +82,9 @@ impl Partition {
     }
 }
 
-fn is_abort(batch: &BatchView<'_>) -> bool {
+fn is_abort(batch: &BatchView<'_>) -> Result<bool, BatchError> {
     let mut decompressor = Decompressor::new();
-    let Ok(mut records) = batch.records(&mut decompressor) else {
-        return false;
-    };
-    let marker = records.next().and_then(|record| {
-        let record = record.ok()?;
-        EndTxnMarker::parse(record.key?, record.value?)
-    });
-    marker.is_some_and(|marker| !marker.committed)
+    let record = batch.records(&mut decompressor)?.next().transpose()?;
+    let marker = record.and_then(|record| EndTxnMarker::parse(record.key?, record.value?));
+    Ok(marker.is_some_and(|marker| !marker.committed))
 }

@@ -83,7 +83,9 @@ fn is_known(
 fn first_image(bootstrap: &Bootstrap) -> Image {
     let mut image = Image::default();
     for written in bootstrap.records() {
-        image.apply(Position::NONE, &written.record).ok();
+        if let Err(fault) = image.apply(Position::NONE, &written.record) {
+            tracing::warn!("A record of bootstrap.checkpoint is invalid: {fault}");
+        }
     }
     image
 }
