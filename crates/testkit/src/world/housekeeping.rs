@@ -41,7 +41,8 @@ fn run_tasks(node: &mut TestNode, round: usize) -> Result<(), Box<dyn std::error
         let written =
             node.in_each_directory(|node, now, id, out| node.checkpoint(now, id, u64::MAX, out));
         let retained = node.in_each_directory(ottla_node::Node::apply_retention);
-        written.and(node.remove_deleted())?;
+        let removed = node.remove_deleted();
+        written.and(removed)?;
         retained?;
     }
     faults

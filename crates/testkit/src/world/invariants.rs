@@ -40,14 +40,11 @@ impl World {
                 let bytes = written.record.encode(written.version);
                 bytes.expect("the version has all fields").hash(&mut hasher);
             }
-            let (hash, other) = *self
-                .images
-                .entry(offset.0)
-                .or_insert((hasher.finish(), place));
+            let own = hasher.finish();
+            let (first, other) = *self.images.entry(offset.0).or_insert((own, place));
             let (one, two) = (other + 1, place + 1);
             assert_eq!(
-                hash,
-                hasher.finish(),
+                first, own,
                 "V2: nodes {one} and {two} differ at offset {offset}"
             );
         }
