@@ -6,6 +6,8 @@ use std::{fmt::Display, path::Path, process::ExitCode};
 const USAGE: &str = "\
 usage: cargo xtask codegen           write crates/protocol/src/generated and docs/protocol-matrix.md
        cargo xtask tidy              checks of dependencies, generated files, unfinished work, large files
+       cargo xtask compat [--baseline COMMIT]
+                                     checks the public API of every crate against the latest release
        cargo xtask interop [--help]  real Kafka clients and data directories against a live broker
        cargo xtask crash [--long] [--plant-bug NAME|all] [--scenario NAME [--state STATE]] [--seed N]
                                      tests 20,000 (or a million) states that a power cut can leave
@@ -23,6 +25,7 @@ fn main() -> ExitCode {
             exit(xtask::codegen::write(&root).map(|count| eprintln!("{count} files written")))
         }
         Some(("tidy", _)) => exit(xtask::tidy::run(&root)),
+        Some(("compat", rest)) => exit(xtask::compat::run(&root, rest)),
         Some(("interop", rest)) => exit(xtask::interop::run(&root, rest)),
         Some(("crash", rest)) => exit(xtask::crash::run(&root, rest)),
         Some(("bad-input", rest)) => exit(xtask::bad_input::run(&root, rest)),
