@@ -74,11 +74,7 @@ impl Cluster {
     /// - [`ClientError::Timeout`] when no broker answers before `deadline`.
     /// - [`ClientError::Api`] or [`ClientError::Decode`] when a broker answers the version request
     ///   with an error or with bytes that are not Kafka's protocol.
-    pub(crate) async fn any(
-        &self,
-        deadline: Instant,
-        call: &str,
-    ) -> Result<Arc<Connection>, ClientError> {
+    pub async fn any(&self, deadline: Instant, call: &str) -> Result<Arc<Connection>, ClientError> {
         let mut backoff = self.config.reconnect_backoff;
         loop {
             for node in self.candidates() {

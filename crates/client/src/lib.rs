@@ -122,6 +122,7 @@
 mod admin;
 mod clock;
 mod cluster;
+mod compat;
 mod config;
 mod connection;
 mod consumer;
@@ -135,6 +136,8 @@ pub use admin::{
     TopicListing, TopicResult,
 };
 pub use cluster::Cluster;
+#[expect(deprecated, reason = "names from earlier releases")]
+pub use compat::{AutoReset, Consumed};
 pub use config::{ClientConfig, Notice, Notices, host_and_port};
 pub use connection::{ApiVersionRange, Connection, Reply};
 pub use consumer::{

@@ -153,6 +153,7 @@
 //! Spec: the message definitions of Apache Kafka 4.3; KIP-482 (flexible versions).
 
 mod api_key;
+mod compat;
 mod frame;
 #[allow(
     missing_docs,
@@ -182,6 +183,7 @@ pub mod messages {
 }
 
 pub use api_key::ApiKey;
+pub use compat::Fault;
 pub use frame::{
     Request, Response, encode_request, encode_response, parse_request, parse_response,
 };

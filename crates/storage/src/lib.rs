@@ -153,12 +153,15 @@
 //!
 //! This crate does not handle requests, replication or access control.
 
+mod compat;
 pub mod directory;
 pub mod fs;
 pub mod journal;
 mod log;
 pub mod snapshot;
 
+#[expect(deprecated, reason = "names from earlier releases")]
+pub use compat::{FirstBatch, Full, Origin, Pace, Slice, filthiest};
 pub use log::{
     AbortedTransaction, AppendError, Appended, CleanError, CleanTools, Cleaned, Cut, Dirtiness,
     Fault, Log, LogConfig, LogSlice, LogSummary, OffsetMap, OffsetMapFull, OpenError, OpenState,

@@ -22,6 +22,7 @@
 
 mod answer;
 mod client;
+mod compat;
 pub mod crash;
 pub mod history;
 mod test_node;

@@ -313,6 +313,10 @@ impl File for OsFile {
         self.sync_data()
     }
 
+    fn let_go(&self, offset: u64, len: u64) {
+        self.advise_unneeded(offset, len);
+    }
+
     fn advise_unneeded(&self, offset: u64, len: u64) {
         if let Some(len) = NonZeroU64::new(len) {
             // Linux begins to write the unsynced part of the range before it drops the rest. The next

@@ -1,0 +1,5 @@
+//! Names from earlier releases. See `docs/upgrading.md`.
+
+// Not a type alias, through which variants cannot be imported.
+#[deprecated(note = "renamed to `RecodeError`")]
+pub use crate::RecodeError as Fault;
