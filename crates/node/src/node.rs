@@ -5,6 +5,7 @@
 //! `request/parked.rs` have those for requests, and `publish.rs` has those for metadata images.
 
 mod auto_creations;
+mod compat;
 mod log_tasks;
 mod maintenance_tasks;
 mod replies;

@@ -46,6 +46,7 @@ use self::{
 mod active_controller;
 pub mod alter_partition;
 mod command;
+mod compat;
 mod decisions;
 mod features;
 mod forwarding;
