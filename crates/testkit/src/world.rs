@@ -95,6 +95,8 @@ enum Event {
     Resume(TaskId),
     /// A random fault happens.
     Fault,
+    /// All machines lose power.
+    Blackout,
     /// A node starts.
     Start(usize),
     /// The next step of a rolling restart may be due.
@@ -216,6 +218,7 @@ impl World {
                 Event::Wake(place) | Event::Arrive(place, _) => self.on_node_event(place, event),
                 Event::Work => self.work(),
                 Event::Fault => self.do_mischief(),
+                Event::Blackout => self.cut_all_power(),
                 Event::Start(place) => self.start(place),
                 Event::Restart => self.go_on_restarting(),
                 Event::Housekeeping(round) => self.run_housekeeping(round),

@@ -136,7 +136,8 @@ impl World {
         assert!(differences.is_empty(), "V7: {}", differences.join("; "));
         for (index, replica) in &replicas {
             self.ledger.check_log_start(*index, replica.start);
-            self.deliveries.check(*index, replica);
+            self.deliveries
+                .check(*index, replica, self.ledger.deleted_end(*index));
         }
     }
 }

@@ -54,7 +54,7 @@ impl Ledger {
             .insert(index, before.max(self.deleted_end(index)));
     }
 
-    fn deleted_end(&self, index: i32) -> i64 {
+    pub(super) fn deleted_end(&self, index: i32) -> i64 {
         self.deleted.get(&index).copied().unwrap_or(0)
     }
 

@@ -30,7 +30,7 @@ pub(super) struct Machine {
     pub(super) has_replaced_disk: bool,
     /// How far the wall clock is ahead of the true time.
     pub(super) clock_ahead_ms: i64,
-    /// Time of its next [`Event::Wake`].
+    /// Time of its next [`Event::Wake`](super::Event::Wake).
     pub(super) wakes_at: Option<Mono>,
     /// Start of an interval, and how often deadlines woke the node in it (V8).
     pub(super) wakes: (Mono, u32),

@@ -129,12 +129,20 @@ impl World {
                 machine.disk.limit_space(Some(machine.disk.space_used()));
             } else {
                 machine.disk.fail_sync();
+                // Only a power cut shows whether a node has taken the unsynced data for durable.
+                if self.faults.below(2) == 0 {
+                    let time = Duration::from_millis(self.faults.below(1_000));
+                    self.after(time, Event::Blackout);
+                }
             }
         }
     }
 
     /// Cuts the power of all machines, and starts them again soon.
-    fn cut_all_power(&mut self) {
+    pub(super) fn cut_all_power(&mut self) {
+        if self.phase != Phase::Trouble {
+            return;
+        }
         self.report.seen.blackouts += 1;
         for place in 0..self.machines.len() {
             self.crash(place, true);

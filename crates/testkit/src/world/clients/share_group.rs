@@ -54,9 +54,14 @@ impl Deliveries {
         );
     }
 
-    /// Checks that the group has received each committed record of a replica.
-    pub(in crate::world) fn check(&self, index: i32, replica: &Replica) {
-        for (offset, record) in &replica.records {
+    /// Checks that the group has received each committed record of a replica from `start` on. Earlier ones were deleted,
+    /// even if a power cut has brought them back.
+    pub(in crate::world) fn check(&self, index: i32, replica: &Replica, start: i64) {
+        for (offset, record) in replica
+            .records
+            .iter()
+            .filter(|(offset, _)| *offset >= start)
+        {
             assert!(
                 record.is_aborted || self.delivered.contains(&(index, *offset)),
                 "V10: offset {offset} of {} was never delivered to the share group",

@@ -3,14 +3,14 @@
 use ottla_metadata::Partition;
 use ottla_types::{BrokerId, ErrorCode, PartitionIndex};
 
-use super::{STEP_TIMEOUT, changes, expect_health};
+use super::{STEP_TIMEOUT, changes, expect_health, replace_disk};
 use crate::{
     batch, produce_request,
     world::{
         World,
         clients::{PARTITIONS, TOPIC},
         layout::place_of,
-        requests::{self, Move},
+        requests::{self, Move, Resource},
         tasks::Client,
     },
 };
@@ -83,6 +83,24 @@ pub(super) async fn copy_a_truncated_log(client: &Client) {
         changes::delete_records(client, index).await;
         reassign(client, TOPIC, index, &brokers).await;
     }
+}
+
+/// Replaces the disk of one of two replicas that `min.insync.replicas` both requires. The stopped broker is an eligible
+/// leader replica, and must not stay one with its empty disk (V9).
+pub(super) async fn replace_an_eligible_replica(client: &Client) {
+    let [leader, follower, _, ..] = client.shuffled(client.assignable_brokers())[..] else {
+        return;
+    };
+    let change = requests::configure(Resource::Topic(TOPIC), &[("min.insync.replicas", "2")]);
+    while client.change(&change).await.is_err() {}
+    reassign(
+        client,
+        TOPIC,
+        changes::random_partition(client),
+        &[leader, follower],
+    )
+    .await;
+    replace_disk(client, follower).await;
 }
 
 /// Reassigns a partition, and waits until exactly these replicas are in sync.
