@@ -11,7 +11,7 @@ use super::{Order, PendingRequest, TestNode};
 use crate::answer::{Answer, Response};
 
 impl TestNode {
-    pub(super) fn run_due_tasks(&mut self) {
+    pub(crate) fn run_due_tasks(&mut self) {
         self.turn_quorum();
         self.turn_fetchers();
         self.turn_messenger();

@@ -44,7 +44,8 @@ impl World {
         if machine.has_replaced_disk && self.defect == Some(Defect::ReplacedDiskStaysEmpty) {
             node.hold_logs();
         }
-        node.stall(Duration::ZERO);
+        // The only voter of a quorum has no deadline before its first turn.
+        node.run_due_tasks();
         machine.life += 1;
         machine.is_leaving = false;
         machine.has_started = false;

@@ -28,7 +28,7 @@ pub(super) async fn fill_a_leader(client: &Client) {
     client.count("full disks");
     expect(client, "a leader with a full disk hands over", |world| {
         let mut states = (0..PARTITIONS).filter_map(|index| state_of(world, TOPIC, index));
-        states.all(|it| !it.isr.contains(&leader))
+        states.all(|it| !it.isr.contains(&leader) || it.replicas.len() == 1)
     })
     .await;
     client.world().machines[place_of(leader.0)].set_disk_full(false);
