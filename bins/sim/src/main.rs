@@ -181,7 +181,10 @@ fn test_all_bugs(seeds: u64) -> ExitCode {
             missed += 1;
             println!("{name}: NOT FOUND by {seeds} seeds");
         } else {
-            println!("{name}: {}", found.last().unwrap_or(&"ended"));
+            // The first line names the thread, and so the seed.
+            let seed = found.first().and_then(|line| line.split('\'').nth(1));
+            let violation = found.last().unwrap_or(&"ended");
+            println!("{name} ({}): {violation}", seed.unwrap_or("no seed"));
         }
     }
     if missed == 0 {

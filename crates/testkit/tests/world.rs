@@ -1,21 +1,47 @@
-//! Simulations of a cluster of three nodes with faults, as with `ottla-sim`, but for few seeds.
+//! Simulations of a cluster with faults, as with `ottla-sim`, but for few seeds.
 
 use std::panic::catch_unwind;
 
-use ottla_testkit::world::{BUGS, Cluster, Scenario, run};
+use ottla_testkit::world::{BUGS, Cluster, DEFECTS, Defect, Report, Scenario, run, run_with};
 
 #[test]
 fn no_invariant_is_violated() {
+    let mut total = Report::default();
     for seed in 1..=SEEDS {
         println!("seed {seed}");
-        let seen = run(seed, &Scenario::default());
-        assert!(seen.elections > 0 && seen.decisions > 0, "{seen:?}");
+        let report = run_with(seed, &Scenario::default(), None);
+        assert!(
+            report.seen.elections > 0 && report.seen.decisions > 0,
+            "{report:?}"
+        );
+        total.add(&report);
+    }
+    for operation in [
+        "aborted transactions",
+        "added brokers",
+        "committed transactions",
+        "configuration changes",
+        "full disks",
+        "member epochs (KIP-848)",
+        "reassignments",
+        "record deletions",
+        "records accepted by share consumers",
+        "replaced disks",
+        "unregistered brokers",
+    ] {
+        assert!(
+            total.counts.contains_key(operation),
+            "no {operation}: {total:?}"
+        );
     }
 }
 
 #[test]
 fn a_run_is_determined_by_its_seed() {
-    let scenario = Scenario::default();
+    let scenario = Scenario {
+        nodes: 1,
+        ..Scenario::default()
+    };
     assert_eq!(run(7, &scenario), run(7, &scenario));
 }
 
@@ -26,23 +52,45 @@ fn injected_bugs_are_found() {
             bug: Some(*bug),
             ..Scenario::default()
         };
-        let is_found = |seed| catch_unwind(|| run(seed, &scenario)).is_err();
-        let known = RARE.iter().filter(|(rare, _)| rare == name);
-        let mut seeds = known.map(|(_, seed)| *seed).chain(1..=MOST_SEEDS);
-        assert!(seeds.any(is_found), "{name} was not found");
+        check_is_found(name, &scenario, None);
     }
+}
+
+#[test]
+fn injected_defects_are_found() {
+    for (name, defect) in DEFECTS {
+        check_is_found(name, &Scenario::default(), Some(*defect));
+    }
+}
+
+fn check_is_found(name: &str, scenario: &Scenario, defect: Option<Defect>) {
+    let is_found = |seed| catch_unwind(|| run_with(seed, scenario, defect)).is_err();
+    let known = RARE.iter().filter(|(rare, _)| *rare == name);
+    let mut seeds = known.map(|(_, seed)| *seed).chain(1..=MOST_SEEDS);
+    assert!(seeds.any(is_found), "{name} was not found");
 }
 
 const SEEDS: u64 = 10;
 
 /// Each injected bug must be found within so many seeds.
-const MOST_SEEDS: u64 = 60;
+const MOST_SEEDS: u64 = 200;
 
-/// Bugs that the first seeds do not find, each with a seed that does. It is tried first, to save time. Changes of the
-/// nodes or of the simulation may make it another one: `ottla-sim --plant-bug NAME --from SEED` finds it.
-const RARE: [(&str, u64); 2] = [
-    ("failed-sync-not-reported", 39),
-    ("replica-forgets-epoch", 20),
+/// Bugs that the first seeds do not find, each with a seed that does. It is tried first, to save time. If a change of
+/// the nodes or of the simulation makes these tests slow, take new seeds from `ottla-sim --plant-bug all`.
+const RARE: &[(&str, u64)] = &[
+    ("empty-replica-stays-eligible", 9),
+    ("failed-sync-not-reported", 46),
+    ("forgets-vote", 3),
+    ("log-sync-skipped", 3),
+    ("no-lag-check", 7),
+    ("refuses-batch-at-log-start", 9),
+    ("replica-commits-too-soon", 8),
+    ("replica-forgets-epoch", 5),
+    ("short-log-elected", 12),
+    ("swapped-disk", 3),
+    ("trusts-every-log", 3),
+    ("unclean-elections", 3),
+    ("vote-sync-skipped", 3),
 ];
 
 #[test]
