@@ -458,3 +458,31 @@ fn a_journal_that_has_no_room_is_missed_in_one_line() {
     let missed = server.lines.iter().filter(|line| line.contains("journal"));
     assert_eq!(missed.count(), 1);
 }
+
+#[test]
+fn logs_that_cannot_be_created_are_reported_in_one_line_with_the_cause() {
+    let Some(disk) = Disk::mount() else {
+        println!("skipped: no tmpfs can be mounted here");
+        return;
+    };
+    let server = Server::start(&disk);
+    let mut client = Client::of(&server);
+    disk.take(0);
+    disk.fill();
+    let request = CreateTopicsRequest {
+        topics: vec![CreatableTopic {
+            name: TOPIC.into(),
+            num_partitions: 5,
+            replication_factor: 1,
+            ..CreatableTopic::default()
+        }],
+        timeout_ms: 60_000,
+        ..CreateTopicsRequest::default()
+    };
+    client.call(4, &request);
+    let line = server.wait_for("have no log on this broker");
+    assert!(
+        line.contains("WARN 5 partition(s)") && line.contains("No space left"),
+        "{line}"
+    );
+}

@@ -107,11 +107,13 @@ fn levels_of_loggers_are_in_force_at_once() {
 #[test]
 fn a_setting_without_effect_is_logged() {
     let server = server::Server::start_new();
-    assert_eq!(
-        set(server.address(), BROKERS, "num.io.threads", "9"),
-        ErrorCode::NONE
-    );
-    server.wait_for("num.io.threads of all brokers has no effect");
+    for (key, value) in [("config.providers", "file"), ("num.io.threads", "9")] {
+        assert_eq!(set(server.address(), BROKERS, key, value), ErrorCode::NONE);
+    }
+    for key in ["config.providers", "num.io.threads"] {
+        let line = server.wait_for(" of all brokers has no effect");
+        assert!(line.contains(key), "{line}");
+    }
 }
 
 #[test]

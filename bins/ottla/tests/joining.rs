@@ -5,16 +5,19 @@ mod server;
 
 use std::{
     fs,
-    io::{BufRead as _, BufReader, Lines, Read as _, Write as _},
-    net::TcpStream,
-    process::{Child, ChildStderr, Command},
+    io::{self, BufRead as _, BufReader, Lines, Read as _, Write as _},
+    net::{TcpListener, TcpStream},
+    process::{Child, ChildStderr, Command, Stdio},
+    sync::mpsc::channel,
+    thread,
 };
 
 use ottla_protocol::{
     ApiKey, Request, encode_request,
     messages::{
         BrokerHeartbeatRequest, BrokerRegistrationRequest, BrokerRegistrationResponse,
-        RequestHeader, broker_registration_request::Feature,
+        MetadataRequest, RequestHeader, broker_registration_request::Feature,
+        metadata_request::MetadataRequestTopic,
     },
     parse_response,
 };
@@ -40,15 +43,7 @@ impl Cluster {
                 "ottla.broker.disconnect.grace.ms=0",
             ],
         );
-        let line = server.wait_for("Listening on CONTROLLER://");
-        let controller = line
-            .split("://")
-            .nth(1)
-            .unwrap()
-            .split(' ')
-            .next()
-            .unwrap()
-            .to_owned();
+        let controller = address_in(&server.wait_for("Listening on CONTROLLER://"));
         let properties = fs::read_to_string(server.directory().join("meta.properties")).unwrap();
         let id = properties
             .lines()
@@ -77,14 +72,14 @@ impl Cluster {
         for setting in own.iter().chain(settings) {
             command.args(["--override", setting]);
         }
-        let mut process = command.env("CLUSTER_ID", &self.id).spawn().unwrap();
-        let log = BufReader::new(process.stderr.take().unwrap()).lines();
-        Broker {
-            process,
-            log,
-            _directory: directory,
-        }
+        Broker::spawn(command.env("CLUSTER_ID", &self.id), directory)
     }
+}
+
+/// The address in a "Listening on" line.
+fn address_in(line: &str) -> String {
+    let (_, rest) = line.split_once("://").unwrap();
+    rest.split(' ').next().unwrap().to_owned()
 }
 
 struct Broker {
@@ -94,6 +89,16 @@ struct Broker {
 }
 
 impl Broker {
+    fn spawn(command: &mut Command, directory: TempDir) -> Self {
+        let mut process = command.stderr(Stdio::piped()).spawn().unwrap();
+        let log = BufReader::new(process.stderr.take().unwrap()).lines();
+        Self {
+            process,
+            log,
+            _directory: directory,
+        }
+    }
+
     fn wait_for(&mut self, text: &str) -> String {
         let mut seen = Vec::new();
         let mut lines = self
@@ -232,4 +237,115 @@ fn a_broker_of_apache_kafka_keeps_its_session_without_a_connection() {
     cluster.add_broker(&[]).wait_for("Kafka Server started");
     let line = cluster.server.wait_for("Fencing broker");
     assert!(line.contains("Fencing broker 2"), "{line}");
+}
+
+#[test]
+fn a_start_that_cannot_join_keeps_the_clean_shutdown_marker() {
+    let cluster = Cluster::start();
+    let directory = TempDir::new().unwrap();
+    let log_dirs = format!("log.dirs={}", directory.path().display());
+    let marker = || fs::read_to_string(directory.path().join(".kafka_cleanshutdown")).unwrap();
+    let mut broker = cluster.add_broker(&[&log_dirs]);
+    broker.wait_for("Kafka Server started");
+    broker.terminate();
+    assert!(broker.process.wait().unwrap().success());
+    let before = marker();
+    assert!(!before.contains("-1"), "{before}");
+
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let servers = format!(
+        "controller.quorum.bootstrap.servers={}",
+        silent.local_addr().unwrap()
+    );
+    let timeout = "initial.broker.registration.timeout.ms=100";
+    let mut broker = cluster.add_broker(&[&log_dirs, &servers, timeout]);
+    broker.wait_for("unable to register");
+    assert_eq!(broker.process.wait().unwrap().code(), Some(1));
+    assert_eq!(marker(), before);
+}
+
+#[test]
+fn an_unreachable_peer_is_logged_until_it_answers() {
+    let cluster = Cluster::start();
+    let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = proxy.local_addr().unwrap();
+    let (forward_to, destination) = channel::<String>();
+    // Closes all connections until it has a destination.
+    thread::spawn(move || {
+        let mut to = None;
+        for client in proxy.incoming().map(Result::unwrap) {
+            to = to.or_else(|| destination.try_recv().ok());
+            let Some(Ok(server)) = to.as_ref().map(TcpStream::connect) else {
+                continue;
+            };
+            let back = (server.try_clone().unwrap(), client.try_clone().unwrap());
+            for (mut from, mut to) in [(client, server), back] {
+                thread::spawn(move || io::copy(&mut from, &mut to));
+            }
+        }
+    });
+    let mut broker =
+        cluster.add_broker(&[&format!("controller.quorum.bootstrap.servers={address}")]);
+    broker.wait_for(&format!("{address} has been unreachable for"));
+    forward_to.send(cluster.controller.clone()).unwrap();
+    broker.wait_for(&format!("{address} is reachable again"));
+}
+
+#[test]
+fn an_automatically_created_topic_has_the_defaults_of_the_broker() {
+    let cluster = Cluster::start();
+    let mut broker = cluster.add_broker(&["num.partitions=3", "default.replication.factor=2"]);
+    let address = address_in(&broker.wait_for("Listening on PLAINTEXT://"));
+    let request = MetadataRequest {
+        topics: Some(vec![MetadataRequestTopic {
+            name: Some("t".into()),
+            ..MetadataRequestTopic::default()
+        }]),
+        allow_auto_topic_creation: true,
+        ..MetadataRequest::default()
+    };
+    call(&mut TcpStream::connect(&address).unwrap(), 12, &request);
+    cluster.server.wait_for("Created topic t");
+    let mut describe = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    describe.args([
+        "topics",
+        "--describe",
+        "--bootstrap-server",
+        cluster.server.address(),
+    ]);
+    let text = String::from_utf8(describe.output().unwrap().stdout).unwrap();
+    assert!(
+        text.contains("PartitionCount: 3\tReplicationFactor: 2"),
+        "{text}"
+    );
+}
+
+#[test]
+fn nodes_with_only_compose_variables_form_one_cluster() {
+    let start = |variables: &[(&str, &str)]| {
+        let directory = TempDir::new().unwrap();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
+        command
+            .arg("server-start")
+            .env_clear()
+            .env("KAFKA_LOG_DIRS", directory.path())
+            .env("KAFKA_CONTROLLER_LISTENER_NAMES", "CONTROLLER")
+            .envs(variables.iter().copied());
+        Broker::spawn(&mut command, directory)
+    };
+    let mut controller = start(&[
+        ("KAFKA_NODE_ID", "1"),
+        ("KAFKA_PROCESS_ROLES", "controller"),
+        ("KAFKA_LISTENERS", "CONTROLLER://127.0.0.1:0"),
+        ("KAFKA_CONTROLLER_QUORUM_VOTERS", "1@localhost:0"),
+    ]);
+    let address = address_in(&controller.wait_for("Listening on CONTROLLER://"));
+    let mut broker = start(&[
+        ("KAFKA_NODE_ID", "2"),
+        ("KAFKA_PROCESS_ROLES", "broker"),
+        ("KAFKA_LISTENERS", "PLAINTEXT://127.0.0.1:0"),
+        ("KAFKA_CONTROLLER_QUORUM_VOTERS", &format!("1@{address}")),
+    ]);
+    broker.wait_for("Kafka Server started");
+    controller.wait_for("Unfenced broker 2");
 }

@@ -87,6 +87,42 @@ fn only_records_of_unknown_types_are_skipped() {
 }
 
 #[test]
+fn share_and_transaction_coordinators_skip_only_unknown_types_too() {
+    let (lines, _guard) = capture();
+    let share_key = [&b"\0\0\0\x01g"[..], &[1; 16], &[0; 4]].concat();
+    for (topic, known_key) in [
+        ("__share_group_state", &share_key[..]),
+        ("__transaction_state", b"\0\0\0\x01x"),
+    ] {
+        let disk = MemoryFileSystem::new();
+        let mut node = start(&disk, &[]);
+        node.create_topic(topic, 2, &[]);
+        let mut partitions = node.node().all_partitions();
+        partitions.retain(|it| it.topic() == topic);
+        partitions.sort_by_key(|it| it.index());
+        for (partition, key) in partitions.into_iter().zip([known_key, b"\x7f\x00"]) {
+            let mut batch = BatchBuilder::new();
+            batch.append(&RecordDraft {
+                key: Some(key),
+                value: Some(&[0, 0, 1]),
+                ..RecordDraft::default()
+            });
+            let batch = batch.build().expect("a batch");
+            let appended = partition
+                .log()
+                .append_as_follower(node.now(), &batch, LeaderEpoch(0));
+            appended.expect("a valid batch");
+        }
+        node.stop().expect("a clean stop");
+        start(&disk, &[]);
+        lines.check(&[
+            &format!("cannot load {topic}-0 at offset 0"),
+            &format!("WARN Skipped 1 record(s) of unknown types in {topic}-1"),
+        ]);
+    }
+}
+
+#[test]
 fn a_failed_load_is_repeated() {
     let (lines, _guard) = capture();
     let disk = MemoryFileSystem::new();

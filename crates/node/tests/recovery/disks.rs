@@ -1,6 +1,6 @@
 //! Replaced, removed and full disks.
 
-use std::{path::Path, sync::Arc, time::Duration};
+use std::{io::ErrorKind, path::Path, sync::Arc, time::Duration};
 
 use ottla_protocol::messages::ElectLeadersRequest;
 use ottla_storage::fs::FileSystem as _;
@@ -61,6 +61,43 @@ fn a_wiped_last_leader_is_not_elected_even_after_a_restart() {
     elect(&mut cluster, 2, UNCLEAN);
     cluster.wait_until("both are in sync", |it| it.isr("t") == [1, 2]);
     assert_eq!(cluster.values(1, "t"), ["a"]);
+}
+
+#[test]
+fn unclean_elections_in_the_file_of_a_broker_do_not_let_its_wiped_replica_lead() {
+    let _capture = capture();
+    let mut cluster = Cluster::separate(2, 1, &[("unclean.leader.election.enable", "true")]);
+    cluster.create_topic("t", &[1, 2], &[]);
+    assert_eq!(cluster.produce("t", &["a"]), OK);
+    cluster.stop(2);
+    cluster.replace_disk(1);
+    cluster.start(1);
+    cluster.run_for(Duration::from_secs(15));
+    assert_eq!(cluster.leader("t"), None);
+    cluster.start(2);
+    cluster.wait_until("both are in sync", |it| it.isr("t") == [1, 2]);
+    assert_eq!(cluster.values(1, "t"), ["a"]);
+}
+
+#[test]
+fn a_leader_whose_sync_fails_for_lack_of_space_hands_over_for_good() {
+    let _capture = capture();
+    let settings = [
+        ("log.dirs", "/a,/b"),
+        ("metadata.log.dir", "/meta"),
+        ("metadata.max.idle.interval.ms", "0"),
+    ];
+    let mut cluster = Cluster::separate(2, 1, &settings);
+    cluster.create_topic("t", &[1, 2], &[]);
+    assert_eq!(cluster.produce("t", &["a"]), OK);
+    // An append is one write and one sync.
+    let disk = cluster.disk(1);
+    disk.fail_at(disk.steps() + 1, ErrorKind::StorageFull);
+    assert_ne!(cluster.produce("t", &["b"]), OK);
+    cluster.wait_until("it has handed over", |it| it.leader("t") == Some(2));
+    assert_eq!(cluster.produce("t", &["c"]), OK);
+    cluster.run_for(Duration::from_secs(20));
+    assert_eq!(cluster.isr("t"), [2]);
 }
 
 #[test]

@@ -2,7 +2,13 @@
 
 use std::time::Duration;
 
-use ottla_testkit::world::Cluster;
+use ottla_protocol::messages::{
+    WriteTxnMarkersRequest,
+    write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic},
+};
+use ottla_records::{BatchBuilder, RecordDraft};
+use ottla_testkit::{produce_request, world::Cluster};
+use ottla_types::{Offset, ProducerEpoch, ProducerId};
 
 use crate::{OK, capture};
 
@@ -51,4 +57,46 @@ fn a_first_follower_that_stalls_leaves_the_isr_and_both_brokers_say_so() {
     cluster.heal();
     cluster.wait_until("it is back", |it| it.isr("t") == [1, 2]);
     lines.check(&["(t-0) no longer waits for broker 1"]);
+}
+
+#[test]
+fn a_follower_forgets_transactions_below_its_high_watermark() {
+    let _capture = capture();
+    let settings = [("transaction.partition.verification.enable", "false")];
+    let mut cluster = Cluster::separate(2, 1, &settings);
+    cluster.create_topic("t", &[1, 2], &[]);
+    let mut batch = BatchBuilder::new()
+        .producer(ProducerId(7), ProducerEpoch(0), 0)
+        .transactional();
+    batch.append(&RecordDraft {
+        value: Some(b"a"),
+        ..RecordDraft::default()
+    });
+    let batches = [(0, batch.build().expect("a batch"))];
+    let mut request = produce_request(-1, "t", &batches);
+    request.transactional_id = Some("x".into());
+    cluster.ask(1, 10, &request);
+    let follower = cluster.node(2).node().all_partitions().remove(0);
+    // For a high watermark at the marker, a transaction that is still in memory is unstable.
+    let stable_offset = || follower.log().last_stable_offset(Offset(1));
+    assert_eq!(stable_offset(), Offset(0));
+
+    let marker = WritableTxnMarker {
+        producer_id: 7,
+        topics: vec![WritableTxnMarkerTopic {
+            name: "t".into(),
+            partition_indexes: vec![0],
+            ..Default::default()
+        }],
+        ..Default::default()
+    };
+    let request = WriteTxnMarkersRequest {
+        markers: vec![marker],
+        ..Default::default()
+    };
+    cluster.ask(1, 1, &request);
+    cluster.wait_until("the marker is committed", |_| {
+        follower.high_watermark() == Offset(2)
+    });
+    assert_eq!(stable_offset(), Offset(1));
 }

@@ -6,6 +6,7 @@ mod first_start;
 mod followers;
 mod lines;
 mod log_lines;
+mod outages;
 
 use lines::Lines;
 use ottla_types::ErrorCode;

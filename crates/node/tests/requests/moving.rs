@@ -1,6 +1,6 @@
 //! Moving replicas between the log directories of a broker.
 
-use std::{collections::BTreeMap, path::Path, sync::Arc};
+use std::{collections::BTreeMap, io::ErrorKind, path::Path, sync::Arc};
 
 use ottla_config::BrokerConfig;
 use ottla_node::MoveStep;
@@ -394,6 +394,23 @@ fn a_full_disk_makes_a_move_wait() {
     node.move_replicas();
     assert_eq!(place_of(&mut node), ["/b"]);
     assert_eq!(values(&mut node), ["a"]);
+}
+
+#[test]
+fn a_sync_that_fails_for_lack_of_space_ends_a_move_and_fails_the_destination() {
+    let (disks, mut node) = node();
+    assert_eq!(produce(&mut node, "a"), OK);
+    assert_eq!(move_to(&mut node, "/b"), OK);
+    assert!(matches!(node.step_move(), Some(Ok(MoveStep::Copied(_)))));
+    // The next step begins with the sync of the copy.
+    let disk = disks.disk("/b");
+    disk.fail_at(disk.steps(), ErrorKind::StorageFull);
+    let step = node.step_move();
+    assert!(matches!(step, Some(Err(_))), "{step:?}");
+    assert!(node.step_move().is_none());
+    assert_eq!(move_to(&mut node, "/b"), GONE);
+    assert_eq!(produce(&mut node, "b"), OK);
+    assert_eq!(values(&mut node), ["a", "b"]);
 }
 
 #[test]

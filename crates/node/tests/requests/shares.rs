@@ -3,10 +3,10 @@
 use std::{sync::Arc, time::Duration};
 
 use ottla_protocol::messages as m;
-use ottla_records::{BatchBuilder, RecordDraft};
+use ottla_records::{BatchBuilder, BatchView, RecordDraft};
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_testkit::{Answer, Hold, Sequence, TestNode, batch, config, produce_request};
-use ottla_types::{ErrorCode, ProducerEpoch, ProducerId, RequestToken};
+use ottla_types::{ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId, RequestToken};
 
 const OK: ErrorCode = ErrorCode::NONE;
 const ACCEPT: i8 = 1;
@@ -474,4 +474,96 @@ fn a_group_that_is_named_often_is_described_once() {
     let response = response.read(m::DescribeShareGroupOffsetsResponse::decode);
     assert_eq!(response.groups.len(), 1);
     assert_eq!(response.groups[0].topics.len(), 1);
+}
+
+#[test]
+fn records_in_message_format_1_are_delivered() {
+    let (disk, node) = node();
+    let (size, crc) = (23_i32.to_be_bytes(), 934462185_u32.to_be_bytes());
+    let header = [&[0; 8][..], &size, &crc, &[1, 0], &[0; 8]].concat();
+    let message = [&header[..], &[0xff; 4], &[0, 0, 0, 1], b"a"].concat();
+    let mut partitions = node.node().all_partitions().into_iter();
+    let partition = partitions
+        .find(|it| it.topic() == "orders")
+        .expect("a partition");
+    let appended = partition
+        .log()
+        .append_as_follower(node.now(), &message, LeaderEpoch(0));
+    appended.expect("a valid message");
+    node.stop().expect("a clean stop");
+
+    let mut node = TestNode::start(Arc::new(disk), config(&[])).expect("a start");
+    let mut member = Member::join(&mut node, "a");
+    assert_eq!(member.fetch(&mut node, &[]), [(0, 0, 1)]);
+    produce(&mut node, &["b"]);
+    assert_eq!(member.fetch(&mut node, &[]), [(1, 1, 1)]);
+}
+
+#[test]
+fn deleting_offsets_tells_an_unknown_topic_from_one_without_offsets() {
+    let (_disk, mut node) = node();
+    node.create_topic("unread", 1, &[]);
+    alter_start(&mut node, 0);
+    let topic = |name: &'static str| {
+        m::delete_share_group_offsets_request::DeleteShareGroupOffsetsRequestTopic {
+            topic_name: name.into(),
+            ..Default::default()
+        }
+    };
+    let request = m::DeleteShareGroupOffsetsRequest {
+        group_id: "g".into(),
+        topics: ["missing", "unread", "orders"].map(topic).into(),
+        ..Default::default()
+    };
+    let response = node.ask(0, &request);
+    let response = response.read(m::DeleteShareGroupOffsetsResponse::decode);
+    let results = response.responses.iter();
+    let results: Vec<_> = results
+        .map(|it| (it.error_code, it.error_message.as_deref()))
+        .collect();
+    let unknown = |message| (ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, Some(message));
+    let expected = [
+        unknown("This server does not host this topic-partition."),
+        unknown("There is no offset information to delete."),
+        (OK, None),
+    ];
+    assert_eq!(results, expected);
+}
+
+/// The values are those of Apache Kafka 4.3.1.
+#[test]
+fn only_batches_of_the_transaction_coordinator_have_no_base_sequence() {
+    let (_disk, mut node) = node();
+    alter_start(&mut node, 0);
+    node.create_topic("__transaction_state", 2, &[]);
+    let request = m::InitProducerIdRequest {
+        transactional_id: Some("t".into()),
+        transaction_timeout_ms: 1000,
+        ..Default::default()
+    };
+    node.ask(5, &request);
+    let mut found = Vec::new();
+    for partition in node.node().all_partitions() {
+        let read = partition
+            .log()
+            .read(Offset(0), 1, partition.high_watermark(), true);
+        let data = read.expect("a read").data;
+        if !data.is_empty() {
+            let (batch, _) = BatchView::parse(&data).expect("a batch");
+            found.push(format!(
+                "{} {}",
+                partition.topic(),
+                batch.header().base_sequence()
+            ));
+        }
+    }
+    found.sort();
+    assert_eq!(
+        found,
+        [
+            "__consumer_offsets 0",
+            "__share_group_state 0",
+            "__transaction_state -1"
+        ]
+    );
 }

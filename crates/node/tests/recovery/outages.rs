@@ -1,0 +1,50 @@
+//! Controllers and brokers that go away and return.
+
+use std::time::Duration;
+
+use ottla_testkit::world::Cluster;
+
+use crate::capture;
+
+#[test]
+fn a_lost_quorum_is_logged_when_it_begins_and_ends() {
+    let (lines, _guard) = capture();
+    let mut cluster = Cluster::separate(1, 1, &[]);
+    cluster.kill(2);
+    cluster.run_for(Duration::from_secs(20));
+    lines.check(&["WARN No leader of the metadata quorum"]);
+    cluster.start(2);
+    cluster.run_for(Duration::from_secs(20));
+    lines.check(&["INFO The metadata quorum has a reachable leader again."]);
+}
+
+#[test]
+fn offline_partitions_are_logged_when_they_go_and_return() {
+    let (lines, _guard) = capture();
+    let mut cluster = Cluster::separate(1, 1, &[]);
+    cluster.create_topic("t", &[1], &[]);
+    cluster.kill(1);
+    cluster.wait_until("it is offline", |it| it.leader("t").is_none());
+    lines.check(&["WARN 1 partition(s) are offline (t-0"]);
+    cluster.start(1);
+    cluster.wait_until("it is online", |it| it.leader("t").is_some());
+    lines.check(&["INFO 1 partition(s) are online again (t-0"]);
+}
+
+/// Another broker may be alive behind a firewall, and not have found the new controller yet.
+#[test]
+fn a_new_controller_fences_only_unreachable_voters_early() {
+    let _capture = capture();
+    let settings = [("broker.session.timeout.ms", "60000")];
+    for (mut cluster, others, leader) in [
+        (Cluster::combined(3, &settings), 2..=3, None),
+        (Cluster::separate(1, 1, &settings), 2..=2, Some(1)),
+    ] {
+        cluster.create_topic("t", &[1], &[]);
+        others.clone().for_each(|id| cluster.kill(id));
+        cluster.kill(1);
+        others.for_each(|id| cluster.start(id));
+        cluster.run_for(Duration::from_secs(20));
+        assert_eq!(cluster.leader("t"), leader);
+    }
+}
