@@ -64,6 +64,26 @@ fn a_wiped_last_leader_is_not_elected_even_after_a_restart() {
 }
 
 #[test]
+fn an_unclean_election_skips_a_wiped_replica_that_never_reached_its_leader() {
+    let _capture = capture();
+    let mut cluster = Cluster::separate(3, 1, &[]);
+    cluster.create_topic("t", &[1, 2, 3], &[]);
+    assert_eq!(cluster.produce("t", &["a"]), OK);
+    cluster.stop(3);
+    cluster.replace_disk(2);
+    cluster.stall_fetchers(2);
+    cluster.start(2);
+    cluster.run_for(Duration::from_secs(15));
+    cluster.stop(1);
+    cluster.heal();
+    cluster.start(3);
+    cluster.run_for(Duration::from_secs(15));
+    elect(&mut cluster, 3, UNCLEAN);
+    cluster.wait_until("both are in sync", |it| it.isr("t") == [2, 3]);
+    assert_eq!(cluster.values(2, "t"), ["a"]);
+}
+
+#[test]
 fn unclean_elections_in_the_file_of_a_broker_do_not_let_its_wiped_replica_lead() {
     let _capture = capture();
     let mut cluster = Cluster::separate(2, 1, &[("unclean.leader.election.enable", "true")]);

@@ -58,7 +58,10 @@ pub(super) fn choose(
             None if (log.is_empty || is_eligible) && !log.allows_unclean_election => {
                 return Choice::AwaitLeader;
             }
-            Some(_) if is_eligible && log.is_behind => return Choice::AwaitRecords,
+            // The leader may be gone before the first fetch.
+            Some(_) if (log.is_empty || is_eligible) && log.is_behind => {
+                return Choice::AwaitRecords;
+            }
             _ => {}
         }
     }
