@@ -239,3 +239,24 @@ fn access_control_that_is_not_there_stops_the_start() {
     assert!(said.contains(reason), "{said}");
     assert!(!data.exists());
 }
+
+#[test]
+fn formatting_with_a_file_for_zookeeper_says_how_to_configure_a_cluster() {
+    let directory = TempDir::new().unwrap();
+    let file = directory.path().join("server.properties");
+    fs::write(&file, "broker.id=2\nzookeeper.connect=zk:2181").unwrap();
+    let output = std::process::Command::new(env!("CARGO_BIN_EXE_ottla"))
+        .args([
+            "storage",
+            "format",
+            "--cluster-id",
+            "4L6g3nShT-eMCtK--X86sw",
+            "--config",
+        ])
+        .arg(file)
+        .output()
+        .unwrap();
+    assert_eq!(output.status.code(), Some(1));
+    let error = String::from_utf8(output.stderr).unwrap();
+    assert!(error.contains("controller.quorum.voters="), "{error}");
+}

@@ -13,7 +13,7 @@ mod voters;
 
 use std::{error::Error, ffi::OsString, fs::File, io::Read as _, iter::successors};
 
-use ottla_config::{BrokerConfig, ConfigError, Properties, Sources};
+use ottla_config::{BrokerConfig, ConfigError, MULTI_NODE_ADVICE, Properties, Sources};
 use ottla_types::Uuid;
 
 use crate::{Io, Sink, exception::Exception, io::lossy, properties::load};
@@ -105,10 +105,16 @@ fn failed(error: impl Error) -> Failure {
 fn configuration(path: &str) -> Result<BrokerConfig, Failure> {
     let file = load(path)?;
     if file.get("process.roles").is_none() {
-        return Err(Exception::config(
-            "Missing required configuration \"process.roles\" which has no default value.",
-        )
-        .into());
+        let mut message =
+            "Missing required configuration \"process.roles\" which has no default value."
+                .to_owned();
+        if file.get("zookeeper.connect").is_some() {
+            message = format!(
+                "{message} ZooKeeper is not used. A single node needs no formatting: run `ottla server-start` with \
+                 this file. {MULTI_NODE_ADVICE}"
+            );
+        }
+        return Err(Exception::config(message).into());
     }
     server_configuration(file)
 }

@@ -285,7 +285,7 @@ pub enum ConfigError {
 }
 
 /// Instructions for turning the files of a ZooKeeper-based cluster into those of a KRaft cluster.
-pub(crate) const MULTI_NODE_ADVICE: &str = "For a multi-node cluster, give each node \
+pub const MULTI_NODE_ADVICE: &str = "For a multi-node cluster, give each node \
     process.roles=broker,controller, a unique node.id, controller.listener.names=CONTROLLER, CONTROLLER://:9093 in \
     listeners, and the same controller.quorum.voters=1@host1:9093,2@host2:9093,3@host3:9093; then run \
     `ottla storage format` on each with the same cluster id. See config/cluster-node.properties";

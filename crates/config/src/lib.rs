@@ -62,7 +62,7 @@ pub use describe::{
 };
 pub use documentation::documentation;
 pub use effect::no_dynamic_effect;
-pub use error::{ConfigError, Reason, ThreadBound};
+pub use error::{ConfigError, MULTI_NODE_ADVICE, Reason, ThreadBound};
 pub use key::{DefaultValue, Importance, Key, Scope, Type, UpdateMode};
 pub use listeners::{Endpoint, ListenerError, Listeners, SecurityProtocol};
 pub use load::{Loaded, Sources, Warning, credential_files, parse_override};

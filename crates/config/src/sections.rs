@@ -1,5 +1,7 @@
 //! The typed values of a node's configuration, area by area.
 
+use std::path::absolute;
+
 use ottla_types::BrokerId;
 
 use crate::{
@@ -311,10 +313,15 @@ fn dynamic_rate(values: &Values, key: &str) -> i64 {
     values.find(key).and_then(number).unwrap_or(i64::MAX)
 }
 
+/// If it is one of the log directories, it has the spelling of that entry, so that the paths can be compared.
 fn metadata_log_dir(values: &Values) -> String {
-    let dir: Option<String> = values.get("metadata.log.dir");
-    dir.or_else(|| log_dirs(values).into_iter().next())
-        .unwrap_or_default()
+    let mut dirs = log_dirs(values).into_iter();
+    let Some(dir): Option<String> = values.get("metadata.log.dir") else {
+        return dirs.next().unwrap_or_default();
+    };
+    let is_same =
+        |other: &String| matches!((absolute(other), absolute(&dir)), (Ok(a), Ok(b)) if a == b);
+    dirs.find(is_same).unwrap_or(dir)
 }
 
 fn metadata_segment_bytes(values: &Values) -> i32 {

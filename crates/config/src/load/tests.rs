@@ -533,3 +533,25 @@ fn several_voters_without_a_file_replicate_the_internal_topics() {
         );
     }
 }
+
+#[test]
+fn the_metadata_directory_is_recognized_in_another_spelling() {
+    let absolute = std::env::current_dir().unwrap().join("data/a");
+    for (dir, expected) in [
+        ("data/a", "./data/a"),
+        ("data//a/", "./data/a"),
+        (absolute.to_str().unwrap(), "./data/a"),
+        ("data/c", "data/c"),
+    ] {
+        let loaded = with_overrides(&[("log.dirs", "data/b,./data/a"), ("metadata.log.dir", dir)]);
+        assert_eq!(loaded.unwrap().config.metadata_log.dir, expected);
+    }
+}
+
+#[test]
+fn an_invalid_id_is_reported_under_the_key_that_was_given() {
+    for key in ["node.id", "broker.id"] {
+        let error = with_overrides(&[(key, "\"1\"")]).unwrap_err().to_string();
+        assert!(error.contains(key), "{error}");
+    }
+}
