@@ -127,7 +127,7 @@ pub(crate) struct World {
     bug: Option<Bug>,
     defect: Option<Defect>,
     phase: Phase,
-    /// The broker that the operator is removing. It gets no new replicas.
+    /// The broker that the operator is removing or has removed. It gets no new replicas.
     draining: Option<BrokerId>,
     /// The rolling restart: index of the current machine, and its `life` before it is restarted.
     restarting: Option<(usize, u64)>,

@@ -165,6 +165,7 @@ async fn unregister(client: &Client, id: BrokerId) {
 async fn add_or_remove_broker(client: &Client) {
     let spare = client.world().machines.iter().position(|it| it.stays_down);
     if let Some(place) = spare {
+        client.world().draining = None;
         client.world().switch_on(place);
         client.count("added brokers");
         client
@@ -174,7 +175,9 @@ async fn add_or_remove_broker(client: &Client) {
     } else if let Some(id) = client.choose(client.nodes(|_, is_voter| !is_voter)) {
         client.world().draining = Some(id);
         remove_broker(client, id).await;
-        client.world().draining = None;
+        // A delayed request may register a removed broker again.
+        let is_removed = client.world().machines[place_of(id.0)].stays_down;
+        client.world().draining = is_removed.then_some(id);
     }
 }
 

@@ -213,8 +213,10 @@ impl World {
     }
 }
 
-/// Timeouts of the coordinators that expire within a run.
-const SHORT_TIMEOUTS: [(&str, &str); 13] = [
+/// Timeouts that expire within a run.
+const SHORT_TIMEOUTS: [(&str, &str); 14] = [
+    // Messages to coordinators that the simulated network loses are not sent again before this.
+    ("request.timeout.ms", "5000"),
     ("group.consumer.min.heartbeat.interval.ms", "1000"),
     ("group.consumer.heartbeat.interval.ms", "1000"),
     ("group.consumer.min.session.timeout.ms", "6000"),
