@@ -147,11 +147,10 @@ impl MoveFault {
 }
 
 impl Move {
-    fn has_broken_copy(&self) -> bool {
-        self.copy
-            .lock()
-            .as_ref()
-            .is_some_and(|log| log.fault().is_some())
+    /// Whether the partition's log or its copy is out of service.
+    fn has_broken_log(&self) -> bool {
+        let copy = self.copy.lock().clone();
+        self.partition.log().fault().is_some() || copy.is_some_and(|log| log.fault().is_some())
     }
 
     fn id(&self) -> Id {
@@ -458,13 +457,13 @@ impl HostedPartitions {
                 self.moves.end(moving);
                 Ok(MoveStep::Done)
             }
-            // A copy whose sync has failed stays out of service when there is space again.
-            Err(fault) if fault.is_no_space() && !moving.has_broken_copy() => {
-                if fault.cause().is_no_space() || matches!(fault, MoveFault::Append(_)) {
-                    self.directories
-                        .at(moving.dir_index)?
-                        .space()
-                        .set_full(true);
+            // A log whose sync has failed stays out of service when there is space again.
+            Err(fault) if fault.is_no_space() && !moving.has_broken_log() => {
+                let destination = self.directories.at(moving.dir_index)?;
+                let is_full =
+                    |it: Fault| it.is_no_space() && it.path().starts_with(destination.path());
+                if matches!(fault, MoveFault::Append(_)) || is_full(fault.cause()) {
+                    destination.space().set_full(true);
                 }
                 Ok(MoveStep::Waiting)
             }

@@ -274,6 +274,15 @@ fn a_sole_replica_does_not_start_empty_while_its_disk_may_be_unmounted() {
 }
 
 #[test]
+fn a_directory_is_not_confirmed_while_another_one_is_unusable() {
+    let _capture = capture();
+    let disks = two_directories();
+    disks.disk("/b").fail_reads(true);
+    start(&disks, "/a,/b,/c");
+    assert!(disks.metadata(Path::new("/c/ottla.unconfirmed")).is_ok());
+}
+
+#[test]
 fn a_directory_that_is_only_added_needs_no_confirmation() {
     let _capture = capture();
     let disks = two_directories();

@@ -94,6 +94,10 @@ impl Directories {
             );
             return;
         }
+        // No log is recreated while a directory is offline, so it is still unknown whether a replica is lost.
+        if !self.unopened.is_empty() || self.failed().next().is_some() {
+            return;
+        }
         let markers = std::mem::take(&mut unconfirmed.markers);
         drop(unconfirmed);
         for marker in markers {
