@@ -10,6 +10,7 @@
 //!     and all checkpoints are written
 
 mod checkpoints;
+mod clean_shutdown;
 mod cordoned;
 mod cuts;
 mod moving;
@@ -385,15 +386,9 @@ impl Directories {
             deleted: Mutex::new(Vec::new()),
             placing: Mutex::new(()),
             unique: Random::new(seed),
-            previous_epoch: common_epoch(&epochs),
+            previous_epoch: clean_shutdown::common_epoch(&epochs),
             producer_id_expiration_ms: config.transactions.producer_id_expiration_ms.into(),
         })
-    }
-
-    /// The broker epoch of the last process, if it has shut down cleanly in all directories.
-    #[must_use]
-    pub const fn previous_epoch(&self) -> Option<BrokerEpoch> {
-        self.previous_epoch
     }
 
     /// Every directory that could be opened, including those that have failed since.
@@ -635,43 +630,6 @@ impl Directories {
         outcome
     }
 
-    /// Writes the clean shutdown marker into every online directory that is not in `unclean` (D3). A directory is
-    /// skipped too if it was not shut down cleanly before and has logs that were never opened, since these still
-    /// need recovery.
-    pub(crate) fn mark_clean(
-        &self,
-        epoch: BrokerEpoch,
-        unclean: &BTreeSet<Uuid>,
-    ) -> Result<(), DirectoryError> {
-        let mut outcome = Ok(());
-        let is_unrecovered = |(dir_index, directory): &(usize, &Directory)| {
-            !directory.was_clean && self.unclaimed.has_unopened(*dir_index)
-        };
-        let all = self.all.iter().enumerate();
-        let well = all.filter(|(_, it)| it.is_online() && !unclean.contains(&it.id));
-        for (_, directory) in well.filter(|it| !is_unrecovered(it)) {
-            let marked = directory.handle.mark_clean_shutdown(epoch);
-            let marked = self.report_error(directory, marked);
-            outcome = outcome.and(marked);
-        }
-        outcome
-    }
-
-    /// Restores the clean shutdown markers after a start that has failed before it opened a log. No log can be opened
-    /// afterwards. Without the markers, the controller would no longer elect this broker's replicas.
-    ///
-    /// `registered` is the broker epoch of this process, or [`BrokerEpoch::NONE`].
-    ///
-    /// # Errors
-    /// When a marker cannot be written. The next start then recovers the logs.
-    pub fn abandon_start(&self, registered: BrokerEpoch) -> Result<(), DirectoryError> {
-        let is_untouched = *self.is_abandoned.get_or_init(|| true);
-        match self.previous_epoch.filter(|_| is_untouched) {
-            Some(previous) => self.mark_clean(previous.max(registered), &BTreeSet::new()),
-            None => Ok(()),
-        }
-    }
-
     /// Total and free bytes of a directory's file system; `None` if they are unknown.
     pub(crate) fn space(&self, directory: &Directory) -> Option<(i64, i64)> {
         let path = directory.path();
@@ -696,12 +654,3 @@ const JOURNAL_MAX: u64 = 256 << 20;
 /// the disk twice. Measured: four logs with 80 KiB each take less CPU through the journal, with 320 KiB each
 /// more.
 const JOURNALED_MAX: u64 = 128 << 10;
-
-/// The epoch, if all directories have the same one.
-fn common_epoch(epochs: &[Option<BrokerEpoch>]) -> Option<BrokerEpoch> {
-    let (first, rest) = epochs.split_first()?;
-    rest.iter()
-        .all(|epoch| epoch == first)
-        .then_some(*first)
-        .flatten()
-}
