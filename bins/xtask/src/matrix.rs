@@ -27,7 +27,7 @@ pub fn generate(root: &Path) -> Result<String, CodegenError> {
         .collect();
     apis.sort_by_key(|message| message.key);
     text.push_str(
-        "| API key | name | versions | flexible from | answered by |\n|---:|---|---|---:|---|\n",
+        "| API key | name | versions | flexible from | Kafka listener |\n|---:|---|---|---:|---|\n",
     );
     for message in apis {
         let unstable = if message.unstable {

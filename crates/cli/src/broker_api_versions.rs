@@ -1,4 +1,4 @@
-//! `kafka-broker-api-versions`: lists the APIs that brokers speak.
+//! `kafka-broker-api-versions`: lists the API versions that brokers support.
 
 use std::{ffi::OsString, sync::Arc};
 

@@ -24,7 +24,7 @@ pub struct Tool {
 pub const TOOLS: &[Tool] = &[
     Tool {
         name: "topics",
-        about: "make, list, describe, change and delete topics",
+        about: "create, list, describe, change and delete topics",
         run: topics::run,
     },
     Tool {
@@ -39,17 +39,17 @@ pub const TOOLS: &[Tool] = &[
     },
     Tool {
         name: "broker-api-versions",
-        about: "list the APIs that brokers speak",
+        about: "list the API versions that brokers support",
         run: broker_api_versions::run,
     },
     Tool {
         name: "dump-log",
-        about: "print what is in the files of a log directory",
+        about: "print the contents of log and index files",
         run: dump_log::run,
     },
     Tool {
         name: "storage",
-        about: "format or adopt log directories, and tell about them",
+        about: "format, describe, recover or adopt log directories",
         run: storage::run,
     },
 ];

@@ -126,6 +126,7 @@ impl fmt::Debug for OutgoingRequest {
 
 /// The result of a request.
 #[derive(Debug)]
+#[non_exhaustive]
 pub enum RequestResult {
     /// The other node has answered.
     Answered(RawResponse),

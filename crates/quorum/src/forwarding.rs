@@ -276,7 +276,7 @@ impl Quorum {
             RequestResult::Unsupported => {
                 Some(pending.command.refuse(ErrorCode::UNSUPPORTED_VERSION))
             }
-            RequestResult::Failed => None,
+            _ => None,
         };
         let reply = reply.filter(|reply| !reply.is_not_controller());
         if let (MetadataCommand::ChangeVoters(change), Some(_)) = (&pending.command, &reply) {

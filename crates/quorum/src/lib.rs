@@ -44,6 +44,8 @@ use self::{
 };
 
 mod active_controller;
+// The wire forms are shared with `ottla-node`, and are not part of the public API.
+#[doc(hidden)]
 pub mod alter_partition;
 mod command;
 mod compat;
@@ -58,6 +60,7 @@ mod members;
 mod peers;
 mod problems;
 pub mod quorum_state;
+#[doc(hidden)]
 pub mod raft_wire;
 mod remote;
 mod reserve;
@@ -73,7 +76,7 @@ pub use settings::{is_sole_voter, metadata_directory};
 pub use status::{QuorumReplica, QuorumStatus};
 #[doc(hidden)]
 pub use summary::Summary;
-pub use voters::{SUPPORTED_LEVELS, VoterChange, VoterChangeKind};
+pub use voters::{VoterChange, VoterChangeKind};
 
 /// Arguments of [`Quorum::open`].
 #[derive(Debug)]

@@ -143,7 +143,7 @@ impl Quorum {
                 self.check_response(now.mono, from, None);
                 Input::RequestFailed { id }
             }
-            RequestResult::Failed => Input::RequestFailed { id },
+            _ => Input::RequestFailed { id },
         };
         self.raft.handle(now.mono, input);
     }

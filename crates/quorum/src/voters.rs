@@ -48,7 +48,7 @@ pub enum VoterChangeKind {
 }
 
 /// The levels of `kraft.version` that this node supports.
-pub const SUPPORTED_LEVELS: (i16, i16) = (0, 1);
+const SUPPORTED_LEVELS: (i16, i16) = (0, 1);
 
 /// A new voter must have fetched from the leader within this time.
 const MAX_FETCH_AGE: Duration = Duration::from_secs(3600);

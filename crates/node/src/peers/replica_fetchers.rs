@@ -265,7 +265,7 @@ impl ReplicaFetchers {
     ) {
         let found = match result {
             RequestResult::Answered(answer) => read_offset(answer),
-            RequestResult::Unsupported | RequestResult::Failed => None,
+            _ => None,
         };
         let fetcher_id = self.fetcher_of(leader, id);
         let Some(fetcher) = fetcher_id.and_then(|fetcher_id| self.fetchers.get_mut(&fetcher_id))

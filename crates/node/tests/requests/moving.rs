@@ -414,6 +414,20 @@ fn a_sync_that_fails_for_lack_of_space_ends_a_move_and_fails_the_destination() {
 }
 
 #[test]
+fn a_source_that_fails_for_lack_of_space_ends_a_move() {
+    let (_, mut node) = node();
+    assert_eq!(produce(&mut node, "a"), OK);
+    assert_eq!(move_to(&mut node, "/b"), OK);
+    let fault = ottla_storage::Fault::new("sync", "/a/t-0".as_ref(), ErrorKind::StorageFull.into());
+    node.node().all_partitions()[0]
+        .log()
+        .take_out_of_service(&fault);
+    let step = node.step_move();
+    assert!(matches!(step, Some(Err(_))), "{step:?}");
+    assert!(node.step_move().is_none());
+}
+
+#[test]
 fn the_rate_of_moves_is_a_dynamic_setting_of_brokers() {
     const KEY: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
     let (_, mut node) = node();

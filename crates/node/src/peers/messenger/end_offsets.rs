@@ -89,7 +89,7 @@ pub(super) fn on_answer(
 ) {
     let response = match result {
         RequestResult::Answered(answer) => answer.read(ListOffsetsResponse::decode),
-        RequestResult::Unsupported | RequestResult::Failed => None,
+        _ => None,
     };
     let topics = response.into_iter().flat_map(|response| response.topics);
     let found = topics.flat_map(|topic| {

@@ -165,7 +165,7 @@ impl MarkerQueue {
                 let response = answer.read(WriteTxnMarkersResponse::decode);
                 response.map(|response| codes_of(&response))
             }
-            RequestResult::Unsupported | RequestResult::Failed => None,
+            _ => None,
         };
         let codes = codes.unwrap_or_default();
         for SentMarkers {

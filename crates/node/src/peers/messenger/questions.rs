@@ -133,7 +133,7 @@ impl QuestionQueue {
                 .ok_or(ErrorCode::UNKNOWN_SERVER_ERROR),
             // As in Apache Kafka, transactions are not verified if the coordinator is older than that.
             RequestResult::Unsupported => Err(ErrorCode::NONE),
-            RequestResult::Failed => Err(ErrorCode::NETWORK_EXCEPTION),
+            _ => Err(ErrorCode::NETWORK_EXCEPTION),
         };
         for question in questions {
             let verdict = match &response {
