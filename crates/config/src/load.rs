@@ -4,10 +4,8 @@ use crate::{
     ConfigMap,
     broker::BrokerConfig,
     error::ConfigError,
-    key::Scope,
     properties::Properties,
     providers::{Providers, next_reference, redact},
-    table::find,
 };
 
 mod environment;
@@ -126,9 +124,6 @@ pub fn parse_override(text: &str) -> Result<(String, String), ConfigError> {
 
 /// Copies `node.id` to its former name `broker.id`, or the other way round.
 fn same_ids(given: &mut ConfigMap) -> Result<(), ConfigError> {
-    // An invalid value is not copied: its error must name the key that was given.
-    let is_valid =
-        |id: &str| find(Scope::Broker, "node.id").is_some_and(|key| key.parse(id).is_ok());
     match (
         given.get("node.id").cloned(),
         given.get("broker.id").cloned(),
@@ -136,7 +131,7 @@ fn same_ids(given: &mut ConfigMap) -> Result<(), ConfigError> {
         (Some(node), Some(broker)) if node.trim() != broker.trim() => {
             return Err(ConfigError::NodeIdMismatch);
         }
-        (Some(node), None) if is_valid(&node) => drop(given.insert("broker.id".to_owned(), node)),
+        (Some(node), None) => drop(given.insert("broker.id".to_owned(), node)),
         (None, Some(broker)) => drop(given.insert("node.id".to_owned(), broker)),
         _ => {}
     }

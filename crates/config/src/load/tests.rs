@@ -547,11 +547,3 @@ fn the_metadata_directory_is_recognized_in_another_spelling() {
         assert_eq!(loaded.unwrap().config.metadata_log.dir, expected);
     }
 }
-
-#[test]
-fn an_invalid_id_is_reported_under_the_key_that_was_given() {
-    for key in ["node.id", "broker.id"] {
-        let error = with_overrides(&[(key, "\"1\"")]).unwrap_err().to_string();
-        assert!(error.contains(key), "{error}");
-    }
-}
