@@ -139,6 +139,10 @@ impl ReplicaFetchers {
         let follows = is_in_service && !partition.is_led() && leader != BrokerId::NONE;
         let is_paused = follows && partition.is_disk_full();
         self.paused.set(id, is_paused.then_some(partition));
+        if is_paused {
+            // Without a fetcher, the response to a request for the leader's log start and end is discarded.
+            partition.bounds_unknown();
+        }
         if let Some(before) = self.assigned.remove(&id)
             && let Some(fetcher) = self.fetchers.get_mut(&before)
         {

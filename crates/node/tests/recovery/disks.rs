@@ -175,6 +175,29 @@ fn deleted_records_are_deleted_on_a_full_follower_too() {
 }
 
 #[test]
+fn a_follower_that_is_out_of_range_when_its_disk_fills_up_resumes() {
+    let _capture = capture();
+    let mut cluster = Cluster::separate(2, 1, &[]);
+    for topic in ["t", "u"] {
+        cluster.create_topic(topic, &[1, 2], &[]);
+    }
+    cluster.stop(2);
+    for topic in ["t", "u"] {
+        assert_eq!(cluster.produce(topic, &["a", "b"]), OK);
+    }
+    cluster.delete_records("t", 1);
+    // One response has the error for `t`, and the records of `u`, which do not fit.
+    cluster.stall_fetchers(2);
+    cluster.start(2);
+    cluster.run_for(Duration::from_secs(2));
+    cluster.fill_disk(2);
+    cluster.heal();
+    cluster.run_for(Duration::from_secs(10));
+    cluster.free_disk(2);
+    cluster.wait_until("it is back", |it| it.isr("t") == [1, 2]);
+}
+
+#[test]
 fn the_replacement_of_a_full_disk_does_not_win_an_election() {
     let _capture = capture();
     let mut cluster = with_full_follower();
