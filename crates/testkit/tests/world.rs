@@ -75,18 +75,23 @@ const SEEDS: u64 = 10;
 /// Each injected bug must be found within so many seeds.
 const MOST_SEEDS: u64 = 200;
 
-/// Bugs that the first seeds do not find, each with a seed that does. It is tried first, to save time. If a change of
+/// Bugs that the first seed does not find, each with a seed that does. It is tried first, to save time. If a change of
 /// the nodes or of the simulation makes these tests slow, take new seeds from `ottla-sim --plant-bug all`.
 const RARE: &[(&str, u64)] = &[
     ("empty-replica-stays-eligible", 9),
-    ("failed-sync-not-reported", 46),
+    ("failed-sync-not-reported", 65),
     ("forgets-vote", 3),
+    ("ignores-epochs", 6),
     ("log-sync-skipped", 3),
+    ("many-votes", 2),
     ("no-lag-check", 7),
-    ("refuses-batch-at-log-start", 9),
-    ("replica-commits-too-soon", 8),
+    ("refuses-batch-at-log-start", 2),
+    ("replaced-disk-stays-empty", 2),
+    ("replica-commits-too-soon", 15),
     ("replica-forgets-epoch", 5),
     ("short-log-elected", 12),
+    ("shows-uncommitted", 5),
+    ("skips-verification", 4),
     ("swapped-disk", 3),
     ("trusts-every-log", 3),
     ("unclean-elections", 3),
