@@ -30,6 +30,8 @@ use server::Server;
 const APACHE: &str = include_str!("inputs/apache-4.3.1.txt");
 const DIFFERENCES: &str = include_str!("inputs/differences.txt");
 const HEALTHY: &str = "healthy";
+/// The inputs have old timestamps, so retention would delete them in a run of more than 30 seconds.
+const SETTINGS: &[&str] = &["log.retention.ms=-1"];
 
 /// Most memory the broker may have used: the 128 MiB that one compressed batch may grow to are
 /// written piece by piece and never held.
@@ -39,7 +41,7 @@ const IDLE: usize = 300;
 
 #[test]
 fn every_bad_input_gets_apaches_answer_and_harms_nobody() {
-    let server = Server::start_new();
+    let server = Server::start_with(tempfile::TempDir::new().expect("a directory"), SETTINGS);
     let address = server.address().to_owned();
     inputs::prepare(&address);
     let healthy = Healthy::start(&address);
@@ -88,7 +90,7 @@ fn every_bad_input_gets_apaches_answer_and_harms_nobody() {
 
     let before = fetch_all(&address, inputs::TOPIC);
     let directory = server.stop();
-    let server = Server::start(directory);
+    let server = Server::start_with(directory, SETTINGS);
     assert_eq!(
         fetch_all(server.address(), HEALTHY),
         sent,
