@@ -3,7 +3,7 @@
 //! A clone takes constant time. A change copies one path from the root to a leaf, and
 //! [`SharedMap::unshared`] visits only such paths.
 //!
-//! - S1 All leaves have the same depth. A node has at most [`MAX_ENTRIES`] entries; only the root can have none.
+//! - S1 All leaves have the same depth. A node has at most `MAX_ENTRIES` entries; only the root can have none.
 //! - S2 The key of a child is above all keys of the previous child, and not above any of its own. The key of the first
 //!   child is not used for searches.
 
