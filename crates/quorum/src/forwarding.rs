@@ -86,7 +86,8 @@ impl Quorum {
             if let Some(token) = token {
                 self.on_call(now, token, *call);
             }
-        } else if self.leading.is_some() {
+        } else if self.leading.is_some() && self.raft.is_leader() {
+            // A request since the last turn may have deposed this leader. Its controller ends only in the next turn.
             self.decide_command(now, command, requester)?;
         } else if may_forward && self.pending_commands.len() < MAX_PENDING_COMMANDS {
             let limit = Duration::from_millis(remote::TIMEOUT_MS.unsigned_abs().into());
