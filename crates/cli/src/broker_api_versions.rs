@@ -2,7 +2,7 @@
 
 use std::{ffi::OsString, sync::Arc};
 
-use ottla_client::{Admin, BrokerNode, ClientConfig, ClientError, Cluster, Connection};
+use ottla_client::{Admin, BrokerNode, ClientError, Cluster, Connection, Connector};
 use ottla_config::Properties;
 use ottla_protocol::ApiKey;
 
@@ -13,6 +13,7 @@ use crate::{
     options::{HELP, Opt, Parsed, Usage, VERSION, text},
     properties::{self, Number, Typed},
     runtime,
+    syntax::Syntax,
 };
 
 const USAGE: Usage = Usage {
@@ -51,6 +52,8 @@ const CONTROLLER_ONLY: [ApiKey; 13] = [
     ApiKey(82),
     ApiKey(93),
 ];
+
+pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
 
 /// Runs the tool; the result is the exit code.
 #[must_use]
@@ -105,6 +108,7 @@ fn print(parsed: &Parsed, io: &Io) -> Result<(), Exception> {
         &io.err,
     )?;
     let nodes: Vec<_> = config
+        .config
         .bootstrap
         .iter()
         .zip(1..)
@@ -131,7 +135,7 @@ fn node(host: &str, port: i32, id: i32, rack: Option<&str>) -> String {
     format!("{host}:{port} (id: {id} rack: {rack} isFenced: false)")
 }
 
-async fn describe_all(config: ClientConfig) -> Result<String, ClientError> {
+async fn describe_all(config: Connector) -> Result<String, ClientError> {
     let admin = Admin::new(config);
     let cluster = Arc::clone(admin.cluster());
     reach_any(&cluster).await?;

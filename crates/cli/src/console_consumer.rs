@@ -26,6 +26,7 @@ use crate::{
     log::{Level, log},
     options::Parsed,
     runtime,
+    syntax::Syntax,
 };
 use formatter::Formatter;
 use options::USAGE;
@@ -39,6 +40,8 @@ const TERMINATED: i32 = 143;
 
 /// Output is buffered up to this number of bytes.
 const BUFFER_BYTES: usize = 64 << 10;
+
+pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&options::USAGE);
 
 /// Runs the tool; the result is the exit code.
 #[must_use]

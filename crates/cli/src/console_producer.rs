@@ -17,6 +17,7 @@ use crate::{
     log::{Level, log},
     options::{ParseError, Parsed},
     runtime,
+    syntax::Syntax,
 };
 use lines::Lines;
 use options::USAGE;
@@ -27,6 +28,8 @@ const CALLBACK_LOGGER: &str = "org.apache.kafka.clients.producer.internals.Error
 
 /// Exit code of a process that Ctrl-C ended.
 const INTERRUPTED: i32 = 130;
+
+pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&options::USAGE);
 
 /// Runs the tool; the result is the exit code.
 #[must_use]

@@ -19,9 +19,12 @@ use crate::{
     exception::Exception,
     io::lossy,
     options::{ParseError, Parsed},
+    syntax::Syntax,
 };
 use options::{Settings, USAGE};
 use problems::Problems;
+
+pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&options::USAGE);
 
 /// Runs the tool; the result is the exit code.
 #[must_use]

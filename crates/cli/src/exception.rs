@@ -34,6 +34,12 @@ impl Exception {
         Self::new("org.apache.kafka.common.KafkaException", message)
     }
 
+    /// This exception as the cause of an `ExecutionException`, which is how a failed admin call reaches most
+    /// of Apache Kafka's tools.
+    pub(crate) fn in_execution(&self) -> Self {
+        Self::new("java.util.concurrent.ExecutionException", self.to_string())
+    }
+
     /// A file that cannot be read; the message is the path where Java's is.
     pub(crate) fn of_file(path: &str, error: &io::Error) -> Self {
         match error.kind() {

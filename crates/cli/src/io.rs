@@ -8,12 +8,30 @@ use std::{
 
 /// An output stream. Clones write to the same stream.
 #[derive(Clone)]
-pub struct Sink(Arc<Mutex<dyn Write + Send>>);
+pub struct Sink {
+    writer: Arc<Mutex<dyn Write + Send>>,
+    is_terminal: bool,
+}
 
 impl Sink {
     /// A stream that writes to `writer`.
     pub fn new(writer: impl Write + Send + 'static) -> Self {
-        Self(Arc::new(Mutex::new(writer)))
+        Self {
+            writer: Arc::new(Mutex::new(writer)),
+            is_terminal: false,
+        }
+    }
+
+    /// Marks the stream as a terminal, or as none.
+    #[must_use]
+    pub(crate) const fn with_terminal(mut self, is_terminal: bool) -> Self {
+        self.is_terminal = is_terminal;
+        self
+    }
+
+    /// Whether a person reads the stream. Otherwise, output must match that of Apache Kafka's tools.
+    pub(crate) const fn is_terminal(&self) -> bool {
+        self.is_terminal
     }
 
     /// Writes `text` and a line end. A failure to write is ignored, as in Apache Kafka's tools: the reader
@@ -24,7 +42,7 @@ impl Sink {
 
     /// Writes `text`, and ignores failures as [`line`](Self::line) does.
     pub fn text(&self, text: impl fmt::Display) {
-        let mut writer = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
         drop(
             writer
                 .write_fmt(format_args!("{text}"))
@@ -34,14 +52,14 @@ impl Sink {
 
     /// Writes bytes that may stay in a buffer until [`flush`](Self::flush).
     pub(crate) fn bytes(&self, bytes: &[u8]) -> io::Result<()> {
-        self.0
+        self.writer
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .write_all(bytes)
     }
 
     pub(crate) fn flush(&self) -> io::Result<()> {
-        self.0
+        self.writer
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .flush()
@@ -72,8 +90,9 @@ impl Io {
     pub fn process() -> Self {
         Self {
             input: Box::new(io::stdin()),
-            out: Sink::new(BufWriter::with_capacity(64 << 10, io::stdout())),
-            err: Sink::new(io::stderr()),
+            out: Sink::new(BufWriter::with_capacity(64 << 10, io::stdout()))
+                .with_terminal(io::stdout().is_terminal()),
+            err: Sink::new(io::stderr()).with_terminal(io::stderr().is_terminal()),
             interactive: io::stdin().is_terminal() && io::stdout().is_terminal(),
         }
     }

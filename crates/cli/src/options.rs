@@ -45,6 +45,10 @@ pub(crate) struct Opt {
     pub(crate) help: &'static str,
     /// Value when the option is not given.
     pub(crate) default: Option<&'static str>,
+    /// Marked with `*` in the table. [`Usage::missing`] checks that it is given.
+    pub(crate) is_required: bool,
+    /// Apache Kafka's tool does not have the option, so the table leaves it out.
+    pub(crate) is_extension: bool,
 }
 
 /// An option without a value.
@@ -54,6 +58,8 @@ pub(crate) const fn flag(name: &'static str, help: &'static str) -> Opt {
         takes: Takes::Nothing,
         help,
         default: None,
+        is_required: false,
+        is_extension: false,
     }
 }
 
@@ -64,6 +70,8 @@ pub(crate) const fn text(name: &'static str, what: &'static str, help: &'static 
         takes: Takes::Value(Kind::Text, what),
         help,
         default: None,
+        is_required: false,
+        is_extension: false,
     }
 }
 
@@ -86,6 +94,18 @@ impl Opt {
         self
     }
 
+    /// As an option that jopt-simple itself requires.
+    pub(crate) const fn required(mut self) -> Self {
+        self.is_required = true;
+        self
+    }
+
+    /// As an option that Apache Kafka's tool does not have.
+    pub(crate) const fn extension(mut self) -> Self {
+        self.is_extension = true;
+        self
+    }
+
     /// With a default.
     pub(crate) const fn or(mut self, default: &'static str) -> Self {
         self.default = Some(default);
@@ -104,7 +124,19 @@ pub(crate) struct Usage {
 pub(crate) const HELP: Opt = flag("help", "Print usage information.");
 pub(crate) const VERSION: Opt = flag("version", "Display Kafka version.");
 
+/// The option of every tool that lists or describes. [`Format::parse`](crate::output::Format::parse) reads its value.
+pub(crate) const OUTPUT: Opt = text("output", "format", crate::output::HELP).extension();
+
 impl Usage {
+    /// jopt-simple's message if required options are missing. `--help` needs none of them.
+    pub(crate) fn missing(&self, parsed: &Parsed) -> Option<String> {
+        let required = self.options.iter().filter(|opt| opt.is_required);
+        let mut names: Vec<_> = required.map(|opt| opt.name).collect();
+        names.retain(|name| !parsed.has(name));
+        let is_missing = !names.is_empty() && !parsed.has("help");
+        is_missing.then(|| format!("Missing required option(s) [{}]", names.join(", ")))
+    }
+
     /// Reads a command line.
     pub(crate) fn parse(&self, arguments: &[String]) -> Result<Parsed, ParseError> {
         Parsed::parse(self.options, arguments)

@@ -4,7 +4,7 @@ pub(crate) mod support;
 
 use std::{fs, time::Duration};
 
-use ottla_client::{ClientConfig, Notices};
+use ottla_client::{ClientConfig, Connector, Notices};
 use ottla_config::Properties;
 use ottla_types::Saturate;
 
@@ -161,7 +161,7 @@ pub(crate) fn admin_config(
     name: &str,
     default_id: &str,
     err: &Sink,
-) -> Result<ClientConfig, Unusable> {
+) -> Result<Connector, Unusable> {
     support::check(support::Client::Admin, properties, err).map_err(Unusable::Setting)?;
     let client_id = properties.get("client.id").unwrap_or(default_id);
     let role = format!("{name} clientId={client_id}");
@@ -175,7 +175,7 @@ pub(crate) fn client_config(
     role: String,
     client_id: &str,
     err: &Sink,
-) -> Result<ClientConfig, Unusable> {
+) -> Result<Connector, Unusable> {
     support::check_override(
         properties,
         "bootstrap.servers",
@@ -202,7 +202,7 @@ pub(crate) fn client_config(
     for (field, time) in fields.into_iter().zip(times) {
         *field = time.unwrap_or(*field);
     }
-    Ok(config)
+    Ok(config.into())
 }
 
 /// Keys of the fields above, in their order.

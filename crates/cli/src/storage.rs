@@ -16,7 +16,7 @@ use std::{error::Error, ffi::OsString, fs::File, io::Read as _, iter::successors
 use ottla_config::{BrokerConfig, ConfigError, MULTI_NODE_ADVICE, Properties, Sources};
 use ottla_types::Uuid;
 
-use crate::{Io, Sink, exception::Exception, io::lossy, properties::load};
+use crate::{Io, Sink, exception::Exception, io::lossy, properties::load, syntax::Syntax};
 use options::{ADOPT_PROGRAM, PROGRAM, RECOVER_PROGRAM};
 
 /// Why a sub-command fails.
@@ -33,6 +33,8 @@ impl From<Exception> for Failure {
         Self::Exception(exception)
     }
 }
+
+pub(crate) const SYNTAX: Syntax = Syntax::Argparse(&PROGRAM);
 
 /// Runs the tool; the result is the exit code.
 #[must_use]

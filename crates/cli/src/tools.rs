@@ -2,9 +2,7 @@
 
 use std::ffi::OsString;
 
-use crate::{
-    Io, broker_api_versions, console_consumer, console_producer, dump_log, storage, topics,
-};
+use crate::{Io, syntax::Syntax};
 
 /// The version of Apache Kafka whose tools these are.
 pub const KAFKA_VERSION: &str = "4.3.1";
@@ -20,39 +18,73 @@ pub struct Tool {
     pub run: fn(Vec<OsString>, Io) -> i32,
 }
 
-/// Every tool.
-pub const TOOLS: &[Tool] = &[
-    Tool {
-        name: "topics",
-        about: "create, list, describe, change and delete topics",
-        run: topics::run,
-    },
-    Tool {
-        name: "console-producer",
-        about: "send lines of standard input to a topic",
-        run: console_producer::run,
-    },
-    Tool {
-        name: "console-consumer",
-        about: "print the records of topics",
-        run: console_consumer::run,
-    },
-    Tool {
-        name: "broker-api-versions",
-        about: "list the API versions that brokers support",
-        run: broker_api_versions::run,
-    },
-    Tool {
-        name: "dump-log",
-        about: "print the contents of log and index files",
-        run: dump_log::run,
-    },
-    Tool {
-        name: "storage",
-        about: "format, describe, recover or adopt log directories",
-        run: storage::run,
-    },
-];
+/// The heading under which the help lists a tool.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Section {
+    Topics,
+    Records,
+    Groups,
+    Cluster,
+    Security,
+    Files,
+    Testing,
+}
+
+/// Declares [`TOOLS`] and [`DETAILS`] from one list.
+macro_rules! tools {
+    ($($section:ident $name:literal $module:ident $about:literal,)*) => {
+        /// Every tool.
+        pub const TOOLS: &[Tool] = &[$(Tool {
+            name: $name,
+            about: $about,
+            run: crate::$module::run,
+        }),*];
+
+        /// The section and the syntax of each of [`TOOLS`], in the same order.
+        pub(crate) const DETAILS: &[(Section, Syntax)] =
+            &[$((Section::$section, crate::$module::SYNTAX)),*];
+    };
+}
+
+tools! {
+    Topics "topics" topics "create, list, describe, change and delete topics",
+    Topics "configs" configs "show and change settings, quotas and SCRAM credentials",
+    Topics "get-offsets" get_offsets "print the offsets of partitions",
+    Topics "delete-records" delete_records "delete the records before given offsets",
+    Records "console-producer" console_producer "send lines of standard input to a topic",
+    Records "console-consumer" console_consumer "print the records of topics",
+    Records "console-share-consumer" console_share_consumer "print records as a member of a share group",
+    Groups "consumer-groups" consumer_groups "show the members and lag of consumer groups, and reset their offsets",
+    Groups "share-groups" share_groups "show, reset and delete share groups",
+    Groups "streams-groups" streams_groups "show, reset and delete Kafka Streams groups",
+    Groups "groups" groups "list the groups of all kinds",
+    Groups "streams-application-reset" streams_application_reset "reset a Kafka Streams application to process its input again",
+    Groups "transactions" transactions "list, describe and abort transactions",
+    Cluster "top" top "show brokers, topics, throughput and group lag, live",
+    Cluster "cluster" cluster "show the cluster id and the nodes, and unregister a broker",
+    Cluster "balance" balance "even out replicas and leaders among the brokers",
+    Cluster "drain" drain "move all replicas off a broker",
+    Cluster "reassign-partitions" reassign_partitions "move replicas between brokers and log directories",
+    Cluster "leader-election" leader_election "elect preferred or unclean leaders",
+    Cluster "log-dirs" log_dirs "show the log directories of brokers and the sizes of their replicas",
+    Cluster "metadata-quorum" metadata_quorum "describe the metadata quorum, and add or remove controllers",
+    Cluster "features" features "show, upgrade and downgrade feature levels",
+    Cluster "client-metrics" client_metrics "manage subscriptions to client metrics",
+    Cluster "broker-api-versions" broker_api_versions "list the API versions that brokers support",
+    Security "acls" acls "list, add and remove ACLs",
+    Security "delegation-tokens" delegation_tokens "create, renew, expire and describe delegation tokens",
+    Files "storage" storage "format, describe, recover or adopt log directories",
+    Files "dump-log" dump_log "print the contents of log and index files",
+    Files "metadata-shell" metadata_shell "browse a metadata snapshot as a file system",
+    Testing "producer-perf-test" producer_perf_test "measure the throughput and latency of a producer",
+    Testing "consumer-perf-test" consumer_perf_test "measure the throughput of a consumer",
+    Testing "share-consumer-perf-test" share_consumer_perf_test "measure the throughput of share consumers",
+    Testing "e2e-latency" e2e_latency "measure the latency from a producer to a consumer",
+    Testing "replica-verification" replica_verification "check that all replicas have the same records",
+    Testing "verifiable-producer" verifiable_producer "produce numbered records, and print each result as JSON",
+    Testing "verifiable-consumer" verifiable_consumer "consume as a group member, and print each event as JSON",
+    Testing "verifiable-share-consumer" verifiable_share_consumer "consume as a share group member, and print each event as JSON",
+}
 
 /// The tool of a program's name: `topics`, `kafka-topics`, `kafka-topics.sh`, with or without a path.
 #[must_use]

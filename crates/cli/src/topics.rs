@@ -17,10 +17,13 @@ use crate::{
     options::{ParseError, Parsed},
     properties::{self, Unusable},
     runtime,
+    syntax::Syntax,
 };
 use options::{Action, USAGE};
 
 const LOGGER: &str = "org.apache.kafka.tools.TopicCommand";
+
+pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&options::USAGE);
 
 /// Runs the tool; the result is the exit code.
 #[must_use]
@@ -50,7 +53,7 @@ fn parse_exception(error: &ParseError) -> Exception {
     Exception::new(error.class(), error.to_string())
 }
 
-fn connect(parsed: &Parsed, io: &Io) -> Result<ottla_client::ClientConfig, Exception> {
+fn connect(parsed: &Parsed, io: &Io) -> Result<ottla_client::Connector, Exception> {
     let Some(bootstrap) = parsed
         .value("bootstrap-server")
         .map_err(|error| parse_exception(&error))?
@@ -82,7 +85,7 @@ fn connect(parsed: &Parsed, io: &Io) -> Result<ottla_client::ClientConfig, Excep
     }
 }
 
-fn execute(action: Action, parsed: &Parsed, config: ottla_client::ClientConfig, io: &Io) -> i32 {
+fn execute(action: Action, parsed: &Parsed, config: ottla_client::Connector, io: &Io) -> i32 {
     let result = runtime::block_on(async {
         let admin = Admin::new(config);
         match action {

@@ -1,8 +1,16 @@
 //! Administration of a cluster: topics, configurations, offsets, brokers.
 
+pub mod acls;
+pub mod balance;
+pub mod cluster;
 mod configs;
+pub mod credentials;
+pub mod groups;
 mod offsets;
+pub mod partitions;
+pub mod quotas;
 mod topics;
+pub mod transactions;
 
 use std::sync::Arc;
 
@@ -15,7 +23,7 @@ use ottla_protocol::{
 };
 use tokio::time::{Instant, sleep};
 
-use crate::{ClientConfig, ClientError, Cluster, Connection};
+use crate::{ClientError, Cluster, Connection, Connector};
 
 pub use configs::{AlterConfig, AlterConfigKind, ConfigEntry, ConfigResource};
 pub use offsets::OffsetSpec;
@@ -27,7 +35,7 @@ pub use topics::{
 /// Describes and changes a cluster. Clones share their connections.
 ///
 /// Each call is sent to a broker that answers, and repeated after transient errors, until
-/// [`ClientConfig::api_timeout`] has passed.
+/// [`ClientConfig::api_timeout`](crate::ClientConfig::api_timeout) has passed.
 #[derive(Clone, Debug)]
 pub struct Admin {
     cluster: Arc<Cluster>,
@@ -52,7 +60,7 @@ pub struct BrokerNode {
 impl Admin {
     /// A client for the cluster at the bootstrap addresses of `config`. Connects at the first call.
     #[must_use]
-    pub fn new(config: ClientConfig) -> Self {
+    pub fn new(config: impl Into<Connector>) -> Self {
         Self {
             cluster: Arc::new(Cluster::new(config)),
         }

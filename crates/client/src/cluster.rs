@@ -18,7 +18,7 @@ use tokio::{
     time::{Instant, sleep, timeout_at},
 };
 
-use crate::{ClientConfig, ClientError, ClusterMetadata, Connection, clock};
+use crate::{ClientConfig, ClientError, ClusterMetadata, Connection, Connector, clock};
 use connections::Connections;
 
 const METADATA_LOGGER: &str = "org.apache.kafka.clients.Metadata";
@@ -30,7 +30,7 @@ const PATIENCE_PER_BROKER: Duration = Duration::from_secs(1);
 /// The connections to the brokers of a cluster, and their metadata.
 #[derive(Debug)]
 pub struct Cluster {
-    config: ClientConfig,
+    connector: Connector,
     /// By node id; bootstrap addresses have the ids -1, -2 and so on, as in Apache's clients.
     connections: Connections,
     metadata: Mutex<Arc<ClusterMetadata>>,
@@ -46,9 +46,9 @@ pub(crate) enum Topics<'a> {
 impl Cluster {
     /// A handle on the cluster at the bootstrap addresses of `config`. Connects to nothing yet.
     #[must_use]
-    pub fn new(config: ClientConfig) -> Self {
+    pub fn new(config: impl Into<Connector>) -> Self {
         Self {
-            config,
+            connector: config.into(),
             connections: Connections::default(),
             metadata: Mutex::new(Arc::default()),
         }
@@ -57,7 +57,13 @@ impl Cluster {
     /// The configuration that the handle was created with.
     #[must_use]
     pub const fn config(&self) -> &ClientConfig {
-        &self.config
+        &self.connector.config
+    }
+
+    /// The configuration, with the way in which connections are opened.
+    #[must_use]
+    pub const fn connector(&self) -> &Connector {
+        &self.connector
     }
 
     /// Brokers and topics as the latest metadata response described them; empty before the first.
@@ -75,7 +81,7 @@ impl Cluster {
     /// - [`ClientError::Api`] or [`ClientError::Decode`] when a broker answers the version request
     ///   with an error or with bytes that are not Kafka's protocol.
     pub async fn any(&self, deadline: Instant, call: &str) -> Result<Arc<Connection>, ClientError> {
-        let mut backoff = self.config.reconnect_backoff;
+        let mut backoff = self.config().reconnect_backoff;
         loop {
             for node in self.candidates() {
                 let patience = deadline.min(Instant::now() + PATIENCE_PER_BROKER);
@@ -93,7 +99,7 @@ impl Cluster {
                 return Err(ClientError::Timeout(text.into()));
             }
             sleep(backoff.min(left)).await;
-            backoff = (backoff * 2).min(self.config.reconnect_backoff_max);
+            backoff = (backoff * 2).min(self.config().reconnect_backoff_max);
         }
     }
 
@@ -111,7 +117,7 @@ impl Cluster {
     ///   request with an error or with bytes that are not Kafka's protocol.
     pub async fn node(&self, id: i32) -> Result<Arc<Connection>, ClientError> {
         if self.address(id).is_none() {
-            let deadline = Instant::now() + self.config.api_timeout;
+            let deadline = Instant::now() + self.config().api_timeout;
             self.refresh(Topics::Named(&[]), false, deadline).await?;
         }
         self.connect(id).await
@@ -124,11 +130,11 @@ impl Cluster {
             return Ok(connection);
         }
         let (host, port) = self.address(id).ok_or(ClientError::Disconnected)?;
-        let config = self.config.clone();
+        let connector = self.connector.clone();
         let connect = async move {
-            let result = Connection::open(&host, port, &config).await;
+            let result = connector.connect(&host, port).await;
             if result.is_err() {
-                report_unreachable(&config, id, &host, port).await;
+                report_unreachable(&connector.config, id, &host, port).await;
             }
             result
         };
@@ -186,7 +192,7 @@ impl Cluster {
         nodes.rotate_left(start);
         let bootstrap = (1..)
             .map(|index: i32| -index)
-            .take(self.config.bootstrap.len());
+            .take(self.config().bootstrap.len());
         nodes.extend(bootstrap);
         nodes.sort_by_key(|node| {
             let is_known_and_open = *node >= 0 && self.connections.open(*node).is_some();
@@ -204,7 +210,7 @@ impl Cluster {
             return Some((node.host.clone(), u16::try_from(node.port).ok()?));
         }
         let index = usize::try_from(id.checked_add(1)?.checked_neg()?).ok()?;
-        self.config.bootstrap.get(index).cloned()
+        self.config().bootstrap.get(index).cloned()
     }
 
     /// Reports the errors of topics in a metadata response, in the words of Apache's clients.
@@ -220,7 +226,7 @@ impl Cluster {
             .collect();
         if !faults.is_empty() {
             let correlation = connection.last_correlation();
-            self.config.warn(
+            self.config().warn(
                 NETWORK_LOGGER,
                 format_args!(
                     "The metadata response from the cluster reported a recoverable issue with correlation id {correlation} : {{{}}}",
@@ -235,7 +241,7 @@ impl Cluster {
             .filter_map(|topic| topic.name.as_deref())
             .collect();
         if !invalid.is_empty() {
-            self.config.error(
+            self.config().error(
                 METADATA_LOGGER,
                 format_args!(
                     "Metadata response reported invalid topics [{}]",

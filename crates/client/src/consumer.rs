@@ -16,7 +16,7 @@ use fetcher::{Fetcher, Positions};
 use group::Group;
 use offsets::Lookups;
 
-use crate::{ClientConfig, ClientError, Cluster, ClusterMetadata, OffsetSpec, cluster::Topics};
+use crate::{ClientError, Cluster, ClusterMetadata, Connector, OffsetSpec, cluster::Topics};
 
 /// Whether a consumer sees the records of open and aborted transactions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -185,7 +185,7 @@ pub struct Consumer {
 impl Consumer {
     /// A consumer without partitions. Connects at the first [`poll`](Self::poll).
     #[must_use]
-    pub fn new(client: ClientConfig, config: ConsumerConfig) -> Self {
+    pub fn new(client: impl Into<Connector>, config: ConsumerConfig) -> Self {
         let cluster = Arc::new(Cluster::new(client));
         let group = config
             .group_id

@@ -119,12 +119,13 @@
 //! rebalances), KIP-480 (sticky partitioner), KIP-966 (eligible leader replicas); the classic group
 //! protocol, the predecessor of KIP-848.
 
-mod admin;
+pub mod admin;
 mod clock;
 mod cluster;
 mod compat;
 mod config;
 mod connection;
+mod connector;
 mod consumer;
 mod error;
 mod metadata;
@@ -140,6 +141,7 @@ pub use cluster::Cluster;
 pub use compat::{AutoReset, Consumed};
 pub use config::{ClientConfig, Notice, Notices, host_and_port};
 pub use connection::{ApiVersionRange, Connection, Reply};
+pub use connector::Connector;
 pub use consumer::{
     AutoOffsetReset, ConsumedRecord, Consumer, ConsumerConfig, Isolation, PartitionBatches,
     Subscription,

@@ -19,7 +19,7 @@ use accumulator::{Accumulator, Append};
 pub use delivery::{Delivery, RecordMetadata};
 pub use partitioner::partition_for_key;
 
-use crate::{ClientConfig, ClientError, Cluster, clock, cluster::Topics};
+use crate::{ClientError, Cluster, Connector, clock, cluster::Topics};
 use ottla_types::ErrorCode;
 
 /// The brokers that must have a record before it counts as written.
@@ -195,7 +195,7 @@ impl Producer {
     /// A producer for the cluster of `client`. Connects when the first record is sent. Must be
     /// called within a Tokio runtime.
     #[must_use]
-    pub fn new(client: ClientConfig, config: ProducerConfig) -> Self {
+    pub fn new(client: impl Into<Connector>, config: ProducerConfig) -> Self {
         let shared = Arc::new(Shared {
             cluster: Cluster::new(client),
             accumulator: Accumulator::new(&config),

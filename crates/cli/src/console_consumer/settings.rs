@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_client::{AutoOffsetReset, ClientConfig, ConsumerConfig, Isolation, OffsetSpec};
+use ottla_client::{AutoOffsetReset, Connector, ConsumerConfig, Isolation, OffsetSpec};
 use ottla_config::Properties;
 use ottla_types::Saturate;
 
@@ -38,7 +38,7 @@ pub(super) enum Topics {
 pub(super) struct Settings {
     pub(super) topics: Topics,
     pub(super) timeout: Option<Duration>,
-    pub(super) client: ClientConfig,
+    pub(super) client: Connector,
     properties: Properties,
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ottla_client::{Acks, ClientConfig, ProducerConfig};
+use ottla_client::{Acks, Connector, ProducerConfig};
 use ottla_config::Properties;
 use ottla_records::Compression;
 use ottla_types::Saturate;
@@ -21,7 +21,7 @@ use crate::{
 pub(super) struct Settings {
     pub(super) topic: String,
     pub(super) sync: bool,
-    pub(super) client: ClientConfig,
+    pub(super) client: Connector,
     pub(super) producer: ProducerConfig,
 }
 

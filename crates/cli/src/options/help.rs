@@ -8,11 +8,16 @@ const INDENT: &str = "  ";
 
 /// The whole table, each line padded.
 pub(super) fn table(options: &[Opt]) -> String {
-    let mut sorted: Vec<&Opt> = options.iter().collect();
+    let mut sorted: Vec<&Opt> = options.iter().filter(|opt| !opt.is_extension).collect();
     sorted.sort_by_key(|opt| opt.name);
+    let heading = if sorted.iter().any(|opt| opt.is_required) {
+        "Option (* = required)"
+    } else {
+        "Option"
+    };
     let mut rows = vec![
-        ("Option".to_owned(), "Description".to_owned()),
-        ("------".to_owned(), "-----------".to_owned()),
+        (heading.to_owned(), "Description".to_owned()),
+        ("-".repeat(heading.len()), "-----------".to_owned()),
     ];
     rows.extend(sorted.iter().map(|opt| (option(opt), description(opt))));
     let option_width = widest(rows.iter().map(|row| &row.0)).min((WIDTH - GUTTER) / 2);
@@ -45,10 +50,11 @@ fn option(opt: &Opt) -> String {
             format!("{}: {what}", kind.name())
         }
     };
+    let mark = if opt.is_required { "* " } else { "" };
     match opt.takes {
-        Takes::Nothing => format!("--{}", opt.name),
-        Takes::Value(kind, what) => format!("--{} <{}>", opt.name, value(kind, what)),
-        Takes::Maybe(kind, what) => format!("--{} [{}]", opt.name, value(kind, what)),
+        Takes::Nothing => format!("{mark}--{}", opt.name),
+        Takes::Value(kind, what) => format!("{mark}--{} <{}>", opt.name, value(kind, what)),
+        Takes::Maybe(kind, what) => format!("{mark}--{} [{}]", opt.name, value(kind, what)),
     }
 }
 

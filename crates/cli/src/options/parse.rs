@@ -3,6 +3,7 @@
 use thiserror::Error;
 
 use super::{Kind, Opt, Takes};
+use crate::exception::Exception;
 
 /// A command line that is not understood.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -26,6 +27,12 @@ impl ParseError {
             Self::Conversion { .. } => "joptsimple.OptionArgumentConversionException",
             Self::Multiple(_) => "joptsimple.MultipleArgumentsForOptionException",
         }
+    }
+}
+
+impl From<ParseError> for Exception {
+    fn from(error: ParseError) -> Self {
+        Self::new(error.class(), error.to_string())
     }
 }
 

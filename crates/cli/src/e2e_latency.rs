@@ -1,0 +1,13 @@
+//! `kafka-e2e-latency`.
+
+use std::ffi::OsString;
+
+use crate::{Io, syntax::Syntax};
+
+pub(crate) const SYNTAX: Syntax = Syntax::Clap(|| clap::Command::new("e2e-latency"));
+
+/// Runs the tool; the result is the exit code.
+pub(crate) fn run(_: Vec<OsString>, io: Io) -> i32 {
+    io.err.line("e2e-latency is not written yet");
+    1
+}

@@ -1,0 +1,13 @@
+//! `kafka-metadata-shell`.
+
+use std::ffi::OsString;
+
+use crate::{Io, syntax::Syntax};
+
+pub(crate) const SYNTAX: Syntax = Syntax::Clap(|| clap::Command::new("metadata-shell"));
+
+/// Runs the tool; the result is the exit code.
+pub(crate) fn run(_: Vec<OsString>, io: Io) -> i32 {
+    io.err.line("metadata-shell is not written yet");
+    1
+}

@@ -1,0 +1,13 @@
+//! `kafka-reassign-partitions`.
+
+use std::ffi::OsString;
+
+use crate::{Io, syntax::Syntax};
+
+pub(crate) const SYNTAX: Syntax = Syntax::Clap(|| clap::Command::new("reassign-partitions"));
+
+/// Runs the tool; the result is the exit code.
+pub(crate) fn run(_: Vec<OsString>, io: Io) -> i32 {
+    io.err.line("reassign-partitions is not written yet");
+    1
+}

@@ -1,0 +1,13 @@
+//! `kafka-share-consumer-perf-test`.
+
+use std::ffi::OsString;
+
+use crate::{Io, syntax::Syntax};
+
+pub(crate) const SYNTAX: Syntax = Syntax::Clap(|| clap::Command::new("share-consumer-perf-test"));
+
+/// Runs the tool; the result is the exit code.
+pub(crate) fn run(_: Vec<OsString>, io: Io) -> i32 {
+    io.err.line("share-consumer-perf-test is not written yet");
+    1
+}

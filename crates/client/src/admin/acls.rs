@@ -1,0 +1,1 @@
+//! ACLs: creation, listing and deletion.

@@ -1,0 +1,1 @@
+//! Plans that even out replicas and leaders, or empty a broker.

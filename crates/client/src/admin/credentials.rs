@@ -1,0 +1,1 @@
+//! SCRAM credentials and delegation tokens.

@@ -1,0 +1,1 @@
+//! Groups of every kind: members, offsets and lag.

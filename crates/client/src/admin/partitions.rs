@@ -1,0 +1,1 @@
+//! Partitions: reassignments, leader elections, log directories and the deletion of records.

@@ -1,0 +1,1 @@
+//! Transactions and producers, as an administrator sees them.

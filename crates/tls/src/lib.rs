@@ -1,0 +1,1 @@
+//! Key stores and rustls configurations from the `ssl.*` settings of Apache Kafka.
