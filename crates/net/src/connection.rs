@@ -87,6 +87,8 @@ pub(crate) enum End {
     Complete,
     /// Nothing happened for too long.
     Idle,
+    /// The deadline that the service has set has passed.
+    Deadline,
     /// The broker has more connections than its limit.
     Evicted,
     /// The peer does not read its answers, and other connections need their memory.
@@ -97,8 +99,8 @@ impl<S: Service> Connection<S> {
     pub(crate) fn open(parts: Parts<S>) -> Self {
         let session = parts.service.opened(&parts.peer);
         let id = parts.registration.id();
-        Self {
-            context: ConnectionContext::new(parts.peer, session),
+        let mut connection = Self {
+            context: ConnectionContext::new(parts.peer, session, None),
             stream: parts.stream,
             intake: Intake::Open,
             inbox: Inbox::new(parts.pool, id, parts.limits.request_max_bytes),
@@ -117,7 +119,17 @@ impl<S: Service> Connection<S> {
             registration: parts.registration,
             workers: parts.workers,
             _permit: parts.permit,
-        }
+        };
+        connection.service.established(&mut connection.context);
+        connection.apply_request_limit();
+        connection
+    }
+
+    /// Passes the service's limit of the frame size on to the inbox.
+    fn apply_request_limit(&mut self) {
+        let own = self.context.request_max_bytes().unwrap_or(usize::MAX);
+        self.inbox
+            .set_frame_max_bytes(own.min(self.limits.request_max_bytes));
     }
 
     /// Serves the connection until it ends.
@@ -154,6 +166,12 @@ impl<S: Service> Connection<S> {
             if mailbox.is_evicted() {
                 return Poll::Ready(Ok(End::Evicted));
             }
+            if self.context.close_at().is_some_and(|at| at <= now) {
+                return Poll::Ready(Ok(End::Deadline));
+            }
+            if self.context.unmute(now) {
+                self.active_at = now;
+            }
             mailbox.set_active_at(now);
             self.is_memory_full = self.memory.is_full();
             let is_parked_delayed = self.is_parked_delayed();
@@ -179,7 +197,13 @@ impl<S: Service> Connection<S> {
             }
             let idle_at = self.idle_at();
             let deadline = self.queue.next_deadline().filter(|_| !is_parked_delayed);
-            let times = [deadline, idle_at, self.memory.next_check()];
+            let times = [
+                deadline,
+                idle_at,
+                self.memory.next_check(),
+                self.context.close_at(),
+                self.context.muted_until(),
+            ];
             let Some(next) = times.into_iter().flatten().min() else {
                 return Poll::Pending;
             };
@@ -283,7 +307,10 @@ impl<S: Service> Connection<S> {
 
     /// Whether the first frame of the inbox can be started, or refused, now.
     fn may_start_head(&self) -> bool {
-        if self.intake == Intake::Closed || self.answers.unsent() > self.limits.unsent_bytes {
+        if self.intake == Intake::Closed
+            || self.answers.unsent() > self.limits.unsent_bytes
+            || self.is_muted()
+        {
             return false;
         }
         match self.inbox.head() {
@@ -299,6 +326,10 @@ impl<S: Service> Connection<S> {
             Head::Refused(_) => true,
             Head::Partial => false,
         }
+    }
+
+    fn is_muted(&self) -> bool {
+        self.context.muted_until().is_some()
     }
 
     fn fits_beside_waiting(&self, bytes: usize) -> bool {
@@ -357,6 +388,7 @@ impl<S: Service> Connection<S> {
             self.inbox.consume(length);
             self.started(reply, length, order);
         }
+        self.apply_request_limit();
     }
 
     /// Queues the reply to a started request, behind those of the requests before it.
@@ -396,6 +428,7 @@ impl<S: Service> Connection<S> {
         let reply = self
             .workers
             .call(|| self.service.resume(&mut self.context, parked, cause));
+        self.apply_request_limit();
         let state = match reply {
             Reply::Parked {
                 parked,
@@ -487,6 +520,7 @@ impl<S: Service> Connection<S> {
     /// Whether to read more: there is no whole frame in the inbox, and the limits allow the next one.
     fn wants_bytes(&self) -> bool {
         self.intake == Intake::Open
+            && !self.is_muted()
             && self.inbox.head() == Head::Partial
             && self.answers.unsent() <= self.limits.unsent_bytes
             && self.fits_beside_waiting(self.inbox.needed())
@@ -514,7 +548,7 @@ impl<S: Service> Connection<S> {
     }
 
     /// When the connection is closed if nothing is received or sent until then. `None` while requests wait,
-    /// which have their own deadlines.
+    /// which have their own deadlines, and while it is muted.
     fn idle_at(&self) -> Option<Mono> {
         let within_frame = self.inbox.holds_bytes() && !self.starved && self.answers.is_empty();
         let allowed = if within_frame {
@@ -522,7 +556,7 @@ impl<S: Service> Connection<S> {
         } else {
             self.limits.max_idle
         };
-        self.queue.is_empty().then(|| self.active_at + allowed)
+        (self.queue.is_empty() && !self.is_muted()).then(|| self.active_at + allowed)
     }
 }
 

@@ -48,6 +48,11 @@ impl Inbox {
         }
     }
 
+    /// Changes the size above which frames are refused, also for those that are buffered already.
+    pub(crate) fn set_frame_max_bytes(&mut self, bytes: usize) {
+        self.frame_max_bytes = bytes;
+    }
+
     pub(crate) fn head(&self) -> Head {
         match self.announced() {
             None => Head::Partial,

@@ -21,6 +21,10 @@ pub trait Service: Send + Sync + 'static {
     /// Creates the session of a newly accepted connection.
     fn opened(&self, peer: &Peer) -> Self::Session;
 
+    /// Called once before the first request, and after the TLS handshake if there is one. The service may set the
+    /// connection's first limits here. The default does nothing.
+    fn established(&self, _connection: &mut ConnectionContext<Self::Session>) {}
+
     /// Handles a request. `frame` is without its length prefix, and may be empty.
     fn handle(
         &self,
@@ -157,14 +161,22 @@ pub struct ConnectionContext<S> {
     pub session: S,
     peer: Peer,
     token: RequestToken,
+    certificate_subject: Option<Box<str>>,
+    request_max_bytes: Option<usize>,
+    close_at: Option<Mono>,
+    muted_until: Option<Mono>,
 }
 
 impl<S> ConnectionContext<S> {
-    pub(crate) fn new(peer: Peer, session: S) -> Self {
+    pub(crate) fn new(peer: Peer, session: S, certificate_subject: Option<Box<str>>) -> Self {
         Self {
             session,
             peer,
             token: RequestToken(0),
+            certificate_subject,
+            request_max_bytes: None,
+            close_at: None,
+            muted_until: None,
         }
     }
 
@@ -177,6 +189,46 @@ impl<S> ConnectionContext<S> {
     /// is still being handled: then it is resumed as soon as it is parked.
     pub fn token(&self) -> RequestToken {
         self.token
+    }
+
+    /// The subject of the peer's verified TLS certificate, in the format of RFC 2253. `None` without TLS, or if the
+    /// peer has sent no certificate.
+    pub fn certificate_subject(&self) -> Option<&str> {
+        self.certificate_subject.as_deref()
+    }
+
+    /// Limits the size of this connection's next frames, without their length prefix. A larger frame closes the
+    /// connection. [`Limits::request_max_bytes`](crate::Limits::request_max_bytes) always applies too.
+    pub fn set_request_max_bytes(&mut self, bytes: Option<usize>) {
+        self.request_max_bytes = bytes;
+    }
+
+    /// Sets or removes the time at which the connection is closed, even if requests wait or answers are unsent.
+    pub fn set_close_at(&mut self, deadline: Option<Mono>) {
+        self.close_at = deadline;
+    }
+
+    /// Reads nothing and starts no request until `time`. Answers are still sent, and parked requests resumed. A later
+    /// call can extend this period, but cannot shorten it.
+    pub fn mute_until(&mut self, time: Mono) {
+        self.muted_until = self.muted_until.max(Some(time));
+    }
+
+    pub(crate) fn request_max_bytes(&self) -> Option<usize> {
+        self.request_max_bytes
+    }
+
+    pub(crate) fn close_at(&self) -> Option<Mono> {
+        self.close_at
+    }
+
+    pub(crate) fn muted_until(&self) -> Option<Mono> {
+        self.muted_until
+    }
+
+    /// Ends the muted period if its time has come. Returns whether it did.
+    pub(crate) fn unmute(&mut self, now: Mono) -> bool {
+        self.muted_until.take_if(|until| *until <= now).is_some()
     }
 
     pub(crate) fn set_token(&mut self, token: RequestToken) {

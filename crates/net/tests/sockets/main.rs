@@ -2,6 +2,7 @@
 
 mod bench;
 mod bounds;
+mod controls;
 mod ending;
 mod exchange;
 mod ranges;

@@ -22,6 +22,12 @@ pub(crate) enum Verb {
     Large,
     /// Answers with the next frame that the test prepared.
     Prepared,
+    /// Limits the next frames to the text's number of bytes.
+    LimitFrames,
+    /// Has the connection closed after the text's number of milliseconds.
+    CloseAfter,
+    /// Mutes the connection for the text's number of milliseconds.
+    Mute,
     /// Parks, and answers when woken. Stopping is answered with "stopping".
     Park,
     /// As `Park`, but parks again when stopping.
@@ -38,7 +44,7 @@ pub(crate) enum Verb {
     HoldOthers,
 }
 
-const VERBS: [Verb; 14] = [
+const VERBS: [Verb; 17] = [
     Verb::Echo,
     Verb::NoReply,
     Verb::Last,
@@ -46,6 +52,9 @@ const VERBS: [Verb; 14] = [
     Verb::Panic,
     Verb::Large,
     Verb::Prepared,
+    Verb::LimitFrames,
+    Verb::CloseAfter,
+    Verb::Mute,
     Verb::Park,
     Verb::ParkOn,
     Verb::ParkTwice,
@@ -129,6 +138,15 @@ impl Service for Script {
             Verb::Prepared => {
                 let next = self.prepared.lock().expect("no panic").pop_front();
                 Reply::Ready(next.expect("a frame"))
+            }
+            Verb::LimitFrames | Verb::CloseAfter | Verb::Mute => {
+                let time = self.now() + Duration::from_millis(text.parse().expect("a number"));
+                match verb {
+                    Verb::LimitFrames => connection.set_request_max_bytes(text.parse().ok()),
+                    Verb::CloseAfter => connection.set_close_at(Some(time)),
+                    _ => connection.mute_until(time),
+                }
+                Reply::Ready(answer(text.as_bytes()))
             }
             Verb::WokenEarly => {
                 self.wakers.wake(token);
