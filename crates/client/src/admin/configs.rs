@@ -1,15 +1,24 @@
 //! Reading and changing the configurations of topics, brokers and groups.
 
+use std::collections::BTreeMap;
+
+use futures_util::future::join_all;
 use ottla_protocol::messages::{
     DescribeConfigsRequest, DescribeConfigsResponse, IncrementalAlterConfigsRequest,
-    IncrementalAlterConfigsResponse,
+    IncrementalAlterConfigsResponse, ListConfigResourcesRequest, ListConfigResourcesResponse,
     describe_configs_request::DescribeConfigsResource,
     describe_configs_response::DescribeConfigsResult,
     incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig},
 };
+use ottla_protocol::{ApiKey, Request};
+use tokio::time::{Instant, sleep};
 
 use super::Admin;
-use crate::ClientError;
+use crate::{ClientError, ErrorCode, Reply};
+
+/// The most resources in one request. A controller refuses a request that writes over 10,000 records, and
+/// the description of a topic is about 3 KB.
+const RESOURCES_PER_REQUEST: usize = 1000;
 
 /// A topic, broker or other resource that has a configuration.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,21 +32,41 @@ pub struct ConfigResource {
 }
 
 impl ConfigResource {
-    /// The topic `name`.
-    pub fn topic(name: impl Into<String>) -> Self {
+    /// The [`kind`](Self::kind) of topics.
+    pub const TOPIC: i8 = 2;
+    /// The [`kind`](Self::kind) of brokers, and of their defaults.
+    pub const BROKER: i8 = 4;
+    /// The [`kind`](Self::kind) of the log levels of a broker.
+    pub const BROKER_LOGGER: i8 = 8;
+    /// The [`kind`](Self::kind) of subscriptions to client metrics.
+    pub const CLIENT_METRICS: i8 = 16;
+    /// The [`kind`](Self::kind) of groups.
+    pub const GROUP: i8 = 32;
+
+    /// A resource of any kind.
+    pub fn new(kind: i8, name: impl Into<String>) -> Self {
         Self {
-            kind: 2,
+            kind,
             name: name.into(),
         }
+    }
+
+    /// The topic `name`.
+    pub fn topic(name: impl Into<String>) -> Self {
+        Self::new(Self::TOPIC, name)
     }
 
     /// The broker with the node id `id`.
     #[must_use]
     pub fn broker(id: i32) -> Self {
-        Self {
-            kind: 4,
-            name: id.to_string(),
-        }
+        Self::new(Self::BROKER, id.to_string())
+    }
+
+    /// The only node that can answer for this resource; `None` if any broker can.
+    fn node(&self) -> Option<i32> {
+        let is_local = matches!(self.kind, Self::BROKER | Self::BROKER_LOGGER);
+        let id = self.name.parse().ok();
+        id.filter(|id| is_local && *id >= 0)
     }
 }
 
@@ -68,6 +97,37 @@ impl ConfigEntry {
     pub const fn is_default(&self) -> bool {
         self.source == Self::DEFAULT_SOURCE
     }
+
+    /// Kafka's name for a [`source`](Self::source), such as `DYNAMIC_TOPIC_CONFIG`.
+    #[must_use]
+    pub const fn source_name(source: i8) -> &'static str {
+        match source {
+            1 => "DYNAMIC_TOPIC_CONFIG",
+            2 => "DYNAMIC_BROKER_CONFIG",
+            3 => "DYNAMIC_DEFAULT_BROKER_CONFIG",
+            4 => "STATIC_BROKER_CONFIG",
+            5 => "DEFAULT_CONFIG",
+            6 => "DYNAMIC_BROKER_LOGGER_CONFIG",
+            7 => "DYNAMIC_CLIENT_METRICS_CONFIG",
+            8 => "DYNAMIC_GROUP_CONFIG",
+            _ => "UNKNOWN",
+        }
+    }
+
+    /// Whether the value was set for `resource` itself, and is not inherited.
+    #[must_use]
+    pub fn is_set_on(&self, resource: &ConfigResource) -> bool {
+        let own = match resource.kind {
+            ConfigResource::TOPIC => 1,
+            ConfigResource::BROKER if resource.name.is_empty() => 3,
+            ConfigResource::BROKER => 2,
+            ConfigResource::BROKER_LOGGER => 6,
+            ConfigResource::CLIENT_METRICS => 7,
+            ConfigResource::GROUP => 8,
+            _ => return false,
+        };
+        self.source == own
+    }
 }
 
 /// A change to one key of a configuration.
@@ -95,6 +155,26 @@ pub enum AlterConfigKind {
     Subtract,
 }
 
+impl AlterConfig {
+    /// Sets `name` to `value`.
+    pub fn set(name: impl Into<String>, value: impl Into<String>) -> Self {
+        Self {
+            name: name.into(),
+            kind: AlterConfigKind::Set,
+            value: Some(value.into()),
+        }
+    }
+
+    /// Removes the value of `name`.
+    pub fn delete(name: impl Into<String>) -> Self {
+        Self {
+            name: name.into(),
+            kind: AlterConfigKind::Delete,
+            value: None,
+        }
+    }
+}
+
 impl AlterConfigKind {
     const fn code(self) -> i8 {
         match self {
@@ -107,7 +187,7 @@ impl AlterConfigKind {
 }
 
 impl Admin {
-    /// The configurations of `resources`. The order of the result is the broker's.
+    /// The configurations of `resources`, in the same order, without synonyms.
     ///
     /// # Errors
     /// [`ClientError::Api`] if one of the resources cannot be described, for example because it
@@ -116,24 +196,40 @@ impl Admin {
         &self,
         resources: &[ConfigResource],
     ) -> Result<Vec<(ConfigResource, Vec<ConfigEntry>)>, ClientError> {
-        self.retry("describeConfigs", async |connection| {
-            let resource = |resource: &ConfigResource| -> DescribeConfigsResource<'static> {
-                DescribeConfigsResource {
-                    resource_type: resource.kind,
-                    resource_name: resource.name.clone().into(),
-                    configuration_keys: None,
-                    ..DescribeConfigsResource::default()
-                }
-            };
+        let results = self.describe_each_config(resources, false).await;
+        let named = resources.iter().zip(results);
+        named
+            .map(|(resource, entries)| Ok((resource.clone(), entries?)))
+            .collect()
+    }
+
+    /// The configuration of each of `resources`, or its error, in the same order. A broker is asked for its
+    /// own configuration and log levels.
+    pub async fn describe_each_config(
+        &self,
+        resources: &[ConfigResource],
+        include_synonyms: bool,
+    ) -> Vec<Result<Vec<ConfigEntry>, ClientError>> {
+        let batches = batches(resources.iter());
+        let calls = batches.iter().map(|(node, batch)| {
+            let asked = batch.iter().map(|resource| DescribeConfigsResource {
+                resource_type: resource.kind,
+                resource_name: resource.name.clone().into(),
+                configuration_keys: None,
+                ..DescribeConfigsResource::default()
+            });
             let request = DescribeConfigsRequest {
-                resources: resources.iter().map(resource).collect(),
+                resources: asked.collect(),
+                include_synonyms,
                 ..DescribeConfigsRequest::default()
             };
-            let reply = connection.call(&request).await?;
-            let response = reply.decode(DescribeConfigsResponse::decode)?;
-            response.results.iter().map(described).collect()
-        })
-        .await
+            self.call_node(*node, "describeConfigs", request, |reply| {
+                let response = reply.decode(DescribeConfigsResponse::decode)?;
+                Ok(response.results.iter().map(described).collect())
+            })
+        });
+        let answers = join_all(calls.collect::<Vec<_>>()).await;
+        in_order(resources.iter(), &batches, answers)
     }
 
     /// Changes some keys in the configuration of `resource`. The other keys stay as they are.
@@ -146,43 +242,167 @@ impl Admin {
         resource: &ConfigResource,
         changes: &[AlterConfig],
     ) -> Result<(), ClientError> {
-        self.retry("incrementalAlterConfigs", async |connection| {
-            let change = |change: &AlterConfig| -> AlterableConfig<'static> {
-                AlterableConfig {
-                    name: change.name.clone().into(),
-                    config_operation: change.kind.code(),
-                    value: change.value.clone().map(Into::into),
-                    ..AlterableConfig::default()
-                }
-            };
+        let changes = BTreeMap::from([(resource.clone(), changes.to_vec())]);
+        let results = self.alter_each_config(&changes).await;
+        results.into_values().collect()
+    }
+
+    /// Changes the configurations of many resources. Each resource succeeds or fails as a whole.
+    pub async fn alter_each_config(
+        &self,
+        changes: &BTreeMap<ConfigResource, Vec<AlterConfig>>,
+    ) -> BTreeMap<ConfigResource, Result<(), ClientError>> {
+        let batches = batches(changes.keys());
+        let calls = batches.iter().map(|(node, batch)| {
+            let resources = batch.iter().map(|it| altered(it, &changes[*it]));
             let request = IncrementalAlterConfigsRequest {
-                resources: vec![AlterConfigsResource {
-                    resource_type: resource.kind,
-                    resource_name: resource.name.as_str().into(),
-                    configs: changes.iter().map(change).collect(),
-                    ..AlterConfigsResource::default()
-                }],
+                resources: resources.collect(),
                 ..IncrementalAlterConfigsRequest::default()
             };
+            self.call_node(*node, "incrementalAlterConfigs", request, alter_results)
+        });
+        let answers = join_all(calls.collect::<Vec<_>>()).await;
+        let results = in_order(changes.keys(), &batches, answers);
+        changes.keys().cloned().zip(results).collect()
+    }
+
+    /// The names of the resources of one [`kind`](ConfigResource::kind). Groups and subscriptions to client
+    /// metrics are listed if they have a configuration.
+    ///
+    /// # Errors
+    /// The errors of [`Admin::brokers`]. Before Kafka 4.1, only client metrics can be listed.
+    pub async fn list_config_resources(&self, kind: i8) -> Result<Vec<String>, ClientError> {
+        let call = "listConfigResources";
+        self.retry(call, async |connection| {
+            let version = connection.version_of(ApiKey::LIST_CONFIG_RESOURCES)?;
+            let is_implied = version == 0 && kind == ConfigResource::CLIENT_METRICS;
+            let request = ListConfigResourcesRequest {
+                resource_types: if is_implied { vec![] } else { vec![kind] },
+                ..ListConfigResourcesRequest::default()
+            };
             let reply = connection.call(&request).await?;
-            let response = reply.decode(IncrementalAlterConfigsResponse::decode)?;
-            for result in &response.responses {
-                ClientError::check(result.error_code, result.error_message.as_deref())?;
-            }
-            Ok(())
+            let response = reply.decode(ListConfigResourcesResponse::decode)?;
+            ClientError::check(response.error_code, None)?;
+            let resources = response.config_resources.into_iter();
+            Ok(resources.map(|it| it.resource_name.into_owned()).collect())
         })
         .await
     }
+
+    /// Sends `request` to `node`, or to any broker, until it succeeds or the API timeout has passed.
+    pub(super) async fn call_node<T>(
+        &self,
+        node: Option<i32>,
+        call: &str,
+        request: impl Request,
+        read: fn(&Reply) -> Result<T, ClientError>,
+    ) -> Result<T, ClientError> {
+        let Some(node) = node else {
+            let request = &request;
+            return self
+                .retry(call, async move |connection| {
+                    read(&connection.call(request).await?)
+                })
+                .await;
+        };
+        let config = self.cluster.config();
+        let deadline = Instant::now() + config.api_timeout;
+        loop {
+            let attempt = async { read(&self.cluster.node(node).await?.call(&request).await?) };
+            match attempt.await {
+                Err(error) if error.is_transient() && Instant::now() < deadline => {
+                    sleep(config.retry_backoff).await;
+                }
+                Err(ClientError::Disconnected) => {
+                    let text = format!("Timed out waiting for a node assignment. Call: {call}");
+                    return Err(ClientError::Timeout(text.into()));
+                }
+                result => return result,
+            }
+        }
+    }
+}
+
+/// The resources of one request, and the node that must receive it.
+type Batch<'a> = (Option<i32>, Vec<&'a ConfigResource>);
+
+/// The results in one response.
+type Results<T> = BTreeMap<ConfigResource, Result<T, ClientError>>;
+
+fn batches<'a>(resources: impl Iterator<Item = &'a ConfigResource>) -> Vec<Batch<'a>> {
+    let mut by_node: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for resource in resources {
+        by_node.entry(resource.node()).or_default().push(resource);
+    }
+    let split = by_node.iter().flat_map(|(node, resources)| {
+        let chunks = resources.chunks(RESOURCES_PER_REQUEST);
+        chunks.map(|chunk| (*node, chunk.to_vec()))
+    });
+    split.collect()
+}
+
+/// The result of each of `resources`. A request that failed gives its error to all of its resources.
+fn in_order<'a, T: Clone>(
+    resources: impl Iterator<Item = &'a ConfigResource>,
+    batches: &[Batch<'_>],
+    answers: Vec<Result<Results<T>, ClientError>>,
+) -> Vec<Result<T, ClientError>> {
+    let mut all = Results::new();
+    for ((_, batch), answer) in batches.iter().zip(answers) {
+        match answer {
+            Ok(results) => all.extend(results),
+            Err(error) => all.extend(batch.iter().map(|it| ((*it).clone(), Err(error.clone())))),
+        }
+    }
+    let missing = |resource: &ConfigResource| {
+        let text = format!("The response has no result for '{}'.", resource.name);
+        Err(ClientError::api_with(
+            ErrorCode::UNKNOWN_SERVER_ERROR,
+            Some(&text),
+        ))
+    };
+    resources
+        .map(|resource| {
+            all.get(resource)
+                .cloned()
+                .unwrap_or_else(|| missing(resource))
+        })
+        .collect()
+}
+
+fn altered(resource: &ConfigResource, changes: &[AlterConfig]) -> AlterConfigsResource<'static> {
+    let configs = changes.iter().map(|change| AlterableConfig {
+        name: change.name.clone().into(),
+        config_operation: change.kind.code(),
+        value: change.value.clone().map(Into::into),
+        ..AlterableConfig::default()
+    });
+    AlterConfigsResource {
+        resource_type: resource.kind,
+        resource_name: resource.name.clone().into(),
+        configs: configs.collect(),
+        ..AlterConfigsResource::default()
+    }
+}
+
+/// The result of each resource. A change of the controller fails the whole request, so that it is repeated.
+fn alter_results(reply: &Reply) -> Result<Results<()>, ClientError> {
+    let response = reply.decode(IncrementalAlterConfigsResponse::decode)?;
+    let results = response.responses.iter().map(|result| {
+        let resource = ConfigResource::new(result.resource_type, &*result.resource_name);
+        match ClientError::check(result.error_code, result.error_message.as_deref()) {
+            Err(error) if is_controller_change(&error) => Err(error),
+            result => Ok((resource, result)),
+        }
+    });
+    results.collect()
 }
 
 fn described(
     result: &DescribeConfigsResult<'_>,
-) -> Result<(ConfigResource, Vec<ConfigEntry>), ClientError> {
-    ClientError::check(result.error_code, result.error_message.as_deref())?;
-    let resource = ConfigResource {
-        kind: result.resource_type,
-        name: result.resource_name.clone().into_owned(),
-    };
+) -> (ConfigResource, Result<Vec<ConfigEntry>, ClientError>) {
+    let resource = ConfigResource::new(result.resource_type, &*result.resource_name);
+    let checked = ClientError::check(result.error_code, result.error_message.as_deref());
     let entries = result.configs.iter().map(|entry| ConfigEntry {
         name: entry.name.clone().into_owned(),
         value: entry.value.as_deref().map(str::to_owned),
@@ -201,5 +421,13 @@ fn described(
             })
             .collect(),
     });
-    Ok((resource, entries.collect()))
+    (resource, checked.map(|()| entries.collect()))
+}
+
+/// Whether the request reached no active controller.
+pub(super) fn is_controller_change(error: &ClientError) -> bool {
+    matches!(
+        error.code(),
+        Some(ErrorCode::NOT_CONTROLLER | ErrorCode::REQUEST_TIMED_OUT)
+    )
 }

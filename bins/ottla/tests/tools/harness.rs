@@ -1,0 +1,144 @@
+//! Runs tools, and the clusters that they work on.
+#![allow(dead_code, reason = "each test uses its part")]
+
+use std::{
+    fs,
+    io::Write as _,
+    path::Path,
+    process::{Command, Stdio},
+};
+
+use ottla_client::{Admin, ClientConfig};
+use tempfile::TempDir;
+
+/// The results of a tool that has ended.
+#[derive(Debug)]
+pub(crate) struct Ran {
+    pub(crate) code: Option<i32>,
+    pub(crate) out: String,
+    pub(crate) err: String,
+}
+
+impl Ran {
+    /// Standard output of a tool that must have succeeded.
+    #[track_caller]
+    pub(crate) fn ok(self) -> String {
+        assert_eq!(self.code, Some(0), "{}{}", self.out, self.err);
+        self.out
+    }
+
+    /// Standard output as one JSON document.
+    #[track_caller]
+    pub(crate) fn json(self) -> serde_json::Value {
+        let out = self.ok();
+        serde_json::from_str(&out).unwrap_or_else(|error| panic!("{error}: {out}"))
+    }
+}
+
+/// `ottla` with the words of `line`, where `{B}` stands for `bootstrap`.
+pub(crate) fn command(bootstrap: &str, line: &str) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let words = line.split_whitespace();
+    command
+        .args(words.map(|word| word.replace("{B}", bootstrap)))
+        .env_remove("KAFKA_BOOTSTRAP_SERVERS");
+    command
+}
+
+/// Runs [`command`] to its end.
+pub(crate) fn run(bootstrap: &str, line: &str) -> Ran {
+    finish(&mut command(bootstrap, line), "")
+}
+
+/// Runs `command` to its end, with `input` as its standard input.
+pub(crate) fn finish(command: &mut Command, input: &str) -> Ran {
+    command.stdin(Stdio::piped());
+    command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut process = command.spawn().unwrap();
+    let mut stdin = process.stdin.take().unwrap();
+    let output = std::thread::scope(|scope| {
+        // A tool may end without reading its input.
+        scope.spawn(move || stdin.write_all(input.as_bytes()).unwrap_or_default());
+        process.wait_with_output().unwrap()
+    });
+    Ran {
+        code: output.status.code(),
+        out: String::from_utf8_lossy(&output.stdout).into_owned(),
+        err: String::from_utf8_lossy(&output.stderr).into_owned(),
+    }
+}
+
+/// A cluster of `ottla cluster up`. It is stopped when the test ends.
+pub(crate) struct Cluster {
+    directory: TempDir,
+    bootstrap: String,
+}
+
+impl Cluster {
+    pub(crate) fn start(nodes: u16) -> Self {
+        Self::start_with(nodes, |_| String::new())
+    }
+
+    /// `settings` returns more lines for the properties file of a node.
+    pub(crate) fn start_with(nodes: u16, settings: impl Fn(u16) -> String) -> Self {
+        let mut cluster = Self {
+            directory: TempDir::new().unwrap(),
+            bootstrap: String::new(),
+        };
+        let out = cluster.control(&format!("up --port 0 --nodes {nodes}"));
+        let addresses = out.lines().filter_map(|line| line.split_once(" runs at "));
+        let addresses: Vec<_> = addresses.map(|(_, address)| address).collect();
+        cluster.bootstrap = addresses.join(",");
+        if (1..=nodes).any(|id| !settings(id).is_empty()) {
+            cluster.control("down");
+            for id in 1..=nodes {
+                let path = cluster.directory().join(format!("node-{id}.properties"));
+                fs::write(&path, fs::read_to_string(&path).unwrap() + &settings(id)).unwrap();
+            }
+            cluster.control("up");
+        }
+        cluster
+    }
+
+    /// The addresses of all brokers, separated by commas.
+    pub(crate) fn bootstrap(&self) -> &str {
+        &self.bootstrap
+    }
+
+    pub(crate) fn directory(&self) -> &Path {
+        self.directory.path()
+    }
+
+    pub(crate) fn admin(&self) -> Admin {
+        Admin::new(ClientConfig::new(&self.bootstrap).unwrap())
+    }
+
+    /// Runs a tool in the cluster's directory. `{B}` stands for the addresses of the brokers.
+    pub(crate) fn run(&self, line: &str) -> Ran {
+        self.run_with_input(line, "")
+    }
+
+    pub(crate) fn run_with_input(&self, line: &str, input: &str) -> Ran {
+        let mut command = command(&self.bootstrap, line);
+        finish(command.current_dir(self.directory()), input)
+    }
+
+    /// Runs a sub-command of `ottla cluster`, such as `kill 2` or `restart 2`.
+    pub(crate) fn control(&self, line: &str) -> String {
+        self.try_control(line).ok()
+    }
+
+    fn try_control(&self, line: &str) -> Ran {
+        let mut command = command("", &format!("cluster {line} --dir"));
+        finish(command.arg(self.directory()), "")
+    }
+}
+
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        let down = self.try_control("down");
+        if !std::thread::panicking() {
+            down.ok();
+        }
+    }
+}

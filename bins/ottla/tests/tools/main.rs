@@ -1,0 +1,6 @@
+//! The command-line tools and the client, against servers that run as processes.
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod harness;
+#[path = "../server/mod.rs"]
+mod server;
