@@ -26,7 +26,7 @@ use tokio::time::{Instant, sleep};
 use crate::{ClientError, Cluster, Connection, Connector};
 
 pub use configs::{AlterConfig, AlterConfigKind, ConfigEntry, ConfigResource};
-pub use offsets::OffsetSpec;
+pub use offsets::{ListedOffset, OffsetQuery, OffsetSpec};
 pub use topics::{
     DescribedPartition, DescribedTopic, NewPartitions, NewTopic, Reassignment, TopicListing,
     TopicResult,

@@ -1,0 +1,79 @@
+//! Helpers for requests about many partitions.
+
+use std::{sync::Arc, time::Duration};
+
+use ottla_types::{Saturate, TopicPartition};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use crate::{Admin, ClientError, Connection, cluster::Topics};
+
+/// Groups `entries` by topic, as requests list them. The entries of a topic must be adjacent.
+pub(crate) fn by_topic<'a, T>(
+    entries: impl IntoIterator<Item = (&'a TopicPartition, T)>,
+) -> impl Iterator<Item = (&'a str, Vec<T>)> {
+    let mut topics: Vec<(&str, Vec<T>)> = Vec::new();
+    for (partition, entry) in entries {
+        match topics.last_mut() {
+            Some((name, entries)) if **name == *partition.topic => entries.push(entry),
+            _ => topics.push((&partition.topic, vec![entry])),
+        }
+    }
+    topics.into_iter()
+}
+
+/// A time limit as requests express it.
+pub(crate) fn millis(limit: Duration) -> i32 {
+    let millis: u64 = limit.as_millis().saturate();
+    millis.saturate()
+}
+
+/// The error of `call` when no broker could take it in time.
+pub(crate) fn unassigned(call: &str) -> ClientError {
+    ClientError::Timeout(format!("Timed out waiting for a node assignment. Call: {call}").into())
+}
+
+impl Admin {
+    /// Runs `attempt` with a connection to `broker`, and again after each transient error, until
+    /// the API timeout has passed. `call` names the call in the text of a timeout.
+    pub(super) async fn ask_one_broker<T, F>(
+        &self,
+        broker: i32,
+        call: &str,
+        attempt: impl Fn(Arc<Connection>) -> F,
+    ) -> Result<T, ClientError>
+    where
+        F: Future<Output = Result<T, ClientError>>,
+    {
+        // The connections keep negative ids for the bootstrap addresses.
+        if broker < 0 {
+            return Err(unassigned(call));
+        }
+        let cluster = self.cluster();
+        let deadline = Instant::now() + cluster.config().api_timeout;
+        let mut pause = cluster.config().retry_backoff;
+        let mut is_stale = !cluster.metadata().brokers.contains_key(&broker);
+        let attempts = async {
+            loop {
+                let once = async {
+                    if is_stale {
+                        cluster.refresh(Topics::Named(&[]), false, deadline).await?;
+                    }
+                    attempt(cluster.connect(broker).await?).await
+                };
+                match once.await {
+                    Err(error) if error.is_transient() => sleep(pause).await,
+                    result => return result,
+                }
+                is_stale = true;
+                pause = longer(pause);
+            }
+        };
+        let result = timeout_at(deadline, attempts).await;
+        result.unwrap_or_else(|_| Err(unassigned(call)))
+    }
+}
+
+/// The pause before the next attempt: twice the last, up to a second.
+pub(super) fn longer(pause: Duration) -> Duration {
+    (pause * 2).min(Duration::from_secs(1).max(pause))
+}
