@@ -17,7 +17,7 @@ use ottla_config::{BrokerConfig, ConfigError, MULTI_NODE_ADVICE, Properties, Sou
 use ottla_types::Uuid;
 
 use crate::{Io, Sink, exception::Exception, io::lossy, properties::load, syntax::Syntax};
-use options::{ADOPT_PROGRAM, PROGRAM, RECOVER_PROGRAM};
+use options::PROGRAM;
 
 /// Why a sub-command fails.
 #[derive(Debug)]
@@ -39,13 +39,7 @@ pub(crate) const SYNTAX: Syntax = Syntax::Argparse(&PROGRAM);
 /// Runs the tool; the result is the exit code.
 #[must_use]
 pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
-    let command = arguments.first().and_then(|command| command.to_str());
-    let program = match command {
-        Some("adopt") => ADOPT_PROGRAM,
-        Some("recover") => RECOVER_PROGRAM,
-        _ => PROGRAM,
-    };
-    let matches = match program.parse(&lossy(arguments), &io.out, &io.err) {
+    let matches = match PROGRAM.parse(&lossy(arguments), &io.out, &io.err) {
         Ok(matches) => matches,
         Err(code) => return code,
     };

@@ -6,84 +6,86 @@ use crate::options::words;
 const WIDTH: usize = 75;
 /// Column in which the help text of an option begins.
 const HELP_AT: usize = 25;
+/// The longest `usage: PROGRAM` that is continued on the same line.
+const LONGEST_HEAD: usize = 30;
 
 /// The lines of a usage, broken between parts.
-pub(super) fn usage(program: &str, command: Option<&str>, parts: &[String]) -> String {
+pub(super) fn usage(program: &str, parts: &[String]) -> String {
     let mut text = format!("usage: {program}");
-    let indent = text.len() + 1;
-    if let Some(command) = command {
-        text.push(' ');
-        text.push_str(command);
+    let (mut indent, mut column) = (text.len(), text.len());
+    if indent > LONGEST_HEAD {
+        // argparse4j counts the indentation of the first line twice.
+        (indent, column) = (6, 12);
+        text.push_str(&format!("\n{:indent$}", ""));
     }
-    let mut column = text.len();
-    for part in parts {
-        if column + 1 + part.len() > WIDTH {
-            text.push('\n');
-            text.push_str(&" ".repeat(indent));
+    for (index, part) in parts.iter().enumerate() {
+        if index > 0 && column + 1 + part.len() > WIDTH {
+            text.push_str(&format!("\n{:indent$}", ""));
             column = indent;
-        } else {
-            text.push(' ');
-            column += 1;
         }
+        text.push(' ');
         text.push_str(part);
-        column += part.len();
+        column += 1 + part.len();
     }
     text.push('\n');
     text
 }
 
-/// A title and its help beside it, or below when the title is long.
-pub(super) fn entry(indent: usize, title: &str, help: &str) -> String {
-    let head = format!("{:indent$}{title}", "");
-    let pad = " ".repeat(HELP_AT);
-    let help = justify(help, WIDTH - HELP_AT, &pad);
+/// A title with its help beside it, or below it if the title is long.
+pub(super) fn entry(title: &str, help: &str) -> String {
+    let head = format!("  {title}");
+    if help.is_empty() {
+        return format!("{head}\n");
+    }
+    let help = wrap(help, HELP_AT);
     if head.len() + 2 <= HELP_AT {
         format!("{head:HELP_AT$}{help}\n")
     } else {
-        format!("{head}\n{pad}{help}\n")
+        format!("{head}\n{:HELP_AT$}{help}\n", "")
     }
 }
 
-/// Breaks the text into lines of at most `width` columns, and justifies all but the last line of a paragraph.
-pub(super) fn justify(text: &str, width: usize, indent: &str) -> String {
+/// Breaks a text that begins in column `indent` into lines, and justifies all but the last of each paragraph.
+pub(super) fn wrap(text: &str, indent: usize) -> String {
+    let width = WIDTH - indent;
     let mut lines = Vec::new();
-    for paragraph in text.split_inclusive('\n') {
+    let mut paragraphs = text.split('\n').peekable();
+    while let Some(paragraph) = paragraphs.next() {
         let mut line = String::new();
-        // A line end takes a column, as in the reference.
-        let end = paragraph.trim_end_matches('\n');
-        let mut rest = paragraph.chars().count();
-        for word in words(end) {
-            rest -= word.chars().count();
-            let limit = if rest == 1 { width - 1 } else { width };
-            if line.chars().count() + word.chars().count() > limit && !line.is_empty() {
-                lines.push(stretch(line.trim_end(), width));
+        let mut words = words(paragraph).peekable();
+        while let Some(word) = words.next() {
+            // The line end after a paragraph takes a column.
+            let end = usize::from(words.peek().is_none() && paragraphs.peek().is_some());
+            if columns(&line) + columns(word) + end > width {
+                lines.push(stretch(line.trim_matches(' '), width));
                 line.clear();
             }
             line.push_str(word);
         }
         lines.push(line);
     }
-    lines.join(&format!("\n{indent}"))
+    lines.join(&format!("\n{:indent$}", ""))
+}
+
+fn columns(text: &str) -> usize {
+    text.encode_utf16().count()
 }
 
 /// Widens the gaps between words until the line has `width` columns. Gaps in the middle get the blanks that
 /// remain.
 fn stretch(line: &str, width: usize) -> String {
-    let parts: Vec<&str> = line.split(' ').filter(|part| !part.is_empty()).collect();
-    let gaps = parts.len().saturating_sub(1);
-    let missing = width.saturating_sub(line.chars().count());
-    if gaps == 0 {
-        return line.to_owned();
+    let starts = line.match_indices(' ').map(|(at, _)| at);
+    let gaps: Vec<_> = starts.filter(|at| !line[..*at].ends_with(' ')).collect();
+    let mut stretched = line.to_owned();
+    if gaps.is_empty() {
+        return stretched;
     }
-    let (each, extra) = (missing / gaps, missing % gaps);
-    let first = (gaps - extra).div_ceil(2);
-    let mut stretched = String::new();
-    for (place, part) in parts.iter().enumerate() {
-        stretched.push_str(part);
-        if place < gaps {
-            let more = usize::from((first..first + extra).contains(&place));
-            stretched.push_str(&" ".repeat(1 + each + more));
-        }
+    let missing = width.saturating_sub(columns(line));
+    let (each, extra) = (missing / gaps.len(), missing % gaps.len());
+    let first = (gaps.len() - extra).div_ceil(2);
+    for (index, at) in gaps.into_iter().enumerate().rev() {
+        let more = usize::from((first..first + extra).contains(&index));
+        stretched.insert_str(at, &" ".repeat(each + more));
     }
     stretched
 }
@@ -97,13 +99,16 @@ mod tests {
         let text =
             "kafka-storage: error: invalid choice: 'nosuch' (choose from 'info', 'format', 'x')";
         assert_eq!(
-            justify(text, 75, ""),
+            wrap(text, 0),
             "kafka-storage:  error:  invalid  choice:   'nosuch'  (choose  from  'info',\n'format', 'x')"
         );
         let text = "Get information about the Kafka log directories on this node.";
         assert_eq!(
-            justify(text, 50, "  "),
-            "Get information about  the  Kafka  log directories\n  on this node."
+            wrap(text, HELP_AT),
+            format!(
+                "Get information about  the  Kafka  log directories\n{:HELP_AT$}on this node.",
+                ""
+            )
         );
     }
 }
