@@ -1,8 +1,5 @@
 //! `kafka-console-consumer`: prints the records of topics.
 
-mod coordinator;
-mod deserializer;
-mod formatter;
 mod options;
 mod settings;
 
@@ -22,13 +19,13 @@ use tokio::signal::unix::{SignalKind, signal};
 use crate::{
     Io, Sink,
     exception::Exception,
+    formatter::Formatter,
     io::lossy,
     log::{Level, log},
     options::Parsed,
     runtime,
     syntax::Syntax,
 };
-use formatter::Formatter;
 use options::USAGE;
 use settings::{Settings, Start, Topics};
 

@@ -34,6 +34,7 @@ pub mod dump_log;
 mod e2e_latency;
 mod exception;
 mod features;
+mod formatter;
 mod get_offsets;
 mod groups;
 mod input;

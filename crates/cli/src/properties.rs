@@ -1,5 +1,7 @@
 //! Properties of a client, from files and the command line, as typed values.
 
+pub(crate) mod consumer;
+pub(crate) mod producer;
 pub(crate) mod support;
 
 use std::{fs, time::Duration};

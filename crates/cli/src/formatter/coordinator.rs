@@ -9,7 +9,7 @@ use crate::exception::Exception;
 
 /// The coordinator that wrote the records.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Family {
+pub(crate) enum Family {
     Group,
     Transaction,
     Share,

@@ -1,5 +1,8 @@
 //! The formatters that print records (`--formatter`).
 
+mod coordinator;
+mod deserializer;
+
 use std::io::Write as _;
 
 use ottla_client::ConsumedRecord;
@@ -7,10 +10,6 @@ use ottla_config::Properties;
 use ottla_records::TimestampType;
 use ottla_types::TopicPartition;
 
-use super::{
-    coordinator::{self, Family},
-    deserializer::Deserializer,
-};
 use crate::{
     Sink,
     exception::Exception,
@@ -18,12 +17,14 @@ use crate::{
     options::Parsed,
     properties::{load_verbatim, pairs},
 };
+use coordinator::Family;
+use deserializer::Deserializer;
 
 const PACKAGE: &str = "org.apache.kafka.tools.consumer.";
 
 /// Prints records.
 #[derive(Debug)]
-pub(super) enum Formatter {
+pub(crate) enum Formatter {
     /// The parts of a record as text.
     Default(Box<DefaultFormatter>),
     /// Records of a coordinator's topic as JSON, those of these types.
@@ -33,7 +34,7 @@ pub(super) enum Formatter {
 }
 
 impl Formatter {
-    pub(super) fn of(parsed: &Parsed, err: &Sink) -> Result<Self, Exception> {
+    pub(crate) fn of(parsed: &Parsed, err: &Sink) -> Result<Self, Exception> {
         let value = |name: &str| {
             parsed
                 .value(name)
@@ -76,7 +77,7 @@ impl Formatter {
     }
 
     /// Appends the record.
-    pub(super) fn write(
+    pub(crate) fn write(
         &mut self,
         partition: &TopicPartition,
         consumed: &ConsumedRecord<'_>,
@@ -92,7 +93,7 @@ impl Formatter {
 
 /// Columns, joined by the key separator.
 #[derive(Debug)]
-pub(super) struct DefaultFormatter {
+pub(crate) struct DefaultFormatter {
     timestamp: bool,
     partition: bool,
     offset: bool,
