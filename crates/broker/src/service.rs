@@ -6,7 +6,7 @@ use crate::{clock::Clock, dispatch::Dispatch};
 use ottla_net::{
     ConnectionContext, Peer, Reply as NetReply, ResponseMemory, Resume, Service, let_others_run,
 };
-use ottla_node::{ConnectionFacts, Early, Node, Parked, Reply, SLOW_REQUEST};
+use ottla_node::{ConnectionFacts, Early, Node, Parked, Reply, SLOW_REQUEST, Session};
 use ottla_types::{Mono, RequestToken};
 
 /// Handles the requests of all connections.
@@ -43,15 +43,15 @@ impl NodeService {
 }
 
 impl Service for NodeService {
-    type Session = ConnectionFacts;
+    type Session = Session;
     type Parked = Parked;
 
     fn now(&self) -> Mono {
         self.clock.mono()
     }
 
-    fn opened(&self, peer: &Peer) -> ConnectionFacts {
-        ConnectionFacts {
+    fn opened(&self, peer: &Peer) -> Session {
+        Session::new(ConnectionFacts {
             id: peer.id,
             is_controller: self
                 .controller_listeners
@@ -62,12 +62,12 @@ impl Service for NodeService {
             peer: peer.peer,
             client_id: OnceLock::new(),
             broker: Arc::default(),
-        }
+        })
     }
 
     fn handle(
         &self,
-        connection: &mut ConnectionContext<ConnectionFacts>,
+        connection: &mut ConnectionContext<Session>,
         frame: &[u8],
     ) -> NetReply<Parked> {
         let mut replies = Vec::with_capacity(1);
@@ -78,7 +78,7 @@ impl Service for NodeService {
 
     fn handle_each<'f>(
         &self,
-        connection: &mut ConnectionContext<ConnectionFacts>,
+        connection: &mut ConnectionContext<Session>,
         requests: impl Iterator<Item = (RequestToken, &'f [u8])>,
         replies: &mut Vec<NetReply<Parked>>,
     ) {
@@ -94,9 +94,9 @@ impl Service for NodeService {
             }
             Early::BeforeReplies => self.dispatch.carry_out_waiting(outputs),
         };
-        self.node.handle_each(
+        self.node.handle_each_as(
             now,
-            &connection.session,
+            connection.session.caller(),
             requests,
             &mut out,
             &mut decided,
@@ -105,7 +105,7 @@ impl Service for NodeService {
         let took = self.clock.mono().since(now.mono);
         if took >= SLOW_REQUEST {
             let frame = first.unwrap_or_default();
-            connection.session.handled_slowly(frame, took);
+            connection.session.facts().handled_slowly(frame, took);
         }
         self.dispatch.carry_out_waiting(out);
         replies.extend(decided.into_iter().map(Self::reply));
@@ -113,7 +113,7 @@ impl Service for NodeService {
 
     fn resume(
         &self,
-        connection: &mut ConnectionContext<ConnectionFacts>,
+        connection: &mut ConnectionContext<Session>,
         parked: Parked,
         cause: Resume,
     ) -> NetReply<Parked> {
@@ -121,24 +121,25 @@ impl Service for NodeService {
         let mut out = Vec::new();
         let stopping = cause == Resume::Stopping;
         let now = self.clock.now();
-        let reply = self
-            .node
-            .resume(now, &connection.session, parked, stopping, &mut out);
+        let reply =
+            self.node
+                .resume_as(now, connection.session.caller(), parked, stopping, &mut out);
         self.dispatch.carry_out_waiting(out);
         Self::reply(reply)
     }
 
-    fn may_delay(&self, connection: &ConnectionContext<ConnectionFacts>, frame: &[u8]) -> bool {
-        connection.session.may_delay(frame)
+    fn may_delay(&self, connection: &ConnectionContext<Session>, frame: &[u8]) -> bool {
+        connection.session.facts().may_delay(frame)
     }
 
     fn may_delay_parked(&self, parked: &Parked) -> bool {
         parked.may_delay()
     }
 
-    fn closed(&self, connection: &mut ConnectionContext<ConnectionFacts>, parked: Vec<Parked>) {
+    fn closed(&self, connection: &mut ConnectionContext<Session>, parked: Vec<Parked>) {
         let mut out = Vec::new();
-        self.node.connection_closed(&connection.session, &mut out);
+        self.node
+            .connection_closed(connection.session.facts(), &mut out);
         self.dispatch.carry_out(out);
         for parked in parked {
             self.node.cancel(parked);

@@ -12,6 +12,7 @@
 //! A3  on a node that allows everything, a check neither allocates memory nor takes a lock
 
 mod access;
+mod caller;
 mod connection;
 mod resource;
 
@@ -20,6 +21,7 @@ use std::{fmt, time::Duration};
 use ottla_protocol::ApiKey;
 
 pub(crate) use access::{Access, Admitted, Rights, TopicKey};
+pub use caller::Caller;
 pub use connection::ConnectionFacts;
 pub use resource::{Operation, Resource};
 

@@ -10,7 +10,7 @@ use ottla_types::{Now, RequestToken};
 use ottla_wire::Reader;
 
 use crate::{
-    admission::ConnectionFacts,
+    admission::{Caller, ConnectionFacts},
     api::{
         self, api_versions,
         produce::{Added, ProduceRequests, RequestOrigin},
@@ -75,9 +75,23 @@ impl Node {
         replies: &mut Vec<Reply>,
         dispatch_early: &mut dyn FnMut(Vec<Output>, Early),
     ) {
+        let caller = Caller::anonymous(connection);
+        self.handle_each_as(now, caller, requests, out, replies, dispatch_early);
+    }
+
+    /// Like [`Self::handle_each`], for a client that may have authenticated.
+    pub fn handle_each_as<'f>(
+        &self,
+        now: Now,
+        connection: Caller<'_>,
+        requests: impl IntoIterator<Item = (RequestToken, &'f [u8])>,
+        out: &mut Vec<Output>,
+        replies: &mut Vec<Reply>,
+        dispatch_early: &mut dyn FnMut(Vec<Output>, Early),
+    ) {
         let mut produces = ProduceRequests::new(self, now, connection);
         for (token, frame) in requests {
-            match self.parse_and_admit(now, connection, frame) {
+            match self.parse_and_admit(now, connection.facts, frame) {
                 ParsedRequest::Produce(context, client_id, request) => {
                     let origin = RequestOrigin {
                         token,
@@ -117,7 +131,7 @@ impl Node {
     fn answer(
         &self,
         now: Now,
-        connection: &ConnectionFacts,
+        connection: Caller<'_>,
         token: RequestToken,
         other: OtherRequest<'_>,
         out: &mut Vec<Output>,

@@ -30,11 +30,14 @@ mod partitions;
 mod peers;
 mod publish;
 mod request;
+mod session;
 mod shares;
 mod support;
 mod topics;
 
-pub use admission::{Admission, Answered, ConnectionFacts, Operation, QuotaClass, Resource};
+pub use admission::{
+    Admission, Answered, Caller, ConnectionFacts, Operation, QuotaClass, Resource,
+};
 pub use loggers::{LogLevel, Loggers};
 pub use messages::Message;
 pub use node::Node;
@@ -52,4 +55,5 @@ pub use partitions::{
 pub use peers::{Messenger, PeerClient, ReplicaFetchers};
 pub use publish::Publication;
 pub use request::{Early, Parked, Reply, SLOW_REQUEST};
+pub use session::Session;
 pub use topics::{OFFSETS_TOPIC, is_internal_topic};

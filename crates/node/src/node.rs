@@ -27,7 +27,7 @@ use ottla_types::{BrokerEpoch, BrokerId, Now, RequestToken, Saturate};
 
 use self::{auto_creations::AutoCreations, replies::Replies, state_machines::StateMachines};
 use crate::{
-    admission::{Access, Admission, ConnectionFacts, Rights},
+    admission::{Access, Admission, Caller, ConnectionFacts, Rights},
     context::NodeContext,
     coordinators::{AllCoordinators, groups::GroupEvent, producer_ids::ProducerIds},
     fetch_session::FetchSessions,
@@ -106,11 +106,7 @@ impl Node {
     }
 
     /// The authorization checks for a request of `client` that needs `rights`.
-    pub(crate) fn access<'a>(
-        &'a self,
-        client: &'a ConnectionFacts,
-        rights: &'static Rights,
-    ) -> Access<'a> {
+    pub(crate) fn access<'a>(&'a self, client: Caller<'a>, rights: &'static Rights) -> Access<'a> {
         Access::new(&self.context, self.admission(), client, rights)
     }
 

@@ -1,5 +1,11 @@
 //! The security logic of Apache Kafka, without I/O: principals, SASL mechanisms, ACLs and quotas.
 
+mod identity;
+pub mod jaas;
 mod principal;
+pub mod sasl;
+mod secret;
 
+pub use identity::{Authentication, Identity};
 pub use principal::Principal;
+pub use secret::Secret;

@@ -3,85 +3,14 @@
 use std::collections::BTreeMap;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use hmac::Hmac;
 use ottla_protocol::metadata::{MetadataRecord, UserScramCredentialRecord};
-use sha2::{Digest as _, Sha256, Sha512};
+use ottla_security::sasl::scram::{Credential, Hash, ITERATIONS};
 
 use super::{Failure, fill_random};
 
-const MIN_ITERATIONS: i32 = 4096;
-const MAX_ITERATIONS: i32 = 16_384;
+const MIN_ITERATIONS: i32 = *ITERATIONS.start();
+const MAX_ITERATIONS: i32 = *ITERATIONS.end();
 const SALT_BYTES: usize = 20;
-
-/// A SCRAM mechanism.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Mechanism {
-    Sha256,
-    Sha512,
-}
-
-impl Mechanism {
-    fn named(name: &str) -> Option<Self> {
-        match name {
-            "SCRAM-SHA-256" => Some(Self::Sha256),
-            "SCRAM-SHA-512" => Some(Self::Sha512),
-            _ => None,
-        }
-    }
-
-    const fn code(self) -> i8 {
-        match self {
-            Self::Sha256 => 1,
-            Self::Sha512 => 2,
-        }
-    }
-
-    const fn constant(self) -> &'static str {
-        match self {
-            Self::Sha256 => "SCRAM_SHA_256",
-            Self::Sha512 => "SCRAM_SHA_512",
-        }
-    }
-
-    /// HMAC of the parts.
-    fn sign(self, key: &[u8], parts: &[&[u8]]) -> Vec<u8> {
-        match self {
-            Self::Sha256 => sign::<Hmac<Sha256>>(key, parts),
-            Self::Sha512 => sign::<Hmac<Sha512>>(key, parts),
-        }
-    }
-
-    fn digest(self, bytes: &[u8]) -> Vec<u8> {
-        match self {
-            Self::Sha256 => Sha256::digest(bytes).to_vec(),
-            Self::Sha512 => Sha512::digest(bytes).to_vec(),
-        }
-    }
-
-    /// `Hi` of RFC 5802.
-    fn salted_password(self, password: &[u8], salt: &[u8], iterations: i32) -> Vec<u8> {
-        let mut last = self.sign(password, &[salt, &1u32.to_be_bytes()]);
-        let mut result = last.clone();
-        for _ in 1..iterations {
-            last = self.sign(password, &[&last]);
-            for (byte, other) in result.iter_mut().zip(&last) {
-                *byte ^= other;
-            }
-        }
-        result
-    }
-}
-
-fn sign<M: hmac::Mac + hmac::KeyInit>(key: &[u8], parts: &[&[u8]]) -> Vec<u8> {
-    // A key of any length will do.
-    let Ok(mut mac) = <M as hmac::KeyInit>::new_from_slice(key) else {
-        return Vec::new();
-    };
-    for part in parts {
-        mac.update(part);
-    }
-    mac.finalize().into_bytes().to_vec()
-}
 
 /// The record of `MECHANISM=[name=..,password=..]`.
 pub(super) fn parse(argument: &str) -> Result<MetadataRecord<'static>, Failure> {
@@ -91,7 +20,7 @@ pub(super) fn parse(argument: &str) -> Result<MetadataRecord<'static>, Failure> 
             "Failed to find equals sign in SCRAM argument '{argument}'"
         ))
     })?;
-    let mechanism = Mechanism::named(name)
+    let mechanism = Hash::of_mechanism(name)
         .ok_or_else(|| terse(format!("The add-scram mechanism {name} is not supported.")))?;
     let settings = settings
         .strip_prefix('[')
@@ -126,7 +55,7 @@ fn split(settings: &str) -> Result<BTreeMap<String, String>, Failure> {
 }
 
 fn credential(
-    mechanism: Mechanism,
+    mechanism: Hash,
     mut settings: BTreeMap<String, String>,
 ) -> Result<UserScramCredentialRecord<'static>, Failure> {
     let terse = |text: &str| Failure::Terse(text.to_owned());
@@ -165,19 +94,19 @@ fn credential(
             keys.join(", ")
         )));
     }
-    let client_key = mechanism.sign(&salted, &[b"Client Key"]);
+    let keys = Credential::from_salted_password(mechanism, &salted, &salt, iterations);
     Ok(UserScramCredentialRecord {
         name: name.into(),
         mechanism: mechanism.code(),
         salt: salt.into(),
-        stored_key: mechanism.digest(&client_key).into(),
-        server_key: mechanism.sign(&salted, &[b"Server Key"]).into(),
+        stored_key: keys.stored_key.into(),
+        server_key: keys.server_key.into(),
         iterations,
         ..UserScramCredentialRecord::default()
     })
 }
 
-fn iterations(mechanism: Mechanism, text: Option<String>) -> Result<i32, Failure> {
+fn iterations(mechanism: Hash, text: Option<String>) -> Result<i32, Failure> {
     let Some(text) = text else {
         return Ok(MIN_ITERATIONS);
     };
@@ -187,7 +116,7 @@ fn iterations(mechanism: Mechanism, text: Option<String>) -> Result<i32, Failure
     let bound = |sign: &str, bound: i32| {
         Failure::Terse(format!(
             "The 'iterations' value must be {sign} {bound} for add-scram using {}",
-            mechanism.constant()
+            mechanism.mechanism_name().replace('-', "_")
         ))
     };
     if number < MIN_ITERATIONS {
@@ -214,20 +143,6 @@ fn random_salt() -> Result<Vec<u8>, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    /// The example exchange in RFC 7677: the server key must give the server signature.
-    #[test]
-    fn keys_are_those_of_the_rfc() {
-        let salt = STANDARD.decode("W22ZaJ0SNY7soEsUEjb6gQ==").expect("base64");
-        let salted = Mechanism::Sha256.salted_password(b"pencil", &salt, 4096);
-        let server_key = Mechanism::Sha256.sign(&salted, &[b"Server Key"]);
-        let message = "n=user,r=rOprNGfwEbeRWgbNEkqO,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096,c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";
-        let signature = Mechanism::Sha256.sign(&server_key, &[message.as_bytes()]);
-        assert_eq!(
-            STANDARD.encode(signature),
-            "6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="
-        );
-    }
 
     #[test]
     fn quoted_values_may_hold_anything() {

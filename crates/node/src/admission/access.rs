@@ -6,7 +6,7 @@ use ottla_metadata::ConfigKind;
 use ottla_types::{ErrorCode, TopicId};
 
 use super::{Admission, Operation, Resource};
-use crate::{admission::ConnectionFacts, context::NodeContext};
+use crate::{admission::Caller, context::NodeContext};
 
 /// The operations for which requests of an API need a right, by type of resource.
 #[derive(Clone, Copy, Debug)]
@@ -84,7 +84,7 @@ pub(crate) enum TopicKey<'t> {
 pub(crate) struct Access<'a> {
     context: &'a NodeContext,
     admission: Option<&'a dyn Admission>,
-    client: &'a ConnectionFacts,
+    client: Caller<'a>,
     rights: &'static Rights,
 }
 
@@ -92,7 +92,7 @@ impl<'a> Access<'a> {
     pub(crate) fn new(
         context: &'a NodeContext,
         admission: Option<&'a dyn Admission>,
-        client: &'a ConnectionFacts,
+        client: Caller<'a>,
         rights: &'static Rights,
     ) -> Self {
         Self {
@@ -219,7 +219,7 @@ impl<'a> Access<'a> {
     /// configuration of a topic that it has created.
     pub(crate) fn allows(self, operation: Operation, resource: Resource<'_>) -> bool {
         self.admission
-            .is_none_or(|admission| admission.allows(self.client, operation, resource))
+            .is_none_or(|admission| admission.allows(self.client.facts, operation, resource))
     }
 
     /// The operations that the client may use on a resource, as a bit field (KIP-430).

@@ -36,7 +36,7 @@ use self::{
     transaction::{Unverified, Verified, VerifiedBatches},
 };
 use crate::{
-    admission::{Access, ConnectionFacts, TopicKey},
+    admission::{Access, Caller, TopicKey},
     node::Node,
     partitions::{Acks, Append, Output, Partition, ProduceRefusal},
     request::{Call, Early, Reply, RequestContext},
@@ -52,7 +52,7 @@ const ADMIN_CLIENT_ID: &str = "__admin_client";
 pub(crate) struct ProduceRequests<'a> {
     node: &'a Node,
     now: Now,
-    connection: &'a ConnectionFacts,
+    connection: Caller<'a>,
     decompressor: Decompressor,
     requests: Vec<CheckedRequest<'a>>,
     appends: Vec<PendingAppend<'a>>,
@@ -99,7 +99,7 @@ struct PendingAppend<'a> {
 }
 
 impl<'a> ProduceRequests<'a> {
-    pub(crate) fn new(node: &'a Node, now: Now, connection: &'a ConnectionFacts) -> Self {
+    pub(crate) fn new(node: &'a Node, now: Now, connection: Caller<'a>) -> Self {
         Self {
             node,
             now,

@@ -13,7 +13,7 @@ use super::{
     slow::{SLOW_REQUEST, log_slow, waits_by_design},
 };
 use crate::{
-    admission::{Access, Admitted, Answered, ConnectionFacts, Operation, Resource},
+    admission::{Access, Admitted, Answered, Caller, Operation, Resource},
     coordinators::groups::TopicRights,
     node::Node,
     partitions::Output,
@@ -38,7 +38,7 @@ pub(crate) struct RequestContext {
 pub(crate) struct Call<'c> {
     pub(crate) node: &'c Node,
     pub(crate) now: Now,
-    pub(crate) connection: &'c ConnectionFacts,
+    pub(crate) connection: Caller<'c>,
     /// Identifies the request while it is parked: [`Output::Wake`] has it.
     pub(crate) token: RequestToken,
     pub(crate) context: RequestContext,
@@ -56,7 +56,7 @@ impl Call<'_> {
     }
 
     pub(crate) const fn is_controller_listener(&self) -> bool {
-        self.connection.is_controller
+        self.connection.facts.is_controller
     }
 
     /// Checks what the client may do with this request.
@@ -67,7 +67,7 @@ impl Call<'_> {
     /// The topics that the client may describe.
     pub(crate) fn topic_rights(&self) -> TopicRights {
         TopicRights(self.node.shared_admission().map(|admission| {
-            let client = self.connection.clone();
+            let client = self.connection.facts.clone();
             let allows = move |operation, topic: &str| {
                 admission.allows(&client, operation, Resource::Topic(topic))
                     || operation == Operation::Create
@@ -121,7 +121,7 @@ impl Call<'_> {
         let took = self.now.mono.since(self.context.received_at);
         let api_key = self.context.api.key;
         if took >= SLOW_REQUEST && !waits_by_design(api_key) {
-            log_slow(self.connection, api_key, took);
+            log_slow(self.connection.facts, api_key, took);
         }
         let Some(admission) = self.node.admission() else {
             return 0;
@@ -134,7 +134,7 @@ impl Call<'_> {
             response_bytes,
             took,
         };
-        admission.answered(self.connection, &answered)
+        admission.answered(self.connection.facts, &answered)
     }
 
     /// Parks the request until it is woken, or until `deadline`.

@@ -8,7 +8,11 @@ use super::{
     call::Call,
     reply::{Parked, Reply},
 };
-use crate::{admission::ConnectionFacts, node::Node, partitions::Output};
+use crate::{
+    admission::{Caller, ConnectionFacts},
+    node::Node,
+    partitions::Output,
+};
 
 /// A parked request that knows how it continues.
 pub(crate) trait WaitingRequest: fmt::Debug + Send {
@@ -38,6 +42,18 @@ impl Node {
         &self,
         now: Now,
         connection: &ConnectionFacts,
+        parked: Parked,
+        stopping: bool,
+        out: &mut Vec<Output>,
+    ) -> Reply {
+        self.resume_as(now, Caller::anonymous(connection), parked, stopping, out)
+    }
+
+    /// Like [`Self::resume`], for a request of [`Self::handle_each_as`].
+    pub fn resume_as(
+        &self,
+        now: Now,
+        connection: Caller<'_>,
         parked: Parked,
         stopping: bool,
         out: &mut Vec<Output>,

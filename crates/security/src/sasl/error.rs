@@ -1,0 +1,39 @@
+//! The errors of SASL settings and of a client's login. Their messages contain no secret.
+
+use std::fmt::Display;
+
+use thiserror::Error;
+
+/// A SASL setting that is missing, invalid or not supported.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[error("{key}: {reason}")]
+#[non_exhaustive]
+pub struct ConfigError {
+    /// The key of the setting.
+    pub key: String,
+    /// The fault, in Apache Kafka's words where it has the same check.
+    pub reason: String,
+}
+
+impl ConfigError {
+    /// An error about the setting `key`.
+    #[must_use]
+    pub fn new(key: impl Into<String>, reason: impl Display) -> Self {
+        Self {
+            key: key.into(),
+            reason: reason.to_string(),
+        }
+    }
+}
+
+/// A failure on the client's side of an exchange.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum LoginError {
+    /// The credentials could not be obtained from a file, a token endpoint or a KDC.
+    #[error("{0}")]
+    Credentials(String),
+    /// The server's token is malformed, or does not prove the server's identity.
+    #[error("{0}")]
+    Server(String),
+}
