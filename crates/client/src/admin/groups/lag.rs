@@ -1,0 +1,188 @@
+//! The lag of groups: how far they are behind the ends of their partitions.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::future::{join, join_all};
+use ottla_types::{ErrorCode, TopicPartition};
+
+use super::{
+    coordinators::{GroupResults, left_out, take},
+    description::GroupDescription,
+    kinds::GroupKind,
+    list::GroupListing,
+    topics::has_leader,
+};
+use crate::{Admin, ClientError, Isolation, admin::OffsetQuery};
+
+/// A group with its position in each partition.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct GroupLag {
+    /// The group, with its kind, state and members.
+    pub group: GroupDescription,
+    /// The partitions that have an offset or are assigned to a member, in order.
+    pub partitions: BTreeMap<TopicPartition, PartitionLag>,
+}
+
+/// The position of a group in one partition.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct PartitionLag {
+    /// The committed offset, or the start offset of a share group.
+    pub committed: Option<i64>,
+    /// The leader epoch that belongs to the committed offset.
+    pub leader_epoch: Option<i32>,
+    /// The end offset (high watermark) of the partition, unless there is an error.
+    pub end: Option<i64>,
+    /// The end offset minus the committed offset. For a share group it is the coordinator's count
+    /// of the records that remain.
+    pub lag: Option<i64>,
+    /// The reason why the end offset is not known, such as `LEADER_NOT_AVAILABLE`.
+    pub error: Option<ClientError>,
+}
+
+impl GroupLag {
+    /// The sum of the lags that are known, or `None` if none is. A negative lag counts as 0.
+    #[must_use]
+    pub fn total(&self) -> Option<i64> {
+        let lags = self.partitions.values().filter_map(|it| it.lag);
+        lags.map(|lag| lag.max(0)).reduce(i64::saturating_add)
+    }
+}
+
+type Positions = BTreeMap<TopicPartition, PartitionLag>;
+
+impl Admin {
+    /// The lag of groups of any kinds, as [`list_groups`](Self::list_groups) returns them.
+    ///
+    /// The number of requests does not grow with the number of partitions: each coordinator is
+    /// asked about up to 1,000 groups at once, and each leader gets one ListOffsets request.
+    /// Partitions without a leader are not waited for.
+    pub async fn group_lags(&self, groups: &[GroupListing]) -> GroupResults<GroupLag> {
+        let mut by_kind: BTreeMap<GroupKind, Vec<String>> = BTreeMap::new();
+        for group in groups {
+            let ids = by_kind.entry(group.kind).or_default();
+            ids.push(group.id.clone());
+        }
+        let mut requests = Vec::new();
+        for (kind, ids) in &by_kind {
+            requests.push(self.positions(*kind, ids));
+        }
+        let lags = join_all(requests).await.into_iter().flatten().collect();
+        self.with_end_offsets(lags).await
+    }
+
+    /// Like [`group_lags`](Self::group_lags), for groups of one kind, which has the same meaning
+    /// as in [`describe_groups`](Self::describe_groups).
+    pub async fn group_lags_of(
+        &self,
+        kind: GroupKind,
+        groups: &[String],
+    ) -> GroupResults<GroupLag> {
+        let lags = self.positions(kind, groups).await;
+        self.with_end_offsets(lags).await
+    }
+
+    /// The groups with their own offsets, but without end offsets.
+    async fn positions(&self, kind: GroupKind, groups: &[String]) -> GroupResults<GroupLag> {
+        let described = self.describe_groups(kind, groups);
+        let (described, mut positions) = join(described, self.own_offsets(kind, groups)).await;
+        let mut lags = GroupResults::new();
+        for (id, group) in described {
+            let lag = group.and_then(|group| {
+                let mut partitions = take(&mut positions, &id)?;
+                for partition in group.members.iter().flat_map(|it| &it.assignment) {
+                    partitions.entry(partition.clone()).or_default();
+                }
+                Ok(GroupLag { group, partitions })
+            });
+            lags.insert(id, lag);
+        }
+        lags
+    }
+
+    /// The committed offsets of groups, or the start offsets of share groups.
+    pub(super) async fn own_offsets(
+        &self,
+        kind: GroupKind,
+        groups: &[String],
+    ) -> GroupResults<Positions> {
+        if kind == GroupKind::Share {
+            let groups = self.share_group_offsets(groups).await;
+            return convert(groups, |offset| PartitionLag {
+                committed: offset.start_offset,
+                leader_epoch: offset.leader_epoch,
+                lag: offset.lag,
+                ..PartitionLag::default()
+            });
+        }
+        convert(self.group_offsets(groups).await, |committed| PartitionLag {
+            committed: Some(committed.offset),
+            leader_epoch: committed.leader_epoch,
+            ..PartitionLag::default()
+        })
+    }
+
+    async fn with_end_offsets(&self, mut lags: GroupResults<GroupLag>) -> GroupResults<GroupLag> {
+        let groups = lags.values().flatten();
+        let partitions = groups.flat_map(|lag| lag.partitions.keys()).collect();
+        let ends = self.end_offsets(partitions).await;
+        for lag in lags.values_mut().flatten() {
+            let is_share = lag.group.kind == GroupKind::Share;
+            for (partition, position) in &mut lag.partitions {
+                match ends.get(partition) {
+                    Some(Ok(end)) => position.end = Some(*end),
+                    Some(Err(error)) => position.error = Some(error.clone()),
+                    None => position.error = Some(left_out(partition)),
+                }
+                if !is_share {
+                    let known = position.end.zip(position.committed);
+                    position.lag = known.map(|(end, committed)| end.saturating_sub(committed));
+                }
+            }
+        }
+        lags
+    }
+
+    async fn end_offsets(
+        &self,
+        partitions: BTreeSet<&TopicPartition>,
+    ) -> BTreeMap<TopicPartition, Result<i64, ClientError>> {
+        let topics = partitions.iter().map(|it| &*it.topic).collect();
+        let metadata = self.topic_metadata(&topics).await;
+        let mut ends = BTreeMap::new();
+        let mut queries = Vec::new();
+        for partition in partitions {
+            let metadata = metadata.as_ref().map_err(Clone::clone);
+            let error = match metadata.and_then(|metadata| has_leader(metadata, partition)) {
+                Ok(Some(true)) => {
+                    queries.push((partition.clone(), OffsetQuery::Latest));
+                    continue;
+                }
+                Ok(Some(false)) => ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE),
+                Ok(None) => ClientError::api(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
+                Err(error) => error,
+            };
+            ends.insert(partition.clone(), Err(error));
+        }
+        let found = self.partition_offsets(&queries, Isolation::ReadUncommitted);
+        for (partition, end) in found.await {
+            if let Some(end) = end.transpose() {
+                ends.insert(partition, end.map(|end| end.offset));
+            }
+        }
+        ends
+    }
+}
+
+fn convert<T>(
+    groups: GroupResults<BTreeMap<TopicPartition, T>>,
+    position: impl Fn(T) -> PartitionLag,
+) -> GroupResults<Positions> {
+    let positions = |offsets: BTreeMap<TopicPartition, T>| {
+        let offsets = offsets.into_iter();
+        offsets.map(|(key, it)| (key, position(it))).collect()
+    };
+    let groups = groups.into_iter();
+    groups.map(|(id, it)| (id, it.map(positions))).collect()
+}

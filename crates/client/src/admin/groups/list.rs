@@ -1,0 +1,148 @@
+//! Lists the groups of a cluster.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::try_join_all;
+use ottla_protocol::{
+    ApiKey,
+    messages::{ListGroupsRequest, ListGroupsResponse},
+};
+use tokio::time::{Instant, sleep};
+
+use super::{
+    coordinators::{timed_out, within},
+    kinds::{GroupKind, GroupState},
+};
+use crate::{Admin, ClientError, cluster::Topics};
+
+/// A group in the result of [`Admin::list_groups`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct GroupListing {
+    /// Id of the group.
+    pub id: String,
+    /// Kind of the group. Brokers before Kafka 3.8 have only classic groups.
+    pub kind: GroupKind,
+    /// The protocol type, such as `consumer` or `connect`. It is empty for a group that only
+    /// stores offsets.
+    pub protocol_type: String,
+    /// State of the group.
+    pub state: GroupState,
+}
+
+/// The groups to list. An empty list accepts any value, so the default accepts all groups.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct GroupFilter {
+    /// The accepted kinds.
+    pub kinds: Vec<GroupKind>,
+    /// The accepted states.
+    pub states: Vec<GroupState>,
+    /// The accepted protocol types.
+    pub protocol_types: Vec<String>,
+}
+
+impl GroupFilter {
+    /// The groups of one kind.
+    #[must_use]
+    pub fn of_kind(kind: GroupKind) -> Self {
+        Self {
+            kinds: vec![kind],
+            ..Self::default()
+        }
+    }
+
+    /// The groups of consumers with either protocol, and the groups that only store offsets.
+    #[must_use]
+    pub fn consumers() -> Self {
+        Self {
+            kinds: vec![GroupKind::Classic, GroupKind::Consumer],
+            states: Vec::new(),
+            protocol_types: vec![String::new(), "consumer".to_owned()],
+        }
+    }
+
+    /// Whether the filter accepts `group`.
+    #[must_use]
+    pub fn accepts(&self, group: &GroupListing) -> bool {
+        fn allows<T: PartialEq>(accepted: &[T], value: &T) -> bool {
+            accepted.is_empty() || accepted.contains(value)
+        }
+        allows(&self.kinds, &group.kind)
+            && allows(&self.states, &group.state)
+            && allows(&self.protocol_types, &group.protocol_type)
+    }
+}
+
+impl Admin {
+    /// The groups that `filter` accepts, ordered by id. All brokers are asked concurrently.
+    ///
+    /// # Errors
+    /// [`ClientError::Timeout`] if a broker does not answer in time, and [`ClientError::Api`] if
+    /// one refuses the request. A partial list is never returned.
+    pub async fn list_groups(
+        &self,
+        filter: &GroupFilter,
+    ) -> Result<Vec<GroupListing>, ClientError> {
+        let config = self.cluster().config();
+        let deadline = Instant::now() + config.api_timeout;
+        loop {
+            let connection = self.cluster().any(deadline, "findAllBrokers").await?;
+            let attempt = async {
+                let topics = Topics::Named(&[]);
+                let metadata = self.cluster().refresh_from(&connection, topics, false);
+                let metadata = metadata.await?;
+                if metadata.brokers.is_empty() {
+                    return Err(ClientError::Disconnected);
+                }
+                let mut requests = Vec::new();
+                for id in metadata.brokers.keys() {
+                    requests.push(self.groups_of(*id, filter));
+                }
+                try_join_all(requests).await
+            };
+            match within("listGroups", deadline, attempt).await {
+                Ok(lists) => {
+                    // A group is listed twice while its coordinator moves.
+                    let groups = lists.into_iter().flatten();
+                    let by_id: BTreeMap<_, _> = groups.map(|it| (it.id.clone(), it)).collect();
+                    return Ok(by_id.into_values().collect());
+                }
+                Err(error) if !error.is_transient() => return Err(error),
+                Err(error) if Instant::now() + config.retry_backoff >= deadline => {
+                    return Err(timed_out("listGroups", &error));
+                }
+                Err(_) => sleep(config.retry_backoff).await,
+            }
+        }
+    }
+
+    async fn groups_of(
+        &self,
+        broker: i32,
+        filter: &GroupFilter,
+    ) -> Result<Vec<GroupListing>, ClientError> {
+        let connection = self.cluster().connect(broker).await?;
+        let version = connection.version_of(ApiKey::LIST_GROUPS)?;
+        let mut request = ListGroupsRequest {
+            states_filter: filter.states.iter().map(|it| it.name().into()).collect(),
+            ..ListGroupsRequest::default()
+        };
+        if version >= 5 {
+            request.types_filter = filter.kinds.iter().map(|it| it.name().into()).collect();
+        }
+        let reply = connection.call_at(version, &request).await?;
+        let response = reply.decode(ListGroupsResponse::decode)?;
+        ClientError::check(response.error_code, None)?;
+        let groups = response.groups.iter().map(|group| GroupListing {
+            id: group.group_id.to_string(),
+            kind: match version {
+                ..5 => GroupKind::Classic,
+                _ => GroupKind::parse(&group.group_type),
+            },
+            protocol_type: group.protocol_type.to_string(),
+            state: GroupState::parse(&group.group_state),
+        });
+        Ok(groups.filter(|group| filter.accepts(group)).collect())
+    }
+}
