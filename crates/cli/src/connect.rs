@@ -61,8 +61,21 @@ pub(crate) fn admin(
     if list.trim().is_empty() {
         return Err(failed());
     }
-    match properties::admin_config(properties, list, "AdminClient", "adminclient-1", err) {
-        Err(Unusable::Addresses(_)) => Err(failed()),
-        connector => Ok(Admin::new(connector?)),
-    }
+    let is_for_controllers = matches!(bootstrap, Bootstrap::Controllers(_));
+    // `--bootstrap-controller` replaces the addresses in the properties.
+    let is_replaced = |key: &str| {
+        is_for_controllers && matches!(key, "bootstrap.servers" | "bootstrap.controllers")
+    };
+    let properties =
+        &Properties::from_pairs(properties.iter().filter(|(key, _)| !is_replaced(key)));
+    let connector =
+        match properties::admin_config(properties, list, "AdminClient", "adminclient-1", err) {
+            Err(Unusable::Addresses(_)) => return Err(failed()),
+            connector => connector?,
+        };
+    Ok(if is_for_controllers {
+        Admin::for_controllers(connector)
+    } else {
+        Admin::new(connector)
+    })
 }

@@ -15,7 +15,7 @@ pub mod transactions;
 use std::sync::Arc;
 
 use ottla_protocol::{
-    ApiKey, ErrorCode,
+    ErrorCode,
     messages::{
         DescribeClusterRequest, DescribeClusterResponse, DescribeQuorumRequest,
         DescribeQuorumResponse, describe_quorum_request,
@@ -23,7 +23,7 @@ use ottla_protocol::{
 };
 use tokio::time::{Instant, sleep};
 
-use crate::{ClientError, Cluster, Connection, Connector};
+use crate::{ClientError, Cluster, ClusterMetadata, Connection, Connector};
 
 pub use configs::{AlterConfig, AlterConfigKind, ConfigEntry, ConfigResource};
 pub use offsets::{ListedOffset, OffsetQuery, OffsetSpec};
@@ -66,13 +66,26 @@ impl Admin {
         }
     }
 
+    /// A client that talks to the controllers at the bootstrap addresses of `config` (KIP-919), and so works
+    /// while the brokers are down. Calls go to the active controller.
+    ///
+    /// Controllers serve the calls about the quorum, features, configurations, ACLs and reassignments. Other
+    /// calls fail with [`ErrorCode::UNSUPPORTED_ENDPOINT_TYPE`].
+    #[must_use]
+    pub fn for_controllers(config: impl Into<Connector>) -> Self {
+        Self {
+            cluster: Arc::new(Cluster::for_controllers(config)),
+        }
+    }
+
     /// The connections that this client uses, for requests that [`Admin`] has no method for.
     #[must_use]
     pub const fn cluster(&self) -> &Arc<Cluster> {
         &self.cluster
     }
 
-    /// The brokers of the cluster that are not fenced, ordered by node id.
+    /// The brokers of the cluster that are not fenced, ordered by node id. A client
+    /// [for controllers](Self::for_controllers) returns the controllers.
     ///
     /// # Errors
     /// - [`ClientError::Api`] if the broker refuses the request.
@@ -80,26 +93,15 @@ impl Admin {
     /// - [`ClientError::Timeout`] or [`ClientError::Disconnected`] if no broker answers in time.
     pub async fn brokers(&self) -> Result<Vec<BrokerNode>, ClientError> {
         self.retry("listNodes", async |connection| {
-            if connection.version_of(ApiKey::DESCRIBE_CLUSTER).is_err() {
-                return Err(ClientError::UnsupportedApi(ApiKey::DESCRIBE_CLUSTER));
-            }
-            let request = DescribeClusterRequest::default();
+            let request = DescribeClusterRequest {
+                endpoint_type: self.cluster.endpoint_type(),
+                ..DescribeClusterRequest::default()
+            };
             let reply = connection.call(&request).await?;
             let response = reply.decode(DescribeClusterResponse::decode)?;
             ClientError::check(response.error_code, response.error_message.as_deref())?;
-            let mut brokers: Vec<_> = response
-                .brokers
-                .iter()
-                .map(|broker| BrokerNode {
-                    id: broker.broker_id,
-                    host: broker.host.clone().into_owned(),
-                    port: broker.port,
-                    rack: broker.rack.as_deref().map(str::to_owned),
-                    is_fenced: broker.is_fenced,
-                })
-                .collect();
-            brokers.sort_by_key(|broker| broker.id);
-            Ok(brokers)
+            let nodes = ClusterMetadata::of_nodes(&response).brokers;
+            Ok(nodes.into_values().collect())
         })
         .await
     }
@@ -138,6 +140,7 @@ impl Admin {
         call: &str,
         attempt: impl AsyncFn(&Connection) -> Result<T, ClientError>,
     ) -> Result<T, ClientError> {
+        self.cluster.check_supported(call)?;
         let config = self.cluster.config();
         let deadline = Instant::now() + config.api_timeout;
         loop {

@@ -1,6 +1,7 @@
 //! The brokers of one cluster: connections to them, opened on demand, and their metadata.
 
 mod connections;
+mod controllers;
 
 use std::{
     net::{IpAddr, SocketAddr},
@@ -34,6 +35,16 @@ pub struct Cluster {
     /// By node id; bootstrap addresses have the ids -1, -2 and so on, as in Apache's clients.
     connections: Connections,
     metadata: Mutex<Arc<ClusterMetadata>>,
+    is_for_controllers: bool,
+}
+
+/// The order in which nodes are tried.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Order {
+    /// Nodes with an open connection come first.
+    OpenFirst,
+    /// For an attempt after the node with an open connection was of no help.
+    Random,
 }
 
 /// The topics that a metadata request asks about.
@@ -51,6 +62,17 @@ impl Cluster {
             connector: config.into(),
             connections: Connections::default(),
             metadata: Mutex::new(Arc::default()),
+            is_for_controllers: false,
+        }
+    }
+
+    /// A handle on the controllers at the bootstrap addresses of `config`. Wherever the other methods speak of
+    /// brokers, it uses controllers, and [`any`](Self::any) returns the active one.
+    #[must_use]
+    pub fn for_controllers(config: impl Into<Connector>) -> Self {
+        Self {
+            is_for_controllers: true,
+            ..Self::new(config)
         }
     }
 
@@ -81,9 +103,21 @@ impl Cluster {
     /// - [`ClientError::Api`] or [`ClientError::Decode`] when a broker answers the version request
     ///   with an error or with bytes that are not Kafka's protocol.
     pub async fn any(&self, deadline: Instant, call: &str) -> Result<Arc<Connection>, ClientError> {
+        if self.is_for_controllers {
+            return self.active_controller(deadline, call).await;
+        }
+        self.any_node(deadline, call, Order::OpenFirst).await
+    }
+
+    async fn any_node(
+        &self,
+        deadline: Instant,
+        call: &str,
+        order: Order,
+    ) -> Result<Arc<Connection>, ClientError> {
         let mut backoff = self.config().reconnect_backoff;
         loop {
-            for node in self.candidates() {
+            for node in self.candidates(order) {
                 let patience = deadline.min(Instant::now() + PATIENCE_PER_BROKER);
                 match timeout_at(patience, self.connect(node)).await {
                     Ok(Ok(connection)) => return Ok(connection),
@@ -95,8 +129,7 @@ impl Cluster {
             }
             let left = deadline.saturating_duration_since(Instant::now());
             if left.is_zero() {
-                let text = format!("Timed out waiting for a node assignment. Call: {call}");
-                return Err(ClientError::Timeout(text.into()));
+                return Err(unassigned(call));
             }
             sleep(backoff.min(left)).await;
             backoff = (backoff * 2).min(self.config().reconnect_backoff_max);
@@ -153,7 +186,9 @@ impl Cluster {
         auto_create: bool,
         deadline: Instant,
     ) -> Result<Arc<ClusterMetadata>, ClientError> {
-        let connection = self.any(deadline, "fetchMetadata").await?;
+        let connection = self
+            .any_node(deadline, "fetchMetadata", Order::OpenFirst)
+            .await?;
         self.refresh_from(&connection, topics, auto_create).await
     }
 
@@ -164,6 +199,12 @@ impl Cluster {
         topics: Topics<'_>,
         auto_create: bool,
     ) -> Result<Arc<ClusterMetadata>, ClientError> {
+        if self.is_for_controllers {
+            if !matches!(topics, Topics::Named([])) {
+                self.check_supported("fetchMetadata")?;
+            }
+            return self.discover_controllers(connection).await;
+        }
         let version = connection.version_of(ApiKey::METADATA)?;
         let request = MetadataRequest {
             topics: match topics {
@@ -179,14 +220,18 @@ impl Cluster {
         let response = reply.decode(MetadataResponse::decode)?;
         ClientError::check(response.error_code, None)?;
         self.report_topics(&response, connection);
-        let metadata = Arc::new(ClusterMetadata::of(&response));
-        *self.metadata.lock().unwrap_or_else(PoisonError::into_inner) = Arc::clone(&metadata);
-        Ok(metadata)
+        Ok(self.store(ClusterMetadata::of(&response)))
     }
 
-    /// The known brokers, from a random one on, then the bootstrap addresses. Brokers with an open
-    /// connection come first, brokers that have not answered yet come last.
-    fn candidates(&self) -> Vec<i32> {
+    fn store(&self, metadata: ClusterMetadata) -> Arc<ClusterMetadata> {
+        let metadata = Arc::new(metadata);
+        *self.metadata.lock().unwrap_or_else(PoisonError::into_inner) = Arc::clone(&metadata);
+        metadata
+    }
+
+    /// The known brokers, from a random one on, then the bootstrap addresses. Brokers that have not
+    /// answered yet come last.
+    fn candidates(&self, order: Order) -> Vec<i32> {
         let mut nodes: Vec<i32> = self.metadata().brokers.keys().copied().collect();
         let start = clock::random_below(nodes.len().max(1));
         nodes.rotate_left(start);
@@ -196,7 +241,8 @@ impl Cluster {
         nodes.extend(bootstrap);
         nodes.sort_by_key(|node| {
             let is_known_and_open = *node >= 0 && self.connections.open(*node).is_some();
-            (self.connections.is_connecting(*node), !is_known_and_open)
+            let is_preferred = order == Order::OpenFirst && is_known_and_open;
+            (self.connections.is_connecting(*node), !is_preferred)
         });
         nodes
     }
@@ -250,6 +296,11 @@ impl Cluster {
             );
         }
     }
+}
+
+/// The error of `call` when no node could take it in time.
+fn unassigned(call: &str) -> ClientError {
+    ClientError::Timeout(format!("Timed out waiting for a node assignment. Call: {call}").into())
 }
 
 /// Warns that the broker `id` cannot be reached, in the words of Apache's clients.

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use ottla_protocol::messages::{MetadataResponse, metadata_response};
+use ottla_protocol::messages::{DescribeClusterResponse, MetadataResponse, metadata_response};
 use ottla_types::{ErrorCode, Uuid};
 
 use crate::BrokerNode;
@@ -61,6 +61,23 @@ impl ClusterMetadata {
                 .iter()
                 .filter_map(|topic| Some((Arc::from(topic.name.as_deref()?), topic_of(topic))))
                 .collect(),
+        }
+    }
+
+    /// The brokers or controllers in `response`, without topics.
+    pub(crate) fn of_nodes(response: &DescribeClusterResponse<'_>) -> Self {
+        let nodes = response.brokers.iter().map(|node| BrokerNode {
+            id: node.broker_id,
+            host: node.host.clone().into_owned(),
+            port: node.port,
+            rack: node.rack.as_deref().map(str::to_owned),
+            is_fenced: node.is_fenced,
+        });
+        Self {
+            brokers: nodes.map(|node| (node.id, node)).collect(),
+            controller_id: response.controller_id,
+            cluster_id: Some(response.cluster_id.clone().into_owned()),
+            topics: BTreeMap::new(),
         }
     }
 
