@@ -2,10 +2,16 @@
 
 use std::{
     hash::{BuildHasher, RandomState},
-    time::{SystemTime, UNIX_EPOCH},
+    time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
 use ottla_types::Saturate;
+use tokio::time::Instant;
+
+/// The time at which `limit` has passed. Limits beyond a year, such as `Duration::MAX`, are cut.
+pub(crate) fn after(limit: Duration) -> Instant {
+    Instant::now() + limit.min(Duration::from_secs(365 * 24 * 3600))
+}
 
 /// The current time in ms since the Unix epoch.
 #[expect(

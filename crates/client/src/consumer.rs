@@ -395,17 +395,7 @@ impl Consumer {
         metadata: &ClusterMetadata,
         names: &[Arc<str>],
     ) -> Result<bool, ClientError> {
-        for (name, topic) in &metadata.topics {
-            if !topic.error.is_none() && !topic.error.is_retriable() && names.contains(name) {
-                let text = match topic.error {
-                    ErrorCode::INVALID_TOPIC_EXCEPTION => {
-                        format!("Invalid topics: [{name}]")
-                    }
-                    _ => format!("Not authorized to access topics: [{name}]"),
-                };
-                return Err(ClientError::api_with(topic.error, Some(&text)));
-            }
-        }
+        check_topics(metadata, names)?;
         let known = |name: &Arc<str>| {
             metadata.topics.get(name).is_some_and(|topic| {
                 topic.error.is_none() && topic.partitions.iter().all(|part| part.leader >= 0)
@@ -585,4 +575,23 @@ fn topics_of(
             .map(|(name, topic)| (Arc::clone(name), topic.partitions.len()))
             .collect(),
     }
+}
+
+/// Fails if `metadata` shows that one of the topics `names` can never be read.
+pub(crate) fn check_topics(
+    metadata: &ClusterMetadata,
+    names: &[Arc<str>],
+) -> Result<(), ClientError> {
+    for (name, topic) in &metadata.topics {
+        if !topic.error.is_none() && !topic.error.is_retriable() && names.contains(name) {
+            let text = match topic.error {
+                ErrorCode::INVALID_TOPIC_EXCEPTION => {
+                    format!("Invalid topics: [{name}]")
+                }
+                _ => format!("Not authorized to access topics: [{name}]"),
+            };
+            return Err(ClientError::api_with(topic.error, Some(&text)));
+        }
+    }
+    Ok(())
 }

@@ -127,9 +127,12 @@ mod config;
 mod connection;
 mod connector;
 mod consumer;
+mod coordinator;
 mod error;
+mod membership;
 mod metadata;
 mod producer;
+mod share;
 
 pub use admin::{
     Admin, AlterConfig, AlterConfigKind, BrokerNode, ConfigEntry, ConfigResource,
@@ -155,4 +158,8 @@ pub use ottla_types::{ErrorCode, LeaderEpoch, Offset, PartitionIndex, TopicParti
 pub use producer::{
     Acks, Delivery, FailedRecord, OnFailure, ProduceRecord, Producer, ProducerConfig,
     RecordMetadata, partition_for_key,
+};
+pub use share::{
+    AcknowledgeType, Acknowledged, AcknowledgementMode, AcquireMode, OnAcknowledged, ShareConsumer,
+    ShareConsumerConfig, ShareRecord, ShareRecords,
 };

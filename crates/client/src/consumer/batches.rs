@@ -39,6 +39,22 @@ pub struct PartitionBatches {
 }
 
 impl PartitionBatches {
+    /// All records in `bytes`, whose checksums the caller compares.
+    pub(crate) const fn unfiltered(partition: TopicPartition, bytes: Bytes) -> Self {
+        Self {
+            partition,
+            bytes,
+            from: 0,
+            isolation: Isolation::ReadUncommitted,
+            aborted: Vec::new(),
+            check_crcs: false,
+        }
+    }
+
+    pub(crate) fn bytes(&self) -> &[u8] {
+        &self.bytes
+    }
+
     /// The partition that the records are from.
     #[must_use]
     pub const fn partition(&self) -> &TopicPartition {

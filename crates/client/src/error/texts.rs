@@ -120,6 +120,160 @@ pub(super) const fn of(code: ErrorCode) -> &'static str {
         ErrorCode::INCONSISTENT_TOPIC_ID => {
             "The log's topic ID did not match the topic ID in the request."
         }
+        ErrorCode::INVALID_FETCH_SIZE => "The requested fetch size is invalid.",
+        ErrorCode::BROKER_NOT_AVAILABLE => "The broker is not available.",
+        ErrorCode::REPLICA_NOT_AVAILABLE => {
+            "The replica is not available for the requested topic-partition. Produce/Fetch requests and other requests intended only for the leader or follower return NOT_LEADER_OR_FOLLOWER if the broker is not a replica of the topic-partition."
+        }
+        ErrorCode::STALE_CONTROLLER_EPOCH => "The controller moved to another broker.",
+        ErrorCode::OFFSET_METADATA_TOO_LARGE => {
+            "The metadata field of the offset request was too large."
+        }
+        ErrorCode::NETWORK_EXCEPTION => "The server disconnected before a response was received.",
+        ErrorCode::COORDINATOR_LOAD_IN_PROGRESS => {
+            "The coordinator is loading and hence can't process requests."
+        }
+        ErrorCode::INVALID_COMMIT_OFFSET_SIZE => "The committing offset data size is not valid.",
+        ErrorCode::UNSUPPORTED_SASL_MECHANISM => {
+            "The broker does not support the requested SASL mechanism."
+        }
+        ErrorCode::ILLEGAL_SASL_STATE => "Request is not valid given the current SASL state.",
+        ErrorCode::UNSUPPORTED_FOR_MESSAGE_FORMAT => {
+            "The message format version on the broker does not support the request."
+        }
+        ErrorCode::DUPLICATE_SEQUENCE_NUMBER => "The broker received a duplicate sequence number.",
+        ErrorCode::INVALID_PRODUCER_ID_MAPPING => {
+            "The producer attempted to use a producer id which is not currently assigned to its transactional id."
+        }
+        ErrorCode::INVALID_TRANSACTION_TIMEOUT => {
+            "The transaction timeout is larger than the maximum value allowed by the broker (as configured by transaction.max.timeout.ms)."
+        }
+        ErrorCode::TRANSACTION_COORDINATOR_FENCED => {
+            "Indicates that the transaction coordinator sending a WriteTxnMarker is no longer the current coordinator for a given producer."
+        }
+        ErrorCode::SECURITY_DISABLED => "Security features are disabled.",
+        ErrorCode::OPERATION_NOT_ATTEMPTED => {
+            "The broker did not attempt to execute this operation. This may happen for batched RPCs where some operations in the batch failed, causing the broker to respond without trying the rest."
+        }
+        ErrorCode::LOG_DIR_NOT_FOUND => {
+            "The user-specified log directory is not found in the broker config."
+        }
+        ErrorCode::REASSIGNMENT_IN_PROGRESS => "A partition reassignment is in progress.",
+        ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED => "Delegation Token feature is not enabled.",
+        ErrorCode::DELEGATION_TOKEN_NOT_FOUND => "Delegation Token is not found on server.",
+        ErrorCode::DELEGATION_TOKEN_OWNER_MISMATCH => {
+            "Specified Principal is not valid Owner/Renewer."
+        }
+        ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED => {
+            "Delegation Token requests are not allowed on PLAINTEXT/1-way SSL channels and on delegation token authenticated channels."
+        }
+        ErrorCode::DELEGATION_TOKEN_AUTHORIZATION_FAILED => {
+            "Delegation Token authorization failed."
+        }
+        ErrorCode::DELEGATION_TOKEN_EXPIRED => "Delegation Token is expired.",
+        ErrorCode::INVALID_PRINCIPAL_TYPE => "Supplied principalType is not supported.",
+        ErrorCode::NON_EMPTY_GROUP => "The group is not empty.",
+        ErrorCode::FETCH_SESSION_ID_NOT_FOUND => "The fetch session ID was not found.",
+        ErrorCode::INVALID_FETCH_SESSION_EPOCH => "The fetch session epoch is invalid.",
+        ErrorCode::LISTENER_NOT_FOUND => {
+            "There is no listener on the leader broker that matches the listener on which metadata request was processed."
+        }
+        ErrorCode::STALE_BROKER_EPOCH => "Broker epoch has changed.",
+        ErrorCode::PREFERRED_LEADER_NOT_AVAILABLE => "The preferred leader was not available.",
+        ErrorCode::ELIGIBLE_LEADERS_NOT_AVAILABLE => {
+            "Eligible topic partition leaders are not available."
+        }
+        ErrorCode::ELECTION_NOT_NEEDED => "Leader election not needed for topic partition.",
+        ErrorCode::NO_REASSIGNMENT_IN_PROGRESS => "No partition reassignment is in progress.",
+        ErrorCode::GROUP_SUBSCRIBED_TO_TOPIC => {
+            "Deleting offsets of a topic is forbidden while the consumer group is actively subscribed to it."
+        }
+        ErrorCode::UNSTABLE_OFFSET_COMMIT => "There are unstable offsets that need to be cleared.",
+        ErrorCode::RESOURCE_NOT_FOUND => {
+            "A request illegally referred to a resource that does not exist."
+        }
+        ErrorCode::DUPLICATE_RESOURCE => "A request illegally referred to the same resource twice.",
+        ErrorCode::UNACCEPTABLE_CREDENTIAL => {
+            "Requested credential would not meet criteria for acceptability."
+        }
+        ErrorCode::INCONSISTENT_VOTER_SET => {
+            "Indicates that the either the sender or recipient of a voter-only request is not one of the expected voters."
+        }
+        ErrorCode::INVALID_UPDATE_VERSION => "The given update version was invalid.",
+        ErrorCode::FEATURE_UPDATE_FAILED => {
+            "Unable to update finalized features due to an unexpected server error."
+        }
+        ErrorCode::PRINCIPAL_DESERIALIZATION_FAILURE => {
+            "Request principal deserialization failed during forwarding. This indicates an internal error on the broker cluster security setup."
+        }
+        ErrorCode::SNAPSHOT_NOT_FOUND => "Requested snapshot was not found.",
+        ErrorCode::POSITION_OUT_OF_RANGE => {
+            "Requested position is not greater than or equal to zero, and less than the size of the snapshot."
+        }
+        ErrorCode::DUPLICATE_BROKER_REGISTRATION => "This broker ID is already in use.",
+        ErrorCode::BROKER_ID_NOT_REGISTERED => "The given broker ID was not registered.",
+        ErrorCode::INCONSISTENT_CLUSTER_ID => {
+            "The clusterId in the request does not match that found on the server."
+        }
+        ErrorCode::TRANSACTIONAL_ID_NOT_FOUND => "The transactionalId could not be found.",
+        ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR => {
+            "The fetch session encountered inconsistent topic ID usage."
+        }
+        ErrorCode::INELIGIBLE_REPLICA => "The new ISR contains at least one ineligible replica.",
+        ErrorCode::NEW_LEADER_ELECTED => {
+            "The AlterPartition request successfully updated the partition state but the leader has changed."
+        }
+        ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE => {
+            "The requested offset is moved to tiered storage."
+        }
+        ErrorCode::FENCED_MEMBER_EPOCH => {
+            "The member epoch is fenced by the group coordinator. The member must abandon all its partitions and rejoin."
+        }
+        ErrorCode::UNRELEASED_INSTANCE_ID => {
+            "The instance ID is still used by another member in the consumer group. That member must leave first."
+        }
+        ErrorCode::UNSUPPORTED_ASSIGNOR => {
+            "The assignor or its version range is not supported by the consumer group."
+        }
+        ErrorCode::STALE_MEMBER_EPOCH => {
+            "The member epoch is stale. The member must retry after receiving its updated member epoch via the ConsumerGroupHeartbeat API."
+        }
+        ErrorCode::MISMATCHED_ENDPOINT_TYPE => {
+            "The request was sent to an endpoint of the wrong type."
+        }
+        ErrorCode::UNSUPPORTED_ENDPOINT_TYPE => "This endpoint type is not supported yet.",
+        ErrorCode::UNKNOWN_CONTROLLER_ID => "This controller ID is not known.",
+        ErrorCode::UNKNOWN_SUBSCRIPTION_ID => {
+            "Client sent a push telemetry request with an invalid or outdated subscription ID."
+        }
+        ErrorCode::TELEMETRY_TOO_LARGE => {
+            "Client sent a push telemetry request larger than the maximum size the broker will accept."
+        }
+        ErrorCode::INVALID_REGISTRATION => {
+            "The controller has considered the broker registration to be invalid."
+        }
+        ErrorCode::TRANSACTION_ABORTABLE => {
+            "The server encountered an error with the transaction. The client can abort the transaction to continue using this transactional ID."
+        }
+        ErrorCode::INVALID_RECORD_STATE => {
+            "The record state is invalid. The acknowledgement of delivery could not be completed."
+        }
+        ErrorCode::SHARE_SESSION_NOT_FOUND => "The share session was not found.",
+        ErrorCode::INVALID_SHARE_SESSION_EPOCH => "The share session epoch is invalid.",
+        ErrorCode::FENCED_STATE_EPOCH => {
+            "The share coordinator rejected the request because the share-group state epoch did not match."
+        }
+        ErrorCode::INVALID_VOTER_KEY => "The voter key doesn't match the receiving replica's key.",
+        ErrorCode::DUPLICATE_VOTER => "The voter is already part of the set of voters.",
+        ErrorCode::VOTER_NOT_FOUND => "The voter is not part of the set of voters.",
+        ErrorCode::INVALID_REGULAR_EXPRESSION => "The regular expression is not valid.",
+        ErrorCode::REBOOTSTRAP_REQUIRED => {
+            "Client metadata is stale. The client should rebootstrap to obtain new metadata."
+        }
+        ErrorCode::STREAMS_INVALID_TOPOLOGY => "The supplied topology is invalid.",
+        ErrorCode::STREAMS_INVALID_TOPOLOGY_EPOCH => "The supplied topology epoch is invalid.",
+        ErrorCode::STREAMS_TOPOLOGY_FENCED => "The supplied topology epoch is outdated.",
+        ErrorCode::SHARE_SESSION_LIMIT_REACHED => "The limit of share sessions has been reached.",
         _ => "The server answered with an error that this client has no words for.",
     }
 }
