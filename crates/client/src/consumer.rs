@@ -2,10 +2,13 @@
 
 mod assignor;
 mod batches;
+mod commits;
+mod committing;
 mod config;
 mod fetcher;
 mod group;
 pub(crate) mod offsets;
+mod rebalance;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -13,12 +16,29 @@ use ottla_types::{ErrorCode, LeaderEpoch, TopicPartition};
 use tokio::time::{Instant, sleep};
 
 pub use batches::{ConsumedRecord, PartitionBatches};
-pub use config::{AutoOffsetReset, ConsumerConfig, Isolation, Subscription};
+pub use commits::{CommitResults, GroupMetadata, OffsetAndMetadata};
+pub use config::{
+    Assignor, AutoOffsetReset, ConsumerConfig, GroupProtocol, Isolation, Subscription,
+};
 use fetcher::{Fetcher, Positions};
-use group::Group;
 use offsets::Lookups;
+pub use rebalance::ConsumerEvent;
+use rebalance::Member;
 
-use crate::{ClientError, Cluster, ClusterMetadata, Connector, OffsetSpec, cluster::Topics};
+use crate::{
+    ClientError, Cluster, ClusterMetadata, Connector, OffsetSpec, clock, cluster::Topics,
+    coordinator::Coordinator,
+};
+
+/// The origin of a consumer's partitions.
+#[derive(Debug)]
+enum Source {
+    /// The application has chosen them.
+    Assigned,
+    Subscribed(Subscription),
+    /// The group assigns the topics that the coordinator finds for a regular expression.
+    Regex(String),
+}
 
 /// The offset at which a partition is read next, or how to find it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,9 +76,13 @@ impl Place {
 pub struct Consumer {
     cluster: Arc<Cluster>,
     config: ConsumerConfig,
-    subscription: Option<Subscription>,
+    protocol: GroupProtocol,
+    source: Source,
     positions: Positions,
-    group: Option<Group>,
+    coordinator: Option<Arc<Coordinator>>,
+    member: Option<Member>,
+    /// The partitions of the last [`ConsumerEvent::Revoking`], which the next poll gives up.
+    revoking: Vec<TopicPartition>,
     fetcher: Fetcher,
     lookups: Lookups,
     metadata_due: Option<Instant>,
@@ -70,33 +94,81 @@ impl Consumer {
     #[must_use]
     pub fn new(client: impl Into<Connector>, config: ConsumerConfig) -> Self {
         let cluster = Arc::new(Cluster::new(client));
-        let group = config
-            .group_id
-            .as_ref()
-            .map(|_| Group::new(Arc::clone(&cluster), config.clone()));
+        let group = config.group_id.as_deref();
         Self {
+            coordinator: group.map(|group| Arc::new(Coordinator::of_group(&cluster, group))),
             fetcher: Fetcher::new(Arc::clone(&cluster), config.clone()),
             cluster,
             config,
-            subscription: None,
+            protocol: GroupProtocol::default(),
+            source: Source::Assigned,
             positions: BTreeMap::new(),
-            group,
+            member: None,
+            revoking: Vec::new(),
             lookups: Lookups::default(),
             metadata_due: None,
             commit_due: None,
         }
     }
 
+    /// Like [`new`](Self::new), with a choice of the group protocol and its assignors.
+    ///
+    /// # Errors
+    /// [`ClientError::Config`] if the classic protocol has no assignor, or if `config` changes the
+    /// session timeout or the heartbeat interval under the consumer protocol.
+    pub fn with_protocol(
+        client: impl Into<Connector>,
+        config: ConsumerConfig,
+        protocol: GroupProtocol,
+    ) -> Result<Self, ClientError> {
+        protocol.check(&config)?;
+        Ok(Self {
+            protocol,
+            ..Self::new(client, config)
+        })
+    }
+
     /// Subscribes to topics as a member of the configured group. The next [`poll`](Self::poll)
     /// joins the group, or fails if there is none.
     pub fn subscribe(&mut self, subscription: Subscription) {
-        self.subscription = Some(subscription);
+        self.set_source(Source::Subscribed(subscription));
+    }
+
+    /// Subscribes to the topics whose whole names match `regex`, including internal topics. The
+    /// coordinator evaluates it in RE2 syntax; if it is invalid, [`poll`](Self::poll) fails.
+    ///
+    /// # Errors
+    /// [`ClientError::Argument`] if `regex` is empty, or unless the group protocol is
+    /// [`GroupProtocol::Consumer`]. [`Subscription::Matching`] works with both protocols.
+    pub fn subscribe_regex(&mut self, regex: &str) -> Result<(), ClientError> {
+        let fault = match self.protocol {
+            GroupProtocol::Classic(_) => "a regular expression needs group.protocol=consumer",
+            GroupProtocol::Consumer(_) if regex.is_empty() => "the regular expression is empty",
+            GroupProtocol::Consumer(_) => {
+                self.set_source(Source::Regex(regex.to_owned()));
+                return Ok(());
+            }
+        };
+        Err(ClientError::Argument(fault.into()))
+    }
+
+    fn set_source(&mut self, source: Source) {
+        if matches!(self.source, Source::Assigned) {
+            self.positions.clear();
+            // A membership from before `assign` no longer matches the positions.
+            self.member = None;
+        }
+        self.source = source;
+        self.metadata_due = None;
     }
 
     /// Reads exactly these partitions, whatever other consumers read. If a group is configured,
-    /// reading starts at the offsets that the group has committed.
+    /// reading starts at the offsets that the group has committed. A member leaves its group at the
+    /// next poll.
     pub fn assign(&mut self, partitions: impl IntoIterator<Item = TopicPartition>) {
-        self.subscription = None;
+        self.source = Source::Assigned;
+        self.revoking.clear();
+        self.metadata_due = None;
         let start = self.start();
         self.positions = partitions
             .into_iter()
@@ -135,6 +207,13 @@ impl Consumer {
         }
     }
 
+    /// Continues reading all partitions at the offsets that the group has committed, as is necessary
+    /// after an aborted transaction. `auto.offset.reset` applies to partitions without one.
+    pub fn seek_to_committed(&mut self) {
+        let start = self.start();
+        self.positions.values_mut().for_each(|it| *it = start);
+    }
+
     /// The next records, as soon as there are any; an empty list if there are none within `limit`.
     /// The positions of the partitions move past the returned records.
     ///
@@ -148,46 +227,50 @@ impl Consumer {
     /// - [`ClientError::UnsupportedApi`] or [`ClientError::Decode`] if the broker is not
     ///   compatible.
     pub async fn poll(&mut self, limit: Duration) -> Result<Vec<PartitionBatches>, ClientError> {
-        let deadline = Instant::now() + limit;
+        let deadline = clock::after(limit);
+        loop {
+            if let ConsumerEvent::Records(records) = self.next_event(deadline).await? {
+                return Ok(records);
+            }
+        }
+    }
+
+    /// Like [`poll`](Self::poll), but also returns when the group changes the consumer's partitions.
+    ///
+    /// ```no_run
+    /// # use std::time::Duration;
+    /// # use ottla_client::{ClientError, Consumer, ConsumerEvent};
+    /// # async fn example(mut consumer: Consumer) -> Result<(), ClientError> {
+    /// match consumer.poll_event(Duration::from_secs(1)).await? {
+    ///     ConsumerEvent::Records(records) => println!("{} partitions have records", records.len()),
+    ///     ConsumerEvent::Revoking(_) => consumer.commit().await?,
+    ///     other => println!("{other:?}"),
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// The errors of [`poll`](Self::poll).
+    pub async fn poll_event(&mut self, limit: Duration) -> Result<ConsumerEvent, ClientError> {
+        self.next_event(clock::after(limit)).await
+    }
+
+    async fn next_event(&mut self, deadline: Instant) -> Result<ConsumerEvent, ClientError> {
         loop {
             self.follow_metadata(deadline).await?;
-            self.follow_group(deadline).await?;
+            if let Some(event) = self.follow_group(deadline).await? {
+                return Ok(event);
+            }
             self.commit_if_due().await;
             self.find_positions(deadline).await?;
             let fetched = self.fetcher.poll(&mut self.positions, deadline).await?;
             if self.fetcher.take_stale() {
                 self.metadata_due = Some(Instant::now());
             }
-            if !fetched.is_empty() {
-                return Ok(fetched);
+            if !fetched.is_empty() || Instant::now() >= deadline {
+                return Ok(ConsumerEvent::Records(fetched));
             }
-            if Instant::now() >= deadline {
-                return Ok(Vec::new());
-            }
-        }
-    }
-
-    /// Commits the positions of all partitions for the group. Another consumer that takes over a
-    /// partition starts there.
-    ///
-    /// # Errors
-    /// - [`ClientError::Argument`] if the consumer has no group.
-    /// - [`ClientError::Api`] if the group refuses, for example because it has removed this member.
-    /// - [`ClientError::Timeout`] or [`ClientError::Disconnected`] if the coordinator does not
-    ///   respond in time.
-    pub async fn commit(&mut self) -> Result<(), ClientError> {
-        let offsets: BTreeMap<_, _> = self
-            .positions
-            .iter()
-            .filter_map(|(partition, position)| match position {
-                Position::At(place) => Some((partition.clone(), *place)),
-                Position::Committed | Position::Reset(_) => None,
-            })
-            .collect();
-        match &mut self.group {
-            Some(group) if !offsets.is_empty() => group.commit(&offsets).await,
-            Some(_) => Ok(()),
-            None => Err(ClientError::Argument("there is no group".into())),
         }
     }
 
@@ -195,29 +278,15 @@ impl Consumer {
     /// members get the partitions at once. A consumer that is dropped without this call keeps its
     /// partitions until its session times out.
     pub async fn close(mut self) {
-        if self.config.auto_commit.is_some() && self.group.is_some() {
-            // If the commit fails, the next owners of the partitions start at the commit before.
-            self.auto_commit().await;
-        }
-        if let Some(group) = &mut self.group {
-            group.leave().await;
-        }
-    }
-
-    /// Commits the positions, and reports a failure as a warning.
-    async fn auto_commit(&mut self) {
-        if let Err(error) = self.commit().await {
-            self.cluster.config().warn(
-                "org.apache.kafka.clients.consumer.internals.ConsumerCoordinator",
-                format_args!(
-                    "Auto-commit of offsets failed, so records may be read again: {error}"
-                ),
-            );
+        // If the commit fails, the next owners of the partitions start at the commit before.
+        self.auto_commit().await;
+        if let Some(member) = self.member {
+            member.leave().await;
         }
     }
 
     fn start(&self) -> Position {
-        match self.group {
+        match self.coordinator {
             Some(_) => Position::Committed,
             None => self.reset_position(),
         }
@@ -237,18 +306,18 @@ impl Consumer {
         if self.metadata_due.is_some_and(|due| due > Instant::now()) {
             return Ok(());
         }
-        let names: Vec<Arc<str>> = match &self.subscription {
-            Some(Subscription::Topics(topics)) => topics.clone(),
-            Some(Subscription::Matching(_)) => Vec::new(),
-            None => {
+        let names: Vec<Arc<str>> = match &self.source {
+            Source::Subscribed(Subscription::Topics(topics)) => topics.clone(),
+            Source::Subscribed(Subscription::Matching(_)) | Source::Regex(_) => Vec::new(),
+            Source::Assigned => {
                 let topics = self.positions.keys().map(|key| Arc::clone(&key.topic));
                 let mut topics: Vec<_> = topics.collect();
                 topics.dedup();
                 topics
             }
         };
-        let topics = match &self.subscription {
-            Some(Subscription::Matching(_)) => Topics::All,
+        let topics = match &self.source {
+            Source::Subscribed(Subscription::Matching(_)) | Source::Regex(_) => Topics::All,
             _ => Topics::Named(&names),
         };
         let create = self.config.allow_auto_create;
@@ -290,65 +359,7 @@ impl Consumer {
                 .is_some()
         };
         Ok(names.iter().all(known)
-            && (self.subscription.is_some() || self.positions.keys().all(assigned)))
-    }
-
-    /// Joins the group if necessary, and adopts the partitions that it assigns.
-    async fn follow_group(&mut self, deadline: Instant) -> Result<(), ClientError> {
-        let Some(subscription) = &self.subscription else {
-            return Ok(());
-        };
-        let Some(group) = &mut self.group else {
-            return Err(ClientError::Argument("a subscription needs a group".into()));
-        };
-        let topics = topics_of(subscription, &self.cluster.metadata(), &self.config);
-        if group.must_rejoin(&topics) {
-            if self.config.auto_commit.is_some() && group.is_member() {
-                // The commit fails if the group has already given the partitions to others.
-                self.auto_commit().await;
-            }
-            let Some(group) = &mut self.group else {
-                return Ok(());
-            };
-            let owned: Vec<_> = self.positions.keys().cloned().collect();
-            if group.revokes_all() {
-                self.positions.clear();
-            }
-            group.start_join(topics, owned);
-        }
-        let Some(group) = &mut self.group else {
-            return Ok(());
-        };
-        if let Some(assigned) = group.finish_join(deadline).await? {
-            self.adopt(assigned);
-        }
-        Ok(())
-    }
-
-    fn adopt(&mut self, assigned: Vec<TopicPartition>) {
-        let start = self.start();
-        let mut positions = BTreeMap::new();
-        for partition in assigned {
-            let position = self.positions.get(&partition).copied().unwrap_or(start);
-            positions.insert(partition, position);
-        }
-        self.positions = positions;
-        self.commit_due = self
-            .config
-            .auto_commit
-            .map(|interval| Instant::now() + interval);
-    }
-
-    async fn commit_if_due(&mut self) {
-        let Some(interval) = self.config.auto_commit else {
-            return;
-        };
-        let joined = self.group.as_ref().is_some_and(Group::is_member);
-        if joined && self.commit_due.is_some_and(|due| due <= Instant::now()) {
-            self.commit_due = Some(Instant::now() + interval);
-            // If this commit fails, the next one covers the same records.
-            self.auto_commit().await;
-        }
+            && (!matches!(self.source, Source::Assigned) || self.positions.keys().all(assigned)))
     }
 
     async fn find_positions(&mut self, deadline: Instant) -> Result<(), ClientError> {
@@ -399,17 +410,25 @@ impl Consumer {
         if wanted.is_empty() {
             return Ok(());
         }
-        let found = match &mut self.group {
-            Some(group) => match group.committed(&wanted).await {
-                Ok(found) => found,
-                Err(error) => return self.pause(error, deadline).await,
-            },
-            None => BTreeMap::new(),
+        let found = match &self.coordinator {
+            Some(coordinator) => {
+                let limit = Instant::now() + self.cluster.config().request_timeout;
+                match commits::fetch_stable(coordinator, &wanted, limit).await {
+                    Ok(found) => found,
+                    Err(error) => return self.pause(error, deadline).await,
+                }
+            }
+            None => wanted.iter().map(|it| (it.clone(), None)).collect(),
         };
         for partition in wanted {
             let position = match found.get(&partition) {
-                Some(place) => Position::At(*place),
-                None => self.reset_position(),
+                Some(Some(committed)) => Position::At(Place {
+                    offset: committed.offset,
+                    epoch: committed.leader_epoch,
+                }),
+                Some(None) => self.reset_position(),
+                // A transaction is still open: the next round asks again.
+                None => continue,
             };
             if position == Position::Committed {
                 return Err(ClientError::NoOffset(partition.to_string().into()));
@@ -429,34 +448,6 @@ impl Consumer {
         let backoff = self.cluster.config().retry_backoff;
         sleep(backoff.min(deadline.saturating_duration_since(Instant::now()))).await;
         Ok(())
-    }
-}
-
-/// The topics that a subscription covers at present, with their numbers of partitions.
-fn topics_of(
-    subscription: &Subscription,
-    metadata: &ClusterMetadata,
-    config: &ConsumerConfig,
-) -> BTreeMap<Arc<str>, usize> {
-    let partitions = |name: &Arc<str>| {
-        metadata
-            .topics
-            .get(name)
-            .map_or(0, |topic| topic.partitions.len())
-    };
-    match subscription {
-        Subscription::Topics(topics) => topics
-            .iter()
-            .map(|name| (Arc::clone(name), partitions(name)))
-            .collect(),
-        Subscription::Matching(accepts) => metadata
-            .topics
-            .iter()
-            .filter(|(name, topic)| {
-                accepts(name) && !(topic.is_internal && config.exclude_internal)
-            })
-            .map(|(name, topic)| (Arc::clone(name), topic.partitions.len()))
-            .collect(),
     }
 }
 

@@ -19,6 +19,8 @@ const GROUP_KEY: i8 = 0;
 /// Pause after `CONCURRENT_TRANSACTIONS`. Markers usually take a few milliseconds to write.
 const MARKER_BACKOFF: Duration = Duration::from_millis(20);
 
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// A coordinator, which is looked up on demand and again after it has moved.
 ///
 /// It has a connection of its own, so that heartbeats and commits do not wait behind fetches.
@@ -126,6 +128,12 @@ impl Coordinator {
             .await
             .unwrap_or_else(|_| Err(self.timeout()))?;
         Ok(Arc::clone(self.lock().insert(Arc::new(connection))))
+    }
+
+    /// The deadline for leaving a group. It is short, because the session timeout has the same
+    /// effect, and a program that closes its consumer wants to end.
+    pub(crate) fn leave_deadline(&self) -> Instant {
+        Instant::now() + self.cluster.config().request_timeout.min(LEAVE_TIMEOUT)
     }
 
     pub(crate) fn is_connected(&self) -> bool {

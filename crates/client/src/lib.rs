@@ -146,7 +146,8 @@ pub use config::{ClientConfig, Notice, Notices, host_and_port};
 pub use connection::{ApiVersionRange, Connection, Reply};
 pub use connector::Connector;
 pub use consumer::{
-    AutoOffsetReset, ConsumedRecord, Consumer, ConsumerConfig, Isolation, PartitionBatches,
+    Assignor, AutoOffsetReset, CommitResults, ConsumedRecord, Consumer, ConsumerConfig,
+    ConsumerEvent, GroupMetadata, GroupProtocol, Isolation, OffsetAndMetadata, PartitionBatches,
     Subscription,
 };
 pub use error::ClientError;

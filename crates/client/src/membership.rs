@@ -138,6 +138,22 @@ impl Membership {
         (state.member_id.clone(), state.epoch)
     }
 
+    /// Whether the group has this member, as far as is known.
+    pub(crate) fn is_active(&self) -> bool {
+        let state = self.shared.lock();
+        state.is_joined && !state.is_lost
+    }
+
+    /// Tells the coordinator that the consumer has given up all revoked partitions but `kept`.
+    pub(crate) fn release_except(&self, mut kept: PartitionIds) {
+        let mut state = self.shared.lock();
+        kept.extend(state.target.iter().flat_map(|target| target.iter()));
+        if state.claimed != kept {
+            state.claimed = kept;
+            self.shared.wake.notify_one();
+        }
+    }
+
     /// Joins again after [`Standing::Lost`]. The consumer must have dropped its partitions.
     pub(crate) fn rejoin(&self) {
         let mut state = self.shared.lock();
@@ -247,7 +263,7 @@ impl Shared {
             return;
         }
         beat.epoch = self.settings.leave_epoch();
-        let deadline = Instant::now() + config.request_timeout;
+        let deadline = self.coordinator.leave_deadline();
         let send = || beat.send(&self.coordinator, &self.settings, false, deadline);
         let mut result = send().await;
         if result.as_ref().is_err_and(ClientError::is_retriable) {

@@ -25,11 +25,7 @@ pub(super) type Assignment = BTreeMap<String, Vec<TopicPartition>>;
 /// id.
 pub(super) fn range(members: &[Member], topics: &BTreeMap<Arc<str>, usize>) -> Assignment {
     let mut assignment: Assignment = empty(members);
-    let mut ordered: Vec<&Member> = members.iter().collect();
-    ordered.sort_by_key(|member| match &member.instance {
-        Some(instance) => (false, instance.as_str()),
-        None => (true, member.id.as_str()),
-    });
+    let ordered = ordered(members);
     for (topic, count) in topics {
         let takers: Vec<_> = ordered
             .iter()
@@ -51,6 +47,34 @@ pub(super) fn range(members: &[Member], topics: &BTreeMap<Arc<str>, usize>) -> A
         }
     }
     assignment
+}
+
+/// Kafka's `roundrobin` assignor: deals the partitions of all topics to the members in turn, in the
+/// order of [`range`]. A member that does not subscribe to a topic is skipped.
+pub(super) fn round_robin(members: &[Member], topics: &BTreeMap<Arc<str>, usize>) -> Assignment {
+    let mut assignment = empty(members);
+    let ordered = ordered(members);
+    let mut turns = ordered.iter().cycle();
+    for (topic, count) in topics {
+        for index in (0i32..).take(*count) {
+            let mut round = turns.by_ref().take(ordered.len());
+            if let Some(taker) = round.find(|member| member.topics.contains(topic))
+                && let Some(partitions) = assignment.get_mut(&taker.id)
+            {
+                partitions.push(TopicPartition::new(Arc::clone(topic), index));
+            }
+        }
+    }
+    assignment
+}
+
+fn ordered(members: &[Member]) -> Vec<&Member> {
+    let mut ordered: Vec<&Member> = members.iter().collect();
+    ordered.sort_by_key(|member| match &member.instance {
+        Some(instance) => (false, instance.as_str()),
+        None => (true, member.id.as_str()),
+    });
+    ordered
 }
 
 /// Kafka's `cooperative-sticky` assignor: as balanced as the subscriptions allow, with as few moves
@@ -212,6 +236,17 @@ mod tests {
         let assignment = range(&members, &topics(&[("t", 3), ("u", 1)]));
         assert_eq!(names(&assignment["a"]), ["t-0", "t-1", "u-0"]);
         assert_eq!(names(&assignment["b"]), ["t-2"]);
+    }
+
+    #[test]
+    fn round_robin_continues_across_topics_and_skips_other_subscribers() {
+        let members = [
+            member("b", &["t", "u"], &[]),
+            member("a", &["t", "u", "v"], &[]),
+        ];
+        let assignment = round_robin(&members, &topics(&[("t", 3), ("u", 1), ("v", 2), ("w", 1)]));
+        assert_eq!(names(&assignment["a"]), ["t-0", "t-2", "v-0", "v-1"]);
+        assert_eq!(names(&assignment["b"]), ["t-1", "u-0"]);
     }
 
     #[test]

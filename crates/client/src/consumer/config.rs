@@ -2,6 +2,8 @@
 
 use std::{fmt, sync::Arc, time::Duration};
 
+use crate::ClientError;
+
 /// Whether a consumer sees the records of open and aborted transactions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Isolation {
@@ -31,7 +33,7 @@ pub enum AutoOffsetReset {
     /// After the last record: only new records are read.
     #[default]
     Latest,
-    /// Nowhere: [`Consumer::poll`] fails.
+    /// Nowhere: [`Consumer::poll`](crate::Consumer::poll) fails.
     None,
 }
 
@@ -117,6 +119,74 @@ impl fmt::Debug for Subscription {
         match self {
             Self::Topics(topics) => f.debug_tuple("Topics").field(topics).finish(),
             Self::Matching(_) => f.write_str("Matching"),
+        }
+    }
+}
+
+/// `group.protocol`: the way in which a group shares out partitions. Pass it to
+/// [`Consumer::with_protocol`](crate::Consumer::with_protocol).
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum GroupProtocol {
+    /// One member assigns the partitions, with the first of these assignors
+    /// (`partition.assignment.strategy`) that all members have. Members keep their partitions during
+    /// a rebalance only if [`Assignor::CooperativeSticky`] is their only assignor.
+    Classic(Vec<Assignor>),
+    /// The coordinator assigns the partitions, and members give up only those that move (KIP-848).
+    /// Holds `group.remote.assignor`, such as `uniform` or `range`; `None` for the broker's default.
+    ///
+    /// The broker sets the session timeout and the heartbeat interval. A member that is not polled
+    /// for `max.poll.interval.ms` leaves the group. Needs Kafka 4.0 or later.
+    Consumer(Option<String>),
+}
+
+impl Default for GroupProtocol {
+    /// The classic protocol, with the assignors `range` and `cooperative-sticky`.
+    fn default() -> Self {
+        Self::Classic(vec![Assignor::Range, Assignor::CooperativeSticky])
+    }
+}
+
+impl GroupProtocol {
+    /// Fails if the protocol cannot be used with `config`.
+    pub(super) fn check(&self, config: &ConsumerConfig) -> Result<(), ClientError> {
+        let default = ConsumerConfig::default();
+        let fault = match self {
+            Self::Classic(assignors) if assignors.is_empty() => {
+                "partition.assignment.strategy must name at least one assignor"
+            }
+            Self::Consumer(_) if config.session_timeout != default.session_timeout => {
+                "session.timeout.ms cannot be set when group.protocol=CONSUMER"
+            }
+            Self::Consumer(_) if config.heartbeat_interval != default.heartbeat_interval => {
+                "heartbeat.interval.ms cannot be set when group.protocol=CONSUMER"
+            }
+            _ => return Ok(()),
+        };
+        Err(ClientError::Config(fault.into()))
+    }
+}
+
+/// An assignor of the classic group protocol.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Assignor {
+    /// Each member gets consecutive partitions of each topic.
+    Range,
+    /// The partitions of all topics are dealt out in turn.
+    RoundRobin,
+    /// The assignment is balanced with as few moves as possible (KIP-429).
+    CooperativeSticky,
+}
+
+impl Assignor {
+    /// The name of the assignor in the protocol, such as `roundrobin`.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Range => "range",
+            Self::RoundRobin => "roundrobin",
+            Self::CooperativeSticky => "cooperative-sticky",
         }
     }
 }

@@ -155,8 +155,9 @@ impl Fetcher {
             self.busy.insert(broker);
             let cluster = Arc::clone(&self.cluster);
             let config = self.config.clone();
+            let metadata = Arc::clone(&metadata);
             self.in_flight.spawn(async move {
-                let reply = fetch(&cluster, &config, broker, &asked).await;
+                let reply = fetch(&cluster, &metadata, &config, broker, &asked).await;
                 Answer {
                     broker,
                     asked,
@@ -183,7 +184,11 @@ impl Fetcher {
             });
         let (reply, response) = match result {
             Ok(decoded) => decoded,
-            Err(error @ (ClientError::Decode(_) | ClientError::UnsupportedApi(_))) => {
+            Err(error)
+                if !error.is_transient()
+                    && error.code() != Some(ErrorCode::UNKNOWN_SERVER_ERROR) =>
+            {
+                self.back_off();
                 return Err(error);
             }
             Err(_) => {
@@ -324,6 +329,7 @@ fn leader_of(metadata: &ClusterMetadata, partition: &TopicPartition) -> Option<(
 
 async fn fetch(
     cluster: &Cluster,
+    metadata: &ClusterMetadata,
     config: &ConsumerConfig,
     broker: i32,
     asked: &Asked,
@@ -346,9 +352,12 @@ async fn fetch(
         ..FetchRequest::default()
     };
     for (partition, id, offset) in asked {
+        // With the epoch, a former leader that is catching up refuses the request. Without it, that
+        // broker would report the offset as out of range, and the position would be reset.
+        let known = metadata.partition(&partition.topic, partition.partition.0);
         let wanted = FetchPartition {
             partition: partition.partition.0,
-            current_leader_epoch: -1,
+            current_leader_epoch: known.map_or(-1, |known| known.leader_epoch),
             fetch_offset: *offset,
             last_fetched_epoch: -1,
             log_start_offset: -1,

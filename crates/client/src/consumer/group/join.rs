@@ -13,22 +13,20 @@ use ottla_protocol::messages::{
     consumer_protocol_subscription, join_group_request::JoinGroupRequestProtocol,
     join_group_response::JoinGroupResponseMember, sync_group_request::SyncGroupRequestAssignment,
 };
-use ottla_types::{ErrorCode, Saturate, TopicPartition};
+use ottla_types::{ErrorCode, TopicPartition};
 use ottla_wire::{EncodeError, Reader, Writer};
 use tokio::time::{Instant, sleep};
 
-use super::{Identity, find_coordinator};
+use super::Identity;
 use crate::{
-    ClientError, Cluster, Connection,
-    cluster::{Topics, is_coordinator_lost},
+    ClientError, Connection,
+    cluster::Topics,
     consumer::{
-        ConsumerConfig,
+        Assignor, ConsumerConfig,
         assignor::{self, Assignment, Member},
     },
+    coordinator::{Coordinator, millis},
 };
-
-pub(super) const RANGE: &str = "range";
-pub(super) const COOPERATIVE: &str = "cooperative-sticky";
 
 /// Version of the subscription that is sent, the first one with generation and rack.
 const SUBSCRIPTION_VERSION: i16 = 3;
@@ -36,86 +34,91 @@ const ASSIGNMENT_VERSION: i16 = 3;
 
 /// The state of the member before it joins.
 pub(super) struct Plan {
-    pub(super) cluster: Arc<Cluster>,
+    pub(super) coordinator: Arc<Coordinator>,
     pub(super) config: ConsumerConfig,
+    pub(super) assignors: Vec<Assignor>,
     pub(super) identity: Identity,
     pub(super) topics: BTreeMap<Arc<str>, usize>,
     pub(super) owned: Vec<TopicPartition>,
+    pub(super) was_expelled: bool,
 }
 
 /// The state of the member after it has joined.
 #[derive(Debug)]
 pub(super) struct Joined {
-    pub(super) coordinator: Arc<Connection>,
     pub(super) identity: Identity,
     pub(super) is_leader: bool,
-    pub(super) partitions: Vec<TopicPartition>,
+    pub(super) partitions: BTreeSet<TopicPartition>,
+    /// Whether the group had removed the member, so that others may have read its partitions.
+    pub(super) was_expelled: bool,
     /// Whether the member has given up partitions, which another rebalance has to assign to others.
     pub(super) revoked: bool,
 }
 
 /// Joins the group, repeatedly until it succeeds or an error is permanent.
 pub(super) async fn run(mut plan: Plan) -> Result<Joined, ClientError> {
-    let group = plan.config.group_id.clone().unwrap_or_default();
-    let backoff = plan.cluster.config().retry_backoff;
+    let coordinator = Arc::clone(&plan.coordinator);
+    let config = coordinator.cluster().config();
     loop {
-        let deadline = Instant::now() + plan.config.max_poll_interval;
-        let round = match find_coordinator(&plan.cluster, &group, deadline).await {
-            Ok(coordinator) => plan.round(&coordinator).await,
+        let deadline = Instant::now() + config.request_timeout;
+        let round = match coordinator.connection(deadline).await {
+            Ok(connection) => plan.round(&connection).await,
             Err(error) => Err(error),
         };
         let error = match round {
             Ok(joined) => return Ok(joined),
             Err(error) => error,
         };
+        coordinator.observe(&error);
         match error.code() {
             // The coordinator has chosen a member id, with which the member has to join again.
-            Some(ErrorCode::MEMBER_ID_REQUIRED) => continue,
-            Some(ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::ILLEGAL_GENERATION) => {
-                plan.identity.member_id.clear();
+            Some(ErrorCode::MEMBER_ID_REQUIRED | ErrorCode::REBALANCE_IN_PROGRESS) => continue,
+            Some(code @ (ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::ILLEGAL_GENERATION)) => {
+                if code == ErrorCode::UNKNOWN_MEMBER_ID {
+                    plan.identity.member_id.clear();
+                }
                 plan.identity.generation = -1;
                 plan.owned.clear();
+                plan.was_expelled = true;
             }
-            Some(ErrorCode::REBALANCE_IN_PROGRESS) => continue,
-            Some(code) if code.is_retriable() || is_coordinator_lost(code) => {}
-            None if error.is_transient() => {}
+            _ if error.is_transient() => {}
             _ => return Err(error),
         }
-        sleep(backoff).await;
+        sleep(config.retry_backoff).await;
     }
 }
 
 impl Plan {
     fn group(&self) -> &str {
-        self.config.group_id.as_deref().unwrap_or_default()
+        self.coordinator.key()
     }
 
     /// Joins once.
-    async fn round(&mut self, coordinator: &Arc<Connection>) -> Result<Joined, ClientError> {
+    async fn round(&mut self, coordinator: &Connection) -> Result<Joined, ClientError> {
         let joined = self.join(coordinator).await?;
         let assignments = match &joined.members {
-            Some(members) => self.assign(&joined.protocol, members).await?,
+            Some(members) => self.assign(joined.assignor, members).await?,
             None => Assignment::new(),
         };
         let partitions = self
-            .sync(coordinator, &joined.protocol, &assignments)
+            .sync(coordinator, joined.assignor.name(), &assignments)
             .await?;
-        let lost = |partition: &TopicPartition| !partitions.contains(partition);
-        self.identity.protocol.clone_from(&joined.protocol);
+        let partitions: BTreeSet<_> = partitions.into_iter().collect();
         Ok(Joined {
-            coordinator: Arc::clone(coordinator),
             identity: self.identity.clone(),
             is_leader: joined.members.is_some(),
-            revoked: joined.protocol == COOPERATIVE && self.owned.iter().any(lost),
+            revoked: self.owned.iter().any(|it| !partitions.contains(it)),
+            was_expelled: self.was_expelled,
             partitions,
         })
     }
 
     async fn join(&mut self, coordinator: &Connection) -> Result<Elected, ClientError> {
-        let subscriptions = [
-            (RANGE, self.subscription(RANGE)?),
-            (COOPERATIVE, self.subscription(COOPERATIVE)?),
-        ];
+        let subscriptions = self
+            .assignors
+            .iter()
+            .map(|assignor| Ok((assignor.name(), self.subscription(*assignor)?)))
+            .collect::<Result<Vec<_>, EncodeError>>()?;
         let request = JoinGroupRequest {
             group_id: self.group().into(),
             session_timeout_ms: millis(self.config.session_timeout),
@@ -143,18 +146,16 @@ impl Plan {
         ClientError::check(response.error_code, None)?;
         self.identity.generation = response.generation_id;
         let is_leader = response.leader == response.member_id && !response.skip_assignment;
+        let mut offered = self.assignors.iter().copied();
+        let assignor = offered.find(|it| Some(it.name()) == response.protocol_name.as_deref());
         Ok(Elected {
-            protocol: response
-                .protocol_name
-                .as_deref()
-                .unwrap_or(RANGE)
-                .to_owned(),
+            assignor: assignor.ok_or(ClientError::api(ErrorCode::INCONSISTENT_GROUP_PROTOCOL))?,
             members: is_leader.then(|| response.members.iter().map(member).collect()),
         })
     }
 
-    fn subscription(&self, protocol: &str) -> Result<Vec<u8>, EncodeError> {
-        let cooperative = protocol == COOPERATIVE;
+    fn subscription(&self, assignor: Assignor) -> Result<Vec<u8>, EncodeError> {
+        let cooperative = assignor == Assignor::CooperativeSticky;
         let generation = self.identity.generation;
         let mut owned: Vec<consumer_protocol_subscription::TopicPartition<'_>> = Vec::new();
         for partition in &self.owned {
@@ -187,7 +188,11 @@ impl Plan {
 
     /// Computes the assignment, as the group's leader. Other members may subscribe to topics that
     /// this member does not know yet.
-    async fn assign(&self, protocol: &str, members: &[Member]) -> Result<Assignment, ClientError> {
+    async fn assign(
+        &self,
+        chosen: Assignor,
+        members: &[Member],
+    ) -> Result<Assignment, ClientError> {
         let wanted: BTreeSet<Arc<str>> = members
             .iter()
             .flat_map(|member| member.topics.iter().cloned())
@@ -200,9 +205,9 @@ impl Plan {
             .collect();
         if wanted.iter().any(|topic| !topics.contains_key(topic)) {
             let names: Vec<_> = wanted.into_iter().collect();
-            let deadline = Instant::now() + self.cluster.config().request_timeout;
-            let metadata = self
-                .cluster
+            let cluster = self.coordinator.cluster();
+            let deadline = Instant::now() + cluster.config().request_timeout;
+            let metadata = cluster
                 .refresh(Topics::Named(&names), false, deadline)
                 .await?;
             let counts = metadata
@@ -211,10 +216,10 @@ impl Plan {
                 .map(|(name, topic)| (Arc::clone(name), topic.partitions.len()));
             topics.extend(counts);
         }
-        Ok(if protocol == COOPERATIVE {
-            assignor::cooperative_sticky(members, &topics)
-        } else {
-            assignor::range(members, &topics)
+        Ok(match chosen {
+            Assignor::Range => assignor::range(members, &topics),
+            Assignor::RoundRobin => assignor::round_robin(members, &topics),
+            Assignor::CooperativeSticky => assignor::cooperative_sticky(members, &topics),
         })
     }
 
@@ -253,15 +258,10 @@ impl Plan {
 
 /// The result of JoinGroup.
 struct Elected {
-    /// Name of the assignor that the coordinator has chosen.
-    protocol: String,
+    /// The assignor that the coordinator has chosen.
+    assignor: Assignor,
     /// All members, if this member is the leader and has to assign the partitions.
     members: Option<Vec<Member>>,
-}
-
-fn millis(duration: Duration) -> i32 {
-    let millis: u64 = duration.as_millis().saturate();
-    millis.saturate()
 }
 
 /// A member with its subscription. If the subscription is malformed, it has no topics.

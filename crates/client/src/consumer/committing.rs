@@ -1,0 +1,166 @@
+//! The calls with which a consumer commits offsets and reads them back.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use ottla_types::{ErrorCode, TopicPartition};
+use tokio::time::Instant;
+
+use super::{
+    CommitResults, Consumer, GroupMetadata, OffsetAndMetadata, Position, commits, rebalance::Member,
+};
+use crate::{ClientError, clock, coordinator::Coordinator};
+
+/// How often a commit is sent for a topic that the coordinator does not know. The topic may be new,
+/// but it may also be gone for good.
+const UNKNOWN_TOPIC_ATTEMPTS: u32 = 10;
+
+impl Consumer {
+    /// The offsets at which the partitions are read next, as far as they are known. These are the
+    /// offsets to commit once all polled records are processed.
+    #[must_use]
+    pub fn positions(&self) -> BTreeMap<TopicPartition, OffsetAndMetadata> {
+        let known = self.positions.iter().filter_map(|(partition, position)| {
+            let Position::At(place) = position else {
+                return None;
+            };
+            let mut offset = OffsetAndMetadata::new(place.offset);
+            offset.leader_epoch = place.epoch;
+            Some((partition.clone(), offset))
+        });
+        known.collect()
+    }
+
+    /// The consumer's identity in its group, for committing offsets in a transaction. It changes in
+    /// rebalances, so ask for it each time.
+    ///
+    /// # Errors
+    /// [`ClientError::Argument`] if the consumer has no group.
+    pub fn group_metadata(&self) -> Result<GroupMetadata, ClientError> {
+        let mut metadata = GroupMetadata::new(self.coordinator()?.key());
+        if let Some((member_id, generation)) = self.member.as_ref().and_then(Member::identity) {
+            metadata.member_id = member_id;
+            metadata.generation = generation;
+            metadata.instance_id = self.config.group_instance_id.clone();
+        }
+        Ok(metadata)
+    }
+
+    /// Commits the positions of all partitions for the group. Another consumer that takes over a
+    /// partition starts there.
+    ///
+    /// # Errors
+    /// - [`ClientError::Argument`] if the consumer has no group.
+    /// - [`ClientError::Api`] if the group refuses, for example because it has removed this member.
+    /// - [`ClientError::Timeout`] or [`ClientError::Disconnected`] if the coordinator does not
+    ///   respond in time.
+    pub async fn commit(&mut self) -> Result<(), ClientError> {
+        let results = self.commit_offsets(&self.positions()).await?;
+        results.into_values().collect()
+    }
+
+    /// Commits `offsets` for the group, and returns the result for each partition. Transient errors
+    /// are retried for up to `default.api.timeout.ms`.
+    ///
+    /// # Errors
+    /// - [`ClientError::Argument`] if the consumer has no group.
+    /// - [`ClientError::Api`] if the client may not use the group.
+    /// - [`ClientError::Timeout`] if the coordinator does not respond in time.
+    pub async fn commit_offsets(
+        &self,
+        offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>,
+    ) -> Result<CommitResults, ClientError> {
+        let coordinator = self.coordinator()?;
+        if offsets.is_empty() {
+            return Ok(CommitResults::new());
+        }
+        let deadline = clock::after(self.cluster.config().api_timeout);
+        let mut attempts = 0u32;
+        loop {
+            attempts = attempts.saturating_add(1);
+            let member = self.group_metadata()?;
+            match commits::commit(coordinator, &member, offsets, deadline).await {
+                Ok(results) => {
+                    let mut errors = results.values().filter_map(|result| result.as_ref().err());
+                    let Some(error) = errors.find(|error| self.may_pass(error, attempts)) else {
+                        return Ok(results);
+                    };
+                    if coordinator.back_off(error.clone(), deadline).await.is_err() {
+                        return Ok(results);
+                    }
+                }
+                Err(error) if error.is_transient() => coordinator.back_off(error, deadline).await?,
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    /// The offsets that the group has committed for `partitions`. Partitions without one are missing
+    /// from the result. Waits for transactions that have sent offsets for them to end.
+    ///
+    /// # Errors
+    /// The errors of [`commit_offsets`](Self::commit_offsets).
+    pub async fn committed(
+        &self,
+        partitions: &[TopicPartition],
+    ) -> Result<BTreeMap<TopicPartition, OffsetAndMetadata>, ClientError> {
+        let coordinator = self.coordinator()?;
+        let deadline = clock::after(self.cluster.config().api_timeout);
+        loop {
+            let error = match commits::fetch_stable(coordinator, partitions, deadline).await {
+                Ok(found) if partitions.iter().all(|key| found.contains_key(key)) => {
+                    let found = found.into_iter();
+                    return Ok(found.filter_map(|(key, it)| Some((key, it?))).collect());
+                }
+                Ok(_) => ClientError::api(ErrorCode::UNSTABLE_OFFSET_COMMIT),
+                Err(error) if error.is_transient() => error,
+                Err(error) => return Err(error),
+            };
+            coordinator.back_off(error, deadline).await?;
+        }
+    }
+
+    pub(super) fn coordinator(&self) -> Result<&Arc<Coordinator>, ClientError> {
+        let coordinator = self.coordinator.as_ref();
+        coordinator.ok_or_else(|| ClientError::Argument("there is no group".into()))
+    }
+
+    /// Whether a partition's commit that has failed `attempts` times is worth repeating.
+    fn may_pass(&self, error: &ClientError, attempts: u32) -> bool {
+        match error.code() {
+            // The response with the new epoch is on its way.
+            Some(ErrorCode::STALE_MEMBER_EPOCH) => {
+                self.member.as_ref().is_some_and(Member::is_active)
+            }
+            Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID) => {
+                attempts < UNKNOWN_TOPIC_ATTEMPTS
+            }
+            _ => error.is_transient(),
+        }
+    }
+
+    /// Commits the positions if automatic commits are on, and reports a failure as a warning.
+    pub(super) async fn auto_commit(&mut self) {
+        let Some(interval) = self.config.auto_commit else {
+            return;
+        };
+        self.commit_due = Some(clock::after(interval));
+        if self.coordinator.is_some()
+            && let Err(error) = self.commit().await
+        {
+            self.cluster.config().warn(
+                "org.apache.kafka.clients.consumer.internals.ConsumerCoordinator",
+                format_args!(
+                    "Auto-commit of offsets failed, so records may be read again: {error}"
+                ),
+            );
+        }
+    }
+
+    pub(super) async fn commit_if_due(&mut self) {
+        let is_due = self.commit_due.is_some_and(|due| due <= Instant::now());
+        if is_due && self.member.as_ref().is_some_and(Member::is_active) {
+            // If this commit fails, the next one covers the same records.
+            self.auto_commit().await;
+        }
+    }
+}
