@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use crate::{ClientError, Cluster, Connection, Reply, cluster::is_coordinator_lost};
 
 const GROUP_KEY: i8 = 0;
+const TRANSACTION_KEY: i8 = 1;
 
 /// Pause after `CONCURRENT_TRANSACTIONS`. Markers usually take a few milliseconds to write.
 const MARKER_BACKOFF: Duration = Duration::from_millis(20);
@@ -35,6 +36,10 @@ pub(crate) struct Coordinator {
 impl Coordinator {
     pub(crate) fn of_group(cluster: &Arc<Cluster>, group: &str) -> Self {
         Self::new(cluster, GROUP_KEY, group)
+    }
+
+    pub(crate) fn of_transactions(cluster: &Arc<Cluster>, transactional_id: &str) -> Self {
+        Self::new(cluster, TRANSACTION_KEY, transactional_id)
     }
 
     fn new(cluster: &Arc<Cluster>, key_type: i8, key: &str) -> Self {

@@ -8,6 +8,9 @@ use ottla_wire::{DecodeError, EncodeError};
 use thiserror::Error;
 
 mod texts;
+mod transaction;
+
+pub use transaction::{TransactionError, TransactionErrorKind};
 
 /// Why a call failed. Cheap to clone, as one cause may fail many calls.
 ///

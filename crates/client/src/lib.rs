@@ -150,7 +150,7 @@ pub use consumer::{
     ConsumerEvent, GroupMetadata, GroupProtocol, Isolation, OffsetAndMetadata, PartitionBatches,
     Subscription,
 };
-pub use error::ClientError;
+pub use error::{ClientError, TransactionError, TransactionErrorKind};
 pub use metadata::{ClusterMetadata, PartitionMetadata, TopicMetadata};
 /// The messages of the protocol, for requests that this crate has no function for.
 pub use ottla_protocol as protocol;
@@ -158,7 +158,7 @@ pub use ottla_records::{Compression, Decompressor, Header, RecordView, Timestamp
 pub use ottla_types::{ErrorCode, LeaderEpoch, Offset, PartitionIndex, TopicPartition, Uuid};
 pub use producer::{
     Acks, Delivery, FailedRecord, OnFailure, ProduceRecord, Producer, ProducerConfig,
-    RecordMetadata, partition_for_key,
+    RecordMetadata, TransactionConfig, partition_for_key,
 };
 pub use share::{
     AcknowledgeType, Acknowledged, AcknowledgementMode, AcquireMode, OnAcknowledged, ShareConsumer,

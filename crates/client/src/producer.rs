@@ -3,8 +3,10 @@
 mod accumulator;
 mod batch;
 mod delivery;
+mod ledger;
 mod partitioner;
 mod sender;
+mod transaction;
 
 use std::{fmt, sync::Arc, time::Duration};
 
@@ -18,6 +20,8 @@ use tokio::{
 use accumulator::{Accumulator, Append};
 pub use delivery::{Delivery, RecordMetadata};
 pub use partitioner::partition_for_key;
+pub use transaction::TransactionConfig;
+use transaction::Transactions;
 
 use crate::{ClientError, Cluster, Connector, clock, cluster::Topics};
 use ottla_types::ErrorCode;
@@ -163,7 +167,8 @@ pub struct ProduceRecord<'a> {
 
 /// The state that a producer shares with its sender task.
 struct Shared {
-    cluster: Cluster,
+    cluster: Arc<Cluster>,
+    transactions: Option<Transactions>,
     config: ProducerConfig,
     accumulator: Accumulator,
     /// Wakes the sender task when there are batches to send, or a response has arrived.
@@ -191,14 +196,36 @@ impl fmt::Debug for Producer {
     }
 }
 
+impl Drop for Producer {
+    /// Lets the sender task end once its batches are done.
+    fn drop(&mut self) {
+        self.shared.accumulator.close();
+        self.shared.work.notify_one();
+    }
+}
+
 impl Producer {
     /// A producer for the cluster of `client`. Connects when the first record is sent. Must be
     /// called within a Tokio runtime.
     #[must_use]
     pub fn new(client: impl Into<Connector>, config: ProducerConfig) -> Self {
+        Self::start(client.into(), config, None)
+    }
+
+    fn start(
+        client: Connector,
+        config: ProducerConfig,
+        transactions: Option<TransactionConfig>,
+    ) -> Self {
+        let cluster = Arc::new(Cluster::new(client));
+        let accumulator = Accumulator::new(&config);
+        if transactions.is_some() {
+            accumulator.enable_transactions();
+        }
         let shared = Arc::new(Shared {
-            cluster: Cluster::new(client),
-            accumulator: Accumulator::new(&config),
+            transactions: transactions.map(|config| Transactions::new(&cluster, config)),
+            cluster,
+            accumulator,
             config,
             work: Notify::new(),
             progress: Notify::new(),
@@ -218,7 +245,19 @@ impl Producer {
     ///   full, after that time.
     /// - [`ClientError::Api`] if the record is larger than `max.request.size`, the topic's name is
     ///   invalid, or the client may not use the topic.
+    /// - For a transactional producer: [`ClientError::Argument`] outside a transaction, and the
+    ///   cause of the failure in a transaction that has failed.
     pub async fn send(&self, record: &ProduceRecord<'_>) -> Result<Delivery, ClientError> {
+        self.append(record).await.inspect_err(|error| {
+            // Calls in the wrong state leave the transaction as it is.
+            if !matches!(error, ClientError::Argument(_)) {
+                self.shared.accumulator.fail_transaction(error);
+                self.shared.work.notify_one();
+            }
+        })
+    }
+
+    async fn append(&self, record: &ProduceRecord<'_>) -> Result<Delivery, ClientError> {
         let draft = RecordDraft {
             timestamp: record.timestamp.unwrap_or_else(clock::wall_ms),
             key: record.key,
@@ -270,12 +309,13 @@ impl Producer {
         self.shared.accumulator.set_flushing(false);
     }
 
-    /// Like [`flush`](Self::flush), then ends the producer.
-    pub async fn close(self) {
+    /// Like [`flush`](Self::flush), then ends the producer. An open transaction is aborted.
+    pub async fn close(mut self) {
+        self.abort_if_open().await;
         self.shared.accumulator.close();
         self.shared.work.notify_one();
         // An error here means that the task has panicked or was dropped with the runtime.
-        drop(self.sender.await);
+        drop((&mut self.sender).await);
     }
 
     /// Requests the metadata of a topic until its partitions are known. The request itself makes
@@ -288,7 +328,11 @@ impl Producer {
                 .shared
                 .cluster
                 .refresh(Topics::Named(&names), true, deadline);
-            if let Ok(Ok(metadata)) = timeout_at(deadline, refreshed).await {
+            let metadata = match timeout_at(deadline, refreshed).await {
+                Ok(Err(error)) if !error.is_transient() => return Err(error),
+                refreshed => refreshed.ok().and_then(Result::ok),
+            };
+            if let Some(metadata) = metadata {
                 match metadata.topics.get(topic) {
                     Some(known) if known.error == ErrorCode::INVALID_TOPIC_EXCEPTION => {
                         let text = format!("Invalid topics: [{topic}]");

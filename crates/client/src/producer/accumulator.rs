@@ -1,5 +1,7 @@
 //! The batches that wait to be sent, by topic and partition.
 
+mod transaction;
+
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -7,13 +9,14 @@ use std::{
 
 use bytes::Bytes;
 use ottla_records::RecordDraft;
-use ottla_types::{ErrorCode, Saturate, Uuid};
+use ottla_types::{ErrorCode, Saturate, TopicPartition, Uuid};
 use tokio::time::{Duration, Instant};
 
 use super::{
     Delivery, ProducerConfig,
     batch::{Identity, PendingBatch, advance, is_compressed, upper_bound},
     delivery::Outcome,
+    ledger::{Ledger, Phase},
     partitioner::{Sticky, partition_for_key},
 };
 use crate::{ClientError, ClusterMetadata, TopicMetadata};
@@ -49,6 +52,10 @@ pub(super) struct Drain {
     pub(super) finished: bool,
     /// Whether batches wait for a producer id.
     pub(super) needs_identity: bool,
+    /// Partitions whose batches wait until the coordinator has added them to the transaction.
+    pub(super) unadded: Vec<TopicPartition>,
+    /// Batches that could not be built, by topic and partition. They count as in flight.
+    pub(super) unbuilt: Vec<(Arc<str>, i32, PendingBatch, ClientError)>,
 }
 
 pub(super) struct Accumulator {
@@ -70,6 +77,9 @@ struct State {
     /// Leaders that are being connected to. They are sent nothing more until then, so that the
     /// batches reach them in order.
     connecting: BTreeSet<i32>,
+    is_transactional: bool,
+    /// Stays uninitialized unless the producer is transactional.
+    ledger: Ledger,
 }
 
 struct Topic {
@@ -94,6 +104,8 @@ struct Partition {
     retry_at: Option<Instant>,
     /// Whether the leader may have changed, so that metadata have to be requested first.
     stale: bool,
+    /// Whether the coordinator has added the partition to the transaction (version 1).
+    is_in_transaction: bool,
 }
 
 impl Accumulator {
@@ -109,6 +121,8 @@ impl Accumulator {
                 renumber: false,
                 in_flight: BTreeMap::new(),
                 connecting: BTreeSet::new(),
+                is_transactional: false,
+                ledger: Ledger::default(),
             }),
         }
     }
@@ -129,6 +143,10 @@ impl Accumulator {
         }
         let mut guard = self.lock();
         let state = &mut *guard;
+        if state.is_transactional {
+            let ledger = &state.ledger;
+            ledger.check(&[Phase::Open]).map_err(|error| error.cause)?;
+        }
         let Some((name, known)) = state.topics.get_key_value(topic) else {
             return Ok(Append::TopicUnknown);
         };
@@ -224,8 +242,15 @@ impl Accumulator {
             stale: Vec::new(),
             finished: state.closed && state.is_empty(),
             needs_identity: false,
+            unadded: Vec::new(),
+            unbuilt: Vec::new(),
         };
+        if state.ledger.failure.is_some() {
+            return drain;
+        }
+        let must_add = state.is_transactional && !state.ledger.is_version_2;
         let hurry = state.flushing
+            || state.ledger.phase == Phase::Flushing
             || state.closed
             || state.memory.saturating_mul(10) > self.config.buffer_memory.saturating_mul(9);
         let blocked = self.config.idempotent && (state.identity.is_none() || state.renumber);
@@ -235,6 +260,12 @@ impl Accumulator {
                 let Some(ready_at) = partition.ready_at(&self.config, hurry, now) else {
                     continue;
                 };
+                if must_add && !partition.is_in_transaction {
+                    drain
+                        .unadded
+                        .push(TopicPartition::new(Arc::clone(name), index));
+                    continue;
+                }
                 if ready_at > now {
                     drain.next = Some(drain.next.map_or(ready_at, |next| next.min(ready_at)));
                     continue;
@@ -258,15 +289,24 @@ impl Accumulator {
                 if in_flight.saturating_add(started) > self.config.max_in_flight {
                     continue;
                 }
-                if let Some((batch, bytes)) = partition.take(&self.config, state.identity) {
-                    *in_flight = in_flight.saturating_add(started);
-                    batches.push(Drained {
-                        topic: Arc::clone(name),
-                        topic_id: topic.id,
-                        partition: index,
-                        batch,
-                        bytes,
-                    });
+                let Some(mut batch) = partition.take(&self.config, state.identity) else {
+                    continue;
+                };
+                batch.is_transactional = state.is_transactional;
+                state.ledger.is_started |= state.is_transactional;
+                partition.in_flight = partition.in_flight.saturating_add(1);
+                match batch.bytes(partition.identity) {
+                    Ok(bytes) => {
+                        *in_flight = in_flight.saturating_add(started);
+                        batches.push(Drained {
+                            topic: Arc::clone(name),
+                            topic_id: topic.id,
+                            partition: index,
+                            batch,
+                            bytes,
+                        });
+                    }
+                    Err(error) => drain.unbuilt.push((Arc::clone(name), index, batch, error)),
                 }
             }
         }
@@ -342,31 +382,63 @@ impl Accumulator {
         }
     }
 
-    /// Takes out the batches that are older than `delivery.timeout.ms`.
-    pub(super) fn expired(&self, now: Instant) -> Vec<(Arc<str>, i32, PendingBatch)> {
-        let mut guard = self.lock();
-        let state = &mut *guard;
-        let mut expired = Vec::new();
-        for (name, topic) in &mut state.topics {
-            for (index, partition) in (0i32..).zip(&mut topic.partitions) {
-                while partition.queue.front().is_some_and(|batch| {
-                    now.saturating_duration_since(batch.created) >= self.config.delivery_timeout
-                }) {
-                    let Some(batch) = partition.queue.pop_front() else {
-                        break;
-                    };
-                    partition.has_gap |= batch.sequence.is_some();
-                    state.renumber |= batch.sequence.is_some() && self.config.idempotent;
-                    state.memory = state.memory.saturating_sub(batch.memory);
-                    expired.push((Arc::clone(name), index, batch));
-                }
-            }
+    /// Takes out the batches that are older than `delivery.timeout.ms`, or whose transaction has
+    /// failed, each with its error.
+    pub(super) fn expired(&self, now: Instant) -> Vec<(Arc<str>, PendingBatch, ClientError)> {
+        let mut state = self.lock();
+        let limit = self.config.delivery_timeout;
+        let mut expired = state.remove(&self.config, |topic, index, batch| {
+            (now.saturating_duration_since(batch.created) >= limit).then(|| {
+                let (count, millis) = (batch.count(), limit.as_millis());
+                let text = format!(
+                    "Expiring {count} record(s) for {topic}-{index}:{millis} ms has passed since batch creation. The request has not been sent, or no server response has been received yet."
+                );
+                ClientError::Timeout(text.into())
+            })
+        });
+        if let Some(failure) = state.ledger.failure.clone() {
+            expired.extend(state.remove(&self.config, |_, _, _| Some(failure.cause.clone())));
         }
         expired
+    }
+
+    /// Takes out the waiting batches of the topics for which `error_of` has an error.
+    pub(super) fn refused(
+        &self,
+        error_of: impl Fn(&str) -> Option<ClientError>,
+    ) -> Vec<(Arc<str>, PendingBatch, ClientError)> {
+        self.lock()
+            .remove(&self.config, |topic, _, _| error_of(topic))
     }
 }
 
 impl State {
+    /// Takes batches from the front of each queue for as long as `error_of` has an error for them.
+    fn remove(
+        &mut self,
+        config: &ProducerConfig,
+        error_of: impl Fn(&str, i32, &PendingBatch) -> Option<ClientError>,
+    ) -> Vec<(Arc<str>, PendingBatch, ClientError)> {
+        let mut removed = Vec::new();
+        for (name, topic) in &mut self.topics {
+            for (index, partition) in (0i32..).zip(&mut topic.partitions) {
+                while let Some(error) = partition
+                    .queue
+                    .front()
+                    .and_then(|it| error_of(name, index, it))
+                    && let Some(batch) = partition.queue.pop_front()
+                {
+                    partition.has_gap |= batch.sequence.is_some();
+                    self.renumber |= batch.sequence.is_some() && config.idempotent;
+                    self.memory = self.memory.saturating_sub(batch.memory);
+                    self.ledger.fail_write(&error);
+                    removed.push((Arc::clone(name), batch, error));
+                }
+            }
+        }
+        removed
+    }
+
     fn is_empty(&self) -> bool {
         self.topics
             .values()
@@ -505,7 +577,7 @@ impl Partition {
         &mut self,
         config: &ProducerConfig,
         identity: Option<Identity>,
-    ) -> Option<(PendingBatch, Bytes)> {
+    ) -> Option<PendingBatch> {
         if config.idempotent {
             self.update_identity(identity);
         }
@@ -516,16 +588,8 @@ impl Partition {
             self.next_sequence = advance(self.next_sequence, count);
         }
         batch.attempts = batch.attempts.saturating_add(1);
-        match batch.bytes(self.identity) {
-            Ok(bytes) => {
-                self.in_flight = self.in_flight.saturating_add(1);
-                Some((batch, bytes))
-            }
-            Err(error) => {
-                batch.settle(Err(error));
-                None
-            }
-        }
+        batch.was_first = self.in_flight == 0;
+        Some(batch)
     }
 }
 

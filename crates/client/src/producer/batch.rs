@@ -20,6 +20,9 @@ pub(super) type Identity = (ProducerId, ProducerEpoch);
 const PRODUCER_ID_AT: std::ops::Range<usize> = 43..51;
 const EPOCH_AT: std::ops::Range<usize> = 51..53;
 const SEQUENCE_AT: std::ops::Range<usize> = 53..57;
+/// Position of the low byte of the attributes, and its bit for batches in a transaction.
+const FLAGS_AT: usize = 22;
+const TRANSACTIONAL: u8 = 0x10;
 
 #[derive(Debug)]
 enum Content {
@@ -40,6 +43,9 @@ pub(super) struct PendingBatch {
     pub(super) sequence: Option<i32>,
     /// Whether the last attempt was refused for its sequence number, so the batch is not in the log.
     pub(super) out_of_sequence: bool,
+    /// Whether no earlier batch of the partition was in flight when this one was last sent.
+    pub(super) was_first: bool,
+    pub(super) is_transactional: bool,
     outcome: Arc<Outcome>,
     /// Index of the first record in the original batch, if this is a part of one that was split;
     /// else 0.
@@ -59,6 +65,8 @@ impl PendingBatch {
             attempts: 0,
             sequence: None,
             out_of_sequence: false,
+            was_first: false,
+            is_transactional: false,
             outcome,
             first_index: 0,
         }
@@ -107,7 +115,7 @@ impl PendingBatch {
             return Ok(Bytes::new());
         };
         if let (Some(identity), Some(sequence)) = (identity, self.sequence) {
-            stamp_producer(bytes, identity, sequence);
+            stamp_producer(bytes, identity, sequence, self.is_transactional);
         }
         Ok(Bytes::copy_from_slice(bytes))
     }
@@ -173,6 +181,8 @@ impl PendingBatch {
             attempts: self.attempts,
             sequence: None,
             out_of_sequence: false,
+            was_first: false,
+            is_transactional: false,
             outcome: Arc::clone(&self.outcome),
             first_index: self.first_index,
         });
@@ -228,13 +238,16 @@ pub(super) fn is_compressed(config: &ProducerConfig) -> bool {
     config.compression != Compression::None
 }
 
-fn stamp_producer(bytes: &mut [u8], (id, epoch): Identity, sequence: i32) {
+fn stamp_producer(bytes: &mut [u8], (id, epoch): Identity, sequence: i32, is_transactional: bool) {
     let Some((header, payload)) = bytes.split_first_chunk_mut::<HEADER_LEN>() else {
         return;
     };
     header[PRODUCER_ID_AT].copy_from_slice(&id.0.to_be_bytes());
     header[EPOCH_AT].copy_from_slice(&epoch.0.to_be_bytes());
     header[SEQUENCE_AT].copy_from_slice(&sequence.to_be_bytes());
+    if is_transactional {
+        header[FLAGS_AT] |= TRANSACTIONAL;
+    }
     recompute_crc(header, payload);
 }
 

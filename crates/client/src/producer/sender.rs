@@ -17,10 +17,14 @@ use tokio::{
     time::{Instant, sleep, sleep_until, timeout},
 };
 
-use super::{Acks, Shared, accumulator::Drained};
+use super::{Acks, Shared, accumulator::Drained, batch::PendingBatch};
 use crate::{ClientError, Connection, cluster::Topics, connection::Reply};
 
 const LOGGER: &str = "org.apache.kafka.clients.producer.internals.Sender";
+
+/// The last version of Produce under transaction version 1. With later ones, the leader adds the
+/// partition to the transaction.
+const LAST_OF_VERSION_1: i16 = 11;
 
 /// Sends batches until the producer is closed and all of them are done.
 pub(super) async fn run(shared: Arc<Shared>) {
@@ -43,7 +47,7 @@ async fn refresh_periodically(shared: &Shared) {
 
 async fn send_batches(shared: Arc<Shared>) {
     loop {
-        give_up_expired(&shared);
+        give_up(&shared, shared.accumulator.expired(Instant::now()));
         let drain = shared.accumulator.drain(Instant::now());
         if drain.finished {
             return;
@@ -52,10 +56,20 @@ async fn send_batches(shared: Arc<Shared>) {
             acquire_identity(&shared).await;
             continue;
         }
-        let mut sent = false;
+        let mut sent = !drain.unbuilt.is_empty();
+        for (topic, partition, batch, error) in drain.unbuilt {
+            give_up_sent(&shared, &topic, partition, batch, &error);
+            shared.progress.notify_waiters();
+        }
         for (leader, batches) in drain.by_leader {
             sent = true;
             dispatch(&shared, leader, batches);
+        }
+        if let Some(transactions) = &shared.transactions
+            && !drain.unadded.is_empty()
+        {
+            sent = true;
+            transactions.add_partitions(&shared, &drain.unadded).await;
         }
         if !drain.stale.is_empty() {
             refresh_leaders(&shared).await;
@@ -74,21 +88,29 @@ async fn send_batches(shared: Arc<Shared>) {
     }
 }
 
-/// Fails the batches that are older than `delivery.timeout.ms`.
-fn give_up_expired(shared: &Shared) {
-    for (topic, partition, mut batch) in shared.accumulator.expired(Instant::now()) {
-        let count = batch.count();
-        let millis = shared.config.delivery_timeout.as_millis();
-        let text = format!(
-            "Expiring {count} record(s) for {topic}-{partition}:{millis} ms has passed since batch creation. The request has not been sent, or no server response has been received yet."
-        );
-        batch.give_up(&topic, &shared.config, &ClientError::Timeout(text.into()));
+/// Fails batches that were taken from their queues.
+fn give_up(shared: &Shared, batches: Vec<(Arc<str>, PendingBatch, ClientError)>) {
+    for (topic, mut batch, error) in batches {
+        batch.give_up(&topic, &shared.config, &error);
         shared.progress.notify_waiters();
     }
 }
 
-/// Requests a producer id. After an error the caller tries again; without an id no batch can be
-/// sent.
+/// Fails a batch that counts as in flight, and its transaction.
+fn give_up_sent(
+    shared: &Shared,
+    topic: &str,
+    partition: i32,
+    mut batch: PendingBatch,
+    error: &ClientError,
+) {
+    shared.accumulator.fail_transaction(error);
+    batch.give_up(topic, &shared.config, error);
+    shared.accumulator.release(topic, partition, &batch, true);
+}
+
+/// Requests a producer id, without which no batch can be sent. After a transient error the caller
+/// tries again.
 async fn acquire_identity(shared: &Shared) {
     let config = shared.cluster.config();
     let deadline = Instant::now() + shared.config.delivery_timeout;
@@ -101,10 +123,14 @@ async fn acquire_identity(shared: &Shared) {
     }
 }
 
+/// Reports the error of a request that all batches depend on, and fails them if it is permanent.
 fn report(shared: &Shared, error: &ClientError) {
     let config = shared.cluster.config();
     if !error.is_retriable() {
         config.error(LOGGER, format_args!("{}: {error}", error.exception()));
+    }
+    if !error.is_transient() {
+        give_up(shared, shared.accumulator.refused(|_| Some(error.clone())));
     }
 }
 
@@ -149,7 +175,14 @@ async fn refresh_metadata(shared: &Shared) -> bool {
         .refresh(Topics::Named(&topics), false, deadline)
         .await;
     match &refreshed {
-        Ok(metadata) => shared.accumulator.refresh(metadata),
+        Ok(metadata) => {
+            shared.accumulator.refresh(metadata);
+            let denial = |topic: &str| {
+                let code = metadata.topics.get(topic)?.error;
+                (code == ErrorCode::TOPIC_AUTHORIZATION_FAILED).then(|| ClientError::api(code))
+            };
+            give_up(shared, shared.accumulator.refused(denial));
+        }
         Err(error) if error.is_transient() => {}
         Err(error) => report(shared, error),
     }
@@ -249,7 +282,11 @@ fn start(
     connection: &Connection,
     batches: &[Drained],
 ) -> Result<Started, ClientError> {
-    let version = connection.version_of(ApiKey::PRODUCE)?;
+    let mut version = connection.version_of(ApiKey::PRODUCE)?;
+    let transactions = shared.transactions.as_ref();
+    if transactions.is_some() && !shared.accumulator.ledger(|ledger| ledger.is_version_2) {
+        version = version.min(LAST_OF_VERSION_1);
+    }
     let timeout_ms: u64 = shared
         .cluster
         .config()
@@ -257,7 +294,7 @@ fn start(
         .as_millis()
         .saturate();
     let mut request = ProduceRequest {
-        transactional_id: None,
+        transactional_id: transactions.map(|it| it.config.transactional_id.as_str().into()),
         acks: shared.config.acks.wire(),
         timeout_ms: timeout_ms.saturate(),
         ..ProduceRequest::default()
@@ -326,7 +363,10 @@ fn result_of(response: &ProduceResponse<'_>, drained: &Drained) -> Result<i64, C
     let partition = response
         .responses
         .iter()
-        .filter(|topic| *topic.name == *drained.topic || topic.topic_id == drained.topic_id)
+        .filter(|topic| {
+            *topic.name == *drained.topic
+                || (topic.name.is_empty() && topic.topic_id == drained.topic_id)
+        })
         .flat_map(|topic| &topic.partition_responses)
         .find(|partition| partition.index == drained.partition)
         .ok_or(ClientError::Disconnected)?;
@@ -369,7 +409,11 @@ fn failed(shared: &Shared, drained: Drained, error: &ClientError, correlation: i
             .requeue(&topic, partition, parts, backoff, false);
         return;
     }
-    if can_retry(shared, batch.attempts, batch.created, error) {
+    // A transaction cannot renumber its batches, so it only waits for an earlier one.
+    let is_gap = shared.transactions.is_some()
+        && error.code() == Some(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER)
+        && batch.was_first;
+    if !is_gap && can_retry(shared, batch.attempts, batch.created, error) {
         let left = attempts_left(shared, batch.attempts);
         let what = error.code().map_or("NETWORK_EXCEPTION", ErrorCode::name);
         shared.cluster.config().warn(
@@ -385,8 +429,7 @@ fn failed(shared: &Shared, drained: Drained, error: &ClientError, correlation: i
             .requeue(&topic, partition, [batch], backoff, refresh);
         return;
     }
-    batch.give_up(&topic, &shared.config, error);
-    shared.accumulator.release(&topic, partition, &batch, true);
+    give_up_sent(shared, &topic, partition, batch, error);
 }
 
 fn can_retry(shared: &Shared, attempts: u32, created: Instant, error: &ClientError) -> bool {
