@@ -99,13 +99,8 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
             "connection.failed.authentication.delay.ms",
             "ottla.unauthenticated.request.max.bytes",
             "ottla.authentication.timeout.ms",
-            "delegation.token.*",
         ],
         "listeners do not support TLS or authentication yet",
-    ),
-    (
-        &["early.start.listeners"],
-        "there is no authorizer for listeners to wait for",
     ),
     (
         &[

@@ -29,6 +29,7 @@
 //! ```
 
 mod alter;
+mod authorization;
 mod broker;
 mod check;
 mod describe;

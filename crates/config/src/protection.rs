@@ -1,4 +1,4 @@
-//! Settings that ask for a protection which this version does not have, such as an authorizer.
+//! Settings that ask for a protection which this version does not have, such as a custom authorizer.
 //!
 //! The operator would wrongly assume that the node is protected. Therefore a node does not start
 //! with such a setting, and refuses it as dynamic configuration.
@@ -7,6 +7,7 @@ use thiserror::Error;
 
 use crate::{
     BrokerConfig, ConfigMap,
+    authorization::STANDARD_AUTHORIZER,
     key::{Key, Scope},
     table::find,
     validate::base_name,
@@ -86,6 +87,7 @@ fn missing(
     protection: &'static str,
 ) -> Option<MissingProtection> {
     let asks = !text.trim().is_empty() && key.parse(text).ok()? != key.default_value();
+    let asks = asks && (key.name, text.trim()) != ("authorizer.class.name", STANDARD_AUTHORIZER);
     asks.then(|| MissingProtection {
         key: name.to_owned(),
         protection,
@@ -116,7 +118,7 @@ mod tests {
         for (key, value) in [
             (
                 "authorizer.class.name",
-                "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                "kafka.security.authorizer.AclAuthorizer",
             ),
             ("create.topic.policy.class.name", "kafka.Policy"),
             ("alter.config.policy.class.name", "kafka.Policy"),
@@ -137,6 +139,7 @@ mod tests {
     fn settings_that_ask_for_nothing_are_no_obstacle() {
         for (key, value) in [
             ("authorizer.class.name", ""),
+            ("authorizer.class.name", STANDARD_AUTHORIZER),
             ("ssl.client.auth", "none"),
             ("ssl.keystore.location", "/x"),
             ("sasl.enabled.mechanisms", "PLAIN"),

@@ -167,6 +167,7 @@ pub(crate) fn check(config: &BrokerConfig) -> Result<(), ConfigError> {
     replication(config)?;
     quorum(config)?;
     listeners(config)?;
+    config.check_authorizer()?;
     network(config)?;
     groups(config.values())
 }

@@ -16,12 +16,15 @@
 //!
 //! Spec: KIP-500, KIP-631 (the controller), KIP-868 (activation).
 
+mod acls;
 mod activation;
 mod alter_configs;
 mod assign_directories;
+mod client_quotas;
 mod config;
 mod create_partitions;
 mod create_topics;
+mod delegation_tokens;
 mod delete_topics;
 mod elections;
 mod entropy;
@@ -32,6 +35,7 @@ mod placement;
 mod producer_ids;
 mod reassign;
 mod registration;
+mod scram;
 mod sessions;
 mod topic_name;
 mod update_features;
@@ -40,16 +44,19 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use ottla_config::BrokerConfig;
 use ottla_protocol::metadata::MetadataRecord;
-use ottla_types::{BrokerId, Mono, Now, Offset};
+use ottla_types::{BrokerId, ErrorCode, Mono, Now, Offset};
 
+pub use acls::{CreateAcls, DeleteAcls};
 pub use activation::{Activate, Tick};
 pub use alter_configs::{
     AlterConfigs, ConfigChange, ConfigEntries, ConfigOperation, IncrementalAlterConfigs,
 };
 pub use assign_directories::{AssignReplicasToDirs, DirectoryAssignment};
+pub use client_quotas::quota_entity;
 pub use config::ControllerConfig;
 pub use create_partitions::{CreatePartitions, MorePartitions};
 pub use create_topics::{CreateTopics, CreatedTopic, ManualAssignment, NewTopic, TopicOutcome};
+pub use delegation_tokens::{ChangeTokenExpiry, CreateDelegationToken};
 pub use delete_topics::{DeleteTopics, DeletedTopic, TopicSelector};
 pub use elections::{ElectLeaders, ElectedLeaders, ElectionKind};
 pub use heartbeat::{BrokerHeartbeat, HeartbeatReply, LostContact};
@@ -60,13 +67,17 @@ pub use registration::{RegisterBroker, RegisterController, UnregisterBroker};
 pub use topic_name::check_topic_name;
 pub use update_features::{FeatureUpdate, FeatureUpdateKind, UpdateFeatures};
 
-use crate::{ConfigKind, Image, Position, ReplayFault, Topic, VersionedRecord};
+use crate::{ConfigKind, Image, Position, Refusal, ReplayFault, Topic, VersionedRecord};
 use activation::PeriodicTasks;
 use entropy::Entropy;
 use sessions::Sessions;
 
 /// The most records that one decision may write.
 pub const MAX_RECORDS_PER_DECISION: usize = 10_000;
+
+/// Size limit of the records of one decision about ACLs, credentials or quotas. With their framing they fit the
+/// 8 MiB that Apache Kafka allows for a batch of the metadata log.
+const MAX_BYTES_PER_DECISION: usize = 7 << 20;
 
 /// The time of a decision, and the end of the log at that time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -137,6 +148,21 @@ impl Draft {
     /// Whether there are more records than one decision may write.
     fn is_excessive(&self) -> bool {
         self.records.len() > MAX_RECORDS_PER_DECISION
+    }
+
+    /// Drops all records if they are too many or too large for one batch.
+    fn discard_if_excessive(&mut self) -> Result<(), Refusal> {
+        let size =
+            |it: &VersionedRecord| it.record.encode(it.version).ok().map(|bytes| bytes.len());
+        let bytes = || self.records.iter().map(size).sum::<Option<usize>>();
+        if self.is_excessive() || bytes().is_none_or(|bytes| bytes > MAX_BYTES_PER_DECISION) {
+            self.records.clear();
+            return Err(Refusal::new(
+                ErrorCode::POLICY_VIOLATION,
+                create_topics::EXCESSIVE_BATCH,
+            ));
+        }
+        Ok(())
     }
 
     /// Offset that the next record will get.

@@ -30,6 +30,7 @@ use std::sync::Arc;
 use ottla_protocol::metadata::MetadataRecord;
 
 pub use changes::{TopicChanges, config_changes, topic_changes};
+pub(crate) use client_quotas::quota_record;
 pub use client_quotas::{ClientQuotas, QuotaEntity};
 pub use cluster::{Broker, Cluster, Endpoint, RegisteredController};
 pub(crate) use cluster::{FENCE, IN_CONTROLLED_SHUTDOWN, UNFENCE};
@@ -44,6 +45,7 @@ pub(crate) use producer_ids::producer_ids_record;
 pub use security::{
     AccessControlEntry, Acls, DelegationToken, DelegationTokens, ScramCredential, ScramCredentials,
 };
+pub(crate) use security::{acl_record, token_record};
 pub use topics::{Topic, Topics};
 
 use crate::{Position, ReplayFault, VersionedRecord};

@@ -2,7 +2,8 @@
 //! it.
 //!
 //! Responsible for the [`Image`] (the metadata at one offset of the log, and its snapshots), for the
-//! [`Controller`] (topics, placement, registration, fencing, elections, configurations, features) and for the
+//! [`Controller`] (topics, placement, registration, fencing, elections, configurations, features, ACLs,
+//! credentials, quotas) and for the
 //! [`Bootstrap`] records of a new cluster. Not responsible for the log: this crate never sees a file, a
 //! batch, a vote or a socket.
 //!
@@ -36,14 +37,15 @@ mod version;
 pub use bootstrap::{Bootstrap, BootstrapFault};
 pub use controller::{
     Activate, AllocateProducerIds, AlterConfigs, AlterPartitions, AlteredPartition,
-    AssignReplicasToDirs, BrokerHeartbeat, Command, ConfigChange, ConfigEntries, ConfigOperation,
-    Controller, ControllerConfig, CreatePartitions, CreateTopics, CreatedTopic, Decision,
-    DeleteTopics, DeletedTopic, DirectoryAssignment, Draft, ElectLeaders, ElectedLeaders,
-    ElectionKind, FeatureUpdate, FeatureUpdateKind, HeartbeatReply, IncrementalAlterConfigs,
-    IsrMember, IsrOutcome, IsrProposal, LostContact, MAX_RECORDS_PER_DECISION, ManualAssignment,
-    Moment, MorePartitions, NewTopic, PRODUCER_ID_BLOCK_LEN, ProducerIdBlock, ReassignPartitions,
-    Reassignment, RegisterBroker, RegisterController, Tick, TopicOutcome, TopicSelector,
-    UnregisterBroker, UpdateFeatures, check_topic_name,
+    AssignReplicasToDirs, BrokerHeartbeat, ChangeTokenExpiry, Command, ConfigChange, ConfigEntries,
+    ConfigOperation, Controller, ControllerConfig, CreateAcls, CreateDelegationToken,
+    CreatePartitions, CreateTopics, CreatedTopic, Decision, DeleteAcls, DeleteTopics, DeletedTopic,
+    DirectoryAssignment, Draft, ElectLeaders, ElectedLeaders, ElectionKind, FeatureUpdate,
+    FeatureUpdateKind, HeartbeatReply, IncrementalAlterConfigs, IsrMember, IsrOutcome, IsrProposal,
+    LostContact, MAX_RECORDS_PER_DECISION, ManualAssignment, Moment, MorePartitions, NewTopic,
+    PRODUCER_ID_BLOCK_LEN, ProducerIdBlock, ReassignPartitions, Reassignment, RegisterBroker,
+    RegisterController, Tick, TopicOutcome, TopicSelector, UnregisterBroker, UpdateFeatures,
+    check_topic_name, quota_entity,
 };
 pub use fault::ReplayFault;
 pub use features::{

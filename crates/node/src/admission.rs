@@ -1,17 +1,19 @@
 //! Authorization and quotas: which requests are accepted, and which resources each of them may use.
 //!
 //! Every request passes `request::admit` before its body is decoded. [`Access`] then checks each resource that the
-//! request names against the rights that its API's row in the table of `api/mod.rs` declares. Not responsible
-//! for the ACLs: the [`Admission`] decides which client has which right. A node without an [`Admission`]
-//! allows everything.
+//! request names against the rights that its API's row in the table of `api/mod.rs` declares. A right must be
+//! granted by the ACLs, if the node has an authorizer, and by the [`Admission`], if an embedding program has set
+//! one. A node with neither allows everything.
 //!
 //! A1  partitions, group coordinators and the controller can be used only with an [`Admitted`] value, which
 //!     only the checks of [`Access`] create: a handler without a check does not compile. Data of the metadata
 //!     image is not protected like this, so handlers filter it themselves; a test checks every API
 //! A2  a check of a right that the row does not declare fails, also on a node that allows everything
-//! A3  on a node that allows everything, a check neither allocates memory nor takes a lock
+//! A3  a check of a named resource neither allocates memory nor takes a lock, unless it is logged
+//! A4  until the ACLs are loaded, only super users are served, and only on `early.start.listeners`
 
 mod access;
+mod acls;
 mod caller;
 mod connection;
 mod resource;
@@ -25,7 +27,7 @@ pub use caller::Caller;
 pub use connection::ConnectionFacts;
 pub use resource::{Operation, Resource};
 
-/// An authorizer with quotas. Its methods are called by several threads at once.
+/// An embedding program's own authorizer with quotas, in addition to the ACLs. Its methods are called by several threads at once.
 pub trait Admission: fmt::Debug + Send + Sync {
     /// Whether the connection is sufficiently authenticated for a request of this API. If not, it is closed.
     fn accepts(&self, client: &ConnectionFacts, api_key: ApiKey) -> bool;

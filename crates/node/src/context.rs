@@ -10,7 +10,8 @@ use ottla_config::{BrokerConfig, ConfigMap, Described};
 use ottla_links::Address;
 use ottla_metadata::{Broker, ConfigKind, Image};
 use ottla_records::OutputLimit;
-use ottla_types::{BrokerEpoch, BrokerId, Saturate};
+use ottla_security::acl::Authorizer;
+use ottla_types::{BrokerEpoch, BrokerId, Offset, Saturate};
 
 /// The state that all parts of a node share. Reading it takes no lock.
 #[derive(Debug)]
@@ -19,6 +20,7 @@ pub(crate) struct NodeContext {
     static_config: BrokerConfig,
     config: ArcSwap<BrokerConfig>,
     output_limit: OutputLimit,
+    authorizer: Option<Authorizer>,
     image: Arc<ArcSwap<Image>>,
     broker_epoch: AtomicI64,
 }
@@ -29,6 +31,7 @@ impl NodeContext {
         Self {
             node_id: config.identity.node_id,
             output_limit: OutputLimit(config.logs.decompressed_max_bytes.saturate()),
+            authorizer: config.authorizer(),
             image: Arc::new(ArcSwap::from_pointee(Image::default())),
             broker_epoch: AtomicI64::new(-1),
             config: ArcSwap::from_pointee(config.clone()),
@@ -43,6 +46,17 @@ impl NodeContext {
     /// The published metadata image.
     pub(crate) fn image(&self) -> Arc<Image> {
         self.image.load_full()
+    }
+
+    /// The authorizer, unless ACLs are turned off.
+    pub(crate) const fn authorizer(&self) -> Option<&Authorizer> {
+        self.authorizer.as_ref()
+    }
+
+    /// Whether ACLs apply but are not loaded yet. The first published image has all that were committed when this
+    /// node joined the quorum.
+    pub(crate) fn awaits_acls(&self) -> bool {
+        self.authorizer.is_some() && !has_metadata(&self.image.load())
     }
 
     /// The cell that holds the published image.
@@ -129,6 +143,11 @@ impl NodeContext {
     pub(crate) fn describe_topic(&self, overrides: &ConfigMap) -> Vec<Described> {
         ottla_config::describe_topic(&self.config.load(), overrides, None)
     }
+}
+
+/// Whether an image was published, as opposed to the empty one with which a node starts.
+pub(crate) fn has_metadata(image: &Image) -> bool {
+    image.position().offset != Offset::NONE
 }
 
 /// The address of this machine for itself.

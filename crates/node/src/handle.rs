@@ -91,7 +91,7 @@ impl Node {
     ) {
         let mut produces = ProduceRequests::new(self, now, connection);
         for (token, frame) in requests {
-            match self.parse_and_admit(now, connection.facts, frame) {
+            match self.parse_and_admit(now, connection, frame) {
                 ParsedRequest::Produce(context, client_id, request) => {
                     let origin = RequestOrigin {
                         token,
@@ -154,7 +154,7 @@ impl Node {
     fn parse_and_admit<'f>(
         &self,
         now: Now,
-        connection: &ConnectionFacts,
+        connection: Caller<'_>,
         frame: &'f [u8],
     ) -> ParsedRequest<'f> {
         let Ok((header, mut body)) = parse_request(frame) else {
@@ -187,6 +187,14 @@ impl Node {
                 client_id,
                 body: None,
             }),
+            Err(Refused::AwaitsAcls) => {
+                connection.closing(format_args!(
+                    "the ACLs are not loaded yet, and until then only super.users are served, on \
+                     early.start.listeners. The principals of all controllers must be super users; this is {}",
+                    connection.identity.principal.as_str().escape_debug()
+                ));
+                ParsedRequest::Close
+            }
             Err(Refused::Close) => {
                 connection.closing(format_args!(
                     "it sent a {key:?} request of version {version}, which this listener does not serve"

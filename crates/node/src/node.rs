@@ -22,6 +22,7 @@ use std::{
 
 use ottla_config::BrokerConfig;
 use ottla_metadata::{Image, LevelRange, supported_features};
+use ottla_protocol::ApiKey;
 use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
 use ottla_types::{BrokerEpoch, BrokerId, Now, RequestToken, Saturate};
 
@@ -101,17 +102,26 @@ impl Node {
         &self.context
     }
 
+    pub(crate) fn shared_context(&self) -> Arc<NodeContext> {
+        Arc::clone(&self.context)
+    }
+
     pub(crate) const fn partitions(&self) -> &HostedPartitions {
         &self.partitions
     }
 
     /// The authorization checks for a request of `client` that needs `rights`.
-    pub(crate) fn access<'a>(&'a self, client: Caller<'a>, rights: &'static Rights) -> Access<'a> {
-        Access::new(&self.context, self.admission(), client, rights)
+    pub(crate) fn access<'a>(
+        &'a self,
+        client: Caller<'a>,
+        api: ApiKey,
+        rights: &'static Rights,
+    ) -> Access<'a> {
+        Access::new(&self.context, self.admission(), client, api, rights)
     }
 
-    /// Sets the authorizer and the quotas for all further requests. Without this call, every request is
-    /// allowed. Only the first call has an effect.
+    /// Sets an authorizer and quotas for all further requests, in addition to those of the configuration.
+    /// Only the first call has an effect.
     pub fn set_admission(&self, admission: Arc<dyn Admission>) {
         self.admission.get_or_init(|| admission);
     }

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use ottla_links::{Address, RequestResult, api_versions_request};
 use ottla_metadata::{
-    Activate, Broker, Command, Controller, LostContact, Moment, Position, RegisterBroker,
+    Activate, Broker, Command, Controller, Decision, LostContact, Moment, Position, RegisterBroker,
 };
 use ottla_raft::Input;
 use ottla_types::{
@@ -20,6 +20,7 @@ use super::{
     features,
     forwarding::{Probe, RequestContext, Requester},
     lifecycle::heartbeats_promptly,
+    opaque::OpaqueCall,
     problems::{Subject, explain},
     with_reserve,
 };
@@ -99,7 +100,16 @@ impl Quorum {
             }
             MetadataCommand::ChangeVoters(change) => self.change_voters(now, change, requester),
             MetadataCommand::LostContact(broker, epoch) => self.lost_connection(now, broker, epoch),
-            MetadataCommand::Raft(_) => Ok(()),
+            MetadataCommand::Raft(call) => match call.0 {
+                OpaqueCall::Generic(it) => self.append_decision(
+                    now,
+                    |controller, at| it.decide(controller, at),
+                    requester,
+                    Some,
+                ),
+                // `submit` has dealt with these.
+                OpaqueCall::Member(_) | OpaqueCall::Enveloped(..) => Ok(()),
+            },
         }
     }
 
@@ -133,13 +143,27 @@ impl Quorum {
         requester: Requester,
         reply: impl FnOnce(C::Reply) -> Option<Reply>,
     ) -> Result<(), MetadataLogError> {
+        self.append_decision(
+            now,
+            |controller, at| controller.decide(at, command),
+            requester,
+            reply,
+        )
+    }
+
+    /// Takes a decision, appends and applies its records, and keeps its reply until they are committed.
+    fn append_decision<R>(
+        &mut self,
+        now: Now,
+        decide: impl FnOnce(&mut Controller, Moment) -> Decision<R>,
+        requester: Requester,
+        reply: impl FnOnce(R) -> Option<Reply>,
+    ) -> Result<(), MetadataLogError> {
         let Some(leading) = &mut self.leading else {
             return Ok(());
         };
         let next_offset = self.log.log().log_end_offset();
-        let decision = leading
-            .controller
-            .decide(Moment { now, next_offset }, command);
+        let decision = decide(&mut leading.controller, Moment { now, next_offset });
         let per_batch = if decision.atomic {
             decision.records.len().max(1)
         } else {

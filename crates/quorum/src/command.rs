@@ -1,6 +1,5 @@
 //! Commands for the active controller, and its replies.
 
-use ottla_links::Address;
 use ottla_metadata::{
     AllocateProducerIds, AlterConfigs, AlterPartitions, AssignReplicasToDirs, BrokerHeartbeat,
     ConfigResource, CreatePartitions, CreateTopics, DeleteTopics, DeletedTopic, ElectLeaders,
@@ -8,10 +7,14 @@ use ottla_metadata::{
     ReassignPartitions, Refusal, RegisterBroker, RegisterController, TopicOutcome,
     UnregisterBroker, UpdateFeatures,
 };
-use ottla_raft::Request as RaftRequest;
+use ottla_protocol::ApiKey;
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, RequestToken};
 
-use super::{raft_wire::RaftAnswer, status::QuorumStatus, voters::VoterChange};
+use super::{
+    opaque::{OpaqueAnswer, RaftAnswer, RaftCall},
+    status::QuorumStatus,
+    voters::VoterChange,
+};
 
 /// A command on its way to the active controller.
 #[derive(Debug)]
@@ -22,34 +25,9 @@ pub struct MetadataRequest {
     pub command: MetadataCommand,
     /// Whether the command may be forwarded to another node's controller. False for requests that other nodes
     /// sent to this controller: they find the active controller themselves.
+    ///
+    /// Commands that only clients send are forwarded [in an envelope](MetadataCommand::in_envelope) or not at all.
     pub may_forward: bool,
-}
-
-/// A request of another quorum member.
-#[derive(Clone, Debug)]
-pub struct RaftCall {
-    pub(crate) request: RaftRequest,
-    /// Most bytes of records that the answer may have.
-    pub(crate) max_bytes: usize,
-    /// The leader and its address, if the request names them.
-    pub(crate) leader_at: Option<(BrokerId, Address)>,
-}
-
-impl RaftCall {
-    /// A request that [`raft_wire`](crate::raft_wire) has decoded, with the most bytes of records that its answer
-    /// may have, and the leader if the request names its address.
-    #[must_use]
-    pub const fn new(
-        request: RaftRequest,
-        max_bytes: usize,
-        leader_at: Option<(BrokerId, Address)>,
-    ) -> Self {
-        Self {
-            request,
-            max_bytes,
-            leader_at,
-        }
-    }
 }
 
 /// A command for the active controller, or a request for the leader of the quorum.
@@ -76,7 +54,8 @@ pub enum MetadataCommand {
     UpdateFeatures(UpdateFeatures),
     UnregisterBroker(UnregisterBroker),
     ChangeVoters(VoterChange),
-    /// A request of the quorum protocol: any member answers it.
+    /// A request of the quorum protocol, which any member answers; or the result of [`Self::generic`] or
+    /// [`Self::in_envelope`].
     Raft(Box<RaftCall>),
 }
 
@@ -182,7 +161,7 @@ impl MetadataCommand {
             | Self::UpdateFeatures(_)
             | Self::UnregisterBroker(_)
             | Self::ChangeVoters(_) => MetadataReply::Done(Err(refusal())),
-            Self::Raft(_) => MetadataReply::Raft(None),
+            Self::Raft(call) => call.refuse(code),
         }
     }
 }
@@ -192,6 +171,15 @@ impl MetadataReply {
     /// topics or configurations.
     #[must_use]
     pub const fn is_independent(&self) -> bool {
+        if let Self::Raft(Some(answer)) = self {
+            return match &answer.0 {
+                OpaqueAnswer::Member(_) => true,
+                OpaqueAnswer::Generic(_) => false,
+                OpaqueAnswer::Forwarded(response) => {
+                    matches!(response.api, ApiKey::DESCRIBE_QUORUM)
+                }
+            };
+        }
         matches!(
             self,
             Self::ProducerIds(_)
@@ -200,24 +188,6 @@ impl MetadataReply {
                 | Self::Heartbeat(_)
                 | Self::RegisteredBroker(_)
         )
-    }
-
-    /// Adds the outcomes of items that this node has refused without sending them to the controller.
-    #[must_use]
-    pub fn with_refused(mut self, refused: Self) -> Self {
-        match (&mut self, refused) {
-            (Self::CreateTopics(outcomes), Self::CreateTopics(refused)) => outcomes.extend(refused),
-            (Self::DeleteTopics(outcomes), Self::DeleteTopics(refused)) => outcomes.extend(refused),
-            (Self::CreatePartitions(outcomes), Self::CreatePartitions(refused)) => {
-                outcomes.extend(refused);
-            }
-            (Self::AlteredConfigs(outcomes), Self::AlteredConfigs(decided)) => {
-                outcomes.extend(decided);
-            }
-            // Other commands are refused as a whole, or contain the refused items themselves.
-            _ => {}
-        }
-        self
     }
 
     /// Whether the reply says that the node that received the command is not the active controller.
@@ -249,7 +219,12 @@ impl MetadataReply {
             Self::RegisteredBroker(outcome) => outcome.as_ref().err(),
             Self::Heartbeat(outcome) => outcome.as_ref().err(),
             Self::Done(outcome) => outcome.as_ref().err(),
-            Self::Raft(_) => None,
+            Self::Raft(_) => {
+                return matches!(
+                    self.opaque(),
+                    Some(OpaqueAnswer::Generic(Err(ErrorCode::NOT_CONTROLLER)))
+                );
+            }
         };
         refused.is_some_and(says_so)
     }
@@ -294,6 +269,9 @@ impl MetadataReply {
             Self::RegisteredBroker(outcome) => *outcome = Err(refusal()),
             Self::Heartbeat(outcome) => *outcome = Err(refusal()),
             Self::Done(outcome) => *outcome = Err(refusal()),
+            Self::Raft(Some(answer)) if matches!(answer.0, OpaqueAnswer::Generic(_)) => {
+                answer.0 = OpaqueAnswer::Generic(Err(code));
+            }
             Self::Raft(answer) => *answer = None,
         }
         self

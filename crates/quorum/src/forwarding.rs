@@ -2,18 +2,21 @@
 //!
 //! If this node is the active controller, it decides the command itself. Otherwise the command goes to the leader
 //! of the quorum, and waits while there is none. A client's command is sent again if its response is lost.
+//! It travels in an [`Envelope`], so that the controller authorizes the client; the node's own commands are plain
+//! requests.
 
 use std::time::Duration;
 
-use ottla_links::{Address, RequestResult};
+use ottla_links::{Address, RawResponse, RequestResult};
 use ottla_raft::{Request, RequestId};
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Mono, Now, RequestToken};
 use tracing::info;
 
 use super::{
-    MetadataLogError, Purpose, Quorum, QuorumOutput, SHUTDOWN_TIMEOUT,
+    Envelope, MetadataLogError, Purpose, Quorum, QuorumOutput, SHUTDOWN_TIMEOUT,
     command::{MetadataCommand, MetadataReply, MetadataRequest},
     lifecycle::BrokerRequest,
+    opaque::{OpaqueAnswer, OpaqueCall},
     problems::{Subject, explain},
     remote,
     voters::VoterChange,
@@ -56,6 +59,8 @@ pub(crate) struct Probe {
 pub(crate) struct PendingCommand {
     requester: Requester,
     command: MetadataCommand,
+    /// The client's request, which another node gets instead of the command.
+    envelope: Option<Envelope>,
     /// When it fails with a timeout.
     until: Mono,
 }
@@ -82,9 +87,12 @@ impl Quorum {
             may_forward,
         } = request;
         let requester = Requester::Client(token);
-        if let MetadataCommand::Raft(call) = command {
+        let (command, envelope) = command.unpack();
+        if let MetadataCommand::Raft(call) = &command
+            && let OpaqueCall::Member(call) = &call.0
+        {
             if let Some(token) = token {
-                self.on_call(now, token, *call);
+                self.on_call(now, token, call.clone());
             }
         } else if self.leading.is_some() && self.raft.is_leader() {
             // A request since the last turn may have deposed this leader. Its controller ends only in the next turn.
@@ -94,6 +102,7 @@ impl Quorum {
             self.pending_commands.push_back(PendingCommand {
                 requester,
                 command,
+                envelope,
                 until: now.mono + limit,
             });
         } else {
@@ -173,6 +182,7 @@ impl Quorum {
                 let pending = PendingCommand {
                     requester: Requester::Lifecycle,
                     command,
+                    envelope: None,
                     until: now.mono + HEARTBEAT_TIMEOUT,
                 };
                 self.send_command(now, (Purpose::Heartbeats, &address), pending);
@@ -218,6 +228,7 @@ impl Quorum {
         let pending = PendingCommand {
             requester: Requester::Nobody,
             command,
+            envelope: None,
             until: now.mono + HEARTBEAT_TIMEOUT,
         };
         self.send_command(now, (Purpose::Heartbeats, &address), pending);
@@ -226,16 +237,22 @@ impl Quorum {
 
     fn send_command(&mut self, now: Now, to: (Purpose, &Address), pending: PendingCommand) {
         let limit = pending.until.since(now.mono);
-        match remote::encode(&pending.command) {
-            Some(request) => self.links.send(
+        let request = match &pending.envelope {
+            Some(envelope) => envelope
+                .encode()
+                .map_err(|_| ErrorCode::UNSUPPORTED_VERSION),
+            None => remote::encode(&pending.command).ok_or(ErrorCode::NOT_CONTROLLER),
+        };
+        match request {
+            Ok(request) => self.links.send(
                 now.mono,
                 to,
                 request,
                 RequestContext::Command(pending),
                 limit,
             ),
-            None => {
-                let reply = pending.command.refuse(ErrorCode::NOT_CONTROLLER);
+            Err(code) => {
+                let reply = pending.command.refuse(code);
                 self.answer(now, pending.requester, Some(reply));
             }
         }
@@ -261,10 +278,51 @@ impl Quorum {
         Ok(())
     }
 
-    fn on_command_answered(&mut self, now: Now, pending: PendingCommand, result: RequestResult) {
+    /// The reply in a response of the controller; `None` if it is malformed. `NOT_CONTROLLER` repeats the request.
+    fn read_reply(
+        &mut self,
+        now: Now,
+        pending: &mut PendingCommand,
+        answer: &RawResponse,
+    ) -> Option<MetadataReply> {
+        let Some(envelope) = &mut pending.envelope else {
+            return remote::decode(&pending.command, &mut answer.body()?, answer.version);
+        };
+        let code = match envelope.open(answer)? {
+            Ok(response) if matches!(pending.requester, Requester::Client(Some(_))) => {
+                return Some(OpaqueAnswer::Forwarded(response).into());
+            }
+            // No request waits for the response, so the node itself needs the outcome.
+            Ok(response) => {
+                let (mut body, version) = response.body()?;
+                return remote::decode(&pending.command, &mut body, version);
+            }
+            Err(ErrorCode::UNSUPPORTED_VERSION) if envelope.downgrade() => {
+                ErrorCode::NOT_CONTROLLER
+            }
+            Err(code @ (ErrorCode::NOT_CONTROLLER | ErrorCode::UNSUPPORTED_VERSION)) => code,
+            Err(code) => {
+                self.problems.report(now.mono, Subject::Envelope, || {
+                    format!(
+                        "The active controller refuses the requests that this broker forwards ({code}). The \
+                         principal of this broker needs CLUSTER_ACTION on the cluster."
+                    )
+                });
+                ErrorCode::UNKNOWN_SERVER_ERROR
+            }
+        };
+        Some(pending.command.refuse(code))
+    }
+
+    fn on_command_answered(
+        &mut self,
+        now: Now,
+        mut pending: PendingCommand,
+        result: RequestResult,
+    ) {
         let reply = match result {
             RequestResult::Answered(answer) => {
-                let reply = remote::decode(&pending.command, &answer);
+                let reply = self.read_reply(now, &mut pending, &answer);
                 if reply.is_none() {
                     self.problems.report(now.mono, Subject::UndecodableReply, || {
                         "A response of the active controller cannot be decoded, and the request is repeated. Check \

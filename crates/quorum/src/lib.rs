@@ -50,6 +50,7 @@ pub mod alter_partition;
 mod command;
 mod compat;
 mod decisions;
+mod envelope;
 mod features;
 mod forwarding;
 mod kraft_version;
@@ -57,6 +58,7 @@ mod lifecycle;
 mod log;
 mod log_cut;
 mod members;
+mod opaque;
 mod peers;
 mod problems;
 pub mod quorum_state;
@@ -69,9 +71,11 @@ mod status;
 mod summary;
 mod voters;
 
-pub use command::{MetadataCommand, MetadataReply, MetadataRequest, RaftCall};
+pub use command::{MetadataCommand, MetadataReply, MetadataRequest};
+pub use envelope::{Envelope, ForwardedClient, ForwardedResponse};
 pub use log::{METADATA_DIRECTORY, MetadataLogError};
 pub use log_cut::LogCut;
+pub use opaque::RaftCall;
 pub use settings::{is_sole_voter, metadata_directory};
 pub use status::{QuorumReplica, QuorumStatus};
 #[doc(hidden)]

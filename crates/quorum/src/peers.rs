@@ -13,17 +13,17 @@ use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset, RequestToken, Saturate};
 
 use super::{
     MetadataLogError, Purpose, Quorum, QuorumOutput,
-    command::{MetadataReply, RaftCall},
     forwarding::RequestContext,
+    opaque::{MemberCall, OpaqueAnswer},
     problems::Subject,
-    raft_wire::{self, RaftAnswer},
+    raft_wire::{self, MemberAnswer},
     voter_keys, with_reserve,
 };
 
 impl Quorum {
     /// Passes a request of another member to `Raft`.
-    pub(crate) fn on_call(&mut self, now: Now, token: RequestToken, call: RaftCall) {
-        let RaftCall {
+    pub(crate) fn on_call(&mut self, now: Now, token: RequestToken, call: MemberCall) {
+        let MemberCall {
             request,
             max_bytes,
             leader_at,
@@ -44,7 +44,7 @@ impl Quorum {
     ) -> Result<(), MetadataLogError> {
         let max_bytes = self.unanswered.remove(&token).unwrap_or_default();
         let leader = response.outcome().leader;
-        let mut answer = RaftAnswer {
+        let mut answer = MemberAnswer {
             response,
             records: Vec::new(),
             leader_at: match leader {
@@ -79,7 +79,7 @@ impl Quorum {
             | Response::BeginQuorumEpoch(_)
             | Response::EndQuorumEpoch(_) => {}
         }
-        let reply = MetadataReply::Raft(Some(Box::new(answer)));
+        let reply = OpaqueAnswer::Member(answer).into();
         self.outputs.push(QuorumOutput::Replied(Some(token), reply));
         Ok(())
     }

@@ -33,6 +33,8 @@ pub(crate) enum Subject {
     ControllerRegistration,
     ConflictingLeaders,
     UndecodableReply,
+    /// The controller refuses the Envelope requests of this broker.
+    Envelope,
     /// The registration of another broker with this controller.
     Broker(BrokerId),
 }

@@ -30,7 +30,7 @@ pub(crate) const TOPIC: &str = "__cluster_metadata";
 
 /// A response of this node to another quorum member, with its records.
 #[derive(Clone, Debug)]
-pub struct RaftAnswer {
+pub struct MemberAnswer {
     pub(crate) response: Response,
     /// Record batches, or a part of a snapshot.
     pub(crate) records: Vec<u8>,
@@ -546,7 +546,7 @@ fn named(id: i32, directory: Uuid) -> Option<ReplicaKey> {
     (id >= 0).then_some(key(id, directory))
 }
 
-impl RaftAnswer {
+impl MemberAnswer {
     fn leader(&self) -> (i32, i32) {
         let outcome = self.response.outcome();
         let leader = outcome.leader.map_or(-1, |leader| leader.0);

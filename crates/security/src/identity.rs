@@ -14,6 +14,11 @@ pub enum Authentication {
     Sasl(Mechanism),
     /// A delegation token, presented with this SCRAM mechanism. The principal is the token's owner.
     DelegationToken(Mechanism),
+    /// A broker has authenticated the client, and has forwarded its request to the controller.
+    Forwarded {
+        /// Whether the client has logged in with a delegation token.
+        with_token: bool,
+    },
 }
 
 /// The principal of a connection, and how it was authenticated.
@@ -45,6 +50,9 @@ impl Identity {
     /// Whether the client has logged in with a delegation token.
     #[must_use]
     pub const fn is_delegation_token(&self) -> bool {
-        matches!(self.authentication, Authentication::DelegationToken(_))
+        matches!(
+            self.authentication,
+            Authentication::DelegationToken(_) | Authentication::Forwarded { with_token: true }
+        )
     }
 }

@@ -1,5 +1,6 @@
 //! The security logic of Apache Kafka, without I/O: principals, SASL mechanisms, ACLs and quotas.
 
+pub mod acl;
 mod identity;
 pub mod jaas;
 mod principal;

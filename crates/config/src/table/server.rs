@@ -21,10 +21,10 @@ rows! {
         "Upper limit to which `socket.connection.setup.timeout.ms` grows after failed attempts.";
     List "config.providers" = "", Items, Low ClusterWide,
         "Names of the providers that resolve `${name:path:key}` at startup. Set `config.providers.NAME.class` to one of these classes in `org.apache.kafka.common.config.provider`: `FileConfigProvider` or `DirectoryConfigProvider` (restricted by `.param.allowed.paths`; files up to 4 MiB), or `EnvVarConfigProvider` (restricted by `.param.allowlist.pattern`). An unresolved reference stops the start.";
-    String "authorizer.class.name" = "", Unchecked, Low ReadOnly, lacks "access control",
-        "Class that authorizes requests; empty allows every request.";
+    String "authorizer.class.name" = "", Unchecked, Low ReadOnly, lacks "another authorizer than org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "Set to org.apache.kafka.metadata.authorizer.StandardAuthorizer to enforce ACLs; empty allows every request.";
     List "early.start.listeners" = null, Items, High ReadOnly,
-        "Listeners opened before the authorizer is ready; by default those of the controller.";
+        "Listeners that serve super users before the ACLs are loaded; by default those of the controller.";
     String "broker.rack" = null, Unchecked, Medium ReadOnly,
         "Rack or zone of this node, used for placement and for reading from the nearest replica.";
     Boolean "controlled.shutdown.enable" = "true", Unchecked, Medium ReadOnly,

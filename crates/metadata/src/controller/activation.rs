@@ -58,6 +58,12 @@ impl Command for Tick {
             let record = NoOpRecord::default();
             draft.push(plain(MetadataRecord::NoOpRecord(record)));
         }
+        let token_check = controller.config.token_check_interval();
+        if take_due(&mut controller.tasks.token_check, now, token_check)
+            && controller.remove_expired_tokens(MAX_TOKENS_PER_TICK, draft)
+        {
+            controller.tasks.token_check = Some(now);
+        }
         // One broker per tick, since each decision must be based on the records of the one before (I2).
         if controller.fence_one_stale_broker(draft) {
             return;
@@ -144,6 +150,7 @@ pub(super) struct PeriodicTasks {
     no_op: Option<Mono>,
     unclean_check: Option<Mono>,
     balance: Option<Mono>,
+    token_check: Option<Mono>,
 }
 
 impl PeriodicTasks {
@@ -152,11 +159,17 @@ impl PeriodicTasks {
             no_op: config.max_idle_interval().map(|interval| now + interval),
             unclean_check: Some(now + config.unclean_check_interval()),
             balance: config.balance_interval().map(|interval| now + interval),
+            token_check: config.token_check_interval().map(|interval| now + interval),
         }
     }
 
     pub(super) fn next_deadline(&self) -> Option<Mono> {
-        let all = [self.no_op, self.unclean_check, self.balance];
+        let all = [
+            self.no_op,
+            self.unclean_check,
+            self.balance,
+            self.token_check,
+        ];
         all.into_iter().flatten().min()
     }
 }
@@ -176,3 +189,6 @@ fn plain(record: MetadataRecord<'static>) -> VersionedRecord {
 
 /// Most elections in one tick; the others follow in the next one.
 const MAX_ELECTIONS_PER_TICK: usize = 1000;
+
+/// Most expired delegation tokens that one tick removes.
+const MAX_TOKENS_PER_TICK: usize = 1000;

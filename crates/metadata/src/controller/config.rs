@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ottla_config::BrokerConfig;
+use ottla_config::{BrokerConfig, Value};
 use ottla_types::BrokerId;
 
 use crate::Bootstrap;
@@ -45,6 +45,20 @@ impl ControllerConfig {
             .text("leader.imbalance.check.interval.seconds")?;
         let seconds: u64 = seconds.parse().ok()?;
         is_on.then(|| Duration::from_secs(seconds.max(1)))
+    }
+
+    /// Interval of the removal of expired delegation tokens; `None` if tokens are turned off.
+    pub(super) fn token_check_interval(&self) -> Option<Duration> {
+        let interval = || millis(self.millis_of("delegation.token.expiry.check.interval.ms"));
+        self.broker.delegation_token_key().map(|_| interval())
+    }
+
+    /// The value of a key of type long.
+    pub(super) fn millis_of(&self, key: &str) -> i64 {
+        match self.broker.value(key) {
+            Some(Value::Long(ms)) => *ms,
+            _ => 0,
+        }
     }
 
     /// Interval of the unclean elections for partitions without a leader.

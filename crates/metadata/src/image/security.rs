@@ -1,6 +1,6 @@
 //! Access control entries, SCRAM credentials and delegation tokens.
 //!
-//! Here they are only stored. Nothing in this crate evaluates them.
+//! Here they are only stored. `ottla_security` evaluates them.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -9,7 +9,8 @@ use ottla_protocol::metadata::{
     RemoveAccessControlEntryRecord, RemoveDelegationTokenRecord, RemoveUserScramCredentialRecord,
     UserScramCredentialRecord,
 };
-use ottla_types::Uuid;
+use ottla_security::acl::{Acl, AclIndex, AclOperation, PatternType, Permission, ResourceType};
+use ottla_types::{Uuid, shared_map::SharedMap};
 
 use crate::{ReplayFault, VersionedRecord};
 
@@ -32,13 +33,44 @@ pub struct AccessControlEntry {
     pub permission_type: i8,
 }
 
-/// All access control entries.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Acls {
-    entries: BTreeMap<Uuid, AccessControlEntry>,
+impl AccessControlEntry {
+    pub(crate) fn to_acl(&self) -> Acl {
+        Acl::new(
+            (
+                ResourceType(self.resource_type),
+                &self.resource_name,
+                PatternType(self.pattern_type),
+            ),
+            (&self.principal, &self.host),
+            AclOperation(self.operation),
+            Permission(self.permission_type),
+        )
+    }
 }
 
+/// All access control entries. Clones share the entries that neither has changed.
+#[derive(Clone, Debug, Default)]
+pub struct Acls {
+    entries: SharedMap<Uuid, AccessControlEntry>,
+    /// Has each of `entries` once.
+    index: AclIndex,
+}
+
+impl PartialEq for Acls {
+    fn eq(&self, other: &Self) -> bool {
+        self.entries == other.entries
+    }
+}
+
+impl Eq for Acls {}
+
 impl Acls {
+    /// The entries in the form that an authorizer uses.
+    #[must_use]
+    pub const fn index(&self) -> &AclIndex {
+        &self.index
+    }
+
     /// Every entry by its id.
     pub fn iter(&self) -> impl Iterator<Item = (&Uuid, &AccessControlEntry)> {
         self.entries.iter()
@@ -61,6 +93,10 @@ impl Acls {
             operation: record.operation,
             permission_type: record.permission_type,
         };
+        if let Some(replaced) = self.entries.get(&record.id) {
+            self.index.remove(&replaced.to_acl());
+        }
+        self.index.insert(entry.to_acl());
         self.entries.insert(record.id, entry);
     }
 
@@ -69,25 +105,31 @@ impl Acls {
         record: &RemoveAccessControlEntryRecord<'_>,
     ) -> Result<(), ReplayFault> {
         let removed = self.entries.remove(&record.id);
-        removed.map(drop).ok_or(ReplayFault::UnknownAcl(record.id))
+        let removed = removed.ok_or(ReplayFault::UnknownAcl(record.id))?;
+        self.index.remove(&removed.to_acl());
+        Ok(())
     }
 
     pub(super) fn write_snapshot(&self, out: &mut Vec<VersionedRecord>) {
-        out.extend(self.entries.iter().map(|(id, entry)| {
-            let record = AccessControlEntryRecord {
-                id: *id,
-                resource_type: entry.resource_type,
-                resource_name: entry.resource_name.clone().into(),
-                pattern_type: entry.pattern_type,
-                principal: entry.principal.clone().into(),
-                host: entry.host.clone().into(),
-                operation: entry.operation,
-                permission_type: entry.permission_type,
-                ..AccessControlEntryRecord::default()
-            };
-            VersionedRecord::new(MetadataRecord::AccessControlEntryRecord(record), 0)
-        }));
+        let entries = self.entries.iter();
+        out.extend(entries.map(|(id, entry)| acl_record(*id, &entry.to_acl())));
     }
+}
+
+/// The record that stores an ACL.
+pub(crate) fn acl_record(id: Uuid, acl: &Acl) -> VersionedRecord {
+    let record = AccessControlEntryRecord {
+        id,
+        resource_type: acl.resource_type.0,
+        resource_name: acl.resource_name.clone().into(),
+        pattern_type: acl.pattern_type.0,
+        principal: acl.principal.clone().into(),
+        host: acl.host.clone().into(),
+        operation: acl.operation.0,
+        permission_type: acl.permission.0,
+        ..AccessControlEntryRecord::default()
+    };
+    VersionedRecord::new(MetadataRecord::AccessControlEntryRecord(record), 0)
 }
 
 /// The stored form of a user's password for one SCRAM mechanism. `Debug` shows no secrets.
@@ -199,7 +241,7 @@ pub struct DelegationToken {
 /// All delegation tokens, by id.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DelegationTokens {
-    tokens: BTreeMap<String, DelegationToken>,
+    tokens: SharedMap<String, DelegationToken>,
 }
 
 impl DelegationTokens {
@@ -232,18 +274,21 @@ impl DelegationTokens {
     }
 
     pub(super) fn write_snapshot(&self, out: &mut Vec<VersionedRecord>) {
-        out.extend(self.tokens.iter().map(|(id, token)| {
-            let record = DelegationTokenRecord {
-                owner: token.owner.clone().into(),
-                requester: token.requester.clone().into(),
-                renewers: token.renewers.iter().cloned().map(Into::into).collect(),
-                issue_timestamp: token.issue_timestamp,
-                max_timestamp: token.max_timestamp,
-                expiration_timestamp: token.expiration_timestamp,
-                token_id: id.clone().into(),
-                ..DelegationTokenRecord::default()
-            };
-            VersionedRecord::new(MetadataRecord::DelegationTokenRecord(record), 0)
-        }));
+        out.extend(self.iter().map(|(id, token)| token_record(id, token)));
     }
+}
+
+/// The record that stores or replaces a token.
+pub(crate) fn token_record(id: &str, token: &DelegationToken) -> VersionedRecord {
+    let record = DelegationTokenRecord {
+        owner: token.owner.clone().into(),
+        requester: token.requester.clone().into(),
+        renewers: token.renewers.iter().cloned().map(Into::into).collect(),
+        issue_timestamp: token.issue_timestamp,
+        max_timestamp: token.max_timestamp,
+        expiration_timestamp: token.expiration_timestamp,
+        token_id: id.to_owned().into(),
+        ..DelegationTokenRecord::default()
+    };
+    VersionedRecord::new(MetadataRecord::DelegationTokenRecord(record), 0)
 }

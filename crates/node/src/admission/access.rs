@@ -3,9 +3,14 @@
 use std::ops::Deref;
 
 use ottla_metadata::ConfigKind;
+use ottla_protocol::ApiKey;
+use ottla_security::{
+    Principal,
+    acl::{AclOperation, Action, Client, ResourceType},
+};
 use ottla_types::{ErrorCode, TopicId};
 
-use super::{Admission, Operation, Resource};
+use super::{Admission, Operation, Resource, acls::Check};
 use crate::{admission::Caller, context::NodeContext};
 
 /// The operations for which requests of an API need a right, by type of resource.
@@ -85,7 +90,10 @@ pub(crate) struct Access<'a> {
     context: &'a NodeContext,
     admission: Option<&'a dyn Admission>,
     client: Caller<'a>,
+    api: ApiKey,
     rights: &'static Rights,
+    /// See [`Self::probing`].
+    is_probe: bool,
 }
 
 impl<'a> Access<'a> {
@@ -93,30 +101,47 @@ impl<'a> Access<'a> {
         context: &'a NodeContext,
         admission: Option<&'a dyn Admission>,
         client: Caller<'a>,
+        api: ApiKey,
         rights: &'static Rights,
     ) -> Self {
         Self {
             context,
             admission,
             client,
+            api,
             rights,
+            is_probe: false,
         }
+    }
+
+    /// The same checks for resources that the client has not named, such as those of a listing. A denial is normal
+    /// there, and is left out of the audit log.
+    pub(crate) const fn probing(self) -> Self {
+        Self {
+            is_probe: true,
+            ..self
+        }
+    }
+
+    /// Whether any check can fail for lack of a right.
+    pub(crate) const fn is_restricted(self) -> bool {
+        self.admission.is_some() || self.context.authorizer().is_some()
     }
 
     /// Checks the right on a topic that the request names.
     ///
-    /// An unknown topic id is admitted, since the lookup that follows answers `UNKNOWN_TOPIC_ID`, as Apache
-    /// Kafka does for every client.
+    /// As in Apache Kafka, every client gets `UNKNOWN_TOPIC_ID` for an unknown id. It is not admitted, since the topic
+    /// may appear before the lookup that follows.
     pub(crate) fn topic<'t>(self, key: TopicKey<'t>) -> Result<Admitted<TopicKey<'t>>, ErrorCode> {
         let is_allowed = match key {
             TopicKey::Name(name) => self.may(self.rights.topics, Resource::Topic(name)),
-            // Without an `Admission` the name of the topic is not needed.
-            TopicKey::Id(_) if self.admission.is_none() => {
+            // The name of the topic is not needed.
+            TopicKey::Id(_) if !self.is_restricted() => {
                 self.may(self.rights.topics, Resource::AnyTopic)
             }
-            TopicKey::Id(id) => match self.context.image().topics().by_id(id) {
+            TopicKey::Id(id) => match self.context.image_cell().load().topics().by_id(id) {
                 Some(topic) => self.may(self.rights.topics, Resource::Topic(&topic.name)),
-                None => true,
+                None => return Err(ErrorCode::UNKNOWN_TOPIC_ID),
             },
         };
         admitted(is_allowed, key, ErrorCode::TOPIC_AUTHORIZATION_FAILED)
@@ -139,7 +164,7 @@ impl<'a> Access<'a> {
 
     /// Checks the right to create a topic automatically.
     pub(crate) fn creation(self, name: &str) -> Result<Admitted<&str>, ErrorCode> {
-        let is_allowed = self.allows(Operation::Create, Resource::Cluster)
+        let is_allowed = self.probing().allows(Operation::Create, Resource::Cluster)
             || self.allows(Operation::Create, Resource::Topic(name));
         admitted(is_allowed, name, ErrorCode::TOPIC_AUTHORIZATION_FAILED)
     }
@@ -182,7 +207,7 @@ impl<'a> Access<'a> {
 
     /// Checks the rights of an idempotent producer: that on the cluster, or that to write to some topic.
     pub(crate) fn idempotent_producer<T>(self, asked: T) -> Result<Admitted<T>, ErrorCode> {
-        let is_allowed = self.may(self.rights.cluster, Resource::Cluster)
+        let is_allowed = self.probing().may(self.rights.cluster, Resource::Cluster)
             || self.allows(Operation::Write, Resource::AnyTopic);
         admitted(is_allowed, asked, ErrorCode::CLUSTER_AUTHORIZATION_FAILED)
     }
@@ -215,23 +240,80 @@ impl<'a> Access<'a> {
         outcome.map(|()| Admitted(asked))
     }
 
+    /// Checks the right to act for the owner of a delegation token, which clients have for themselves.
+    pub(crate) fn token_owner<T>(
+        self,
+        owner: &Principal,
+        asked: T,
+    ) -> Result<Admitted<T>, ErrorCode> {
+        let action = Action::new(
+            AclOperation::CREATE_TOKENS,
+            ResourceType::USER,
+            owner.as_str(),
+        );
+        let is_allowed = *owner == self.client.identity.principal || self.allows_for_tokens(action);
+        admitted(
+            is_allowed,
+            asked,
+            ErrorCode::DELEGATION_TOKEN_AUTHORIZATION_FAILED,
+        )
+    }
+
+    /// Whether the client may see the delegation token of another principal, with its HMAC.
+    pub(crate) fn may_describe_token(self, id: &str, owner: &str) -> bool {
+        let actions = [
+            Action::new(AclOperation::DESCRIBE, ResourceType::DELEGATION_TOKEN, id),
+            Action::new(AclOperation::DESCRIBE_TOKENS, ResourceType::USER, owner),
+        ];
+        actions
+            .into_iter()
+            .any(|action| self.probing().allows_for_tokens(action))
+    }
+
     /// Whether the client has a right that the row of the API does not declare, such as that to see the
     /// configuration of a topic that it has created.
     pub(crate) fn allows(self, operation: Operation, resource: Resource<'_>) -> bool {
+        self.admission_allows(operation, resource)
+            && self.acls_allow(resource.action(operation), resource == Resource::AnyTopic)
+    }
+
+    /// An [`Admission`] knows neither tokens nor users, so it is asked for the right that changes credentials.
+    fn allows_for_tokens(self, action: Action<'_>) -> bool {
+        self.admission_allows(Operation::Alter, Resource::Cluster) && self.acls_allow(action, false)
+    }
+
+    fn admission_allows(self, operation: Operation, resource: Resource<'_>) -> bool {
         self.admission
             .is_none_or(|admission| admission.allows(self.client.facts, operation, resource))
+    }
+
+    #[inline]
+    fn acls_allow(self, action: Action<'_>, is_for_any: bool) -> bool {
+        self.context.authorizer().is_none_or(|authorizer| {
+            let check = Check {
+                client: Client::new(&self.client.identity.principal, self.client.peer.ip()),
+                action,
+                is_for_any,
+                api: self.api,
+                is_probe: self.is_probe,
+            };
+            check.passes(authorizer, &self.context.image_cell().load())
+        })
     }
 
     /// The operations that the client may use on a resource, as a bit field (KIP-430).
     pub(crate) fn authorized_operations(self, resource: Resource<'_>) -> i32 {
         let known = resource.operations().iter();
-        let allowed = known.filter(|operation| self.allows(**operation, resource));
+        let allowed = known.filter(|operation| self.probing().allows(**operation, resource));
         allowed.fold(0, |bits, operation| bits | operation.bit())
     }
 
     /// [`Self::authorized_operations`] on the cluster; 0 for a client that may not describe it.
     pub(crate) fn cluster_operations(self) -> i32 {
-        if self.allows(Operation::Describe, Resource::Cluster) {
+        if self
+            .probing()
+            .allows(Operation::Describe, Resource::Cluster)
+        {
             self.authorized_operations(Resource::Cluster)
         } else {
             0
@@ -240,7 +322,7 @@ impl<'a> Access<'a> {
 
     fn may(self, right: Option<Operation>, resource: Resource<'_>) -> bool {
         let or_cluster = self.rights.or_cluster;
-        or_cluster.is_some_and(|operation| self.allows(operation, Resource::Cluster))
+        or_cluster.is_some_and(|operation| self.probing().allows(operation, Resource::Cluster))
             || right.is_some_and(|operation| self.allows(operation, resource))
     }
 }

@@ -1,5 +1,7 @@
 //! The operations and resources of Kafka's ACLs.
 
+use ottla_security::acl::{AclOperation, Action, CLUSTER_NAME, ResourceType};
+
 /// An operation, with its number in the ACL protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[allow(
@@ -41,7 +43,19 @@ pub enum Resource<'r> {
     Cluster,
 }
 
-impl Resource<'_> {
+impl<'r> Resource<'r> {
+    /// An operation on this resource, in the terms of ACLs.
+    pub(super) const fn action(self, operation: Operation) -> Action<'r> {
+        let (resource_type, name) = match self {
+            Self::Topic(name) => (ResourceType::TOPIC, name),
+            Self::AnyTopic => (ResourceType::TOPIC, "*"),
+            Self::Group(id) => (ResourceType::GROUP, id),
+            Self::TransactionalId(id) => (ResourceType::TRANSACTIONAL_ID, id),
+            Self::Cluster => (ResourceType::CLUSTER, CLUSTER_NAME),
+        };
+        Action::new(AclOperation(operation as i8), resource_type, name)
+    }
+
     /// The operations that Apache Kafka supports for this type of resource.
     pub(super) const fn operations(self) -> &'static [Operation] {
         use Operation as O;

@@ -1,132 +1,254 @@
-//! DescribeAcls (key 29), CreateAcls (30) and DeleteAcls (31), versions 1-3.
+//! DescribeAcls (key 29), CreateAcls (30) and DeleteAcls (31), versions 1-3. The controller decides the changes.
 //!
-//! KIPs: 140, 290 (patterns). This node has no authorizer, and answers like an Apache Kafka without one, so
-//! that admin consoles and MirrorMaker 2 continue without ACLs.
+//! KIPs: 140, 290 (patterns). A node without an authorizer answers `SECURITY_DISABLED`, so that admin consoles and
+//! MirrorMaker 2 continue without ACLs.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, collections::BTreeMap};
 
+use ottla_metadata::{CreateAcls, DeleteAcls, Refusal};
 use ottla_protocol::messages::{
     CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse,
-    DescribeAclsRequest, DescribeAclsResponse, create_acls_response::AclCreationResult,
-    delete_acls_response::DeleteAclsFilterResult,
+    DescribeAclsRequest, DescribeAclsResponse,
+    create_acls_request::AclCreation,
+    create_acls_response::AclCreationResult,
+    delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl},
+    describe_acls_response::{AclDescription, DescribeAclsResource},
 };
+use ottla_security::acl::{Acl, AclFilter, AclOperation, PatternType, Permission, ResourceType};
 use ottla_types::ErrorCode;
 
 use crate::{
     admission::Admitted,
-    request::{CLUSTER_REFUSED, Call, Reply},
+    request::{Call, Reply, code_and_message, lacks_cluster_right},
 };
 
-const NO_AUTHORIZER_TO_ASK: &str = "No Authorizer is configured on the broker";
-const NO_AUTHORIZER_TO_CHANGE: &str = "No Authorizer is configured.";
-
-/// Error code and message of a response.
-type Why = (ErrorCode, &'static str);
-
-const NO_RIGHT: Why = (ErrorCode::CLUSTER_AUTHORIZATION_FAILED, CLUSTER_REFUSED);
+/// The filter in a struct with the fields of a DescribeAcls request.
+macro_rules! filter_of {
+    ($asked:expr) => {{
+        let mut filter = AclFilter::default();
+        filter.resource_type = ResourceType($asked.resource_type_filter);
+        filter.resource_name = $asked.resource_name_filter.as_deref().map(str::to_owned);
+        filter.pattern_type = PatternType($asked.pattern_type_filter);
+        filter.principal = $asked.principal_filter.as_deref().map(str::to_owned);
+        filter.host = $asked.host_filter.as_deref().map(str::to_owned);
+        filter.operation = AclOperation($asked.operation);
+        filter.permission = Permission($asked.permission_type);
+        filter
+    }};
+}
 
 pub(crate) fn describe(call: &mut Call<'_>, request: Admitted<DescribeAclsRequest<'_>>) -> Reply {
-    let why = (ErrorCode::SECURITY_DISABLED, NO_AUTHORIZER_TO_ASK);
-    respond_described(call, &request, why)
+    let filter = filter_of!(request);
+    if has_unknown(&filter) {
+        return close(call);
+    }
+    if call.node.context().authorizer().is_none() {
+        let message = "No Authorizer is configured on the broker";
+        return not_described(call, Refusal::new(ErrorCode::SECURITY_DISABLED, message));
+    }
+    let image = call.node.image();
+    let mut by_pattern: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for acl in image
+        .acls()
+        .index()
+        .iter()
+        .filter(|acl| filter.matches(acl))
+    {
+        let pattern = (acl.resource_type, &*acl.resource_name, acl.pattern_type);
+        by_pattern.entry(pattern).or_default().push(AclDescription {
+            principal: Cow::Borrowed(&acl.principal),
+            host: Cow::Borrowed(&acl.host),
+            operation: acl.operation.0,
+            permission_type: acl.permission.0,
+            ..AclDescription::default()
+        });
+    }
+    let resources = by_pattern.into_iter();
+    let resources =
+        resources.map(
+            |((resource_type, name, pattern_type), acls)| DescribeAclsResource {
+                resource_type: resource_type.0,
+                resource_name: Cow::Borrowed(name),
+                pattern_type: pattern_type.0,
+                acls,
+                ..DescribeAclsResource::default()
+            },
+        );
+    call.respond(DescribeAclsResponse {
+        resources: resources.collect(),
+        ..DescribeAclsResponse::default()
+    })
 }
 
 pub(crate) fn refuse_describe(call: &Call<'_>, request: &DescribeAclsRequest<'_>) -> Reply {
-    respond_described(call, request, NO_RIGHT)
+    if has_unknown(&filter_of!(request)) {
+        return close(call);
+    }
+    not_described(call, lacks_cluster_right())
 }
 
-fn respond_described(
-    call: &Call<'_>,
-    request: &DescribeAclsRequest<'_>,
-    (error_code, message): Why,
-) -> Reply {
-    if is_unknown([
-        request.resource_type_filter,
-        request.pattern_type_filter,
-        request.operation,
-        request.permission_type,
-    ]) {
-        return Reply::Close;
-    }
+fn not_described(call: &Call<'_>, refusal: Refusal) -> Reply {
     call.respond(DescribeAclsResponse {
-        error_code,
-        error_message: Some(Cow::Borrowed(message)),
+        error_code: refusal.code,
+        error_message: refusal.message.map(Cow::Owned),
         ..DescribeAclsResponse::default()
     })
 }
 
 pub(crate) fn create(call: &mut Call<'_>, request: Admitted<CreateAclsRequest<'_>>) -> Reply {
-    let why = (ErrorCode::SECURITY_DISABLED, NO_AUTHORIZER_TO_CHANGE);
-    respond_created(call, &request, why)
+    if request.creations.iter().any(is_unknown) {
+        return close(call);
+    }
+    let count = request.creations.len();
+    if let Err(refusal) = check_authorizer(call) {
+        return call.respond(created(vec![Err(refusal); count]));
+    }
+    let acls = request.creations.iter().map(|asked| {
+        let pattern_type = PatternType(asked.resource_pattern_type);
+        Acl::new(
+            (
+                ResourceType(asked.resource_type),
+                &asked.resource_name,
+                pattern_type,
+            ),
+            (&asked.principal, &asked.host),
+            AclOperation(asked.operation),
+            Permission(asked.permission_type),
+        )
+    });
+    let command = CreateAcls::new(acls.collect());
+    call.decide(
+        request.map(CreateAclsRequest::into_owned),
+        command,
+        move |_, outcomes| {
+            created(outcomes.unwrap_or_else(|code| vec![Err(Refusal::bare(code)); count]))
+        },
+    )
 }
 
 pub(crate) fn refuse_create(call: &Call<'_>, request: &CreateAclsRequest<'_>) -> Reply {
-    respond_created(call, request, NO_RIGHT)
+    if request.creations.iter().any(is_unknown) {
+        return close(call);
+    }
+    call.respond(created(vec![
+        Err(lacks_cluster_right());
+        request.creations.len()
+    ]))
 }
 
-fn respond_created(
-    call: &Call<'_>,
-    request: &CreateAclsRequest<'_>,
-    (error_code, message): Why,
-) -> Reply {
-    let mut creations = request.creations.iter();
-    if creations.any(|acl| {
-        is_unknown([
-            acl.resource_type,
-            acl.resource_pattern_type,
-            acl.operation,
-            acl.permission_type,
-        ])
-    }) {
-        return Reply::Close;
-    }
-    let refused = AclCreationResult {
-        error_code,
-        error_message: Some(Cow::Borrowed(message)),
-        ..AclCreationResult::default()
-    };
-    call.respond(CreateAclsResponse {
-        results: vec![refused; request.creations.len()],
+fn created(outcomes: Vec<Result<(), Refusal>>) -> CreateAclsResponse<'static> {
+    let results = outcomes.into_iter().map(|outcome| {
+        let (error_code, error_message) = code_and_message(outcome);
+        AclCreationResult {
+            error_code,
+            // Apache Kafka has an empty message for success.
+            error_message: error_message.or(Some(Cow::Borrowed(""))),
+            ..AclCreationResult::default()
+        }
+    });
+    CreateAclsResponse {
+        results: results.collect(),
         ..CreateAclsResponse::default()
-    })
+    }
 }
 
 pub(crate) fn delete(call: &mut Call<'_>, request: Admitted<DeleteAclsRequest<'_>>) -> Reply {
-    let why = (ErrorCode::SECURITY_DISABLED, NO_AUTHORIZER_TO_CHANGE);
-    respond_deleted(call, &request, why)
+    let filters: Vec<_> = request.filters.iter().map(|it| filter_of!(it)).collect();
+    if filters.iter().any(has_unknown) {
+        return close(call);
+    }
+    let count = filters.len();
+    if let Err(refusal) = check_authorizer(call) {
+        return call.respond(deleted(vec![Err(refusal); count]));
+    }
+    call.decide(
+        request.map(DeleteAclsRequest::into_owned),
+        DeleteAcls::new(filters),
+        move |_, outcomes| {
+            deleted(outcomes.unwrap_or_else(|code| vec![Err(Refusal::bare(code)); count]))
+        },
+    )
 }
 
 pub(crate) fn refuse_delete(call: &Call<'_>, request: &DeleteAclsRequest<'_>) -> Reply {
-    respond_deleted(call, request, NO_RIGHT)
-}
-
-fn respond_deleted(
-    call: &Call<'_>,
-    request: &DeleteAclsRequest<'_>,
-    (error_code, message): Why,
-) -> Reply {
-    let mut filters = request.filters.iter();
-    if filters.any(|filter| {
-        is_unknown([
-            filter.resource_type_filter,
-            filter.pattern_type_filter,
-            filter.operation,
-            filter.permission_type,
-        ])
-    }) {
-        return Reply::Close;
+    if request
+        .filters
+        .iter()
+        .any(|it| has_unknown(&filter_of!(it)))
+    {
+        return close(call);
     }
-    let refused = DeleteAclsFilterResult {
-        error_code,
-        error_message: Some(Cow::Borrowed(message)),
-        ..DeleteAclsFilterResult::default()
-    };
-    call.respond(DeleteAclsResponse {
-        filter_results: vec![refused; request.filters.len()],
-        ..DeleteAclsResponse::default()
-    })
+    call.respond(deleted(vec![
+        Err(lacks_cluster_right());
+        request.filters.len()
+    ]))
 }
 
-/// Whether a field has the value 0 ("unknown"). Apache Kafka closes the connection then.
-fn is_unknown(codes: [i8; 4]) -> bool {
-    codes.contains(&0)
+fn deleted(outcomes: Vec<Result<Vec<Acl>, Refusal>>) -> DeleteAclsResponse<'static> {
+    let matching = |acl: Acl| DeleteAclsMatchingAcl {
+        error_message: None,
+        resource_type: acl.resource_type.0,
+        resource_name: acl.resource_name.into(),
+        pattern_type: acl.pattern_type.0,
+        principal: acl.principal.into(),
+        host: acl.host.into(),
+        operation: acl.operation.0,
+        permission_type: acl.permission.0,
+        ..DeleteAclsMatchingAcl::default()
+    };
+    let results = outcomes.into_iter().map(|outcome| {
+        let mut matching_acls = Vec::new();
+        let outcome = outcome.map(|acls| matching_acls.extend(acls.into_iter().map(matching)));
+        let (error_code, error_message) = code_and_message(outcome);
+        DeleteAclsFilterResult {
+            error_code,
+            error_message,
+            matching_acls,
+            ..DeleteAclsFilterResult::default()
+        }
+    });
+    DeleteAclsResponse {
+        filter_results: results.collect(),
+        ..DeleteAclsResponse::default()
+    }
+}
+
+/// Refuses a change of ACLs on a controller without an authorizer. A node that is only a broker forwards it.
+fn check_authorizer(call: &Call<'_>) -> Result<(), Refusal> {
+    let node = call.node;
+    let may_decide = node.static_config().identity.roles.controller;
+    if may_decide && node.context().authorizer().is_none() {
+        return Err(Refusal::new(
+            ErrorCode::SECURITY_DISABLED,
+            "No Authorizer is configured.",
+        ));
+    }
+    Ok(())
+}
+
+fn is_unknown(acl: &AclCreation<'_>) -> bool {
+    [
+        acl.resource_type,
+        acl.resource_pattern_type,
+        acl.operation,
+        acl.permission_type,
+    ]
+    .contains(&0)
+}
+
+fn has_unknown(filter: &AclFilter) -> bool {
+    [
+        filter.resource_type.0,
+        filter.pattern_type.0,
+        filter.operation.0,
+        filter.permission.0,
+    ]
+    .contains(&0)
+}
+
+/// Apache Kafka closes the connection if a field has the value 0 ("unknown").
+fn close(call: &Call<'_>) -> Reply {
+    call.connection
+        .closing("its ACL request has a field with the value UNKNOWN");
+    Reply::Close
 }

@@ -25,11 +25,11 @@ use self::check::{Key, check};
 use crate::{
     admission::Admitted,
     partitions::Output,
-    request::{Call, Refusal, Reply},
+    request::{CONTROLLER_TIMEOUT_MS, Call, Outcome, Refusal, Reply, code_and_message},
 };
 
-/// Timeout for the controller's reply, since these requests have none.
-const TIMEOUT_MS: i32 = 30_000;
+/// The outcomes for resources.
+type Outcomes = Vec<(ConfigResource, Result<(), ControllerRefusal>)>;
 
 pub(crate) fn handle_incremental(
     call: &mut Call<'_>,
@@ -41,49 +41,60 @@ pub(crate) fn handle_incremental(
         .iter()
         .flat_map(|resource| &resource.configs);
     if !configs.all(|config| is_known(config.config_operation)) {
-        return respond_incremental(call, unknown_operation(&request));
+        return call.respond(incremental_response(unknown_operation(&request)));
     }
     let mut times: BTreeMap<(i8, &str), usize> = BTreeMap::new();
     for resource in &request.resources {
         let key = (resource.resource_type, &*resource.resource_name);
         *times.entry(key).or_default() += 1;
     }
-    let mut refused = Vec::new();
-    let mut loggers = Vec::new();
-    let mut resources = Vec::new();
+    let (mut decided, mut admitted) = (Outcomes::new(), Vec::new());
     for resource in &request.resources {
         let named = resource_of(resource.resource_type, &resource.resource_name);
         let is_repeated = times.get(&(named.kind.0, named.name.as_str())) != Some(&1);
-        let admitted = admit(call, &named).and_then(|admitted| {
+        let right = admit(call, &named).and_then(|right| {
             check_incremental(call, &named, is_repeated, &resource.configs)?;
-            Ok(admitted)
+            Ok(right)
         });
-        match admitted {
+        match right {
             Ok(_) if named.kind == ConfigKind::BROKER_LOGGER => {
                 let outcome = change_loggers(call, resource, request.validate_only);
-                loggers.push((named, outcome));
+                decided.push((named, outcome));
             }
-            Ok(admitted) => {
-                let changes = resource.configs.iter().map(change).collect();
-                resources.push(admitted.with((named, changes)));
-            }
-            Err(refusal) => refused.push((named, refusal)),
+            Ok(right) => admitted.push(right.with(resource.clone().into_owned())),
+            Err(refusal) => decided.push((named, Err(refusal))),
         }
     }
-    if resources.is_empty() {
-        let refused = refused.into_iter();
-        loggers.extend(refused.map(|(named, refusal)| (named, Err(refusal))));
-        return respond_incremental(call, MetadataReply::AlteredConfigs(loggers));
+    if admitted.is_empty() {
+        return call.respond(incremental_response(decided));
     }
-    let command = Admitted::all(resources).map(|resources| {
-        MetadataCommand::IncrementalAlterConfigs(IncrementalAlterConfigs {
-            resources,
-            refused,
-            validate_only: request.validate_only,
-        })
+    let rest = Admitted::all(admitted).map(|resources| IncrementalAlterConfigsRequest {
+        resources,
+        validate_only: request.validate_only,
+        ..IncrementalAlterConfigsRequest::default()
     });
-    let decided = MetadataReply::AlteredConfigs(loggers);
-    call.ask_controller_for_rest(Some(decided), command, TIMEOUT_MS, respond_incremental)
+    let resources = rest.resources.iter().map(|resource| {
+        let named = resource_of(resource.resource_type, &resource.resource_name);
+        (named, resource.configs.iter().map(change).collect())
+    });
+    let command = MetadataCommand::IncrementalAlterConfigs(IncrementalAlterConfigs {
+        resources: resources.collect(),
+        refused: Vec::new(),
+        validate_only: request.validate_only,
+    });
+    call.forward_and_merge(rest, command, CONTROLLER_TIMEOUT_MS, |call, outcome| {
+        let mut response = match outcome {
+            Outcome::Relayed(response) => response,
+            Outcome::Decided(MetadataReply::AlteredConfigs(outcomes)) => {
+                incremental_response(outcomes)
+            }
+            Outcome::Decided(_) => return Reply::Close,
+        };
+        response
+            .responses
+            .splice(..0, incremental_response(decided).responses);
+        call.respond(response)
+    })
 }
 
 /// Changes the levels of this node's loggers.
@@ -102,7 +113,12 @@ fn change_loggers(
 
 /// Checks the right of the client to change a resource. To be called before the change is checked.
 fn admit(call: &Call<'_>, named: &ConfigResource) -> Result<Admitted<()>, ControllerRefusal> {
-    let admitted = call.access().config(named.kind, &named.name, ());
+    // As in Apache Kafka, the log levels of a controller need another right than those of a broker.
+    let admitted = if named.kind == ConfigKind::BROKER_LOGGER && call.is_controller_listener() {
+        call.access().broker(())
+    } else {
+        call.access().config(named.kind, &named.name, ())
+    };
     admitted.map_err(|code| {
         let refusal = Refusal::of_right(code);
         ControllerRefusal {
@@ -113,13 +129,13 @@ fn admit(call: &Call<'_>, named: &ConfigResource) -> Result<Admitted<()>, Contro
 }
 
 /// As in Apache Kafka, an unknown operation fails all resources of the request, without a message.
-fn unknown_operation(request: &IncrementalAlterConfigsRequest<'_>) -> MetadataReply {
+fn unknown_operation(request: &IncrementalAlterConfigsRequest<'_>) -> Outcomes {
     let refused = |resource: &AlterConfigsResource<'_>| {
         let named = resource_of(resource.resource_type, &resource.resource_name);
         let refusal = ControllerRefusal::bare(ErrorCode::UNKNOWN_SERVER_ERROR);
         (named, Err(refusal))
     };
-    MetadataReply::AlteredConfigs(request.resources.iter().map(refused).collect())
+    request.resources.iter().map(refused).collect()
 }
 
 fn check_incremental(
@@ -157,40 +173,63 @@ fn change(config: &AlterableConfig<'_>) -> ConfigChange {
 }
 
 pub(crate) fn handle_legacy(call: &mut Call<'_>, request: AlterConfigsRequest<'_>) -> Reply {
-    let mut refused = Vec::new();
-    let mut resources = Vec::new();
-    for resource in &request.resources {
+    let (mut decided, mut admitted) = (Outcomes::new(), Vec::new());
+    for resource in request.resources {
         let named = resource_of(resource.resource_type, &resource.resource_name);
-        let keys: Vec<Key<'_>> = resource
-            .configs
-            .iter()
-            .map(|config| Key {
-                name: &config.name,
-                lacks_value: config.value.is_none(),
-            })
-            .collect();
-        let admitted = admit(call, &named).and_then(|admitted| {
-            if !call.is_controller_listener() {
-                check(call.node.node_id(), &named, &keys, false)?;
-            }
-            Ok(admitted)
-        });
-        match admitted {
-            Ok(admitted) => {
-                let entries = resource.configs.iter().map(entry).collect();
-                resources.push(admitted.with((named, entries)));
-            }
-            Err(refusal) => refused.push((named, refusal)),
+        match admit_legacy(call, &named, &resource.configs) {
+            Ok(right) => admitted.push(right.with(resource.into_owned())),
+            Err(refusal) => decided.push((named, Err(refusal))),
         }
     }
-    let command = Admitted::all(resources).map(|resources| {
-        MetadataCommand::AlterConfigs(AlterConfigs {
-            resources,
-            refused,
-            validate_only: request.validate_only,
-        })
+    let rest = Admitted::all(admitted).map(|resources| AlterConfigsRequest {
+        resources,
+        validate_only: request.validate_only,
+        ..AlterConfigsRequest::default()
     });
-    call.ask_controller(command, TIMEOUT_MS, respond_legacy)
+    let resources = rest.resources.iter().map(|resource| {
+        let named = resource_of(resource.resource_type, &resource.resource_name);
+        (named, resource.configs.iter().map(entry).collect())
+    });
+    let command = MetadataCommand::AlterConfigs(AlterConfigs {
+        resources: resources.collect(),
+        refused: Vec::new(),
+        validate_only: request.validate_only,
+    });
+    call.forward_and_merge(rest, command, CONTROLLER_TIMEOUT_MS, |call, outcome| {
+        let mut response = match outcome {
+            Outcome::Relayed(response) => response,
+            Outcome::Decided(MetadataReply::AlteredConfigs(outcomes)) => legacy_response(outcomes),
+            Outcome::Decided(_) => return Reply::Close,
+        };
+        response
+            .responses
+            .splice(..0, legacy_response(decided).responses);
+        call.respond(response)
+    })
+}
+
+fn admit_legacy(
+    call: &Call<'_>,
+    named: &ConfigResource,
+    configs: &[alter_configs_request::AlterableConfig<'_>],
+) -> Result<Admitted<()>, ControllerRefusal> {
+    let keys: Vec<Key<'_>> = configs
+        .iter()
+        .map(|config| Key {
+            name: &config.name,
+            lacks_value: config.value.is_none(),
+        })
+        .collect();
+    let check = || check(call.node.node_id(), named, &keys, false);
+    // This API does not change log levels, and says so to every client.
+    if named.kind == ConfigKind::BROKER_LOGGER {
+        check()?;
+    }
+    let right = admit(call, named)?;
+    if !call.is_controller_listener() {
+        check()?;
+    }
+    Ok(right)
 }
 
 fn entry(config: &alter_configs_request::AlterableConfig<'_>) -> (String, Option<String>) {
@@ -207,11 +246,7 @@ fn resource_of(kind: i8, name: &str) -> ConfigResource {
     }
 }
 
-/// Answers IncrementalAlterConfigs with the outcomes for its resources.
-fn respond_incremental(call: &Call<'_>, reply: MetadataReply) -> Reply {
-    let MetadataReply::AlteredConfigs(outcomes) = reply else {
-        return Reply::Close;
-    };
+fn incremental_response(outcomes: Outcomes) -> IncrementalAlterConfigsResponse<'static> {
     let responses = outcomes
         .into_iter()
         .map(|(resource, outcome)| {
@@ -225,18 +260,13 @@ fn respond_incremental(call: &Call<'_>, reply: MetadataReply) -> Reply {
             }
         })
         .collect();
-    let response = IncrementalAlterConfigsResponse {
+    IncrementalAlterConfigsResponse {
         responses,
         ..IncrementalAlterConfigsResponse::default()
-    };
-    call.respond(response)
+    }
 }
 
-/// Answers AlterConfigs with the outcomes for its resources.
-fn respond_legacy(call: &Call<'_>, reply: MetadataReply) -> Reply {
-    let MetadataReply::AlteredConfigs(outcomes) = reply else {
-        return Reply::Close;
-    };
+fn legacy_response(outcomes: Outcomes) -> AlterConfigsResponse<'static> {
     let responses = outcomes
         .into_iter()
         .map(|(resource, outcome)| {
@@ -250,18 +280,8 @@ fn respond_legacy(call: &Call<'_>, reply: MetadataReply) -> Reply {
             }
         })
         .collect();
-    let response = AlterConfigsResponse {
+    AlterConfigsResponse {
         responses,
         ..AlterConfigsResponse::default()
-    };
-    call.respond(response)
-}
-
-fn code_and_message(
-    outcome: Result<(), ControllerRefusal>,
-) -> (ErrorCode, Option<Cow<'static, str>>) {
-    match outcome {
-        Ok(()) => (ErrorCode::NONE, None),
-        Err(refusal) => (refusal.code, refusal.message.map(Cow::Owned)),
     }
 }

@@ -37,7 +37,8 @@ pub(crate) fn handle(
         allows_other_factor: request.allow_replication_factor_change,
     });
     let timeout_ms = request.timeout_ms;
-    call.ask_controller(request.with(command), timeout_ms, respond)
+    let request = request.map(AlterPartitionReassignmentsRequest::into_owned);
+    call.forward(request, command, timeout_ms, respond)
 }
 
 pub(crate) fn refuse(call: &Call<'_>, _: &AlterPartitionReassignmentsRequest<'_>) -> Reply {

@@ -12,14 +12,12 @@ use ottla_protocol::messages::{
 use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{BrokerId, ErrorCode};
 
-use crate::request::{Call, Reply};
+use crate::request::{Call, Outcome, Reply, code_and_message};
 
 pub(crate) fn handle(call: &mut Call<'_>, request: CreatePartitionsRequest<'_>) -> Reply {
-    let (admitted, refused) = call.access().topics(request.topics, |topic| &topic.name);
-    let refusal = || Err(Refusal::bare(ErrorCode::TOPIC_AUTHORIZATION_FAILED));
-    let refused = refused.into_iter();
-    let refused = refused.map(|topic| (topic.name.into_owned(), refusal()));
-    let refused = MetadataReply::CreatePartitions(refused.collect());
+    let mut request = request.into_owned();
+    let topics = std::mem::take(&mut request.topics);
+    let (admitted, refused) = call.access().topics(topics, |topic| &topic.name);
     let topics = admitted
         .iter()
         .map(|topic| MorePartitions {
@@ -44,36 +42,34 @@ pub(crate) fn handle(call: &mut Call<'_>, request: CreatePartitionsRequest<'_>) 
         topics,
         validate_only: request.validate_only,
     });
-    call.ask_controller_for_rest(
-        Some(refused),
-        admitted.with(command),
-        request.timeout_ms,
-        respond,
-    )
+    let timeout_ms = request.timeout_ms;
+    let request = admitted.map(|topics| CreatePartitionsRequest { topics, ..request });
+    call.forward_and_merge(request, command, timeout_ms, |call, outcome| {
+        let mut response = match outcome {
+            Outcome::Relayed(response) => response,
+            Outcome::Decided(MetadataReply::CreatePartitions(outcomes)) => {
+                CreatePartitionsResponse {
+                    results: outcomes.into_iter().map(result).collect(),
+                    ..CreatePartitionsResponse::default()
+                }
+            }
+            Outcome::Decided(_) => return Reply::Close,
+        };
+        let refusal = || Err(Refusal::bare(ErrorCode::TOPIC_AUTHORIZATION_FAILED));
+        let refused = refused
+            .into_iter()
+            .map(|topic| (topic.name.into_owned(), refusal()));
+        response.results.extend(refused.map(result));
+        call.respond(response)
+    })
 }
 
-/// Answers with the controller's reply.
-fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
-    let MetadataReply::CreatePartitions(results) = reply else {
-        return Reply::Close;
-    };
-    let response = CreatePartitionsResponse {
-        results: results
-            .into_iter()
-            .map(|(name, outcome)| {
-                let (error_code, error_message) = match outcome {
-                    Ok(()) => (ErrorCode::NONE, None),
-                    Err(refusal) => (refusal.code, refusal.message.map(Cow::Owned)),
-                };
-                CreatePartitionsTopicResult {
-                    name: Cow::Owned(name),
-                    error_code,
-                    error_message,
-                    ..CreatePartitionsTopicResult::default()
-                }
-            })
-            .collect(),
-        ..CreatePartitionsResponse::default()
-    };
-    call.respond(response)
+fn result((name, outcome): (String, Result<(), Refusal>)) -> CreatePartitionsTopicResult<'static> {
+    let (error_code, error_message) = code_and_message(outcome);
+    CreatePartitionsTopicResult {
+        name: Cow::Owned(name),
+        error_code,
+        error_message,
+        ..CreatePartitionsTopicResult::default()
+    }
 }

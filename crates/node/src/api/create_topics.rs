@@ -14,47 +14,55 @@ use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::ErrorCode;
 
 use crate::{
-    admission::{Operation, Resource},
+    admission::{Operation, Resource, TopicKey},
     node::Node,
-    request::{Call, Reply},
+    request::{Call, Outcome, Reply},
     topics::new_topic,
 };
 
+const METADATA_TOPIC: &str = "__cluster_metadata";
+
 pub(crate) fn handle(call: &mut Call<'_>, request: CreateTopicsRequest<'_>) -> Reply {
-    let (admitted, refused) = call.access().topics(request.topics, |topic| &topic.name);
-    let refused = refused.into_iter().map(|topic| TopicOutcome {
-        name: topic.name.into_owned(),
-        outcome: Err(Refusal::new(
-            ErrorCode::TOPIC_AUTHORIZATION_FAILED,
-            "Authorization failed.",
-        )),
+    let mut request = request.into_owned();
+    let (access, timeout_ms) = (call.access(), request.timeout_ms);
+    // The controller refuses the name of the metadata log, with the same error for every client.
+    let (admitted, refused) = access.select(std::mem::take(&mut request.topics), |topic| {
+        topic.name == METADATA_TOPIC || access.topic(TopicKey::Name(&topic.name)).is_ok()
     });
-    let refused = MetadataReply::CreateTopics(refused.collect());
     let command = MetadataCommand::CreateTopics(CreateTopics {
         topics: admitted.iter().map(new_topic).collect(),
         validate_only: request.validate_only,
     });
-    call.ask_controller_for_rest(
-        Some(refused),
-        admitted.with(command),
-        request.timeout_ms,
-        respond,
-    )
-}
-
-/// Answers with the controller's reply.
-fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
-    let MetadataReply::CreateTopics(outcomes) = reply else {
-        return Reply::Close;
-    };
-    let response = CreateTopicsResponse {
-        topics: outcomes
-            .into_iter()
-            .map(|outcome| result(call, outcome))
-            .collect(),
-        ..CreateTopicsResponse::default()
-    };
-    call.respond(response)
+    let request = admitted.map(|topics| CreateTopicsRequest { topics, ..request });
+    call.forward_and_merge(request, command, timeout_ms, |call, outcome| {
+        let mut response = match outcome {
+            Outcome::Relayed(response) => response,
+            Outcome::Decided(MetadataReply::CreateTopics(outcomes)) => CreateTopicsResponse {
+                topics: outcomes.into_iter().map(|it| result(call, it)).collect(),
+                ..CreateTopicsResponse::default()
+            },
+            Outcome::Decided(_) => return Reply::Close,
+        };
+        response
+            .topics
+            .iter_mut()
+            .for_each(|topic| hide_configs(call, topic));
+        response.topics.extend(refused.into_iter().map(|topic| {
+            let refusal = Refusal::new(
+                ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+                "Authorization failed.",
+            );
+            let name = topic.name.into_owned();
+            result(
+                call,
+                TopicOutcome {
+                    name,
+                    outcome: Err(refusal),
+                },
+            )
+        }));
+        call.respond(response)
+    })
 }
 
 fn result(call: &Call<'_>, outcome: TopicOutcome) -> CreatableTopicResult<'static> {
@@ -65,13 +73,6 @@ fn result(call: &Call<'_>, outcome: TopicOutcome) -> CreatableTopicResult<'stati
             error_code: refusal.code,
             error_message: refusal.message.map(Cow::Owned),
             configs: Some(Vec::new()),
-            ..CreatableTopicResult::default()
-        },
-        Ok(created) if !may_see_configs(call, &name) => CreatableTopicResult {
-            name,
-            topic_id: created.id,
-            topic_config_error_code: ErrorCode::TOPIC_AUTHORIZATION_FAILED.0,
-            configs: None,
             ..CreatableTopicResult::default()
         },
         Ok(created) => CreatableTopicResult {
@@ -87,9 +88,18 @@ fn result(call: &Call<'_>, outcome: TopicOutcome) -> CreatableTopicResult<'stati
     }
 }
 
-fn may_see_configs(call: &Call<'_>, topic: &str) -> bool {
-    let resource = Resource::Topic(topic);
-    call.access().allows(Operation::DescribeConfigs, resource)
+/// Leaves out the configuration of a created topic, unless the client may describe it.
+fn hide_configs(call: &Call<'_>, topic: &mut CreatableTopicResult<'static>) {
+    let (access, resource) = (call.access().probing(), Resource::Topic(&topic.name));
+    if topic.error_code.is_none() && !access.allows(Operation::DescribeConfigs, resource) {
+        *topic = CreatableTopicResult {
+            name: std::mem::take(&mut topic.name),
+            topic_id: topic.topic_id,
+            topic_config_error_code: ErrorCode::TOPIC_AUTHORIZATION_FAILED.0,
+            configs: None,
+            ..CreatableTopicResult::default()
+        };
+    }
 }
 
 /// The configuration of a new topic, ordered by name as in Apache Kafka.

@@ -5,20 +5,24 @@
 
 use std::borrow::Cow;
 
-use ottla_metadata::{DeleteTopics, DeletedTopic, Refusal, TopicSelector};
+use ottla_metadata::{DeleteTopics, DeletedTopic, Image, Refusal, TopicSelector};
 use ottla_protocol::messages::{
-    DeleteTopicsRequest, DeleteTopicsResponse, delete_topics_response::DeletableTopicResult,
+    DeleteTopicsRequest, DeleteTopicsResponse, delete_topics_request::DeleteTopicState,
+    delete_topics_response::DeletableTopicResult,
 };
 use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{ErrorCode, Uuid};
 
 use crate::{
     admission::{Admitted, Operation, Resource, TopicKey},
-    request::{Call, Reply},
+    request::{Call, Outcome, Reply, code_and_message},
 };
 
+/// First version with topic ids.
+const WITH_IDS: i16 = 6;
+
 pub(crate) fn handle(call: &mut Call<'_>, request: DeleteTopicsRequest<'_>) -> Reply {
-    let topics: Vec<TopicSelector> = if call.version() >= 6 {
+    let topics: Vec<TopicSelector> = if call.version() >= WITH_IDS {
         request
             .topics
             .iter()
@@ -41,45 +45,104 @@ pub(crate) fn handle(call: &mut Call<'_>, request: DeleteTopicsRequest<'_>) -> R
         let response = disabled(call.version(), topics);
         return call.respond(response);
     }
-    let (admitted, refused) = admit(call, topics);
-    let command = admitted.with(MetadataCommand::DeleteTopics(DeleteTopics {
+    let image = call.node.image();
+    let (mut admitted, mut refused) = (Vec::new(), Vec::new());
+    for topic in topics {
+        match admit(call, &image, &topic) {
+            Ok(right) => admitted.push(right.with(topic)),
+            Err(outcome) => refused.push(outcome),
+        }
+    }
+    let (admitted, timeout_ms) = (Admitted::all(admitted), request.timeout_ms);
+    let command = MetadataCommand::DeleteTopics(DeleteTopics {
         topics: admitted.to_vec(),
-    }));
-    let refused = MetadataReply::DeleteTopics(refused);
-    call.ask_controller_for_rest(Some(refused), command, request.timeout_ms, respond)
+    });
+    let request = admitted.map(|topics| request_for(call.version(), topics, timeout_ms));
+    call.forward_and_merge(request, command, timeout_ms, |call, outcome| {
+        let mut response = match outcome {
+            Outcome::Relayed(response) => response,
+            Outcome::Decided(MetadataReply::DeleteTopics(deleted)) => DeleteTopicsResponse {
+                responses: deleted.into_iter().map(result).collect(),
+                ..DeleteTopicsResponse::default()
+            },
+            Outcome::Decided(_) => return Reply::Close,
+        };
+        response.responses.extend(refused.into_iter().map(result));
+        call.respond(response)
+    })
 }
 
-/// Splits the topics into those that the controller is asked to delete, and those that are refused.
-///
-/// If the client may describe a topic of this name, a missing one is left to the controller, which answers
-/// that it is unknown.
+/// Checks the rights for one topic. The right on the cluster suffices; otherwise the client needs that to delete the
+/// topic, and for a name also that to describe it. An absent topic is not left to the controller, which may have it.
 fn admit(
     call: &Call<'_>,
-    topics: Vec<TopicSelector>,
-) -> (Admitted<Vec<TopicSelector>>, Vec<DeletedTopic>) {
-    let image = call.node.image();
+    image: &Image,
+    topic: &TopicSelector,
+) -> Result<Admitted<()>, DeletedTopic> {
     let access = call.access();
-    let is_visible = |name: &str| access.allows(Operation::Describe, Resource::Topic(name));
-    let (admitted, refused) = access.select(topics, |topic| match &topic.name {
-        Some(name) => {
-            access.topic(TopicKey::Name(name)).is_ok()
-                || image.topics().by_name(name).is_none() && is_visible(name)
+    if let Ok(right) = access.probing().cluster(()) {
+        return Ok(right);
+    }
+    let by_id = image.topics().by_id(topic.id).map(|it| &*it.name);
+    let refuse = |name: Option<&str>, code, message| DeletedTopic {
+        name: name.map(str::to_owned),
+        id: topic.id,
+        outcome: Err(Refusal::new(code, message)),
+    };
+    let Some(name) = topic.name.as_deref().or(by_id) else {
+        return Err(refuse(
+            None,
+            ErrorCode::UNKNOWN_TOPIC_ID,
+            "This server does not host this topic ID.",
+        ));
+    };
+    let is_visible = access
+        .probing()
+        .allows(Operation::Describe, Resource::Topic(name));
+    let is_named = topic.name.is_some();
+    match access.topic(TopicKey::Name(name)) {
+        Ok(right) if is_visible || !is_named => Ok(right.with(())),
+        _ if is_visible && image.topics().by_name(name).is_none() => {
+            let message = "This server does not host this topic-partition.";
+            Err(refuse(
+                Some(name),
+                ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
+                message,
+            ))
         }
-        None => access.topic(TopicKey::Id(topic.id)).is_ok(),
-    });
-    let refuse = |topic: TopicSelector| {
-        let known = image.topics().by_id(topic.id);
-        let name = known.map(|topic| topic.name.to_string());
-        DeletedTopic {
-            name: topic.name.or_else(|| name.filter(|name| is_visible(name))),
-            id: topic.id,
-            outcome: Err(Refusal::new(
+        _ => {
+            let name = (is_visible || is_named).then_some(name);
+            Err(refuse(
+                name,
                 ErrorCode::TOPIC_AUTHORIZATION_FAILED,
                 "Topic authorization failed.",
-            )),
+            ))
         }
+    }
+}
+
+fn request_for(
+    version: i16,
+    topics: Vec<TopicSelector>,
+    timeout_ms: i32,
+) -> DeleteTopicsRequest<'static> {
+    let mut request = DeleteTopicsRequest {
+        timeout_ms,
+        ..DeleteTopicsRequest::default()
     };
-    (admitted, refused.into_iter().map(refuse).collect())
+    for topic in topics {
+        let name = topic.name.map(Cow::Owned);
+        if version < WITH_IDS {
+            request.topic_names.extend(name);
+        } else {
+            request.topics.push(DeleteTopicState {
+                name,
+                topic_id: topic.id,
+                ..DeleteTopicState::default()
+            });
+        }
+    }
+    request
 }
 
 fn disabled(version: i16, topics: Vec<TopicSelector>) -> DeleteTopicsResponse<'static> {
@@ -103,29 +166,13 @@ fn disabled(version: i16, topics: Vec<TopicSelector>) -> DeleteTopicsResponse<'s
     }
 }
 
-/// Answers with the controller's reply.
-fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
-    let MetadataReply::DeleteTopics(deleted) = reply else {
-        return Reply::Close;
-    };
-    let response = DeleteTopicsResponse {
-        responses: deleted
-            .into_iter()
-            .map(|topic| {
-                let (error_code, error_message) = match topic.outcome {
-                    Ok(()) => (ErrorCode::NONE, None),
-                    Err(refusal) => (refusal.code, refusal.message.map(Cow::Owned)),
-                };
-                DeletableTopicResult {
-                    name: topic.name.map(Cow::Owned),
-                    topic_id: topic.id,
-                    error_code,
-                    error_message,
-                    ..DeletableTopicResult::default()
-                }
-            })
-            .collect(),
-        ..DeleteTopicsResponse::default()
-    };
-    call.respond(response)
+fn result(topic: DeletedTopic) -> DeletableTopicResult<'static> {
+    let (error_code, error_message) = code_and_message(topic.outcome);
+    DeletableTopicResult {
+        name: topic.name.map(Cow::Owned),
+        topic_id: topic.id,
+        error_code,
+        error_message,
+        ..DeletableTopicResult::default()
+    }
 }

@@ -35,8 +35,13 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeQuorumReques
         && matches!(&topic.partitions[..], [partition] if partition.partition_index == PARTITION));
     if is_ours {
         let timeout_ms = call.node.config().quorum.request_timeout_ms;
-        let command = request.with(MetadataCommand::DescribeQuorum);
-        return call.ask_controller(command, timeout_ms, respond);
+        let request = request.map(DescribeQuorumRequest::into_owned);
+        return call.forward(
+            request,
+            MetadataCommand::DescribeQuorum,
+            timeout_ms,
+            respond,
+        );
     }
     let topics = request.topics.iter().map(unknown).collect();
     respond_with(call, topics, Vec::new())

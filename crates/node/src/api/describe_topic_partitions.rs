@@ -45,7 +45,10 @@ pub(crate) fn handle(call: &mut Call<'_>, request: DescribeTopicPartitionsReques
     }
     let mut names: Vec<&str> = if request.topics.is_empty() {
         let names = image.topics().iter().map(|topic| &*topic.name);
-        names.filter(|name| is_visible(call, name)).collect()
+        let access = call.access().probing();
+        names
+            .filter(|name| access.topic(TopicKey::Name(name)).is_ok())
+            .collect()
     } else {
         request.topics.iter().map(|topic| &*topic.name).collect()
     };

@@ -69,7 +69,12 @@ fn describe(call: &Call<'_>, transaction: &Transaction) -> TransactionState<'sta
             }),
         }
     }
-    topics.retain(|topic| call.access().topic(TopicKey::Name(&topic.topic)).is_ok());
+    topics.retain(|topic| {
+        call.access()
+            .probing()
+            .topic(TopicKey::Name(&topic.topic))
+            .is_ok()
+    });
     TransactionState {
         transaction_state: Cow::Borrowed(transaction.state.name()),
         transaction_timeout_ms: transaction.timeout_ms,

@@ -29,7 +29,9 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<ElectLeadersRequest<
     }
     let command = command(&request);
     if matches!(request.election_type, 0 | 1) {
-        return call.ask_controller(request.with(command), request.timeout_ms, respond);
+        let timeout_ms = request.timeout_ms;
+        let request = request.map(ElectLeadersRequest::into_owned);
+        return call.forward(request, command, timeout_ms, respond);
     }
     // As in Apache Kafka, the timeout is checked before the type of the election.
     let error_code = if request.timeout_ms > 0 {

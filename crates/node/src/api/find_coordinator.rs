@@ -79,7 +79,7 @@ fn find(
     };
     let admitted = admitted.map_err(Refusal::of_right)?;
     let Some(topic) = image.topics().by_name(internal_topic) else {
-        call.auto_create_topic(admitted.with(internal_topic));
+        call.create_internal_topic(admitted.with(internal_topic));
         return Err(unavailable());
     };
     let index = ottla_protocol::hash::coordinator_partition(key, topic.partitions.len());

@@ -252,7 +252,7 @@ fn respond_listed(call: &Call<'_>, replies: Vec<GroupReply>) -> Reply {
                 response.error_code = part.error_code;
             }
             let groups = part.groups.into_iter();
-            let access = call.access();
+            let access = call.access().probing();
             let visible = groups.filter(|group| access.group(&group.group_id).is_ok());
             response.groups.extend(visible);
         }

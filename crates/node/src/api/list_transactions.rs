@@ -98,8 +98,12 @@ fn respond(
         match answer {
             Answer::Listed(listed) => {
                 let shown = listed.iter().filter(|it| filter.shows(call.now.wall.0, it));
-                let visible =
-                    shown.filter(|it| call.access().transactional_id(&it.transactional_id).is_ok());
+                let visible = shown.filter(|it| {
+                    call.access()
+                        .probing()
+                        .transactional_id(&it.transactional_id)
+                        .is_ok()
+                });
                 response
                     .transaction_states
                     .extend(visible.map(|it| TransactionState {

@@ -87,7 +87,8 @@ pub(crate) fn unregister_broker(
 ) -> Reply {
     let broker = BrokerId(request.broker_id);
     let command = MetadataCommand::UnregisterBroker(UnregisterBroker { broker });
-    call.ask_controller(request.with(command), TIMEOUT_MS, respond_unregister_broker)
+    let request = request.map(UnregisterBrokerRequest::into_owned);
+    call.forward(request, command, TIMEOUT_MS, respond_unregister_broker)
 }
 
 pub(crate) fn refuse_unregister_broker(call: &Call<'_>, _: &UnregisterBrokerRequest<'_>) -> Reply {

@@ -36,7 +36,12 @@ pub(crate) fn handle(call: &mut Call<'_>, request: MetadataRequest<'_>) -> Reply
         _ => image
             .topics()
             .iter()
-            .filter(|topic| is_visible(call, &topic.name))
+            .filter(|topic| {
+                call.access()
+                    .probing()
+                    .topic(TopicKey::Name(&topic.name))
+                    .is_ok()
+            })
             .map(|topic| {
                 describe(
                     call,

@@ -6,14 +6,17 @@
 pub(crate) mod acls;
 pub(crate) mod add_offsets_to_txn;
 pub(crate) mod add_partitions_to_txn;
+pub(crate) mod alter_client_quotas;
 pub(crate) mod alter_configs;
 pub(crate) mod alter_partition;
 pub(crate) mod alter_partition_reassignments;
 pub(crate) mod alter_replica_log_dirs;
+pub(crate) mod alter_user_scram_credentials;
 pub(crate) mod api_versions;
 pub(crate) mod consumer_groups;
 pub(crate) mod create_partitions;
 pub(crate) mod create_topics;
+pub(crate) mod delegation_tokens;
 pub(crate) mod delete_records;
 pub(crate) mod delete_topics;
 pub(crate) mod describe_client_quotas;
@@ -59,35 +62,7 @@ pub(crate) mod write_txn_markers;
 
 use std::ops::RangeInclusive;
 
-use ottla_protocol::{
-    ApiKey,
-    messages::{
-        AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, AddRaftVoterRequest,
-        AllocateProducerIdsRequest, AlterConfigsRequest, AlterPartitionReassignmentsRequest,
-        AlterPartitionRequest, AlterReplicaLogDirsRequest, AlterShareGroupOffsetsRequest,
-        ApiVersionsRequest, AssignReplicasToDirsRequest, BeginQuorumEpochRequest,
-        BrokerHeartbeatRequest, BrokerRegistrationRequest, ConsumerGroupDescribeRequest,
-        ConsumerGroupHeartbeatRequest, ControllerRegistrationRequest, CreateAclsRequest,
-        CreatePartitionsRequest, CreateTopicsRequest, DeleteAclsRequest, DeleteGroupsRequest,
-        DeleteRecordsRequest, DeleteShareGroupOffsetsRequest, DeleteShareGroupStateRequest,
-        DeleteTopicsRequest, DescribeAclsRequest, DescribeClientQuotasRequest,
-        DescribeClusterRequest, DescribeConfigsRequest, DescribeGroupsRequest,
-        DescribeLogDirsRequest, DescribeProducersRequest, DescribeQuorumRequest,
-        DescribeShareGroupOffsetsRequest, DescribeTopicPartitionsRequest,
-        DescribeTransactionsRequest, DescribeUserScramCredentialsRequest, ElectLeadersRequest,
-        EndQuorumEpochRequest, EndTxnRequest, EnvelopeRequest, FetchRequest, FetchSnapshotRequest,
-        FindCoordinatorRequest, HeartbeatRequest, IncrementalAlterConfigsRequest,
-        InitProducerIdRequest, InitializeShareGroupStateRequest, JoinGroupRequest,
-        LeaveGroupRequest, ListConfigResourcesRequest, ListGroupsRequest, ListOffsetsRequest,
-        ListPartitionReassignmentsRequest, ListTransactionsRequest, MetadataRequest,
-        OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, OffsetForLeaderEpochRequest,
-        ReadShareGroupStateRequest, ReadShareGroupStateSummaryRequest, RemoveRaftVoterRequest,
-        ShareAcknowledgeRequest, ShareFetchRequest, ShareGroupDescribeRequest,
-        ShareGroupHeartbeatRequest, StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest,
-        SyncGroupRequest, TxnOffsetCommitRequest, UnregisterBrokerRequest, UpdateFeaturesRequest,
-        UpdateRaftVoterRequest, VoteRequest, WriteShareGroupStateRequest, WriteTxnMarkersRequest,
-    },
-};
+use ottla_protocol::{ApiKey, messages};
 use ottla_wire::Reader;
 
 use crate::{
@@ -118,7 +93,7 @@ macro_rules! apis {
         /// connection is closed, as in Apache Kafka.
         pub(crate) fn dispatch(call: &mut Call<'_>, body: &mut Reader<'_>) -> Reply {
             match call.context.api.key {
-                $($(ApiKey::$key => match $request::decode(body, call.version()) {
+                $($(ApiKey::$key => match messages::$request::decode(body, call.version()) {
                     Ok(request) => call_handler!(call, request, $handler $(, $refuse)?),
                     Err(fault) => {
                         let key = call.context.api.key;
@@ -168,7 +143,7 @@ apis! {
     API_VERSIONS 0..=4, All, {}, Request, ApiVersionsRequest => api_versions::handle;
     CREATE_TOPICS 2..=7, All, { topics: Create, or_cluster: Create }, ControllerMutation,
         CreateTopicsRequest => create_topics::handle;
-    DELETE_TOPICS 1..=6, All, { topics: Delete, or_cluster: Delete }, ControllerMutation,
+    DELETE_TOPICS 1..=6, All, { topics: Delete, cluster: Delete }, ControllerMutation,
         DeleteTopicsRequest => delete_topics::handle;
     DELETE_RECORDS 0..=2, Brokers, { topics: Delete }, Request,
         DeleteRecordsRequest => delete_records::handle;
@@ -203,6 +178,11 @@ apis! {
         DescribeLogDirsRequest => describe_log_dirs::handle, or describe_log_dirs::refuse;
     CREATE_PARTITIONS 0..=3, All, { topics: Alter }, ControllerMutation,
         CreatePartitionsRequest => create_partitions::handle;
+    CREATE_DELEGATION_TOKEN 1..=3, All, {}, Request, CreateDelegationTokenRequest => delegation_tokens::create;
+    RENEW_DELEGATION_TOKEN 1..=2, All, {}, Request, RenewDelegationTokenRequest => delegation_tokens::renew;
+    EXPIRE_DELEGATION_TOKEN 1..=2, All, {}, Request, ExpireDelegationTokenRequest => delegation_tokens::expire;
+    DESCRIBE_DELEGATION_TOKEN 1..=3, All, {}, Request,
+        DescribeDelegationTokenRequest => delegation_tokens::describe;
     DELETE_GROUPS 0..=2, Brokers, { groups: Delete }, Request, DeleteGroupsRequest => groups::delete;
     ELECT_LEADERS 0..=2, All, { cluster: Alter }, Request,
         ElectLeadersRequest => elect_leaders::handle, or elect_leaders::refuse;
@@ -219,9 +199,14 @@ apis! {
         OffsetDeleteRequest => offset_delete::handle;
     DESCRIBE_CLIENT_QUOTAS 0..=1, Brokers, { cluster: DescribeConfigs }, Request,
         DescribeClientQuotasRequest => describe_client_quotas::handle, or describe_client_quotas::refuse;
+    ALTER_CLIENT_QUOTAS 0..=1, All, { cluster: AlterConfigs }, Request,
+        AlterClientQuotasRequest => alter_client_quotas::handle, or alter_client_quotas::refuse;
     DESCRIBE_USER_SCRAM_CREDENTIALS 0..=0, All, { cluster: Describe }, Request,
         DescribeUserScramCredentialsRequest => describe_user_scram_credentials::handle,
         or describe_user_scram_credentials::refuse;
+    ALTER_USER_SCRAM_CREDENTIALS 0..=0, All, { cluster: Alter }, Request,
+        AlterUserScramCredentialsRequest => alter_user_scram_credentials::handle,
+        or alter_user_scram_credentials::refuse;
     DESCRIBE_QUORUM 0..=2, All, { cluster: Describe }, Request,
         DescribeQuorumRequest => describe_quorum::handle, or describe_quorum::refuse;
     DESCRIBE_CLUSTER 0..=2, All, {}, Request, DescribeClusterRequest => describe_cluster::handle;

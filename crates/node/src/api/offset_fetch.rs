@@ -178,7 +178,7 @@ fn respond(call: &Call<'_>, replies: Vec<GroupReply>, shape: ResponseShape) -> R
         _ => None,
     });
     let mut groups = groups.zip(shape.refused).map(|(mut group, refused)| {
-        let access = call.access();
+        let access = call.access().probing();
         // The reply to a request for all topics may have some that the client may not describe.
         let is_visible = |name: &str| access.topic(TopicKey::Name(name)).is_ok();
         group.topics.retain(|topic| is_visible(&topic.name));

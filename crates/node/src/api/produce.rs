@@ -210,8 +210,11 @@ impl<'a> ProduceRequests<'a> {
     }
 
     fn access(&self, origin: RequestOrigin<'_>) -> Access<'a> {
-        self.node
-            .access(self.connection, &origin.context.api.rights)
+        self.node.access(
+            self.connection,
+            origin.context.api.key,
+            &origin.context.api.rights,
+        )
     }
 
     fn add_topic(

@@ -40,7 +40,7 @@ fn ask(
 
 /// Answers with the reply of the quorum.
 fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
-    let MetadataReply::Raft(Some(answer)) = reply else {
+    let Some(answer) = reply.for_member() else {
         return Reply::Close;
     };
     match call.context.api.key {

@@ -101,8 +101,8 @@ fn look_up(call: &mut Call<'_>, mut groups: Vec<Described>) -> Reply {
     let mut asked = BTreeSet::new();
     for (group, _) in &mut groups {
         group.topics.retain(|topic| {
-            let access = call.access().topic(TopicKey::Name(&topic.topic_name));
-            access.is_ok()
+            let access = call.access().probing();
+            access.topic(TopicKey::Name(&topic.topic_name)).is_ok()
         });
         let id: Arc<str> = group.group_id.as_ref().into();
         for topic in &group.topics {

@@ -37,7 +37,8 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<UpdateFeaturesReques
     let features = request.feature_updates.iter();
     let features: Vec<_> = features.map(|update| update.feature.to_string()).collect();
     let timeout_ms = request.timeout_ms;
-    call.ask_controller(request.with(command), timeout_ms, move |call, reply| {
+    let request = request.map(UpdateFeaturesRequest::into_owned);
+    call.forward(request, command, timeout_ms, move |call, reply| {
         respond(call, &features, reply)
     })
 }

@@ -44,7 +44,8 @@ pub(crate) fn add(call: &mut Call<'_>, request: Admitted<AddRaftVoterRequest<'_>
     change.answers_early = !request.ack_when_committed;
     let command = MetadataCommand::ChangeVoters(change);
     let timeout_ms = request.timeout_ms;
-    call.ask_controller(request.with(command), timeout_ms, with_outcome(respond_add))
+    let request = request.map(AddRaftVoterRequest::into_owned);
+    call.forward(request, command, timeout_ms, with_outcome(respond_add))
 }
 
 pub(crate) fn refuse_add(call: &Call<'_>, _: &AddRaftVoterRequest<'_>) -> Reply {
@@ -69,8 +70,9 @@ pub(crate) fn remove(call: &mut Call<'_>, request: Admitted<RemoveRaftVoterReque
     }
     let kind = VoterChangeKind::Remove;
     let change = change(kind, request.voter_id, request.voter_directory_id);
-    call.ask_controller(
-        request.with(MetadataCommand::ChangeVoters(change)),
+    call.forward(
+        request.map(RemoveRaftVoterRequest::into_owned),
+        MetadataCommand::ChangeVoters(change),
         TIMEOUT_MS,
         with_outcome(respond_remove),
     )

@@ -19,7 +19,7 @@ use ottla_metadata::CreateTopics;
 use ottla_protocol::{
     RecordError, group::GroupKey, messages::create_topics_request::CreatableTopic,
 };
-use ottla_quorum::{MetadataCommand, MetadataRequest};
+use ottla_quorum::{ForwardedClient, MetadataCommand, MetadataRequest};
 use ottla_shares::{Request, SharePartitionKey};
 use ottla_storage::Verification;
 use ottla_transactions::Producer;
@@ -72,15 +72,20 @@ pub(crate) struct ClientRequest {
     pub(crate) rights: TopicRights,
 }
 
-/// The rights of a client on topics. `None` if it may do everything.
+/// The rights of a client on topics.
 #[derive(Clone, Default)]
-pub(crate) struct TopicRights(pub(crate) Option<Arc<Allows>>);
+pub(crate) struct TopicRights {
+    /// `None` if it may do everything.
+    pub(crate) allows: Option<Arc<Allows>>,
+    /// The client in whose name topics are created, if its request can cause that.
+    pub(crate) client: Option<ForwardedClient>,
+}
 
 type Allows = dyn Fn(Operation, &str) -> bool + Send + Sync;
 
 impl TopicRights {
     fn allow(&self, operation: Operation, topic: &str) -> bool {
-        self.0
+        self.allows
             .as_ref()
             .is_none_or(|allows| allows(operation, topic))
     }
@@ -178,10 +183,14 @@ impl Groups {
         let groups = topics.iter();
         let groups = groups.map(|topic| (topic.name.to_string(), Arc::clone(group)));
         self.creations.extend(groups);
-        let command = MetadataCommand::CreateTopics(CreateTopics {
+        let command = CreateTopics {
             topics: topics.iter().map(new_topic).collect(),
             validate_only: false,
-        });
+        };
+        let command = match rights.client.clone() {
+            Some(client) => client.create_topics(command),
+            None => MetadataCommand::CreateTopics(command),
+        };
         let order = NodeOutput::Metadata(MetadataRequest {
             token: None,
             command,

@@ -7,7 +7,7 @@ use std::{
 
 use ottla_config::{ConfigSource, describe_broker};
 use ottla_metadata::{CreateTopics, NewTopic, Refusal};
-use ottla_quorum::{MetadataCommand, MetadataRequest};
+use ottla_quorum::{ForwardedClient, MetadataCommand, MetadataRequest};
 use ottla_types::{ErrorCode, Mono};
 use parking_lot::Mutex;
 use tracing::{info, warn};
@@ -87,17 +87,27 @@ impl AutoCreations {
 
 impl Node {
     /// Asks the controller to create a topic that a client or coordinator needs, unless it is being created. Does not wait.
-    pub(crate) fn auto_create_topic(&self, name: &str, out: &mut Vec<Output>) {
+    /// The controller authorizes `client`, or else this broker.
+    pub(crate) fn auto_create_topic(
+        &self,
+        name: &str,
+        client: Option<ForwardedClient>,
+        out: &mut Vec<Output>,
+    ) {
         if !self.auto_creations.begin(name) {
             return;
         }
         let topic = self
             .internal_topic(name)
             .unwrap_or_else(|| self.default_topic(name));
-        let command = MetadataCommand::CreateTopics(CreateTopics {
+        let command = CreateTopics {
             topics: vec![topic],
             validate_only: false,
-        });
+        };
+        let command = match client {
+            Some(client) => client.create_topics(command),
+            None => MetadataCommand::CreateTopics(command),
+        };
         out.push(Output::Metadata(MetadataRequest {
             token: None,
             command,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_protocol::{Response, encode_response};
+use ottla_protocol::{ApiKey, Response, encode_response};
 use ottla_types::{Mono, Now, RequestToken};
 
 use super::{
@@ -61,20 +61,34 @@ impl Call<'_> {
 
     /// Checks what the client may do with this request.
     pub(crate) fn access(&self) -> Access<'_> {
-        self.node.access(self.connection, &self.context.api.rights)
+        let api = self.context.api;
+        self.node.access(self.connection, api.key, &api.rights)
     }
 
-    /// The topics that the client may describe.
+    /// The client's rights on topics, for a coordinator that asks after this request was answered.
     pub(crate) fn topic_rights(&self) -> TopicRights {
-        TopicRights(self.node.shared_admission().map(|admission| {
-            let client = self.connection.facts.clone();
-            let allows = move |operation, topic: &str| {
-                admission.allows(&client, operation, Resource::Topic(topic))
-                    || operation == Operation::Create
-                        && admission.allows(&client, operation, Resource::Cluster)
-            };
-            Arc::new(allows) as _
-        }))
+        let allows = self.access().is_restricted().then(|| {
+            let (context, admission) = (self.node.shared_context(), self.node.shared_admission());
+            let (facts, identity) = (
+                self.connection.facts.clone(),
+                self.connection.identity.clone(),
+            );
+            let api = self.context.api;
+            Arc::new(move |operation, topic: &str| {
+                let client = Caller::new(&facts, &identity);
+                let access =
+                    Access::new(&context, admission.as_deref(), client, api.key, &api.rights);
+                match operation {
+                    Operation::Create => access.creation(topic).is_ok(),
+                    _ => access.probing().allows(operation, Resource::Topic(topic)),
+                }
+            }) as _
+        });
+        let may_create_topics = self.context.api.key == ApiKey::STREAMS_GROUP_HEARTBEAT;
+        TopicRights {
+            allows,
+            client: may_create_topics.then(|| self.forwarded_client()),
+        }
     }
 
     /// Answers the request. Every response passes here, and counts for the client's quotas.
@@ -95,18 +109,21 @@ impl Call<'_> {
                 ));
             })
         };
-        let Ok(frame) = encode(&response) else {
+        let Ok(mut frame) = encode(&response) else {
             return Reply::Close;
         };
         let throttle_time_ms = self.count(frame.len());
-        if let Some(envelope) = self.context.envelope {
-            return envelope::wrap(envelope, &frame).map_or(Reply::Close, Reply::Ready);
+        if throttle_time_ms != 0 {
+            response.set_throttle_time_ms(throttle_time_ms);
+            let Ok(throttled) = encode(&response) else {
+                return Reply::Close;
+            };
+            frame = throttled;
         }
-        if throttle_time_ms == 0 {
-            return Reply::Ready(frame);
+        match self.context.envelope {
+            Some(envelope) => envelope::wrap(envelope, &frame).map_or(Reply::Close, Reply::Ready),
+            None => Reply::Ready(frame),
         }
-        response.set_throttle_time_ms(throttle_time_ms);
-        encode(&response).map_or(Reply::Close, Reply::Ready)
     }
 
     /// Ends a request that gets no response (produce with `acks=0`).
@@ -147,6 +164,12 @@ impl Call<'_> {
             token: self.token,
             deadline,
             context: self.context,
+            forwarded: self.context.envelope.map(|_| {
+                Box::new((
+                    self.connection.facts.clone(),
+                    self.connection.identity.clone(),
+                ))
+            }),
             holds_others: waiting.holds_others(),
             waiting,
         })
@@ -155,6 +178,14 @@ impl Call<'_> {
     /// Asks the controller to create a topic that a client has named, unless it is being created. Does not
     /// wait.
     pub(crate) fn auto_create_topic(&mut self, name: Admitted<&str>) {
-        self.node.auto_create_topic(name.into_inner(), self.out);
+        let client = self.forwarded_client();
+        self.node
+            .auto_create_topic(name.into_inner(), Some(client), self.out);
+    }
+
+    /// Like [`Self::auto_create_topic`], for the topic of a coordinator. The broker creates it in its own name.
+    pub(crate) fn create_internal_topic(&mut self, name: Admitted<&str>) {
+        self.node
+            .auto_create_topic(name.into_inner(), None, self.out);
     }
 }

@@ -12,9 +12,6 @@ use crate::{admission::Admitted, node::Node, partitions::Output};
 struct PendingCommand<F> {
     /// The reply that applies if the controller does not answer in time.
     timed_out: MetadataReply,
-    /// Outcomes of the items of the request that are not part of the command: the client lacks the right, or
-    /// this node has decided them.
-    decided: Option<MetadataReply>,
     respond: F,
 }
 
@@ -33,25 +30,12 @@ impl Call<'_> {
         timeout_ms: i32,
         respond: impl FnOnce(&Call<'_>, MetadataReply) -> Reply + Send + 'static,
     ) -> Reply {
-        self.ask_controller_for_rest(None, command, timeout_ms, respond)
-    }
-
-    /// Like [`Self::ask_controller`], for the rest of a request of which this node has decided some items
-    /// itself. `decided` has the outcomes of those items; they are added to the controller's reply.
-    pub(crate) fn ask_controller_for_rest(
-        &mut self,
-        decided: Option<MetadataReply>,
-        command: Admitted<MetadataCommand>,
-        timeout_ms: i32,
-        respond: impl FnOnce(&Call<'_>, MetadataReply) -> Reply + Send + 'static,
-    ) -> Reply {
         let command = command.into_inner();
         let timeout_ms: u64 = timeout_ms.saturate();
         self.node.controller_replies().expect(self.token);
         let deadline = self.now.mono + Duration::from_millis(timeout_ms);
         let waiting = Box::new(PendingCommand {
             timed_out: command.refuse(ErrorCode::REQUEST_TIMED_OUT),
-            decided,
             respond,
         });
         self.out.push(Output::Metadata(MetadataRequest {
@@ -76,10 +60,6 @@ where
                 self.timed_out
             }
             None => return call.park(Some(deadline), self),
-        };
-        let reply = match self.decided {
-            Some(decided) => reply.with_refused(decided),
-            None => reply,
         };
         if let Some(envelope) = call.context.envelope
             && reply.is_not_controller()

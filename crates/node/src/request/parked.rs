@@ -62,16 +62,21 @@ impl Node {
             token,
             deadline,
             context,
+            forwarded,
             waiting,
             ..
         } = parked;
+        let forwarded = forwarded.as_deref();
+        let client_id = forwarded.and_then(|(facts, _)| facts.client_id.get());
+        let connection =
+            forwarded.map_or(connection, |(facts, identity)| Caller::new(facts, identity));
         let mut call = Call {
             node: self,
             now,
             connection,
             token,
             context,
-            client_id: "",
+            client_id: client_id.map_or("", |id| id),
             out,
         };
         let deadline = deadline.filter(|_| !stopping).unwrap_or(now.mono);

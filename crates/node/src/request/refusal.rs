@@ -1,5 +1,8 @@
 //! An error of the protocol: its code, and the message that some responses have.
 
+use std::borrow::Cow;
+
+use ottla_metadata::Refusal as ControllerRefusal;
 use ottla_types::ErrorCode;
 
 /// Why a request, or a part of it, is not carried out.
@@ -38,3 +41,18 @@ impl Refusal {
 
 /// The message for a client that lacks a right on the cluster.
 pub(crate) const CLUSTER_REFUSED: &str = "Cluster authorization failed.";
+
+/// The outcome for a part of a request whose client lacks a right on the cluster.
+pub(crate) fn lacks_cluster_right() -> ControllerRefusal {
+    ControllerRefusal::new(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, CLUSTER_REFUSED)
+}
+
+/// An outcome of the controller as the fields of a response.
+pub(crate) fn code_and_message(
+    outcome: Result<(), ControllerRefusal>,
+) -> (ErrorCode, Option<Cow<'static, str>>) {
+    match outcome {
+        Ok(()) => (ErrorCode::NONE, None),
+        Err(refusal) => (refusal.code, refusal.message.map(Cow::Owned)),
+    }
+}

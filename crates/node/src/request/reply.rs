@@ -1,9 +1,11 @@
 //! The results of handling a request.
 
+use ottla_security::Identity;
 use ottla_types::{Mono, RequestToken};
 use ottla_wire::Frame;
 
 use super::{call::RequestContext, parked::WaitingRequest};
+use crate::admission::ConnectionFacts;
 
 /// Why the node hands over outputs before it has replied to the requests that cause them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,6 +37,8 @@ pub struct Parked {
     pub(crate) token: RequestToken,
     pub(crate) deadline: Option<Mono>,
     pub(crate) context: RequestContext,
+    /// The client of a request that came in an Envelope. The connection is that of a broker then.
+    pub(crate) forwarded: Option<Box<(ConnectionFacts, Identity)>>,
     pub(crate) waiting: Box<dyn WaitingRequest>,
     /// A copy of [`WaitingRequest::holds_others`], since a `const fn` cannot call it.
     pub(crate) holds_others: bool,

@@ -146,6 +146,7 @@ fn a_client_without_rights_gets_the_errors_of_apache_kafka_and_changes_nothing()
     tried.extend(transactions(&mut node));
     tried.extend(configs(&mut node));
     tried.extend(cluster(&mut node));
+    tried.extend(credentials(&mut node));
     assert_eq!(node.parked(), 0);
     rules.is_on.store(false, Ordering::Relaxed);
     assert_eq!(state(&mut node), before);
@@ -536,6 +537,27 @@ fn cluster(node: &mut TestNode) -> BTreeSet<(ApiKey, i16)> {
             let users = r.results.iter().map(|user| user.error_code);
             [r.error_code].into_iter().chain(users).collect()
         }, [31, 31];
+    }
+    tried
+}
+
+fn credentials(node: &mut TestNode) -> BTreeSet<(ApiKey, i16)> {
+    let mut tried = BTreeSet::new();
+    refused! { node, tried;
+        AlterClientQuotasRequest 0..=1, with!(AlterClientQuotasRequest { entries: vec![Default::default()] })
+            => AlterClientQuotasResponse, |r| r.entries.iter().map(|it| it.error_code).collect(), [31];
+        AlterUserScramCredentialsRequest 0..=0, with!(AlterUserScramCredentialsRequest {
+            deletions: vec![Default::default()],
+        }) => AlterUserScramCredentialsResponse, |r| r.results.iter().map(|it| it.error_code).collect(), [31];
+        // The client has not authenticated.
+        CreateDelegationTokenRequest 1..=3, Default::default()
+            => CreateDelegationTokenResponse, |r| vec![r.error_code], [64];
+        RenewDelegationTokenRequest 1..=2, Default::default()
+            => RenewDelegationTokenResponse, |r| vec![r.error_code], [64];
+        ExpireDelegationTokenRequest 1..=2, Default::default()
+            => ExpireDelegationTokenResponse, |r| vec![r.error_code], [64];
+        DescribeDelegationTokenRequest 1..=3, Default::default()
+            => DescribeDelegationTokenResponse, |r| vec![r.error_code], [64];
     }
     tried
 }

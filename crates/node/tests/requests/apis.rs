@@ -96,6 +96,12 @@ fn every_api_answers_at_every_version() {
         DescribeAclsRequest { resource_type_filter: 1, operation: 1, permission_type: 1 } => DescribeAclsResponse;
         CreateAclsRequest {} => CreateAclsResponse;
         DeleteAclsRequest {} => DeleteAclsResponse;
+        CreateDelegationTokenRequest {} => CreateDelegationTokenResponse;
+        RenewDelegationTokenRequest {} => RenewDelegationTokenResponse;
+        ExpireDelegationTokenRequest {} => ExpireDelegationTokenResponse;
+        DescribeDelegationTokenRequest {} => DescribeDelegationTokenResponse;
+        AlterClientQuotasRequest {} => AlterClientQuotasResponse;
+        AlterUserScramCredentialsRequest {} => AlterUserScramCredentialsResponse;
         DescribeClientQuotasRequest {} => DescribeClientQuotasResponse;
         DescribeUserScramCredentialsRequest { users: None } => DescribeUserScramCredentialsResponse;
         AddPartitionsToTxnRequest {} => AddPartitionsToTxnResponse;

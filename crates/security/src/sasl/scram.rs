@@ -153,3 +153,9 @@ pub fn random_salt() -> std::io::Result<Vec<u8>> {
 pub fn delegation_token_hmac(secret_key: &[u8], token_id: &str) -> Vec<u8> {
     Hash::Sha512.hmac(secret_key, token_id.as_bytes())
 }
+
+/// Whether `hmac` is that of the token. The time taken reveals no common prefix.
+#[must_use]
+pub fn is_delegation_token_hmac(secret_key: &[u8], token_id: &str, hmac: &[u8]) -> bool {
+    subtle::ConstantTimeEq::ct_eq(&delegation_token_hmac(secret_key, token_id)[..], hmac).into()
+}

@@ -145,7 +145,7 @@ impl StateQueue {
                     .and_then(|index| topic?.partition(index)?.leader);
                 let Some(broker) = leader else {
                     if topic.is_none() {
-                        node.auto_create_topic(SHARE_STATE_TOPIC, out);
+                        node.auto_create_topic(SHARE_STATE_TOPIC, None, out);
                     }
                     self.try_again(node, now, queued, ErrorCode::COORDINATOR_NOT_AVAILABLE, out);
                     continue;
