@@ -33,6 +33,9 @@ mod reconcile;
 mod regexes;
 mod state;
 mod target;
+mod visibility;
+
+use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_types::{Now, WallMs};
 
@@ -47,6 +50,8 @@ use edit::Edit;
 pub(crate) use heartbeat::{check_form, heartbeat_refused};
 pub use regexes::{RegexJob, RegexMatches};
 pub(crate) use state::State;
+pub use visibility::TopicFilter;
+use visibility::Viewer;
 
 pub(crate) type ConsumerGroup = RecordedGroup<State>;
 pub(crate) type ConsumerGroups = RecordedGroups<State>;
@@ -57,12 +62,16 @@ pub(crate) struct Progress {
     /// Number of the topics' update for which the metadata hash was last compared; 0 for none.
     checked_topics: u64,
     regex_runs: RegexRuns,
+    /// By member id.
+    viewers: BTreeMap<Arc<str>, Viewer>,
 }
 
 /// When the regular expressions of a group were matched against the topics.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 struct RegexRuns {
     is_running: bool,
+    /// Whether a member has joined since the last job, and may be allowed to describe further topics.
+    has_new_viewer: bool,
     last: Option<WallMs>,
 }
 

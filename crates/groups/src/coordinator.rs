@@ -15,7 +15,7 @@ use ottla_types::{ErrorCode, Mono, Now, ProducerId, RequestToken, TopicPartition
 
 use crate::{
     config::{GroupConfig, OwnSettings},
-    consumer::{self, ConsumerGroups},
+    consumer::{self, ConsumerGroups, TopicFilter},
     group::Group,
     journal::{Context, Journal, Output, Write},
     member_ids::MemberIds,
@@ -163,6 +163,18 @@ impl Coordinator {
 
     /// Handles a request. [`poll_output`](Self::poll_output) returns the answer, now or later.
     pub fn handle(&mut self, now: Now, call: Call<'_>, request: &GroupRequest) {
+        self.handle_filtered(now, call, request, None);
+    }
+
+    /// Like [`handle`](Self::handle), for a client that may describe only the topics that `filter` allows. A member
+    /// that subscribes by a regular expression is assigned no others.
+    pub fn handle_filtered(
+        &mut self,
+        now: Now,
+        call: Call<'_>,
+        request: &GroupRequest,
+        filter: Option<&TopicFilter>,
+    ) {
         if let Some(reply) = self.refusal(&call, request) {
             return self.journal.reply(call.token, reply);
         }
@@ -183,7 +195,7 @@ impl Coordinator {
             GroupRequest::DescribeGroups(request) => self.describe(incoming, request),
             GroupRequest::DeleteGroups(request) => self.delete(incoming, request),
             GroupRequest::ConsumerGroupHeartbeat(request) => {
-                self.consumer_heartbeat(incoming, request);
+                self.consumer_heartbeat(incoming, request, filter);
             }
             GroupRequest::ConsumerGroupDescribe(request) => {
                 self.describe_consumer_groups(incoming, request);

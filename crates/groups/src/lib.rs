@@ -80,7 +80,7 @@ pub use config::{
     ConsumerGroupConfig, ConsumerGroupSettings, GroupConfig, MigrationPolicy, OwnSettings,
     ShareGroupConfig, ShareGroupSettings, StreamsGroupConfig, StreamsGroupSettings,
 };
-pub use consumer::{RegexJob, RegexMatches};
+pub use consumer::{RegexJob, RegexMatches, TopicFilter};
 pub use coordinator::Coordinator;
 pub use journal::{Output, Transaction, WriteId};
 pub use record::{KeyValue, RecordFault};

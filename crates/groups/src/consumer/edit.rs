@@ -69,6 +69,7 @@ impl Edit<'_> {
                     .map(|m| Arc::clone(&m.metadata)),
             );
             self.group.remove_member(id);
+            self.group.progress.viewers.remove(id);
         }
         for metadata in removed {
             self.drop_unused_regex(&metadata);

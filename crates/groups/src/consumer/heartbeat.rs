@@ -11,7 +11,7 @@ use ottla_protocol::messages::{
 use ottla_types::{ErrorCode, Now};
 
 use super::{
-    Change,
+    Change, TopicFilter,
     edit::Edit,
     reconcile::Report,
     state::{CurrentAssignment, Member, MemberMetadata},
@@ -113,11 +113,12 @@ impl Coordinator {
         &mut self,
         incoming: IncomingCall<'_>,
         request: &ConsumerGroupHeartbeatRequest<'static>,
+        filter: Option<&TopicFilter>,
     ) {
         let outcome = if request.member_epoch < JOIN {
             self.leave_by_heartbeat(incoming, request)
         } else {
-            self.keep_member(incoming, request)
+            self.keep_member(incoming, request, filter)
         };
         if let Err(refusal) = outcome {
             let reply = GroupReply::ConsumerGroupHeartbeat(heartbeat_refused(refusal));
@@ -129,6 +130,7 @@ impl Coordinator {
         &mut self,
         incoming: IncomingCall<'_>,
         request: &ConsumerGroupHeartbeatRequest<'static>,
+        filter: Option<&TopicFilter>,
     ) -> Result<(), Refusal> {
         let IncomingCall { now, call } = incoming;
         self.require_topics()?;
@@ -153,7 +155,7 @@ impl Coordinator {
         let Some(mut edit) = self.edit(now, id) else {
             return Err(Refusal::group_not_found("consumer", id));
         };
-        let response = match edit.handle_heartbeat(&heartbeat) {
+        let response = match edit.handle_heartbeat(&heartbeat, filter) {
             Ok(response) => response,
             Err(refusal) => {
                 self.consumer_groups.discard(id);
@@ -212,6 +214,7 @@ impl Edit<'_> {
     fn handle_heartbeat(
         &mut self,
         heartbeat: &Heartbeat<'_>,
+        filter: Option<&TopicFilter>,
     ) -> Result<ConsumerGroupHeartbeatResponse<'static>, Refusal> {
         let admission = self.admit(heartbeat)?;
         self.check_regex(heartbeat)?;
@@ -227,6 +230,7 @@ impl Edit<'_> {
                 false
             }
         };
+        self.update_visibility(id, filter);
         self.update_target();
         let report = Report {
             owned: heartbeat.owned.as_ref(),
@@ -293,6 +297,7 @@ impl Edit<'_> {
             return;
         };
         self.group.remove_member(former);
+        self.group.progress.viewers.remove(former);
         self.put(Change::Member(Arc::clone(id), Some(member.metadata)));
         let target = member.target.unwrap_or_default();
         self.put(Change::Target(Arc::clone(id), Some(target)));

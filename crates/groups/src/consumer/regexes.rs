@@ -11,7 +11,9 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use ottla_types::{ErrorCode, Now, Offset, RequestToken, Saturate};
 
-use super::{Change, change::ConsumerChange, edit::Edit, re2::compile, state::MatchedTopics};
+use super::{
+    Change, TopicFilter, change::ConsumerChange, edit::Edit, re2::compile, state::MatchedTopics,
+};
 use crate::{
     coordinator::Coordinator,
     journal::Continuation,
@@ -27,6 +29,8 @@ pub struct RegexJob {
     token: RequestToken,
     regexes: Vec<Arc<str>>,
     topics: Arc<Topics>,
+    /// The rights of the members.
+    filters: Vec<TopicFilter>,
 }
 
 /// The result of a [`RegexJob`].
@@ -38,8 +42,8 @@ pub struct RegexMatches {
 }
 
 impl RegexJob {
-    /// The heartbeat that caused the job. It is answered after the job was output. The result may
-    /// contain only topics that its sender may describe.
+    /// The heartbeat that caused the job. It is answered after the job was output. The result
+    /// has the topics that its sender may describe, and those that the [`TopicFilter`] of any member allows.
     #[must_use]
     pub const fn token(&self) -> RequestToken {
         self.token
@@ -54,7 +58,7 @@ impl RegexJob {
                 compiled
                     .as_ref()
                     .is_some_and(|regex| regex.is_match(name.as_bytes()))
-                    && may_describe(name)
+                    && (may_describe(name) || self.filters.iter().any(|it| it.allows(name)))
             });
             (Arc::clone(regex), names.map(Arc::clone).collect())
         });
@@ -105,12 +109,16 @@ impl Edit<'_> {
             let matched = state.regexes.get(regex);
             matched.is_none_or(|matched| matched.version < last_creation)
         };
-        let is_due = age.is_none_or(|age| age >= self.config.regex_refresh_interval);
+        let is_due =
+            runs.has_new_viewer || age.is_none_or(|age| age >= self.config.regex_refresh_interval);
         if !is_due && !regexes.iter().any(is_outdated) {
             return None;
         }
         self.group.progress.regex_runs.is_running = true;
+        self.group.progress.regex_runs.has_new_viewer = false;
+        let viewers = self.group.progress.viewers.values();
         Some(RegexJob {
+            filters: viewers.map(|viewer| viewer.filter.clone()).collect(),
             group: Arc::clone(&self.group.id),
             token,
             regexes,

@@ -13,7 +13,8 @@ use std::{
 
 use ottla_groups::{
     Call, Coordinator, GroupReply, GroupRequest, Output, OwnSettings, RegexJob, RegexMatches,
-    ShareCallId, ShareStateCall, ShareStateRequest, ShareStateResult, Topics, Transaction, WriteId,
+    ShareCallId, ShareStateCall, ShareStateRequest, ShareStateResult, TopicFilter, Topics,
+    Transaction, WriteId,
 };
 use ottla_metadata::CreateTopics;
 use ottla_protocol::{
@@ -84,6 +85,13 @@ pub(crate) struct TopicRights {
 type Allows = dyn Fn(Operation, &str) -> bool + Send + Sync;
 
 impl TopicRights {
+    fn filter(&self) -> Option<TopicFilter> {
+        let allows = self.allows.clone()?;
+        Some(TopicFilter::new(move |topic| {
+            allows(Operation::Describe, topic)
+        }))
+    }
+
     fn allow(&self, operation: Operation, topic: &str) -> bool {
         self.allows
             .as_ref()
@@ -176,7 +184,7 @@ impl Groups {
         let refused = names.filter(|name| !rights.allow(Operation::Create, name));
         let refused: Vec<&str> = refused.collect();
         if !refused.is_empty() {
-            let reason = format!("the client may not create {}", refused.join(", "));
+            let reason = format!("Unauthorized to CREATE on topics {}.", refused.join(", "));
             self.coordinator.internal_topics_failed(group, &reason);
             return;
         }
@@ -295,7 +303,9 @@ impl Machine for Groups {
                 self.follow_topics(client.request.needs_topics());
                 self.coordinator
                     .default_settings_changed(self.settings.defaults());
-                self.coordinator.handle(now, call, &client.request);
+                let filter = client.rights.filter();
+                self.coordinator
+                    .handle_filtered(now, call, &client.request, filter.as_ref());
                 while let Some(output) = self.coordinator.poll_output() {
                     self.take(output, client.verification, &client.rights);
                 }
