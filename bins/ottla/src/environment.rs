@@ -1,5 +1,17 @@
 //! The environment variables of the process, read once.
 
+/// Points the Kerberos library to the file that `-Djava.security.krb5.conf` in `KAFKA_OPTS` names. Must be called before
+/// the first thread is started.
+pub(crate) fn export_kerberos_config() {
+    if let Some(path) = ottla_login::System::from_environment().unused_kerberos_config() {
+        #[expect(unsafe_code, reason = "the library reads only the environment")]
+        // SAFETY: the process has no other thread that could read the environment.
+        unsafe {
+            std::env::set_var("KRB5_CONFIG", path);
+        }
+    }
+}
+
 /// Names and values of the variables that are text.
 pub(crate) struct Environment(Vec<(String, String)>);
 

@@ -26,6 +26,7 @@ const SERVER: &str = "server-start";
 const CLUSTER: &str = "cluster";
 
 fn main() -> ExitCode {
+    environment::export_kerberos_config();
     let mut arguments = std::env::args_os();
     let program = lossy(arguments.next());
     if let Some(command) = Command::named(&program) {

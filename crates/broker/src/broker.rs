@@ -34,6 +34,7 @@ use crate::{
     metadata::{MetadataInbox, MetadataMessage, MetadataThread},
     movers, peer_clients,
     publisher::log_faults,
+    sasl::Sasl,
     sockets::{bind, quota_limits},
     threads::Threads,
 };
@@ -109,6 +110,7 @@ impl Broker {
     ) -> Result<Self, StartError> {
         let config = &options.config;
         check_supported(config)?;
+        let sasl = Arc::new(Sasl::load(config)?);
         let clock = Clock::start();
         descriptors::raise_limit();
         fs.open_files().limit_to(descriptors::for_logs());
@@ -141,6 +143,7 @@ impl Broker {
             peer_messages,
             logs_created,
             index_writes,
+            sasl,
             connections: ConnectionQuota::new(quota_limits(&config.network)),
             failed: watch::channel(false).0,
         };
@@ -455,7 +458,7 @@ fn check_supported(config: &BrokerConfig) -> Result<(), StartError> {
         .listeners
         .listeners
         .iter()
-        .find(|endpoint| endpoint.protocol.is_secure());
+        .find(|endpoint| endpoint.protocol.uses_tls());
     match secured {
         Some(endpoint) => Err(StartError::Unsupported(format!(
             "listener {endpoint}: security protocol {} does not work yet",

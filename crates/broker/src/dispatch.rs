@@ -39,6 +39,7 @@ pub(crate) struct Dispatch {
     pub(crate) index_writes: Sender<Arc<Partition>>,
     /// The limits of the number of connections.
     pub(crate) connections: ConnectionQuota,
+    pub(crate) sasl: Arc<crate::sasl::Sasl>,
     /// Set when the process has to end.
     pub(crate) failed: watch::Sender<bool>,
 }

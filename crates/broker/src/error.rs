@@ -49,6 +49,9 @@ pub enum StartError {
     /// The configuration asks for a feature that this version does not have.
     #[error("{0}")]
     Unsupported(String),
+    /// A SASL setting is invalid, or its credentials or keys cannot be loaded.
+    #[error(transparent)]
+    Sasl(#[from] ottla_security::sasl::ConfigError),
     /// The start was cancelled while no controller was active.
     #[error("stopped before a controller was active")]
     Stopped,

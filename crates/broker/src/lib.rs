@@ -46,6 +46,7 @@ mod peer_clients;
 mod peers;
 mod publisher;
 mod rate;
+mod sasl;
 mod service;
 mod sockets;
 mod threads;

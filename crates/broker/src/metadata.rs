@@ -79,7 +79,8 @@ impl MetadataThread {
             node: Arc::clone(node),
             quorum,
             clock,
-            peers: Peers::new(runtime, &node.config(), "metadata", send_event),
+            peers: Peers::new(runtime, &node.config(), "metadata", send_event)
+                .with_login(dispatch.sasl.to_controllers.clone()),
             dispatch,
             publisher: publisher_handle,
             has_started: false,

@@ -42,7 +42,8 @@ pub(crate) fn start<C: PeerClient<Message: Send> + Send + 'static>(
             clock: dispatch.clock,
             dispatch: dispatch.clone(),
             client: make(),
-            peers: Peers::new(runtime.clone(), &dispatch.node.config(), name, send_event),
+            peers: Peers::new(runtime.clone(), &dispatch.node.config(), name, send_event)
+                .with_login(dispatch.sasl.to_brokers.clone()),
             events,
             messages: messages.clone(),
             stopped,

@@ -5,6 +5,7 @@
 
 mod connect;
 mod health;
+mod login;
 
 use std::{collections::BTreeMap, fmt, io, sync::Arc, time::Duration};
 
@@ -28,6 +29,7 @@ use tokio::{
 };
 use tracing::{debug, info, warn};
 
+pub(crate) use self::login::PeerLogin;
 use self::{
     connect::{ConnectOptions, Lookups, first_to_connect},
     health::{Failure, Health},
@@ -54,6 +56,7 @@ pub(crate) struct Peers {
     options: ConnectOptions,
     known: BTreeMap<Address, Arc<Peer>>,
     open: BTreeMap<LinkId, OpenLink>,
+    login: Option<Arc<PeerLogin>>,
 }
 
 struct OpenLink {
@@ -87,7 +90,13 @@ impl Peers {
             options: ConnectOptions::new(&config.network, receive_buffer_bytes),
             known: BTreeMap::new(),
             open: BTreeMap::new(),
+            login: None,
         }
+    }
+
+    /// Sets the credentials for a SASL listener.
+    pub(crate) fn with_login(self, login: Option<Arc<PeerLogin>>) -> Self {
+        Self { login, ..self }
     }
 
     pub(crate) fn carry_out(&mut self, order: LinkOrder) {
@@ -96,11 +105,18 @@ impl Peers {
                 let (frames, frames_to_send) = unbounded_channel();
                 let (_close, closed) = oneshot::channel();
                 self.open.insert(link, OpenLink { frames, _close });
+                let on_event = Arc::clone(&self.on_event);
+                let (frames_to_send, on_event) = match &self.login {
+                    Some(login) => {
+                        login.interpose(&self.runtime, (link, &address), frames_to_send, on_event)
+                    }
+                    None => (frames_to_send, on_event),
+                };
                 let connection = Connection {
                     link,
                     peer: self.peer(address),
                     options: self.options,
-                    on_event: Arc::clone(&self.on_event),
+                    on_event,
                     stage: Mutex::new(Stage::Resolving),
                 };
                 self.runtime.spawn(connection.run(frames_to_send, closed));

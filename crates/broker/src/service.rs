@@ -6,7 +6,8 @@ use crate::{clock::Clock, dispatch::Dispatch};
 use ottla_net::{
     ConnectionContext, Peer, Reply as NetReply, ResponseMemory, Resume, Service, let_others_run,
 };
-use ottla_node::{ConnectionFacts, Early, Node, Parked, Reply, SLOW_REQUEST, Session};
+use ottla_node::{ConnectionFacts, Early, LoginReply, Node, Parked, Reply, SLOW_REQUEST, Session};
+use ottla_protocol::Frame;
 use ottla_types::{Mono, RequestToken};
 
 /// Handles the requests of all connections.
@@ -19,7 +20,43 @@ pub(crate) struct NodeService {
     pub(crate) responses: ResponseMemory,
 }
 
+/// A request whose answer is not sent yet.
+#[derive(Debug)]
+pub(crate) enum Waiting {
+    Request(Parked),
+    /// A failed login, with the answer that precedes the close.
+    FailedLogin(Option<Frame>),
+}
+
 impl NodeService {
+    /// Carries out the node's reply to a frame of a login.
+    fn login_reply(
+        &self,
+        connection: &mut ConnectionContext<Session>,
+        reply: LoginReply,
+    ) -> NetReply<Waiting> {
+        match reply {
+            LoginReply::Continue(frame) => {
+                if !connection.session.needs_login() {
+                    connection.set_request_max_bytes(None);
+                    connection.set_close_at(None);
+                }
+                frame.map_or(NetReply::NoReply, NetReply::Ready)
+            }
+            LoginReply::Fail(frame) => {
+                let sasl = &self.dispatch.sasl;
+                let answer_at = self.clock.mono() + sasl.failure_delay;
+                connection.set_close_at(Some(answer_at + sasl.timeout));
+                NetReply::Parked {
+                    parked: Waiting::FailedLogin(frame),
+                    deadline: Some(answer_at),
+                    holds_others: true,
+                }
+            }
+            _ => NetReply::Close,
+        }
+    }
+
     /// Tells the node whether response memory is low. Writes only a change, since all threads read the flag.
     fn report_memory(&self) {
         let is_low = self.responses.is_low();
@@ -28,7 +65,7 @@ impl NodeService {
         }
     }
 
-    fn reply(reply: Reply) -> NetReply<Parked> {
+    fn reply(reply: Reply) -> NetReply<Waiting> {
         match reply {
             Reply::Ready(frame) => NetReply::Ready(frame),
             Reply::NoReply => NetReply::NoReply,
@@ -36,7 +73,7 @@ impl NodeService {
             Reply::Parked(parked) => NetReply::Parked {
                 deadline: parked.deadline(),
                 holds_others: parked.holds_others(),
-                parked,
+                parked: Waiting::Request(parked),
             },
         }
     }
@@ -44,14 +81,14 @@ impl NodeService {
 
 impl Service for NodeService {
     type Session = Session;
-    type Parked = Parked;
+    type Parked = Waiting;
 
     fn now(&self) -> Mono {
         self.clock.mono()
     }
 
     fn opened(&self, peer: &Peer) -> Session {
-        Session::new(ConnectionFacts {
+        let facts = ConnectionFacts {
             id: peer.id,
             is_controller: self
                 .controller_listeners
@@ -62,14 +99,26 @@ impl Service for NodeService {
             peer: peer.peer,
             client_id: OnceLock::new(),
             broker: Arc::default(),
-        })
+        };
+        match self.dispatch.sasl.server(&peer.listener) {
+            Some(server) => Session::with_sasl(facts, Arc::clone(server)),
+            None => Session::new(facts),
+        }
+    }
+
+    fn established(&self, connection: &mut ConnectionContext<Session>) {
+        let sasl = &self.dispatch.sasl;
+        if let Some(server) = sasl.server(&connection.peer().listener) {
+            connection.set_request_max_bytes(Some(server.request_max_bytes()));
+            connection.set_close_at(Some(self.clock.mono() + sasl.timeout));
+        }
     }
 
     fn handle(
         &self,
         connection: &mut ConnectionContext<Session>,
         frame: &[u8],
-    ) -> NetReply<Parked> {
+    ) -> NetReply<Waiting> {
         let mut replies = Vec::with_capacity(1);
         let request = (connection.token(), frame);
         self.handle_each(connection, std::iter::once(request), &mut replies);
@@ -80,13 +129,22 @@ impl Service for NodeService {
         &self,
         connection: &mut ConnectionContext<Session>,
         requests: impl Iterator<Item = (RequestToken, &'f [u8])>,
-        replies: &mut Vec<NetReply<Parked>>,
+        replies: &mut Vec<NetReply<Waiting>>,
     ) {
         self.report_memory();
         let (mut out, mut decided) = (Vec::new(), Vec::new());
         let now = self.clock.now();
-        let mut first = None;
-        let requests = requests.inspect(|(_, frame)| first = first.or(Some(*frame)));
+        let mut requests = requests.peekable();
+        let Some(&(token, first)) = requests.peek() else {
+            return;
+        };
+        if let Some(reply) = self
+            .node
+            .authenticate(now, &mut connection.session, token, first)
+        {
+            replies.push(self.login_reply(connection, reply));
+            return;
+        }
         let mut dispatch_early = |outputs, why| match why {
             Early::BeforeNextDisk => {
                 self.dispatch.carry_out(outputs);
@@ -104,8 +162,7 @@ impl Service for NodeService {
         );
         let took = self.clock.mono().since(now.mono);
         if took >= SLOW_REQUEST {
-            let frame = first.unwrap_or_default();
-            connection.session.facts().handled_slowly(frame, took);
+            connection.session.facts().handled_slowly(first, took);
         }
         self.dispatch.carry_out_waiting(out);
         replies.extend(decided.into_iter().map(Self::reply));
@@ -114,9 +171,13 @@ impl Service for NodeService {
     fn resume(
         &self,
         connection: &mut ConnectionContext<Session>,
-        parked: Parked,
+        parked: Waiting,
         cause: Resume,
-    ) -> NetReply<Parked> {
+    ) -> NetReply<Waiting> {
+        let parked = match parked {
+            Waiting::Request(parked) => parked,
+            Waiting::FailedLogin(frame) => return frame.map_or(NetReply::Close, NetReply::Last),
+        };
         self.report_memory();
         let mut out = Vec::new();
         let stopping = cause == Resume::Stopping;
@@ -132,17 +193,19 @@ impl Service for NodeService {
         connection.session.facts().may_delay(frame)
     }
 
-    fn may_delay_parked(&self, parked: &Parked) -> bool {
-        parked.may_delay()
+    fn may_delay_parked(&self, parked: &Waiting) -> bool {
+        matches!(parked, Waiting::Request(parked) if parked.may_delay())
     }
 
-    fn closed(&self, connection: &mut ConnectionContext<Session>, parked: Vec<Parked>) {
+    fn closed(&self, connection: &mut ConnectionContext<Session>, parked: Vec<Waiting>) {
         let mut out = Vec::new();
         self.node
             .connection_closed(connection.session.facts(), &mut out);
         self.dispatch.carry_out(out);
         for parked in parked {
-            self.node.cancel(parked);
+            if let Waiting::Request(parked) = parked {
+                self.node.cancel(parked);
+            }
         }
     }
 }

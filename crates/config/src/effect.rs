@@ -93,13 +93,7 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
         "these buffers are sized automatically",
     ),
     (
-        &[
-            "ssl.*",
-            "sasl.*",
-            "connection.failed.authentication.delay.ms",
-            "ottla.unauthenticated.request.max.bytes",
-            "ottla.authentication.timeout.ms",
-        ],
+        &["ssl.*"],
         "listeners do not support TLS or authentication yet",
     ),
     (
@@ -110,6 +104,14 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
             "group.share.persister.class.name",
         ],
         "Java plugins are not loaded",
+    ),
+    (
+        &[
+            "sasl.kerberos.kinit.cmd",
+            "sasl.kerberos.ticket.renew.*",
+            "sasl.kerberos.min.time.before.relogin",
+        ],
+        "the Kerberos library renews tickets from a keytab, and a ticket cache is read at each login",
     ),
     (
         &["metrics.*", "controller.performance.*"],

@@ -44,6 +44,7 @@ mod protection;
 mod providers;
 mod quorum;
 mod rules;
+mod sasl;
 mod sections;
 mod stored;
 mod table;
@@ -71,6 +72,7 @@ pub use properties::Properties;
 pub use protection::MissingProtection;
 pub use quorum::{QuorumError, Voter};
 pub use rules::Requirement;
+pub use sasl::SaslSettings;
 pub use sections::{
     Groups, Identity, Logs, MetadataLog, Network, Offsets, Quorum, Replication, Roles, Shares,
     Topics, Transactions,

@@ -60,6 +60,12 @@ pub(crate) fn check_dynamic(configs: &ConfigMap) -> Result<(), MissingProtection
                 protection: "listeners that change while the node runs",
             }),
             "max.connections" if name == key.name => None,
+            sasl if sasl.starts_with("sasl.") => missing(
+                name,
+                key,
+                text,
+                "SASL settings that change while the node runs",
+            ),
             _ => of_listener(key).and_then(|protection| missing(name, key, text, protection)),
         };
         if let Some(missing) = missing {
@@ -69,12 +75,11 @@ pub(crate) fn check_dynamic(configs: &ConfigMap) -> Result<(), MissingProtection
     Ok(())
 }
 
-/// The protection that a key asks for when it is set for one listener. No listener has TLS or SASL yet.
+/// The protection that a key asks for when it is set for one listener. No listener has TLS yet.
 fn of_listener(key: &Key) -> Option<&'static str> {
     match key.name {
         "max.connections" => Some("a limit of connections for one listener"),
         name if name.starts_with("ssl.") => Some("TLS"),
-        name if name.starts_with("sasl.") => Some("SASL"),
         _ => key.missing_protection,
     }
 }
@@ -124,12 +129,10 @@ mod tests {
             ("alter.config.policy.class.name", "kafka.Policy"),
             ("principal.builder.class", "kafka.Builder"),
             ("client.quota.callback.class", "kafka.Quotas"),
-            ("connections.max.reauth.ms", "60000"),
             ("ssl.client.auth", "required"),
             ("max.connection.creation.rate", "10"),
             ("listener.name.plaintext.max.connections", "10"),
             ("listener.name.plaintext.ssl.keystore.location", "/x"),
-            ("listener.name.plaintext.plain.sasl.jaas.config", "x"),
         ] {
             assert_eq!(missing_with(key, value), [key]);
         }
@@ -160,7 +163,11 @@ mod tests {
                 "kafka.Builder",
                 "principals of a custom builder",
             ),
-            ("sasl.enabled.mechanisms", "PLAIN", "SASL"),
+            (
+                "sasl.enabled.mechanisms",
+                "PLAIN",
+                "SASL settings that change while the node runs",
+            ),
             ("listener.name.plaintext.ssl.client.auth", "required", "TLS"),
             (
                 "listener.name.plaintext.max.connections",

@@ -294,7 +294,12 @@ pub(crate) fn base_name(name: &str) -> &str {
         return name;
     };
     match rest.split_once('.') {
-        Some((_, key)) if find(Scope::Broker, rest).is_none() && key.starts_with("sasl.") => key,
+        Some((_, key))
+            if find(Scope::Broker, rest).is_none()
+                && (key.starts_with("sasl.") || key == "connections.max.reauth.ms") =>
+        {
+            key
+        }
         _ => rest,
     }
 }

@@ -22,6 +22,8 @@
 //! K1  every request completes exactly once, with or without a response
 //! K2  no other request is sent on a connection before its ApiVersions request is answered
 
+pub mod sasl;
+
 use std::{
     collections::{BTreeMap, VecDeque},
     fmt,

@@ -13,18 +13,22 @@
 //! ```
 
 mod java_options;
+mod kerberos;
 
 use std::{
     collections::BTreeMap,
     fs::File,
     io::{self, Read as _},
     sync::Arc,
+    time::{SystemTime, UNIX_EPOCH},
 };
 
 use ottla_security::{
     Secret,
-    sasl::{Client, ConfigError, Host, Properties},
+    kerberos::Gssapi,
+    sasl::{Client, ConfigError, Host, HttpRequest, Properties},
 };
+use ottla_types::{Saturate as _, WallMs};
 
 /// The largest file or HTTP response that is read.
 const MAX_BYTES: u64 = 4 << 20;
@@ -56,6 +60,15 @@ impl System {
         Self::with_java_options(&options.to_string_lossy())
     }
 
+    /// The file that `java.security.krb5.conf` names, unless the Kerberos library uses it already. The library reads
+    /// only the environment variable `KRB5_CONFIG`, which a program should set to this before it starts threads.
+    #[must_use]
+    pub fn unused_kerberos_config(&self) -> Option<String> {
+        let in_use = std::env::var_os("KRB5_CONFIG").unwrap_or_else(|| "/etc/krb5.conf".into());
+        self.system_property("java.security.krb5.conf")
+            .filter(|wanted| in_use != **wanted)
+    }
+
     /// This system in the form that SASL clients and servers take.
     #[must_use]
     pub fn shared(self) -> Arc<dyn Host> {
@@ -78,5 +91,29 @@ impl Host for System {
             )));
         }
         Ok(text)
+    }
+
+    fn now(&self) -> WallMs {
+        #[expect(clippy::disallowed_methods, reason = "this crate is the clock of SASL")]
+        let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH);
+        WallMs(since_epoch.unwrap_or_default().as_millis().saturate())
+    }
+
+    fn http(&self, _: &HttpRequest) -> io::Result<String> {
+        Err(io::Error::other("only file: URLs are supported"))
+    }
+
+    fn gssapi(&self) -> io::Result<Arc<dyn Gssapi>> {
+        if self.unused_kerberos_config().is_some() {
+            return Err(io::Error::other(
+                "set KRB5_CONFIG to the file that java.security.krb5.conf names",
+            ));
+        }
+        if self.properties.contains_key("java.security.krb5.kdc") {
+            return Err(io::Error::other(
+                "replace java.security.krb5.kdc and java.security.krb5.realm with a krb5.conf file",
+            ));
+        }
+        kerberos::load()
     }
 }

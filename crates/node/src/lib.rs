@@ -55,5 +55,5 @@ pub use partitions::{
 pub use peers::{Messenger, PeerClient, ReplicaFetchers};
 pub use publish::Publication;
 pub use request::{Early, Parked, Reply, SLOW_REQUEST};
-pub use session::Session;
+pub use session::{LoginReply, Session};
 pub use topics::{OFFSETS_TOPIC, is_internal_topic};

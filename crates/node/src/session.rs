@@ -1,30 +1,52 @@
 //! [`Session`]: the state of one connection.
 
-use ottla_security::{Authentication, Identity, Principal};
+mod accounts;
+mod login;
 
-use crate::admission::{Caller, ConnectionFacts};
+use std::sync::Arc;
+
+pub use login::LoginReply;
+use ottla_security::{Authentication, Identity, Principal, sasl::Server};
+use ottla_types::{Now, RequestToken};
+
+use self::login::{Login, Turn};
+use crate::{
+    admission::{Caller, ConnectionFacts},
+    node::Node,
+};
 
 /// One connection of a client: its facts, and who has authenticated on it.
 #[derive(Debug)]
 pub struct Session {
     facts: ConnectionFacts,
-    /// `None` for an anonymous client.
-    identity: Option<Identity>,
+    certificate: Option<Identity>,
+    /// Set on SASL listeners.
+    login: Option<Box<Login>>,
 }
 
 impl Session {
-    /// A session of an anonymous client.
+    /// A session on a listener without SASL.
     #[must_use]
     pub const fn new(facts: ConnectionFacts) -> Self {
         Self {
             facts,
-            identity: None,
+            certificate: None,
+            login: None,
         }
     }
 
-    /// Sets the principal of the client's TLS certificate. On a SASL listener, the login replaces it.
+    /// A session on a SASL listener. Each of its frames must go to [`Node::authenticate`] first.
+    #[must_use]
+    pub fn with_sasl(facts: ConnectionFacts, server: Arc<Server>) -> Self {
+        Self {
+            login: Some(Box::new(Login::new(server))),
+            ..Self::new(facts)
+        }
+    }
+
+    /// Sets the principal of the client's TLS certificate. On a SASL listener, only the login counts.
     pub fn set_certificate_principal(&mut self, principal: Principal) {
-        self.identity = Some(Identity::new(principal, Authentication::Certificate));
+        self.certificate = Some(Identity::new(principal, Authentication::Certificate));
     }
 
     /// The facts of the connection.
@@ -33,12 +55,46 @@ impl Session {
         &self.facts
     }
 
+    /// Whether the client has yet to complete its first SASL login.
+    #[must_use]
+    pub fn needs_login(&self) -> bool {
+        self.login
+            .as_ref()
+            .is_some_and(|it| it.identity().is_none())
+    }
+
     /// The sender of the connection's requests.
     #[must_use]
     pub fn caller(&self) -> Caller<'_> {
-        match &self.identity {
+        let identity = match &self.login {
+            Some(login) => login.identity(),
+            None => self.certificate.as_ref(),
+        };
+        match identity {
             Some(identity) => Caller::new(&self.facts, identity),
             None => Caller::anonymous(&self.facts),
         }
+    }
+}
+
+impl Node {
+    /// Checks the next frame of a connection against its SASL state. `None` if the frame may go to
+    /// [`Self::handle_each_as`], together with the Produce requests that follow it.
+    ///
+    /// A login may wait for a file or an OAuth provider, as a handler may wait for a disk.
+    pub fn authenticate(
+        &self,
+        now: Now,
+        session: &mut Session,
+        token: RequestToken,
+        frame: &[u8],
+    ) -> Option<LoginReply> {
+        session.login.as_mut()?.on_frame(&Turn {
+            node: self,
+            now,
+            facts: &session.facts,
+            token,
+            frame,
+        })
     }
 }

@@ -7,10 +7,7 @@ mod tokens;
 use std::collections::BTreeMap;
 
 use self::tokens::{Token, Tokens};
-use crate::{
-    Secret,
-    sasl::{ConfigError, Host},
-};
+use crate::{Secret, config_error::ConfigError, host::Host};
 
 /// The setting that holds one login module.
 pub(crate) const KEY: &str = "sasl.jaas.config";

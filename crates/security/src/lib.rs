@@ -1,8 +1,11 @@
 //! The security logic of Apache Kafka, without I/O: principals, SASL mechanisms, ACLs and quotas.
 
 pub mod acl;
+mod config_error;
+mod host;
 mod identity;
 pub mod jaas;
+pub mod kerberos;
 mod principal;
 pub mod sasl;
 mod secret;

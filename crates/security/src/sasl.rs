@@ -1,18 +1,25 @@
 //! SASL authentication: the mechanisms PLAIN, SCRAM, OAUTHBEARER and GSSAPI.
 //!
-//! The exchanges here turn tokens into tokens. The caller carries them in SaslHandshake and SaslAuthenticate requests,
-//! and supplies a [`Host`] for everything outside the process.
+//! The exchanges of a [`Client`] and a [`Server`] turn tokens into tokens. The caller carries them in SaslHandshake and
+//! SaslAuthenticate requests, and supplies a [`Host`] for everything outside the process.
 
 mod client;
-mod error;
-mod host;
+mod gssapi;
 mod mechanism;
+mod oauth;
 mod plain;
 pub mod scram;
+mod server;
 mod settings;
+mod step;
 
 pub use client::{Client, ClientExchange, renewal_delay};
-pub use error::{ConfigError, LoginError};
-pub use host::Host;
 pub use mechanism::Mechanism;
+pub use server::{Server, ServerExchange};
 pub use settings::Properties;
+pub use step::{Accounts, DelegationToken, LoginError, Rejection, Step};
+
+pub use crate::{
+    config_error::ConfigError,
+    host::{Host, HttpRequest},
+};

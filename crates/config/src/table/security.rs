@@ -3,10 +3,10 @@
 use super::rows;
 
 rows! {
-    Long "connections.max.reauth.ms" = "0", Unchecked, Medium ReadOnly, lacks "authentication",
+    Long "connections.max.reauth.ms" = "0", Unchecked, Medium ReadOnly,
         "Time after which a SASL connection must authenticate again; 0 for never.";
     Int "sasl.server.max.receive.size" = "524288", Unchecked, Medium ReadOnly,
-        "Largest SASL token accepted.";
+        "Maximum request size before a SASL login. If it is not set, `ottla.unauthenticated.request.max.bytes` applies; if both are set, the lower.";
     String "security.providers" = null, Unchecked, Low ReadOnly,
         "Java security provider classes.";
     Class "principal.builder.class" = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", Unchecked, Medium PerBroker, lacks "principals of a custom builder",
@@ -62,7 +62,7 @@ rows! {
     List "sasl.enabled.mechanisms" = "GSSAPI", Items, Medium PerBroker,
         "SASL mechanisms clients may use.";
     Class "sasl.server.callback.handler.class" = null, Unchecked, Medium ReadOnly,
-        "Class that verifies the SASL credentials of incoming connections.";
+        "Class that verifies SASL credentials; needs a listener and mechanism prefix. Only Apache Kafka's own classes are accepted. Required for OAUTHBEARER.";
     List "sasl.kerberos.principal.to.local.rules" = "DEFAULT", Items, Medium PerBroker,
         "Rules that turn a Kerberos principal into a short name.";
     Password "sasl.jaas.config" = null, Unchecked, Medium PerBroker,
@@ -148,9 +148,13 @@ rows! {
     Int "sasl.oauthbearer.clock.skew.seconds" = "30", Unchecked, Low ReadOnly,
         "How far the clock of the identity provider may be off.";
     List "sasl.oauthbearer.expected.audience" = "", Items, High ReadOnly,
-        "Audiences accepted in OAuth tokens; empty for any.";
+        "Audiences accepted in OAuth tokens. Required unless `sasl.oauthbearer.allow.unverified.audience` is set.";
     String "sasl.oauthbearer.expected.issuer" = null, Unchecked, High ReadOnly,
-        "Issuer accepted in OAuth tokens; not set for any.";
+        "Issuer accepted in OAuth tokens. Required unless `sasl.oauthbearer.allow.unverified.issuer` is set.";
+    Boolean "sasl.oauthbearer.allow.unverified.audience" = "false", Unchecked, Medium ReadOnly hidden,
+        "Whether a listener may start without `sasl.oauthbearer.expected.audience`. It then accepts only tokens without an audience.";
+    Boolean "sasl.oauthbearer.allow.unverified.issuer" = "false", Unchecked, Medium ReadOnly hidden,
+        "Whether a listener may start without `sasl.oauthbearer.expected.issuer`. It then accepts tokens of any issuer.";
     Password "delegation.token.secret.key" = null, Unchecked, Medium ReadOnly,
         "Secret that signs delegation tokens, the same on every node; not set turns tokens off.";
     Long "delegation.token.max.lifetime.ms" = "604800000", AtLeast(1), Medium ReadOnly,

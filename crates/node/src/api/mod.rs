@@ -48,6 +48,7 @@ pub(crate) mod offset_fetch;
 pub(crate) mod offset_for_leader_epoch;
 pub(crate) mod produce;
 pub(crate) mod raft;
+pub(crate) mod sasl;
 pub(crate) mod share_acknowledge;
 pub(crate) mod share_fetch;
 pub(crate) mod share_groups;
@@ -140,6 +141,7 @@ apis! {
         DescribeGroupsRequest => groups::describe;
     LIST_GROUPS 0..=5, Brokers, { groups: Describe, or_cluster: Describe }, Request,
         ListGroupsRequest => groups::list;
+    SASL_HANDSHAKE 0..=1, All, {}, Request, SaslHandshakeRequest => sasl::handshake;
     API_VERSIONS 0..=4, All, {}, Request, ApiVersionsRequest => api_versions::handle;
     CREATE_TOPICS 2..=7, All, { topics: Create, or_cluster: Create }, ControllerMutation,
         CreateTopicsRequest => create_topics::handle;
@@ -176,6 +178,7 @@ apis! {
         AlterReplicaLogDirsRequest => alter_replica_log_dirs::handle, or alter_replica_log_dirs::refuse;
     DESCRIBE_LOG_DIRS 1..=5, Brokers, { cluster: Describe }, Request,
         DescribeLogDirsRequest => describe_log_dirs::handle, or describe_log_dirs::refuse;
+    SASL_AUTHENTICATE 0..=2, All, {}, Request, SaslAuthenticateRequest => sasl::authenticate;
     CREATE_PARTITIONS 0..=3, All, { topics: Alter }, ControllerMutation,
         CreatePartitionsRequest => create_partitions::handle;
     CREATE_DELEGATION_TOKEN 1..=3, All, {}, Request, CreateDelegationTokenRequest => delegation_tokens::create;

@@ -147,6 +147,10 @@ fn a_client_without_rights_gets_the_errors_of_apache_kafka_and_changes_nothing()
     tried.extend(configs(&mut node));
     tried.extend(cluster(&mut node));
     tried.extend(credentials(&mut node));
+    refused! { node, tried;
+        SaslHandshakeRequest 0..=1, Default::default() => SaslHandshakeResponse, |r| vec![r.error_code], [34];
+        SaslAuthenticateRequest 0..=2, Default::default() => SaslAuthenticateResponse, |r| vec![r.error_code], [34];
+    }
     assert_eq!(node.parked(), 0);
     rules.is_on.store(false, Ordering::Relaxed);
     assert_eq!(state(&mut node), before);

@@ -79,6 +79,8 @@ fn every_api_answers_at_every_version() {
         AlterReplicaLogDirsRequest {} => AlterReplicaLogDirsResponse;
         DescribeLogDirsRequest { topics: None } => DescribeLogDirsResponse;
         CreatePartitionsRequest { timeout_ms: 1000 } => CreatePartitionsResponse;
+        SaslHandshakeRequest {} => SaslHandshakeResponse;
+        SaslAuthenticateRequest {} => SaslAuthenticateResponse;
         DeleteGroupsRequest { groups_names: vec!["g".into()] } => DeleteGroupsResponse;
         IncrementalAlterConfigsRequest {} => IncrementalAlterConfigsResponse;
         ElectLeadersRequest { timeout_ms: 1000 } => ElectLeadersResponse;

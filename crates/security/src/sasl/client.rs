@@ -3,13 +3,20 @@
 use std::{fmt, sync::Arc, time::Duration};
 
 use super::{
-    ConfigError, Host, LoginError, Mechanism, Properties, plain,
+    gssapi,
+    mechanism::Mechanism,
+    oauth::client::{Bearer, LOGIN_HANDLERS},
+    plain,
     scram::{self, Hash},
-    settings::{class, text},
+    settings::{Properties, Scope, class, text},
+    step::LoginError,
 };
 use crate::{
     Secret,
+    config_error::ConfigError,
+    host::Host,
     jaas::{self, Module},
+    kerberos::Context,
 };
 
 /// The credentials with which a client logs in. Cheap to clone; one value serves all connections.
@@ -38,6 +45,8 @@ pub struct Client(Arc<Login>);
 enum Login {
     Plain(Account),
     Scram(Hash, Account),
+    OAuth(Bearer),
+    Gssapi(gssapi::Initiator),
 }
 
 #[derive(Debug)]
@@ -55,35 +64,74 @@ impl Client {
         "sasl.client.callback.handler.class",
         "sasl.login.callback.handler.class",
         "sasl.login.class",
+        "sasl.kerberos.service.name",
+        "sasl.login.connect.timeout.ms",
+        "sasl.login.read.timeout.ms",
+        "sasl.login.refresh.buffer.seconds",
+        "sasl.login.refresh.min.period.seconds",
+        "sasl.login.refresh.window.factor",
+        "sasl.login.refresh.window.jitter",
+        "sasl.login.retry.backoff.max.ms",
+        "sasl.login.retry.backoff.ms",
+        "sasl.oauthbearer.client.credentials.client.id",
+        "sasl.oauthbearer.client.credentials.client.secret",
+        "sasl.oauthbearer.header.urlencode",
+        "sasl.oauthbearer.jwt.retriever.class",
+        "sasl.oauthbearer.jwt.validator.class",
+        "sasl.oauthbearer.scope",
+        "sasl.oauthbearer.token.endpoint.url",
     ];
 
-    /// Creates a client from the properties of a Kafka client. Keys other than [`Self::KEYS`] are not read.
+    /// Creates a client from the properties of a Kafka client. Keys other than [`Self::KEYS`] have no effect.
     ///
     /// Without `sasl.jaas.config`, the section `KafkaClient` of the JAAS file is used. No server is contacted.
     pub fn new(properties: &Properties, host: &Arc<dyn Host>) -> Result<Self, ConfigError> {
         let name = text(properties, "sasl.mechanism").unwrap_or("GSSAPI");
         let mechanism = Mechanism::configured("sasl.mechanism", name)?;
         let modules = jaas::find(text(properties, jaas::KEY), &["KafkaClient"], &**host)?;
-        Self::with_modules(mechanism, &modules, properties)
+        Self::with_modules(mechanism, &modules, properties, host)
+    }
+
+    /// Creates the client with which a node logs in to `listener` of other nodes. It takes the same settings and JAAS
+    /// sections as the [`Server`](super::Server) of that listener. `mechanism_key` is the setting with the mechanism.
+    pub fn of_node(
+        listener: &str,
+        mechanism_key: &str,
+        broker: &Properties,
+        host: &Arc<dyn Host>,
+    ) -> Result<Self, ConfigError> {
+        let name = text(broker, mechanism_key).unwrap_or("GSSAPI");
+        let mechanism = Mechanism::configured(mechanism_key, name)?;
+        let scope = Scope::new(broker, listener, Some(mechanism));
+        let modules = scope.modules(&**host);
+        modules
+            .and_then(|modules| Self::with_modules(mechanism, &modules, &scope.properties, host))
+            .map_err(|error| {
+                let reason = format!("{} ({mechanism_key} is {mechanism})", error.reason);
+                ConfigError::new(scope.full_key(&error.key), reason)
+            })
     }
 
     fn with_modules(
         mechanism: Mechanism,
         modules: &[Module],
         properties: &Properties,
+        host: &Arc<dyn Host>,
     ) -> Result<Self, ConfigError> {
-        let handlers = ["authenticator.SaslClientCallbackHandler"];
+        let handlers = [
+            "authenticator.SaslClientCallbackHandler",
+            "kerberos.KerberosClientCallbackHandler",
+            "oauthbearer.internals.OAuthBearerSaslClientCallbackHandler",
+        ];
         class(properties, "sasl.client.callback.handler.class", &handlers)?;
-        class(properties, "sasl.login.callback.handler.class", &[])?;
-        class(
-            properties,
-            "sasl.login.class",
-            &["authenticator.DefaultLogin"],
-        )?;
+        check_login_classes(mechanism, properties)?;
         let login = match mechanism {
             Mechanism::Plain => Login::Plain(Account::of(mechanism, modules)?),
             Mechanism::Scram(hash) => Login::Scram(hash, Account::of(mechanism, modules)?),
-            _ => return Err(ConfigError::new("sasl.mechanism", "not supported")),
+            Mechanism::OAuthBearer => Login::OAuth(Bearer::new(properties, modules, host)?),
+            Mechanism::Gssapi => {
+                Login::Gssapi(gssapi::Initiator::new(properties, modules, &**host)?)
+            }
         };
         Ok(Self(Arc::new(login)))
     }
@@ -94,6 +142,8 @@ impl Client {
         match *self.0 {
             Login::Plain(_) => Mechanism::Plain,
             Login::Scram(hash, _) => Mechanism::Scram(hash),
+            Login::OAuth(_) => Mechanism::OAuthBearer,
+            Login::Gssapi(_) => Mechanism::Gssapi,
         }
     }
 
@@ -113,6 +163,24 @@ impl Client {
             state: State::New,
         }
     }
+}
+
+/// Refuses login classes other than Apache Kafka's own for the mechanism.
+pub(super) fn check_login_classes(
+    mechanism: Mechanism,
+    properties: &Properties,
+) -> Result<(), ConfigError> {
+    let logins = [
+        "authenticator.DefaultLogin",
+        "kerberos.KerberosLogin",
+        "oauthbearer.internals.OAuthBearerRefreshingLogin",
+    ];
+    class(properties, "sasl.login.class", &logins)?;
+    let handlers = match mechanism {
+        Mechanism::OAuthBearer => LOGIN_HANDLERS,
+        _ => &[],
+    };
+    class(properties, "sasl.login.callback.handler.class", handlers).map(drop)
 }
 
 impl Account {
@@ -150,6 +218,8 @@ enum State {
     New,
     ScramStarted(scram::client::Started),
     ScramProved(scram::client::Proved),
+    BearerSent,
+    Gssapi(Box<dyn Context>),
     /// The last token is sent, and the response completes the exchange.
     Sent,
     Ended,
@@ -175,12 +245,30 @@ impl ClientExchange {
                 (State::ScramProved(proved), message)
             }
             (State::ScramProved(proved), _) => return proved.verify(challenge).map(|()| None),
+            (State::New, Login::OAuth(bearer)) => (State::BearerSent, bearer.message()?),
+            (State::BearerSent, _) if challenge.is_empty() => return Ok(None),
+            // The challenge is an error. The server refuses the login once that is acknowledged.
+            (State::BearerSent, _) => (State::Ended, vec![1]),
+            (State::New, Login::Gssapi(initiator)) => {
+                gssapi_step(initiator.start(&self.server_host)?, challenge)?
+            }
+            (State::Gssapi(context), _) => gssapi_step(context, challenge)?,
             (State::Sent, _) => return Ok(None),
             _ => return Err(LoginError::Server("The SASL exchange has ended".to_owned())),
         };
         self.state = state;
         Ok(Some(token))
     }
+}
+
+fn gssapi_step(
+    mut context: Box<dyn Context>,
+    challenge: &[u8],
+) -> Result<(State, Vec<u8>), LoginError> {
+    Ok(match gssapi::client_step(&mut *context, challenge)? {
+        (token, true) => (State::Sent, token),
+        (token, false) => (State::Gssapi(context), token),
+    })
 }
 
 impl fmt::Debug for ClientExchange {

@@ -1,7 +1,8 @@
 //! SCRAM (RFC 5802) without channel binding: the keys that are derived from a password, and the exchange.
 
 pub(super) mod client;
-mod messages;
+pub(super) mod messages;
+pub(super) mod server;
 
 use std::{fmt, ops::RangeInclusive};
 

@@ -1,4 +1,4 @@
-//! The errors of SASL settings and of a client's login. Their messages contain no secret.
+//! The error of a SASL setting. Its message contains no secret.
 
 use std::fmt::Display;
 
@@ -24,16 +24,4 @@ impl ConfigError {
             reason: reason.to_string(),
         }
     }
-}
-
-/// A failure on the client's side of an exchange.
-#[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
-pub enum LoginError {
-    /// The credentials could not be obtained from a file, a token endpoint or a KDC.
-    #[error("{0}")]
-    Credentials(String),
-    /// The server's token is malformed, or does not prove the server's identity.
-    #[error("{0}")]
-    Server(String),
 }

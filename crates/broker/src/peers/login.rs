@@ -1,0 +1,210 @@
+//! SASL on connections to other nodes. A task between a connection and its user logs in, and renews the session.
+//!
+//! The first request of a connection, ApiVersions, needs no login. So a connection that only probes a listener sends no
+//! credentials.
+
+use std::{sync::Arc, time::Duration};
+
+use ottla_links::{
+    Address, LinkEvent, LinkId,
+    sasl::{self, LoginFault},
+};
+use ottla_protocol::Frame;
+use ottla_security::sasl::{Client, ClientExchange, LoginError, renewal_delay};
+use parking_lot::Mutex;
+use tokio::{
+    runtime::Handle,
+    sync::{
+        Semaphore,
+        mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel},
+    },
+    task::spawn_blocking,
+    time::Instant,
+};
+use tracing::{debug, warn};
+
+use super::EventHandler;
+
+/// The most threads that wait for a KDC or a token endpoint, however often connections time out and are opened again.
+const MAX_THREADS: usize = 4;
+/// The least time between two warnings.
+const WARNING_PAUSE: Duration = Duration::from_secs(10);
+
+/// The credentials for one kind of listener.
+#[derive(Debug)]
+pub(crate) struct PeerLogin {
+    client: Client,
+    threads: Arc<Semaphore>,
+    warned_at: Mutex<Option<Instant>>,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum Failure {
+    /// The connection's own task reports the cause.
+    #[error("the connection has ended")]
+    Ended,
+    #[error(transparent)]
+    Protocol(#[from] LoginFault),
+    #[error(transparent)]
+    Mechanism(#[from] LoginError),
+}
+
+impl PeerLogin {
+    pub(crate) fn new(client: Client) -> Self {
+        Self {
+            client,
+            threads: Arc::new(Semaphore::new(MAX_THREADS)),
+            warned_at: Mutex::new(None),
+        }
+    }
+
+    /// Starts the task of a new connection. Takes the user's `requests` and `on_event`, and returns those that the
+    /// connection has to use instead.
+    pub(super) fn interpose(
+        self: &Arc<Self>,
+        runtime: &Handle,
+        (link, address): (LinkId, &Address),
+        requests: UnboundedReceiver<Frame>,
+        on_event: Arc<EventHandler>,
+    ) -> (UnboundedReceiver<Frame>, Arc<EventHandler>) {
+        let (to_socket, frames) = unbounded_channel();
+        let (send_event, events) = unbounded_channel();
+        let relay = Relay {
+            login: Arc::clone(self),
+            link,
+            address: address.clone(),
+            on_event,
+            to_socket,
+            events,
+            in_flight: 0,
+        };
+        runtime.spawn(relay.run(requests));
+        // A send fails only after the task has reported the connection as closed.
+        (
+            frames,
+            Arc::new(move |_, event| drop(send_event.send(event))),
+        )
+    }
+
+    fn report(&self, address: &Address, failure: &Failure) {
+        let (host, port) = (address.host.escape_debug(), address.port);
+        let mechanism = self.client.mechanism();
+        let message = format!(
+            "Failed authentication with the node at {host}:{port} ({mechanism}): {failure}."
+        );
+        let mut warned_at = self.warned_at.lock();
+        if warned_at.is_some_and(|at| at.elapsed() < WARNING_PAUSE) {
+            debug!("{message}");
+        } else {
+            *warned_at = Some(Instant::now());
+            warn!("{message}");
+        }
+    }
+}
+
+struct Relay {
+    login: Arc<PeerLogin>,
+    link: LinkId,
+    address: Address,
+    on_event: Arc<EventHandler>,
+    /// Dropping it closes the connection.
+    to_socket: UnboundedSender<Frame>,
+    events: UnboundedReceiver<LinkEvent>,
+    /// The user's requests without a response. Between nodes, every request gets one.
+    in_flight: usize,
+}
+
+impl Relay {
+    async fn run(mut self, requests: UnboundedReceiver<Frame>) {
+        let Err(failure) = self.relay(requests).await;
+        if !matches!(failure, Failure::Ended) {
+            self.login.report(&self.address, &failure);
+        }
+        (self.on_event)(self.link, LinkEvent::Closed);
+    }
+
+    async fn relay(
+        &mut self,
+        mut requests: UnboundedReceiver<Frame>,
+    ) -> Result<std::convert::Infallible, Failure> {
+        let (mut is_first, mut login_at) = (true, Some(Instant::now()));
+        loop {
+            let request = tokio::select! {
+                event = self.events.recv() => {
+                    self.pass_on(event)?;
+                    continue;
+                }
+                request = requests.recv() => request.ok_or(Failure::Ended)?,
+            };
+            if !std::mem::take(&mut is_first) && login_at.is_some_and(|at| at <= Instant::now()) {
+                while self.in_flight > 0 {
+                    let event = self.events.recv().await;
+                    self.pass_on(event)?;
+                }
+                let begun = Instant::now();
+                let lifetime_ms = self.log_in().await?;
+                login_at = renewal_delay(lifetime_ms).and_then(|delay| begun.checked_add(delay));
+            }
+            self.in_flight += 1;
+            self.to_socket.send(request).map_err(|_| Failure::Ended)?;
+        }
+    }
+
+    fn pass_on(&mut self, event: Option<LinkEvent>) -> Result<(), Failure> {
+        match event {
+            None | Some(LinkEvent::Closed) => return Err(Failure::Ended),
+            Some(event) => {
+                let responses = usize::from(matches!(event, LinkEvent::Frame(_)));
+                self.in_flight = self.in_flight.saturating_sub(responses);
+                (self.on_event)(self.link, event);
+            }
+        }
+        Ok(())
+    }
+
+    /// Logs in, and returns the lifetime of the session. The timeout of the user's request bounds it.
+    async fn log_in(&mut self) -> Result<i64, Failure> {
+        let handshake = sasl::handshake_request(self.login.client.mechanism().name())?;
+        sasl::read_handshake(&self.call(handshake).await?)?;
+        let mut exchange = self.login.client.exchange(&self.address.host);
+        let (mut challenge, mut lifetime_ms) = (Vec::new(), 0);
+        loop {
+            let token;
+            (exchange, token) = self.step(exchange, challenge).await?;
+            let Some(token) = token else {
+                return Ok(lifetime_ms);
+            };
+            (challenge, lifetime_ms) =
+                sasl::read_token(&self.call(sasl::token_request(&token)?).await?)?;
+        }
+    }
+
+    async fn call(&mut self, request: Frame) -> Result<Vec<u8>, Failure> {
+        self.to_socket.send(request).map_err(|_| Failure::Ended)?;
+        match self.events.recv().await {
+            Some(LinkEvent::Frame(response)) => Ok(response),
+            _ => Err(Failure::Ended),
+        }
+    }
+
+    /// Runs a step on a thread that may block, unless the connection ends first.
+    async fn step(
+        &mut self,
+        mut exchange: ClientExchange,
+        challenge: Vec<u8>,
+    ) -> Result<(ClientExchange, Option<Vec<u8>>), Failure> {
+        let threads = Arc::clone(&self.login.threads);
+        let stepped = async move {
+            let permit = threads.acquire_owned().await.ok()?;
+            let step = move || {
+                let _permit = permit;
+                exchange.step(&challenge).map(|token| (exchange, token))
+            };
+            spawn_blocking(step).await.ok()
+        };
+        tokio::select! {
+            stepped = stepped => Ok(stepped.ok_or(Failure::Ended)??),
+            _ = self.events.recv() => Err(Failure::Ended),
+        }
+    }
+}

@@ -1,0 +1,37 @@
+//! The settings of SASL authentication.
+
+use std::{fmt, time::Duration};
+
+use ottla_types::Saturate;
+
+use crate::{BrokerConfig, ConfigMap};
+
+/// The SASL settings with which a node was started. `Debug` hides the properties.
+#[non_exhaustive]
+pub struct SaslSettings {
+    /// The text of all given keys, with their prefixes for listeners and mechanisms. Includes secrets.
+    pub properties: ConfigMap,
+    /// `ottla.authentication.timeout.ms`.
+    pub timeout: Duration,
+    /// `connection.failed.authentication.delay.ms`.
+    pub failure_delay: Duration,
+}
+
+impl fmt::Debug for SaslSettings {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SaslSettings").finish_non_exhaustive()
+    }
+}
+
+impl BrokerConfig {
+    /// The SASL settings of file, environment and command line. Dynamic configuration does not change them.
+    #[must_use]
+    pub fn sasl(&self) -> SaslSettings {
+        let millis = |key| Duration::from_millis(self.values().get::<i32>(key).saturate());
+        SaslSettings {
+            properties: ConfigMap::clone(&self.layers().fixed),
+            timeout: millis("ottla.authentication.timeout.ms"),
+            failure_delay: millis("connection.failed.authentication.delay.ms"),
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! The server's side of a SCRAM exchange, for users and for delegation tokens.
+//!
+//! An unknown name gets a made-up salt that does not change, and fails at the proof like a wrong password. So a client
+//! cannot probe for names.
+
+use std::sync::OnceLock;
+
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use ottla_types::WallMs;
+use subtle::ConstantTimeEq as _;
+
+use super::{
+    Credential, Hash, ITERATIONS, delegation_token_hmac,
+    messages::{ClientFinal, ClientFirst, nonce},
+    xor,
+};
+use crate::{
+    Authentication, Identity, Principal, Secret,
+    sasl::{
+        Mechanism,
+        step::{Accounts, Rejection, Step, quoted},
+    },
+};
+
+/// The SCRAM mechanism of a listener.
+#[derive(Debug)]
+pub(crate) struct Verifier {
+    pub(crate) hash: Hash,
+    /// `delegation.token.secret.key`. Without it, no delegation token is accepted.
+    pub(crate) token_key: Option<Secret>,
+}
+
+/// A server that has answered the client's first message.
+pub(crate) struct Challenged {
+    user: String,
+    is_token: bool,
+    header: String,
+    nonce: String,
+    salt: Vec<u8>,
+    /// The first messages of both sides, as the proof covers them.
+    messages: String,
+}
+
+impl Verifier {
+    /// Answers the client's first message.
+    pub(crate) fn challenge(
+        &self,
+        message: &[u8],
+        accounts: &dyn Accounts,
+    ) -> Result<(Challenged, Step), Rejection> {
+        let first = ClientFirst::parse(message).ok_or_else(|| malformed("first"))?;
+        if !first.authorization_id.is_empty() && first.authorization_id != first.user {
+            return Err(Rejection::other_authorization_id());
+        }
+        let own_nonce = nonce().map_err(Rejection::private)?;
+        let made_up = self.made_up_salt(&first.user).map_err(Rejection::private)?;
+        let (salt, iterations) = match accounts.scram_credential(self.hash, &first.user) {
+            Some(stored) if !first.is_token => (stored.salt, stored.iterations),
+            _ => (made_up, *ITERATIONS.start()),
+        };
+        let nonce = format!("{}{own_nonce}", first.nonce);
+        let challenge = format!("r={nonce},s={},i={iterations}", STANDARD.encode(&salt));
+        let state = Challenged {
+            messages: format!("{},{challenge}", first.bare),
+            header: first.header.to_owned(),
+            is_token: first.is_token,
+            user: first.user,
+            nonce,
+            salt,
+        };
+        Ok((state, Step::challenge(challenge.into_bytes())))
+    }
+
+    /// The salt of a name without a stored one. It has the form of the salts that Apache Kafka's tools make: 25 digits
+    /// of base 36. It lasts as long as the process.
+    fn made_up_salt(&self, user: &str) -> std::io::Result<Vec<u8>> {
+        static PROCESS_KEY: OnceLock<Secret> = OnceLock::new();
+        // Not the token key: the salts would let anyone test guesses of it.
+        let random = Secret::new(nonce()?);
+        let key = PROCESS_KEY.get_or_init(|| random);
+        let named = format!("salt\0{user}");
+        let bytes = self.hash.hmac(key.expose().as_bytes(), named.as_bytes());
+        let digit = |byte: &u8| b"0123456789abcdefghijklmnopqrstuvwxyz"[usize::from(byte % 36)];
+        Ok(bytes.iter().take(25).map(digit).collect())
+    }
+
+    /// Checks the client's proof.
+    pub(crate) fn verify(
+        &self,
+        state: &Challenged,
+        message: &[u8],
+        now: WallMs,
+        accounts: &dyn Accounts,
+    ) -> Result<Step, Rejection> {
+        let last = ClientFinal::parse(message).ok_or_else(|| malformed("final"))?;
+        if last.nonce != state.nonce || last.header != state.header.as_bytes() {
+            return Err(Rejection::private(
+                "the final SCRAM message has another nonce or header than the first",
+            ));
+        }
+        let hash = self.hash;
+        let account = self.account(state, now, accounts);
+        let none = Credential::new(&[], &[], &[], 0);
+        let keys = account.as_ref().map_or(&none, |(keys, ..)| keys);
+        let signed = format!("{},{}", state.messages, last.without_proof);
+        let signature = hash.hmac(&keys.stored_key, signed.as_bytes());
+        let stored_key = hash.digest(&xor(&last.proof, &signature));
+        let is_proved =
+            last.proof.len() == signature.len() && bool::from(stored_key.ct_eq(&keys.stored_key));
+        let Some((keys, identity, expires)) = account.filter(|_| is_proved) else {
+            let cause = if state.is_token {
+                "wrong HMAC, or unknown or expired delegation token"
+            } else {
+                "wrong password or unknown user"
+            };
+            return Err(Rejection::private(format!(
+                "{cause} {}",
+                quoted(&state.user)
+            )));
+        };
+        let signature = STANDARD.encode(hash.hmac(&keys.server_key, signed.as_bytes()));
+        let message = format!("v={signature}").into_bytes();
+        Ok(Step::success(message, identity, expires))
+    }
+
+    /// The keys, identity and expiry of the name in the first message.
+    fn account(
+        &self,
+        state: &Challenged,
+        now: WallMs,
+        accounts: &dyn Accounts,
+    ) -> Option<(Credential, Identity, Option<WallMs>)> {
+        let (hash, mechanism) = (self.hash, Mechanism::Scram(self.hash));
+        let iterations = *ITERATIONS.start();
+        if !state.is_token {
+            let keys = accounts.scram_credential(hash, &state.user)?;
+            let principal = Principal::user(&state.user);
+            let identity = Identity::new(principal, Authentication::Sasl(mechanism));
+            return (keys.iterations >= iterations).then_some((keys, identity, None));
+        }
+        let key = self.token_key.as_ref()?.expose().as_bytes();
+        let token = accounts.delegation_token(&state.user)?;
+        let password = Secret::new(STANDARD.encode(delegation_token_hmac(key, &state.user)));
+        let salted = hash.salted_password(password.expose().as_bytes(), &state.salt, iterations);
+        let keys = Credential::from_salted_password(hash, &salted, &state.salt, iterations);
+        let identity = Identity::new(token.owner, Authentication::DelegationToken(mechanism));
+        (token.expires > now).then_some((keys, identity, Some(token.expires)))
+    }
+}
+
+fn malformed(which: &str) -> Rejection {
+    Rejection::private(format!("the {which} SCRAM message is malformed"))
+}
