@@ -187,7 +187,6 @@ pub(crate) fn client_config(
     );
     let notices = notices(err);
     let list = bootstrap_list(bootstrap, &notices).map_err(Unusable::Setting)?;
-    check_protocol(properties).map_err(Unusable::Setting)?;
     let times = times(properties).map_err(Unusable::Setting)?;
     let mut config = ClientConfig::with_notices(&list, notices)
         .map_err(|error| Unusable::Addresses(error.into()))?;
@@ -204,7 +203,8 @@ pub(crate) fn client_config(
     for (field, time) in fields.into_iter().zip(times) {
         *field = time.unwrap_or(*field);
     }
-    Ok(config.into())
+    let connector = Connector::from(config).with_properties(properties.iter());
+    connector.map_err(|error| Unusable::Setting(error.into()))
 }
 
 /// Keys of the fields above, in their order.
@@ -254,20 +254,3 @@ fn bootstrap_list(list: &str, notices: &Notices) -> Result<Vec<String>, Exceptio
 }
 
 const NO_BOOTSTRAP: &str = "Configuration 'bootstrap.servers' must not be empty. Valid values include: any non-empty value";
-
-fn check_protocol(properties: &Properties) -> Result<(), Exception> {
-    let Some(protocol) = properties.get("security.protocol") else {
-        return Ok(());
-    };
-    match protocol.to_ascii_uppercase().as_str() {
-        "PLAINTEXT" => Ok(()),
-        other @ ("SSL" | "SASL_PLAINTEXT" | "SASL_SSL") => Err(Exception::config(format!(
-            "security.protocol={other} is not available in this version of the tools"
-        ))),
-        _ => Err(invalid(
-            "security.protocol",
-            protocol,
-            "String must be one of (case insensitive): SASL_SSL, PLAINTEXT, SSL, SASL_PLAINTEXT",
-        )),
-    }
-}

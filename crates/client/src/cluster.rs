@@ -19,7 +19,9 @@ use tokio::{
     time::{Instant, sleep, timeout_at},
 };
 
-use crate::{ClientConfig, ClientError, ClusterMetadata, Connection, Connector, clock};
+use crate::{
+    ClientConfig, ClientError, ClusterMetadata, Connection, Connector, clock, connection::Stage,
+};
 use connections::Connections;
 
 const METADATA_LOGGER: &str = "org.apache.kafka.clients.Metadata";
@@ -124,6 +126,7 @@ impl Cluster {
                     Ok(Err(error @ (ClientError::Api { .. } | ClientError::Decode(_)))) => {
                         return Err(error);
                     }
+                    Ok(Err(error)) if error.is_authentication_failure() => return Err(error),
                     Ok(Err(_)) | Err(_) => {}
                 }
             }
@@ -165,11 +168,12 @@ impl Cluster {
         let (host, port) = self.address(id).ok_or(ClientError::Disconnected)?;
         let connector = self.connector.clone();
         let connect = async move {
-            let result = connector.connect(&host, port).await;
-            if result.is_err() {
-                report_unreachable(&connector.config, id, &host, port).await;
-            }
-            result
+            let (stage, error) = match connector.attempt(&host, port).await {
+                Ok(connection) => return Ok(connection),
+                Err(failure) => failure,
+            };
+            report_failure(&connector.config, id, (&host, port), stage, &error).await;
+            Err(error)
         };
         self.connections.open_or_connect(id, connect).await
     }
@@ -303,19 +307,38 @@ fn unassigned(call: &str) -> ClientError {
     ClientError::Timeout(format!("Timed out waiting for a node assignment. Call: {call}").into())
 }
 
-/// Warns that the broker `id` cannot be reached, in the words of Apache's clients.
-async fn report_unreachable(config: &ClientConfig, id: i32, host: &str, port: u16) {
+/// Warns that the broker `id` cannot be reached or refuses the client, in the words of Apache's clients.
+async fn report_failure(
+    config: &ClientConfig,
+    id: i32,
+    (host, port): (&str, u16),
+    stage: Stage,
+    error: &ClientError,
+) {
     let addresses: Vec<_> = match lookup_host((host, port)).await {
         Ok(addresses) => addresses.collect(),
         Err(_) => Vec::new(),
     };
     let address = socket_address(host, port, &addresses);
-    config.warn(
-        NETWORK_LOGGER,
-        format_args!(
-            "Connection to node {id} ({address}) could not be established. Node may not be available."
+    let subject = format!("Connection to node {id} ({address})");
+    match stage {
+        _ if error.is_authentication_failure() => config.error(
+            NETWORK_LOGGER,
+            format_args!("{subject} failed authentication due to: {error}"),
         ),
-    );
+        Stage::Authenticating => config.warn(
+            NETWORK_LOGGER,
+            format_args!(
+                "{subject} terminated during authentication. This may happen due to any of the following reasons: \
+                 (1) Firewall blocking Kafka TLS traffic (eg it may only allow HTTPS traffic), (2) Transient network \
+                 issue."
+            ),
+        ),
+        Stage::Connecting => config.warn(
+            NETWORK_LOGGER,
+            format_args!("{subject} could not be established. Node may not be available."),
+        ),
+    }
     // Apache's admin client does not warn of this.
     if id < 0 && !config.role.starts_with("AdminClient") {
         config.warn(

@@ -2,40 +2,40 @@
 //! order.
 
 mod dial;
+mod login;
+mod tasks;
+mod transport;
 
 use std::{
-    borrow::Cow,
-    collections::{BTreeMap, VecDeque},
-    io,
+    collections::BTreeMap,
     sync::{
-        Arc, Mutex, PoisonError,
-        atomic::{AtomicBool, AtomicI32, Ordering},
+        Arc,
+        atomic::{AtomicI32, Ordering},
     },
     time::Duration,
 };
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::Bytes;
 use ottla_protocol::{
     ApiKey, Request, encode_request,
     messages::{ApiVersionsRequest, ApiVersionsResponse, RequestHeader},
     parse_response,
 };
-use ottla_types::{ErrorCode, Saturate};
-use ottla_wire::{Chunk, DecodeError, Frame, Reader};
+use ottla_security::sasl;
+use ottla_types::ErrorCode;
+use ottla_wire::{DecodeError, Frame, Reader};
 use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt, BufReader},
-    net::tcp::{OwnedReadHalf, OwnedWriteHalf},
+    net::TcpStream,
     sync::{mpsc, oneshot},
     task::AbortHandle,
-    time::{Instant, timeout},
+    time::timeout,
 };
 
+use self::{
+    login::Login,
+    tasks::{Outgoing, Shared, Waiter, read_answers, write_requests},
+};
 use crate::{ClientConfig, ClientError};
-
-/// Length of the largest response that is accepted, in bytes, the same as in Apache's clients.
-const MAX_RESPONSE: usize = i32::MAX as usize;
-/// Small requests are combined into writes of up to this size, in bytes.
-const GATHER: usize = 64 << 10;
 
 /// The versions of an API that a broker supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,40 +82,26 @@ impl Reply {
     }
 }
 
-/// An encoded request in the queue of the connection.
-struct Outgoing {
-    frame: Frame,
-    completion: Completion,
+/// The protections of a client's connections.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Security {
+    pub(crate) tls: Option<Arc<ottla_tls::Context>>,
+    pub(crate) sasl: Option<sasl::Client>,
 }
 
-/// The event after which a request is complete, and whom to notify of it.
-enum Completion {
-    /// The response has arrived.
-    Response(Waiter),
-    /// The request has been written to the socket. The broker does not respond to it.
-    Written(oneshot::Sender<()>),
+/// The step at which an attempt to connect has failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Stage {
+    Connecting,
+    /// The TLS handshake or the SASL exchange.
+    Authenticating,
 }
-
-/// A request that has been sent, and the receiver of its response.
-#[derive(Debug)]
-struct Waiter {
-    /// The time at which the request was queued, or the previous response arrived if that is later.
-    since: Instant,
-    limit: Duration,
-    correlation_id: i32,
-    answer: oneshot::Sender<Bytes>,
-}
-
-/// The requests that wait for a response, in the order in which they were sent. `None` once the
-/// connection has ended.
-type Waiters = Mutex<Option<VecDeque<Waiter>>>;
 
 /// A connection to a broker. Several tasks can use it at the same time.
 #[derive(Debug)]
 pub struct Connection {
     outgoing: mpsc::UnboundedSender<Outgoing>,
-    open: Arc<AtomicBool>,
-    waiters: Arc<Waiters>,
+    shared: Arc<Shared>,
     /// The tasks that own the two halves of the socket.
     tasks: [AbortHandle; 2],
     correlation: AtomicI32,
@@ -123,12 +109,6 @@ pub struct Connection {
     request_timeout: Duration,
     versions: BTreeMap<i16, ApiVersionRange>,
     last_correlation: AtomicI32,
-}
-
-impl std::fmt::Debug for Outgoing {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Outgoing").finish_non_exhaustive()
-    }
 }
 
 impl Connection {
@@ -145,28 +125,48 @@ impl Connection {
     /// - [`ClientError::Api`] or [`ClientError::Decode`] if the response is an error, or no message
     ///   of Kafka's protocol.
     pub async fn open(host: &str, port: u16, config: &ClientConfig) -> Result<Self, ClientError> {
-        let stream = timeout(config.request_timeout, dial::connect(host, port))
+        let opened = Self::establish(host, port, config, &Security::default()).await;
+        opened.map_err(|(_, error)| error)
+    }
+
+    /// Like [`Self::open`], with TLS and SASL.
+    pub(crate) async fn establish(
+        host: &str,
+        port: u16,
+        config: &ClientConfig,
+        security: &Security,
+    ) -> Result<Self, (Stage, ClientError)> {
+        let socket = timeout(config.request_timeout, dial::connect(host, port))
             .await
-            .map_err(|_| ClientError::Timeout("connection setup timed out".into()))?
-            .map_err(|_| ClientError::Disconnected)?;
-        stream
-            .set_nodelay(true)
-            .map_err(|_| ClientError::Disconnected)?;
-        let (read, write) = stream.into_split();
+            .map_err(|_| (Stage::Connecting, setup_timeout()))?
+            .map_err(|_| (Stage::Connecting, ClientError::Disconnected))?;
+        let stage = match (&security.tls, &security.sasl) {
+            (None, None) => Stage::Connecting,
+            _ => Stage::Authenticating,
+        };
+        // Boxed, since the future of every call that may connect would contain the TLS state otherwise.
+        let started = Box::pin(Self::start(socket, host, config, security)).await;
+        started.map_err(|error| (stage, error))
+    }
+
+    async fn start(
+        socket: TcpStream,
+        host: &str,
+        config: &ClientConfig,
+        security: &Security,
+    ) -> Result<Self, ClientError> {
+        let halves = transport::split(socket, host, security.tls.as_deref());
+        let (read, write) = timeout(config.request_timeout, halves)
+            .await
+            .map_err(|_| setup_timeout())?
+            .map_err(|error| transport::setup_error(&error))?;
         let (outgoing, queue) = mpsc::unbounded_channel();
-        let waiters = Arc::new(Mutex::new(Some(VecDeque::new())));
-        let open = Arc::new(AtomicBool::new(true));
-        let writer = tokio::spawn(write_requests(
-            write,
-            queue,
-            Arc::clone(&waiters),
-            Arc::clone(&open),
-        ));
-        let reader = tokio::spawn(read_answers(read, Arc::clone(&waiters), Arc::clone(&open)));
+        let shared = Arc::new(Shared::default());
+        let writer = tokio::spawn(write_requests(write, queue, Arc::clone(&shared)));
+        let reader = tokio::spawn(read_answers(read, Arc::clone(&shared)));
         let mut connection = Self {
             outgoing,
-            open,
-            waiters,
+            shared,
             tasks: [writer.abort_handle(), reader.abort_handle()],
             correlation: AtomicI32::new(0),
             client_id: config.client_id.clone(),
@@ -175,7 +175,27 @@ impl Connection {
             last_correlation: AtomicI32::new(0),
         };
         connection.versions = connection.ask_versions().await?;
+        if let Some(client) = &security.sasl {
+            connection
+                .log_in(client, host)
+                .await
+                .inspect_err(|_| connection.close())?;
+        }
         Ok(connection)
+    }
+
+    async fn log_in(&self, client: &sasl::Client, host: &str) -> Result<(), ClientError> {
+        let login = Login {
+            client: client.clone(),
+            host: host.to_owned(),
+            client_id: self.client_id.clone(),
+            authenticate_version: self.version_of(ApiKey::SASL_AUTHENTICATE)?,
+            request_timeout: self.request_timeout,
+            renew_at: None,
+        };
+        let (sender, logged_in) = oneshot::channel();
+        self.queue(Outgoing::LogIn(Box::new(login), sender))?;
+        logged_in.await.map_err(|_| self.shared.error())
     }
 
     /// Whether the connection still exists, as far as is known: a broker that has vanished is
@@ -183,23 +203,19 @@ impl Connection {
     #[must_use]
     pub fn is_open(&self) -> bool {
         self.close_if_overdue();
-        self.open.load(Ordering::Acquire)
+        !self.shared.has_ended()
     }
 
     /// Closes the socket, and fails all requests that wait for a response.
     pub(crate) fn close(&self) {
-        fail(&self.waiters, &self.open);
+        self.shared.end();
         self.tasks.iter().for_each(AbortHandle::abort);
     }
 
     /// Closes the connection if its oldest request has timed out, even if the caller has stopped
     /// waiting. TCP takes many minutes to notice that a peer has vanished.
     fn close_if_overdue(&self) {
-        let waiters = self.waiters.lock().unwrap_or_else(PoisonError::into_inner);
-        let oldest = waiters.as_ref().and_then(VecDeque::front);
-        let is_overdue = oldest.is_some_and(|waiter| waiter.since.elapsed() >= waiter.limit);
-        drop(waiters);
-        if is_overdue {
+        if self.shared.is_overdue() {
             self.close();
         }
     }
@@ -270,16 +286,8 @@ impl Connection {
         limit: Duration,
     ) -> Result<oneshot::Receiver<Bytes>, ClientError> {
         let (correlation_id, frame) = self.encode(version, request)?;
-        let (answer, receiver) = oneshot::channel();
-        self.queue(Outgoing {
-            frame,
-            completion: Completion::Response(Waiter {
-                since: Instant::now(),
-                limit,
-                correlation_id,
-                answer,
-            }),
-        })?;
+        let (waiter, receiver) = Waiter::new(correlation_id, limit);
+        self.queue(Outgoing::Request(frame, waiter))?;
         Ok(receiver)
     }
 
@@ -295,7 +303,7 @@ impl Connection {
             self.close_if_overdue();
             return Err(ClientError::Timeout("The request timed out.".into()));
         };
-        let frame = frame.map_err(|_| ClientError::Disconnected)?;
+        let frame = frame.map_err(|_| self.shared.error())?;
         Ok(Reply {
             api,
             version,
@@ -312,10 +320,7 @@ impl Connection {
     ) -> Result<oneshot::Receiver<()>, ClientError> {
         let (_, frame) = self.encode(version, request)?;
         let (written, receiver) = oneshot::channel();
-        self.queue(Outgoing {
-            frame,
-            completion: Completion::Written(written),
-        })?;
+        self.queue(Outgoing::Unanswered(frame, written))?;
         Ok(receiver)
     }
 
@@ -338,11 +343,11 @@ impl Connection {
 
     fn queue(&self, outgoing: Outgoing) -> Result<(), ClientError> {
         if !self.is_open() {
-            return Err(ClientError::Disconnected);
+            return Err(self.shared.error());
         }
         self.outgoing
             .send(outgoing)
-            .map_err(|_| ClientError::Disconnected)
+            .map_err(|_| self.shared.error())
     }
 
     /// Asks which versions the broker supports. A broker that does not support the newest version
@@ -377,137 +382,6 @@ fn first_error(reader: &mut Reader<'_>, _version: i16) -> Result<ErrorCode, Deco
     reader.i16().map(ErrorCode)
 }
 
-/// Writes the queued requests to the socket, until the connection ends or is dropped.
-async fn write_requests(
-    mut stream: OwnedWriteHalf,
-    mut queue: mpsc::UnboundedReceiver<Outgoing>,
-    waiters: Arc<Waiters>,
-    open: Arc<AtomicBool>,
-) {
-    let mut gathered = BytesMut::with_capacity(GATHER);
-    while let Some(first) = queue.recv().await {
-        let mut next = Some(first);
-        let mut written = Vec::new();
-        while let Some(outgoing) = next {
-            match outgoing.completion {
-                Completion::Response(waiter) => {
-                    if !register(&waiters, waiter) {
-                        return;
-                    }
-                }
-                Completion::Written(sender) => written.push(sender),
-            }
-            for chunk in outgoing.frame.chunks() {
-                let Ok(chunk) = in_memory(chunk) else {
-                    return fail(&waiters, &open);
-                };
-                if gathered.len() + chunk.len() > GATHER {
-                    if stream.write_all_buf(&mut gathered).await.is_err() {
-                        return fail(&waiters, &open);
-                    }
-                    gathered.reserve(GATHER);
-                }
-                if chunk.len() >= GATHER {
-                    if stream.write_all(&chunk).await.is_err() {
-                        return fail(&waiters, &open);
-                    }
-                } else {
-                    gathered.put_slice(&chunk);
-                }
-            }
-            next = queue.try_recv().ok();
-        }
-        if stream.write_all_buf(&mut gathered).await.is_err() {
-            return fail(&waiters, &open);
-        }
-        for sender in written {
-            // The receiver may have been dropped.
-            let _delivered = sender.send(());
-        }
-    }
-}
-
-/// The bytes of `chunk`, which are read if it is a range of a file.
-fn in_memory(chunk: &Chunk) -> io::Result<Cow<'_, [u8]>> {
-    match chunk.as_slice() {
-        Some(bytes) => Ok(Cow::Borrowed(bytes)),
-        None => {
-            let mut read = Vec::with_capacity(chunk.len());
-            chunk.copy_to(&mut read)?;
-            Ok(Cow::Owned(read))
-        }
-    }
-}
-
-/// Adds a request that is about to be sent. False if the connection has ended.
-fn register(waiters: &Waiters, waiter: Waiter) -> bool {
-    let mut waiters = waiters.lock().unwrap_or_else(PoisonError::into_inner);
-    match waiters.as_mut() {
-        Some(queue) => {
-            queue.push_back(waiter);
-            true
-        }
-        None => false,
-    }
-}
-
-/// Ends the connection. Dropping the waiters makes their receivers fail.
-fn fail(waiters: &Waiters, open: &AtomicBool) {
-    open.store(false, Ordering::Release);
-    waiters
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner)
-        .take();
-}
-
-/// Reads responses and passes them on, until the connection ends.
-async fn read_answers(stream: OwnedReadHalf, waiters: Arc<Waiters>, open: Arc<AtomicBool>) {
-    let mut stream = BufReader::with_capacity(GATHER, stream);
-    while let Some(frame) = read_frame(&mut stream).await {
-        if !deliver(&waiters, frame) {
-            break;
-        }
-    }
-    fail(&waiters, &open);
-}
-
-async fn read_frame(stream: &mut BufReader<OwnedReadHalf>) -> Option<Bytes> {
-    let length = usize::try_from(stream.read_i32().await.ok()?).ok()?;
-    if length > MAX_RESPONSE {
-        return None;
-    }
-    let mut frame = BytesMut::with_capacity(length.min(1 << 20));
-    let limit: u64 = length.saturate();
-    let mut body = stream.take(limit);
-    while frame.len() < length {
-        if body.read_buf(&mut frame).await.ok()? == 0 {
-            return None;
-        }
-    }
-    Some(frame.freeze())
-}
-
-/// Passes a response to the request that has waited longest, as brokers respond in order. False if
-/// the correlation id is that of another request: the connection is unusable then.
-fn deliver(waiters: &Waiters, frame: Bytes) -> bool {
-    let waiter = waiters
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner)
-        .as_mut()
-        .and_then(|queue| {
-            if let Some(next) = queue.get_mut(1) {
-                next.since = Instant::now();
-            }
-            queue.pop_front()
-        });
-    let Some(waiter) = waiter else { return false };
-    let Some(id) = frame.first_chunk().copied().map(i32::from_be_bytes) else {
-        return false;
-    };
-    if id != waiter.correlation_id {
-        return false;
-    }
-    // The caller may have stopped waiting.
-    drop(waiter.answer.send(frame));
-    true
+fn setup_timeout() -> ClientError {
+    ClientError::Timeout("connection setup timed out".into())
 }

@@ -1,29 +1,121 @@
 //! The settings with which a client opens its connections.
 
-use crate::{ClientConfig, ClientError, Connection};
+mod properties;
 
-/// A [`ClientConfig`] together with the way in which connections are opened.
+use std::sync::Arc;
+
+use ottla_security::sasl::{self, Mechanism};
+
+use crate::{
+    ClientConfig, ClientError, Connection,
+    connection::{Security, Stage},
+};
+
+/// A [`ClientConfig`] together with the way in which connections are secured.
 ///
 /// Every client accepts either type; a plain `ClientConfig` connects to brokers without TLS or SASL.
+///
+/// ```no_run
+/// use ottla_client::{Admin, ClientConfig, Connector, sasl::Mechanism, tls};
+///
+/// # async fn example(password: &str) -> Result<(), ottla_client::ClientError> {
+/// let mut settings = tls::Settings::default();
+/// settings.trust_store = Some(tls::TrustStore::PemFile("ca.pem".into()));
+///
+/// let connector = Connector::from(ClientConfig::new("kafka.example.com:9093")?)
+///     .with_tls(&settings)?
+///     .with_password(Mechanism::Plain, "alice", password)?;
+/// let topics = Admin::new(connector).list_topics().await?;
+/// # Ok(())
+/// # }
+/// ```
+///
+/// [`Self::with_properties`] takes the same settings from the properties of Apache's clients.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Connector {
     /// The settings that all clients have.
     pub config: ClientConfig,
+    security: Security,
 }
 
 impl Connector {
-    /// Connects to `host` and asks for the API versions that it supports.
+    /// Uses TLS. The stores are read now.
     ///
     /// # Errors
-    /// The errors of [`Connection::open`].
+    /// [`ClientError::Config`] if a store cannot be read, or a key does not match its certificate.
+    pub fn with_tls(mut self, settings: &ottla_tls::Settings) -> Result<Self, ClientError> {
+        let context = ottla_tls::Context::load(settings).map_err(invalid)?;
+        for warning in context.warnings() {
+            self.config
+                .warn("org.apache.kafka.common.security.ssl.SslFactory", warning);
+        }
+        self.security.tls = Some(Arc::new(context));
+        Ok(self)
+    }
+
+    /// Logs in with SASL on each connection, and again before a session expires. With TLS, the server's certificate is
+    /// verified before any credentials are sent.
+    #[must_use]
+    pub fn with_sasl(mut self, client: sasl::Client) -> Self {
+        self.security.sasl = Some(client);
+        self
+    }
+
+    /// [`Self::with_sasl`] for PLAIN or SCRAM.
+    ///
+    /// # Errors
+    /// [`ClientError::Config`] if the mechanism does not use passwords.
+    pub fn with_password(
+        self,
+        mechanism: Mechanism,
+        user: &str,
+        password: &str,
+    ) -> Result<Self, ClientError> {
+        let module = match mechanism {
+            Mechanism::Plain => "org.apache.kafka.common.security.plain.PlainLoginModule",
+            Mechanism::Scram(_) => "org.apache.kafka.common.security.scram.ScramLoginModule",
+            _ => return Err(invalid(format_args!("{mechanism} does not use passwords"))),
+        };
+        let [user, password] = [user, password].map(|text| {
+            let text = text.replace('\\', "\\\\").replace('"', "\\\"");
+            text.replace('\n', "\\n").replace('\r', "\\r")
+        });
+        let entry = format!("{module} required username=\"{user}\" password=\"{password}\";");
+        let properties = [
+            ("sasl.mechanism".to_owned(), mechanism.to_string()),
+            ("sasl.jaas.config".to_owned(), entry),
+        ];
+        Ok(self.with_sasl(ottla_login::client(&properties.into()).map_err(invalid)?))
+    }
+
+    /// Connects to `host`, asks for the API versions that it supports, and authenticates.
+    ///
+    /// # Errors
+    /// The errors of [`Connection::open`], and those for which [`ClientError::is_authentication_failure`] is true.
     pub async fn connect(&self, host: &str, port: u16) -> Result<Connection, ClientError> {
-        Connection::open(host, port, &self.config).await
+        self.attempt(host, port).await.map_err(|(_, error)| error)
+    }
+
+    /// Like [`Self::connect`], with the stage at which it has failed.
+    pub(crate) async fn attempt(
+        &self,
+        host: &str,
+        port: u16,
+    ) -> Result<Connection, (Stage, ClientError)> {
+        Connection::establish(host, port, &self.config, &self.security).await
     }
 }
 
 impl From<ClientConfig> for Connector {
     fn from(config: ClientConfig) -> Self {
-        Self { config }
+        Self {
+            config,
+            security: Security::default(),
+        }
     }
+}
+
+fn invalid(error: impl ToString) -> ClientError {
+    ClientError::Config(error.to_string().into())
 }

@@ -54,6 +54,9 @@ pub enum ClientError {
     /// An argument is invalid, or the call is not possible in the current state.
     #[error("{0}")]
     Argument(Arc<str>),
+    /// The TLS handshake has failed: a certificate was refused by either side, or the protocols do not match.
+    #[error("{0}")]
+    Tls(Arc<str>),
 }
 
 impl ClientError {
@@ -106,6 +109,21 @@ impl ClientError {
         }
     }
 
+    /// Whether TLS or SASL has refused the connection. Calls are not retried after such an error.
+    #[must_use]
+    pub const fn is_authentication_failure(&self) -> bool {
+        matches!(
+            self,
+            Self::Tls(_)
+                | Self::Api {
+                    code: ErrorCode::SASL_AUTHENTICATION_FAILED
+                        | ErrorCode::UNSUPPORTED_SASL_MECHANISM
+                        | ErrorCode::ILLEGAL_SASL_STATE,
+                    ..
+                }
+        )
+    }
+
     /// Whether a single request that failed with this error may succeed on another attempt.
     pub(crate) fn is_transient(&self) -> bool {
         self.is_retriable() || matches!(self, Self::Timeout(_))
@@ -121,6 +139,7 @@ impl ClientError {
                 }
                 code => code.exception(),
             },
+            Self::Tls(_) => "SslAuthenticationException",
             Self::Timeout(_) => "TimeoutException",
             Self::Disconnected => "DisconnectException",
             Self::UnsupportedApi(_) | Self::Encode(_) => "UnsupportedVersionException",

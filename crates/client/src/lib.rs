@@ -99,6 +99,11 @@
 //! # }
 //! ```
 //!
+//! # TLS and SASL
+//!
+//! Pass a [`Connector`] in place of the `ClientConfig`. It takes typed settings, or the `security.protocol`, `ssl.*` and
+//! `sasl.*` properties of Apache's clients. A refused certificate or password ends a call at once.
+//!
 //! # Configuration and errors
 //!
 //! The fields of [`ClientConfig`], [`ProducerConfig`] and [`ConsumerConfig`] are the settings of
@@ -113,7 +118,7 @@
 //!   them once, if the producer is idempotent (the default).
 //! - C3: the position of a consumer moves only past records that [`Consumer::poll`] has returned.
 //!
-//! TLS, SASL and transactions are not supported yet.
+//! Transactions are not supported yet.
 //!
 //! Spec: the Kafka protocol guide; KIP-35 (versions), KIP-98 (idempotence), KIP-429 (incremental
 //! rebalances), KIP-480 (sticky partitioner), KIP-966 (eligible leader replicas); the classic group
@@ -155,6 +160,11 @@ pub use metadata::{ClusterMetadata, PartitionMetadata, TopicMetadata};
 /// The messages of the protocol, for requests that this crate has no function for.
 pub use ottla_protocol as protocol;
 pub use ottla_records::{Compression, Decompressor, Header, RecordView, TimestampType};
+pub use ottla_security::Secret;
+/// SASL mechanisms and credentials, for [`Connector::with_sasl`].
+pub use ottla_security::sasl;
+/// Key stores and trust stores, for [`Connector::with_tls`].
+pub use ottla_tls as tls;
 pub use ottla_types::{ErrorCode, LeaderEpoch, Offset, PartitionIndex, TopicPartition, Uuid};
 pub use producer::{
     Acks, Delivery, FailedRecord, OnFailure, ProduceRecord, Producer, ProducerConfig,

@@ -6,10 +6,12 @@ mod host;
 mod identity;
 pub mod jaas;
 pub mod kerberos;
+mod mapping;
 mod principal;
 pub mod sasl;
 mod secret;
 
 pub use identity::{Authentication, Identity};
+pub use mapping::{InvalidRule, MappingRules};
 pub use principal::Principal;
 pub use secret::Secret;

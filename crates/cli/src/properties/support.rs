@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use ottla_client::sasl;
 use ottla_config::Properties;
 
 use crate::{
@@ -124,13 +125,6 @@ const RULES: &[Rule] = &[
         is_error: false,
         except: Some(""),
         reason: "Java classes cannot be loaded",
-    },
-    Rule {
-        keys: &["ssl.*", "sasl.*"],
-        client: None,
-        is_error: false,
-        except: None,
-        reason: "the tools support only security.protocol=PLAINTEXT",
     },
     Rule {
         keys: &["enable.metrics.push", "metric.reporters", "metrics.*"],
@@ -296,6 +290,9 @@ pub(crate) fn check(client: Client, properties: &Properties, err: &Sink) -> Resu
                 )));
             }
             Some(rule) => warn(err, key, rule.reason),
+            None if let Some(reason) = unused_security_key(properties, key) => {
+                warn(err, key, reason)
+            }
             None if is_for_others(client, key) => {
                 warn(err, key, "it is for another kind of client")
             }
@@ -303,6 +300,32 @@ pub(crate) fn check(client: Client, properties: &Properties, err: &Sink) -> Resu
         }
     }
     Ok(())
+}
+
+/// The reason why an `ssl.*` or `sasl.*` property has no effect, if it has none.
+fn unused_security_key(properties: &Properties, key: &str) -> Option<&'static str> {
+    let protocol = properties
+        .get("security.protocol")
+        .unwrap_or_default()
+        .to_ascii_uppercase();
+    // An OAuth token endpoint is reached over TLS, whatever the protocol is.
+    let uses_tls = protocol.ends_with("SSL")
+        || properties
+            .get("sasl.oauthbearer.token.endpoint.url")
+            .is_some();
+    match key.split_once('.')? {
+        ("ssl", _) if !uses_tls => Some("security.protocol is neither SSL nor SASL_SSL"),
+        ("ssl", "secure.random.implementation") => {
+            Some("random numbers come from the operating system")
+        }
+        ("sasl", _) if !protocol.starts_with("SASL") => {
+            Some("security.protocol is neither SASL_PLAINTEXT nor SASL_SSL")
+        }
+        ("sasl", _) if !sasl::Client::KEYS.contains(&key) => {
+            Some("the tool's SASL client does not use it")
+        }
+        _ => None,
+    }
 }
 
 fn is_for_others(client: Client, key: &str) -> bool {

@@ -43,11 +43,16 @@ impl Connections {
         connect: impl Future<Output = Result<Connection, ClientError>> + Send + 'static,
     ) -> Result<Arc<Connection>, ClientError> {
         let mut attempt = self.attempt(node, connect);
-        match attempt.wait_for(Option::is_some).await {
+        let result = match attempt.wait_for(Option::is_some).await {
             Ok(outcome) => outcome.clone().unwrap_or(Err(ClientError::Disconnected)),
             // The runtime is shutting down and has dropped the task.
             Err(_) => Err(ClientError::Disconnected),
+        };
+        if result.is_err() {
+            self.lock()
+                .retain(|_, latest| !latest.same_channel(&attempt));
         }
+        result
     }
 
     fn attempt(
@@ -76,9 +81,11 @@ impl Connections {
     }
 }
 
-/// Whether the attempt goes on, or has led to a connection that is still open.
+/// Whether the attempt goes on, has led to a connection that is still open, or to an authentication failure that no
+/// caller has seen. A broker may delay that failure for longer than its caller waits.
 fn is_usable(attempt: &watch::Receiver<Outcome>) -> bool {
     match attempt.borrow().as_ref() {
+        Some(Err(error)) => error.is_authentication_failure(),
         Some(result) => open_connection(result).is_some(),
         // An attempt whose task ended without a result was dropped with its runtime.
         None => attempt.has_changed().is_ok(),

@@ -1,0 +1,155 @@
+//! Replacing the stores of a running listener.
+
+use std::{net::Ipv4Addr, sync::Arc};
+
+use parking_lot::RwLock;
+use rustls::{ClientConnection, Connection, ServerConnection};
+
+use crate::{
+    ConfigError, Context, TlsError,
+    certificate::list,
+    settings::{KEYSTORE_LOCATION, TRUSTSTORE_LOCATION},
+    verifier::Verifier,
+};
+
+/// A [`Context`] that can be replaced. Open connections keep the one with which they began. Clones share it.
+#[derive(Clone, Debug)]
+pub struct SharedContext(Arc<RwLock<Arc<Context>>>);
+
+impl SharedContext {
+    /// Shares a context.
+    #[must_use]
+    pub fn new(context: Context) -> Self {
+        Self(Arc::new(RwLock::new(Arc::new(context))))
+    }
+
+    /// The context for a new connection.
+    #[must_use]
+    pub fn current(&self) -> Arc<Context> {
+        Arc::clone(&self.0.read())
+    }
+
+    /// Uses `context` from now on.
+    pub fn replace(&self, context: Context) {
+        *self.0.write() = Arc::new(context);
+    }
+}
+
+/// The changes that [`Context::check_replacement`] allows. By default, a certificate must keep its names.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct RotationRules {
+    /// Whether subjects may change (`ssl.allow.dn.changes`).
+    pub allow_dn_changes: bool,
+    /// Whether subject alternative names may be removed (`ssl.allow.san.changes`).
+    pub allow_san_changes: bool,
+    /// Whether other nodes connect with the same stores, so that the old and the new ones must accept each other.
+    pub is_between_nodes: bool,
+}
+
+impl Context {
+    /// Whether both contexts have the same certificates.
+    #[must_use]
+    pub fn has_same_certificates(&self, other: &Self) -> bool {
+        let [own, others] = [self, other].map(|it| it.trust.as_ref().map(|it| &it.certificates));
+        self.own_certificates().eq(other.own_certificates()) && own == others
+    }
+
+    /// Applies Apache Kafka's checks to a context that is to replace this one.
+    ///
+    /// # Errors
+    /// The first difference that `rules` does not allow.
+    pub fn check_replacement(&self, new: &Self, rules: RotationRules) -> Result<(), ConfigError> {
+        let refuse = |text: String| Err(ConfigError::new(KEYSTORE_LOCATION, text));
+        let (old_entries, new_entries) = (&self.keys.entries, &new.keys.entries);
+        if old_entries.is_empty() && !new_entries.is_empty() {
+            return refuse("Cannot add SSL keystore to an existing listener for which no keystore was configured.".into());
+        }
+        if !old_entries.is_empty() && new_entries.is_empty() {
+            return refuse("Cannot remove the SSL keystore from an existing listener for which a keystore was configured.".into());
+        }
+        if old_entries.len() != new_entries.len()
+            && !(rules.allow_dn_changes && rules.allow_san_changes)
+        {
+            return refuse(format!(
+                "Keystore entries do not match, existing store contains {} entries, new store contains {} entries",
+                old_entries.len(),
+                new_entries.len()
+            ));
+        }
+        for ((old_alias, old), (new_alias, new)) in old_entries.iter().zip(new_entries) {
+            if !rules.allow_dn_changes && !old.subject().eq_ignore_ascii_case(&new.subject()) {
+                return refuse(format!(
+                    "Keystore DistinguishedName does not match:  existing={{alias={old_alias}, DN={}}}, new={{alias={new_alias}, DN={}}}",
+                    old.subject.join(", "),
+                    new.subject.join(", ")
+                ));
+            }
+            if !rules.allow_san_changes
+                && !old.alt_names.iter().all(|it| new.alt_names.contains(it))
+            {
+                return refuse(format!(
+                    "Keystore SubjectAltNames do not match:  existing={{alias={old_alias}, SAN={}}}, new={{alias={new_alias}, SAN={}}}",
+                    list(&old.alt_names),
+                    list(&new.alt_names)
+                ));
+            }
+        }
+        if self.trust.is_none() && new.trust.is_some() {
+            let text = "Cannot add SSL truststore to an existing listener for which no truststore was configured.";
+            return Err(ConfigError::new(TRUSTSTORE_LOCATION, text));
+        }
+        if rules.is_between_nodes {
+            // A certificate that has expired must still be replaceable.
+            let old = if handshake(self, self).is_ok() {
+                self
+            } else {
+                new
+            };
+            handshake(old, new)
+                .and_then(|()| handshake(new, old))
+                .map_err(|error| {
+                    let text = "The old and the new stores do not accept each other";
+                    ConfigError::new(KEYSTORE_LOCATION, text).because(error.0)
+                })?;
+        }
+        Ok(())
+    }
+
+    /// Checks that a client with this context can connect to a server with it, apart from the host name.
+    ///
+    /// # Errors
+    /// The reason why the handshake fails.
+    pub fn check_own_handshake(&self) -> Result<(), ConfigError> {
+        handshake(self, self).map_err(|error| {
+            let text =
+                "A client with these settings cannot connect to a server with these settings";
+            ConfigError::new(TRUSTSTORE_LOCATION, text).because(error.0)
+        })
+    }
+}
+
+/// Performs a handshake in memory, without checking the host name.
+pub(crate) fn handshake(client: &Context, server: &Context) -> Result<(), TlsError> {
+    let mut verifier = Verifier::clone(&client.verifier);
+    verifier.verify_host_name = false;
+    let mut config = (*client.client).clone();
+    config
+        .dangerous()
+        .set_certificate_verifier(Arc::new(verifier));
+    let mut from: Connection =
+        ClientConnection::new(config.into(), Ipv4Addr::LOCALHOST.into())?.into();
+    let mut to: Connection = ServerConnection::new(Arc::clone(&server.server))?.into();
+    let failed = |error: std::io::Error| TlsError(error.to_string());
+    while from.wants_write() || to.wants_write() {
+        let mut flight = Vec::new();
+        from.write_tls(&mut flight).map_err(failed)?;
+        let mut flight = flight.as_slice();
+        while !flight.is_empty() {
+            to.read_tls(&mut flight).map_err(failed)?;
+            to.process_new_packets()?;
+        }
+        std::mem::swap(&mut from, &mut to);
+    }
+    Ok(())
+}
