@@ -7,8 +7,10 @@ mod configs;
 pub mod credentials;
 pub mod groups;
 mod offsets;
+pub mod overview;
 pub mod partitions;
 pub mod quotas;
+pub mod tokens;
 mod topics;
 pub mod transactions;
 

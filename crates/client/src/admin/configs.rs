@@ -1,6 +1,6 @@
 //! Reading and changing the configurations of topics, brokers and groups.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use futures_util::future::join_all;
 use ottla_protocol::messages::{
@@ -11,10 +11,9 @@ use ottla_protocol::messages::{
     incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig},
 };
 use ottla_protocol::{ApiKey, Request};
-use tokio::time::{Instant, sleep};
 
 use super::Admin;
-use crate::{ClientError, ErrorCode, Reply};
+use crate::{ClientError, Connection, ErrorCode, Reply};
 
 /// The most resources in one request. A controller refuses a request that writes over 10,000 records, and
 /// the description of a topic is about 3 KB.
@@ -305,21 +304,10 @@ impl Admin {
                 })
                 .await;
         };
-        let config = self.cluster.config();
-        let deadline = Instant::now() + config.api_timeout;
-        loop {
-            let attempt = async { read(&self.cluster.node(node).await?.call(&request).await?) };
-            match attempt.await {
-                Err(error) if error.is_transient() && Instant::now() < deadline => {
-                    sleep(config.retry_backoff).await;
-                }
-                Err(ClientError::Disconnected) => {
-                    let text = format!("Timed out waiting for a node assignment. Call: {call}");
-                    return Err(ClientError::Timeout(text.into()));
-                }
-                result => return result,
-            }
-        }
+        let request = &request;
+        let attempt =
+            |connection: Arc<Connection>| async move { read(&connection.call(request).await?) };
+        self.ask_one_broker(node, call, attempt).await
     }
 }
 
@@ -390,10 +378,8 @@ fn alter_results(reply: &Reply) -> Result<Results<()>, ClientError> {
     let response = reply.decode(IncrementalAlterConfigsResponse::decode)?;
     let results = response.responses.iter().map(|result| {
         let resource = ConfigResource::new(result.resource_type, &*result.resource_name);
-        match ClientError::check(result.error_code, result.error_message.as_deref()) {
-            Err(error) if is_controller_change(&error) => Err(error),
-            result => Ok((resource, result)),
-        }
+        let checked = ClientError::check(result.error_code, result.error_message.as_deref());
+        Ok((resource, unless_controller_changed(checked)?))
     });
     results.collect()
 }
@@ -424,10 +410,13 @@ fn described(
     (resource, checked.map(|()| entries.collect()))
 }
 
-/// Whether the request reached no active controller.
-pub(super) fn is_controller_change(error: &ClientError) -> bool {
-    matches!(
-        error.code(),
-        Some(ErrorCode::NOT_CONTROLLER | ErrorCode::REQUEST_TIMED_OUT)
-    )
+/// Wraps the result of one item. If it reached no active controller, the whole request fails and is repeated.
+pub(super) fn unless_controller_changed<T>(
+    result: Result<T, ClientError>,
+) -> Result<Result<T, ClientError>, ClientError> {
+    let codes = [ErrorCode::NOT_CONTROLLER, ErrorCode::REQUEST_TIMED_OUT];
+    match result {
+        Err(error) if error.code().is_some_and(|code| codes.contains(&code)) => Err(error),
+        result => Ok(result),
+    }
 }

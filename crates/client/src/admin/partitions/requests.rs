@@ -35,7 +35,7 @@ pub(crate) fn unassigned(call: &str) -> ClientError {
 impl Admin {
     /// Runs `attempt` with a connection to `broker`, and again after each transient error, until
     /// the API timeout has passed. `call` names the call in the text of a timeout.
-    pub(super) async fn ask_one_broker<T, F>(
+    pub(crate) async fn ask_one_broker<T, F>(
         &self,
         broker: i32,
         call: &str,

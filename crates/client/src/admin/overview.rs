@@ -1,0 +1,298 @@
+//! The state of a whole cluster at one moment, and its throughput between two such moments.
+//!
+//! ```no_run
+//! # async fn example(admin: ottla_client::Admin) -> Result<(), ottla_client::ClientError> {
+//! let before = admin.overview(None).await?;
+//! tokio::time::sleep(std::time::Duration::from_secs(5)).await;
+//! for topic in admin.overview(Some(&before)).await?.topics {
+//!     println!("{}: {:?} records/s", topic.name, topic.load.records_per_second);
+//! }
+//! # Ok(())
+//! # }
+//! ```
+
+use std::collections::BTreeMap;
+
+use futures_util::future::join3;
+use ottla_types::TopicPartition;
+use tokio::time::Instant;
+
+use super::{
+    Admin, OffsetQuery,
+    groups::{GroupFilter, GroupLag},
+};
+use crate::{
+    BrokerNode, ClientError, ClusterMetadata, Isolation, PartitionMetadata, cluster::Topics,
+};
+
+/// The brokers, topics and groups of a cluster.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Overview {
+    /// The id of the cluster.
+    pub cluster_id: Option<String>,
+    /// The brokers that are not fenced, by node id.
+    pub brokers: Vec<BrokerOverview>,
+    /// The topics, by name.
+    pub topics: Vec<TopicOverview>,
+    /// The groups of all kinds, by id.
+    pub groups: Vec<GroupOverview>,
+    /// The sums over all partitions.
+    pub load: Load,
+    /// The distinct errors that left parts of the overview unknown.
+    pub errors: Vec<String>,
+    taken: Instant,
+    positions: BTreeMap<TopicPartition, Position>,
+}
+
+/// Sums over a set of partitions.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct Load {
+    /// The number of partitions.
+    pub partitions: usize,
+    /// The partitions whose ISR lacks a replica.
+    pub under_replicated: usize,
+    /// The partitions without a leader.
+    pub offline: usize,
+    /// The size of the leaders' logs.
+    pub bytes: i64,
+    /// The growth of the end offsets. `None` without an earlier overview.
+    pub records_per_second: Option<f64>,
+    /// The growth of the leaders' logs. A log that retention or compaction has shrunk counts as 0.
+    pub bytes_per_second: Option<f64>,
+}
+
+/// A broker.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct BrokerOverview {
+    /// Its id, address and rack.
+    pub node: BrokerNode,
+    /// The number of its replicas.
+    pub replicas: usize,
+    /// The size of its replicas, if its log directories could be described.
+    pub bytes: Option<i64>,
+    /// The sums over the partitions that it leads.
+    pub load: Load,
+}
+
+/// A topic.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct TopicOverview {
+    /// Its name.
+    pub name: String,
+    /// The sums over its partitions.
+    pub load: Load,
+}
+
+/// A group.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct GroupOverview {
+    /// The group, with its lag in each partition.
+    pub lag: GroupLag,
+    /// The growth of its total lag; negative while it catches up.
+    pub lag_per_second: Option<f64>,
+}
+
+/// The end of one partition's log.
+#[derive(Clone, Copy, Debug, Default)]
+struct Position {
+    offset: Option<i64>,
+    bytes: Option<i64>,
+}
+
+impl Admin {
+    /// The state of the cluster now. With an `earlier` overview, it has the rates since then.
+    ///
+    /// # Errors
+    /// The errors of [`Admin::brokers`]. Other failures are listed in [`Overview::errors`].
+    pub async fn overview(&self, earlier: Option<&Overview>) -> Result<Overview, ClientError> {
+        let deadline = Instant::now() + self.cluster().config().api_timeout;
+        let metadata = self.cluster().refresh(Topics::All, false, deadline).await?;
+        let led = partitions(&metadata).filter(|(_, it)| metadata.brokers.contains_key(&it.leader));
+        let queries: Vec<_> = led.map(|(id, _)| (id, OffsetQuery::Latest)).collect();
+        let brokers: Vec<_> = metadata.brokers.keys().copied().collect();
+        let offsets = async {
+            let offsets = self
+                .partition_offsets(&queries, Isolation::ReadUncommitted)
+                .await;
+            (offsets, Instant::now())
+        };
+        let groups = async {
+            let listed = self.list_groups(&GroupFilter::default()).await?;
+            Ok::<_, ClientError>(self.group_lags(&listed).await)
+        };
+        let ((offsets, taken), directories, groups) =
+            join3(offsets, self.describe_log_dirs(&brokers), groups).await;
+
+        let mut errors = Errors::default();
+        let mut sizes: BTreeMap<i32, BTreeMap<TopicPartition, i64>> = BTreeMap::new();
+        for (broker, directories) in directories {
+            if let Some(directories) = errors.note(directories) {
+                let replicas = directories
+                    .into_iter()
+                    .flat_map(|it| it.replicas)
+                    .filter(|it| !it.is_future);
+                sizes.insert(broker, replicas.map(|it| (it.partition, it.size)).collect());
+            }
+        }
+        let mut positions = BTreeMap::new();
+        for (id, partition) in partitions(&metadata) {
+            let offset = offsets
+                .get(&id)
+                .and_then(|it| errors.note(it.clone())?)
+                .map(|it| it.offset);
+            let bytes = sizes
+                .get(&partition.leader)
+                .and_then(|it| it.get(&id))
+                .copied();
+            positions.insert(id, Position { offset, bytes });
+        }
+        let groups = errors.note(groups).unwrap_or_default().into_values();
+        let groups: Vec<_> = groups.filter_map(|it| errors.note(it)).collect();
+        let mut overview = Overview {
+            cluster_id: metadata.cluster_id.clone(),
+            brokers: Vec::new(),
+            topics: Vec::new(),
+            groups: Vec::new(),
+            load: Load::default(),
+            errors: errors.0,
+            taken,
+            positions,
+        };
+        overview.sum_up(&metadata, &sizes, earlier);
+        overview.add_groups(groups, earlier);
+        Ok(overview)
+    }
+}
+
+impl Overview {
+    fn seconds_since(&self, earlier: &Self) -> f64 {
+        (self.taken - earlier.taken).as_secs_f64().max(0.001)
+    }
+
+    fn sum_up(
+        &mut self,
+        metadata: &ClusterMetadata,
+        sizes: &BTreeMap<i32, BTreeMap<TopicPartition, i64>>,
+        earlier: Option<&Self>,
+    ) {
+        let rate = earlier.map(|_| 0.0);
+        let idle = Load {
+            records_per_second: rate,
+            bytes_per_second: rate,
+            ..Load::default()
+        };
+        let brokers = metadata.brokers.iter().map(|(id, node)| {
+            let bytes = sizes.get(id).map(|it| it.values().sum());
+            (
+                *id,
+                BrokerOverview {
+                    node: node.clone(),
+                    replicas: 0,
+                    bytes,
+                    load: idle.clone(),
+                },
+            )
+        });
+        let mut brokers: BTreeMap<_, _> = brokers.collect();
+        let mut topics = BTreeMap::new();
+        self.load = idle.clone();
+        for (id, partition) in partitions(metadata) {
+            let now = self.positions.get(&id).copied().unwrap_or_default();
+            let growth = |field: fn(&Position) -> Option<i64>| {
+                let earlier = earlier?;
+                let change = field(&now)? - field(earlier.positions.get(&id)?)?;
+                Some(change.max(0) as f64 / self.seconds_since(earlier))
+            };
+            let load = Load {
+                partitions: 1,
+                under_replicated: usize::from(partition.isr.len() < partition.replicas.len()),
+                offline: usize::from(!brokers.contains_key(&partition.leader)),
+                bytes: now.bytes.unwrap_or(0),
+                records_per_second: growth(|it| it.offset),
+                bytes_per_second: growth(|it| it.bytes),
+            };
+            self.load.add(&load);
+            topics
+                .entry(id.topic)
+                .or_insert_with(|| idle.clone())
+                .add(&load);
+            for replica in &partition.replicas {
+                if let Some(broker) = brokers.get_mut(replica) {
+                    broker.replicas += 1;
+                    if *replica == partition.leader {
+                        broker.load.add(&load);
+                    }
+                }
+            }
+        }
+        self.brokers = brokers.into_values().collect();
+        let topics = topics.into_iter().map(|(name, load)| TopicOverview {
+            name: name.to_string(),
+            load,
+        });
+        self.topics = topics.collect();
+    }
+
+    fn add_groups(&mut self, groups: Vec<GroupLag>, earlier: Option<&Self>) {
+        let growth = |lag: &GroupLag| {
+            let earlier = earlier?;
+            let found = earlier
+                .groups
+                .binary_search_by(|it| it.lag.group.id.cmp(&lag.group.id));
+            let change = lag.total()? - earlier.groups[found.ok()?].lag.total()?;
+            Some(change as f64 / self.seconds_since(earlier))
+        };
+        let groups = groups.into_iter().map(|lag| GroupOverview {
+            lag_per_second: growth(&lag),
+            lag,
+        });
+        self.groups = groups.collect();
+    }
+}
+
+impl Load {
+    fn add(&mut self, other: &Self) {
+        self.partitions += other.partitions;
+        self.under_replicated += other.under_replicated;
+        self.offline += other.offline;
+        self.bytes += other.bytes;
+        let sum = |own: Option<f64>, other: Option<f64>| own.map(|own| own + other.unwrap_or(0.0));
+        self.records_per_second = sum(self.records_per_second, other.records_per_second);
+        self.bytes_per_second = sum(self.bytes_per_second, other.bytes_per_second);
+    }
+}
+
+fn partitions(
+    metadata: &ClusterMetadata,
+) -> impl Iterator<Item = (TopicPartition, &PartitionMetadata)> {
+    metadata.topics.iter().flat_map(|(name, topic)| {
+        topic
+            .partitions
+            .iter()
+            .map(|it| (TopicPartition::new(name.clone(), it.index), it))
+    })
+}
+
+/// The texts of the first distinct errors.
+#[derive(Default)]
+struct Errors(Vec<String>);
+
+impl Errors {
+    const LIMIT: usize = 10;
+
+    fn note<T>(&mut self, result: Result<T, ClientError>) -> Option<T> {
+        let error = match result {
+            Ok(value) => return Some(value),
+            Err(error) => error.to_string(),
+        };
+        if self.0.len() < Self::LIMIT && !self.0.contains(&error) {
+            self.0.push(error);
+        }
+        None
+    }
+}
