@@ -5,14 +5,16 @@ use std::{ffi::OsString, sync::Arc};
 use ottla_client::{Admin, BrokerNode, ClientError, Cluster, Connection, Connector};
 use ottla_config::Properties;
 use ottla_protocol::ApiKey;
+use serde_json::{Value, json};
 
 use crate::{
-    Io, Sink,
+    Io,
     exception::Exception,
     io::lossy,
-    options::{HELP, Opt, Parsed, Usage, VERSION, text},
+    options::{HELP, OUTPUT, Opt, Parsed, Usage, VERSION, text},
+    output::{self, Format},
     properties::{self, Number, Typed},
-    runtime,
+    report, runtime,
     syntax::Syntax,
 };
 
@@ -32,6 +34,7 @@ const OPTIONS: &[Opt] = &[
         "server(s) to use for bootstrapping",
         "REQUIRED: The server to connect to.",
     ),
+    OUTPUT,
     HELP,
     VERSION,
 ];
@@ -60,9 +63,7 @@ pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
 pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
     let parsed = match USAGE.parse(&lossy(arguments)) {
         Ok(parsed) => parsed,
-        Err(error) => {
-            return trace(&io.err, &Exception::new(error.class(), error.to_string()));
-        }
+        Err(error) => return report::trace(&io, &error.into()),
     };
     if let Some(code) = USAGE.answer(&parsed, &io.out, &io.err) {
         return code;
@@ -70,26 +71,18 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
     if let Err(code) = USAGE.require(&parsed, &["bootstrap-server"], &io.err) {
         return code;
     }
-    match print(&parsed, &io) {
-        Ok(()) => 0,
-        Err(exception) => trace(&io.err, &exception),
-    }
+    runtime::run(&io, async {
+        match print(&parsed, &io).await {
+            Ok(()) => 0,
+            Err(exception) => report::trace(&io, &exception),
+        }
+    })
 }
 
-/// The message, the exception, and an empty line.
-fn trace(err: &Sink, exception: &Exception) -> i32 {
-    err.text(format_args!("{}\n{exception}\n\n", exception.text()));
-    1
-}
-
-fn print(parsed: &Parsed, io: &Io) -> Result<(), Exception> {
-    let value = |name: &str| {
-        parsed
-            .value(name)
-            .map_err(|error| Exception::new(error.class(), error.to_string()))
-    };
-    let bootstrap = value("bootstrap-server")?.unwrap_or_default();
-    let mut properties = match value("command-config")? {
+async fn print(parsed: &Parsed, io: &Io) -> Result<(), Exception> {
+    let format = Format::parse(parsed.value("output")?)?;
+    let bootstrap = parsed.value("bootstrap-server")?.unwrap_or_default();
+    let mut properties = match parsed.value("command-config")? {
         Some(path) => properties::load(path)?,
         None => Properties::default(),
     };
@@ -123,11 +116,53 @@ fn print(parsed: &Parsed, io: &Io) -> Result<(), Exception> {
     if is_hopeless {
         return Err(unreachable());
     }
-    let text = runtime::block_on(describe_all(config))
-        .map_err(|error| Exception::kafka(error.to_string()))?
-        .map_err(|_| unreachable())?;
+    let brokers = connect_to_all(config).await.map_err(|error| match error {
+        ClientError::Disconnected | ClientError::Timeout(_) => unreachable(),
+        error => error.into(),
+    })?;
+    if format == Format::Json {
+        output::json(&io.out, &brokers.iter().map(document).collect());
+        return Ok(());
+    }
+    let mut text = String::new();
+    for (broker, connection) in brokers {
+        match connection {
+            Ok(connection) => describe(&mut text, &broker, &connection),
+            Err(error) => text.push_str(&format!(
+                "{} -> ERROR: {}\n",
+                name(&broker),
+                Exception::from(error)
+            )),
+        }
+    }
     io.out.text(text);
     Ok(())
+}
+
+/// A broker with the connection to it.
+type Reached = (BrokerNode, Result<Arc<Connection>, ClientError>);
+
+fn document((broker, connection): &Reached) -> Value {
+    let apis = connection.as_ref().ok().map(|connection| {
+        let apis = connection.versions().map(|range| {
+            json!({
+                "apiKey": range.api.0,
+                "name": ApiKey::ALL.contains(&range.api).then(|| range.api.name()),
+                "minVersion": range.min,
+                "maxVersion": range.max,
+                "usableVersion": connection.version_of(range.api).ok(),
+            })
+        });
+        apis.collect::<Value>()
+    });
+    json!({
+        "id": broker.id,
+        "host": broker.host,
+        "port": broker.port,
+        "rack": broker.rack,
+        "apis": apis,
+        "error": connection.as_ref().err().map(ToString::to_string),
+    })
 }
 
 fn node(host: &str, port: i32, id: i32, rack: Option<&str>) -> String {
@@ -135,24 +170,15 @@ fn node(host: &str, port: i32, id: i32, rack: Option<&str>) -> String {
     format!("{host}:{port} (id: {id} rack: {rack} isFenced: false)")
 }
 
-async fn describe_all(config: Connector) -> Result<String, ClientError> {
+async fn connect_to_all(config: Connector) -> Result<Vec<Reached>, ClientError> {
     let admin = Admin::new(config);
-    let cluster = Arc::clone(admin.cluster());
-    reach_any(&cluster).await?;
-    let brokers = admin.brokers().await?;
-    admin.list_topics().await?;
-    let mut text = String::new();
-    for broker in &brokers {
-        match cluster.node(broker.id).await {
-            Ok(connection) => describe(&mut text, broker, &connection),
-            Err(error) => {
-                let error = Exception::from(error);
-                let line = format!("{} -> ERROR: {error}\n", name(broker));
-                text.push_str(&line);
-            }
-        }
+    reach_any(admin.cluster()).await?;
+    let mut reached = Vec::new();
+    for broker in admin.brokers().await? {
+        let connection = admin.cluster().node(broker.id).await;
+        reached.push((broker, connection));
     }
-    Ok(text)
+    Ok(reached)
 }
 
 /// Tries each address once. Without an answer the tool fails at once, without retries.

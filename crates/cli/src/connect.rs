@@ -42,12 +42,15 @@ pub(crate) fn properties_of(file: Option<&str>) -> Result<Properties, Exception>
     file.map_or_else(|| Ok(Properties::default()), properties::load)
 }
 
-/// An admin client for `--bootstrap-server` and `--command-config`.
+/// An admin client for `--bootstrap-server` or `--bootstrap-controller`, and `--command-config`.
 pub(crate) fn admin_of(parsed: &Parsed, err: &Sink) -> Result<Admin, Exception> {
     let missing = || Exception::illegal_argument("--bootstrap-server must be specified");
-    let bootstrap = parsed.value("bootstrap-server")?.ok_or_else(missing)?;
+    let bootstrap = match parsed.value("bootstrap-controller")? {
+        Some(controllers) => Bootstrap::Controllers(controllers),
+        None => Bootstrap::Brokers(parsed.value("bootstrap-server")?.ok_or_else(missing)?),
+    };
     let properties = properties_of(parsed.value("command-config")?)?;
-    admin(Bootstrap::Brokers(bootstrap), &properties, err)
+    admin(bootstrap, &properties, err)
 }
 
 /// An admin client. It connects at its first call.

@@ -24,7 +24,7 @@ use crate::{
 use options::{Settings, USAGE};
 use problems::Problems;
 
-pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&options::USAGE);
+pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
 
 /// Runs the tool; the result is the exit code.
 #[must_use]
@@ -53,9 +53,7 @@ fn of_option(error: &ParseError) -> Exception {
 fn uncaught(io: &Io, exception: &Exception) -> i32 {
     // If the reader of the output has gone, the rest is not needed.
     drop(io.out.flush());
-    io.err
-        .line(format_args!("Exception in thread \"main\" {exception}"));
-    1
+    crate::report::uncaught(io, exception)
 }
 
 fn dump_all(parsed: &Parsed, io: &Io) -> Result<(), Exception> {

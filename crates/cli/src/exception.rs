@@ -40,6 +40,16 @@ impl Exception {
         Self::new("java.util.concurrent.ExecutionException", self.to_string())
     }
 
+    /// The error of an admin call, inside its `ExecutionException`.
+    pub(crate) fn of_call(error: ClientError) -> Self {
+        Self::from(error).in_execution()
+    }
+
+    pub(crate) fn invalid_configuration(message: impl Into<String>) -> Self {
+        let class = "org.apache.kafka.common.errors.InvalidConfigurationException";
+        Self::new(class, message)
+    }
+
     /// A file that cannot be read; the message is the path where Java's is.
     pub(crate) fn of_file(path: &str, error: &io::Error) -> Self {
         match error.kind() {
@@ -82,10 +92,7 @@ impl From<ClientError> for Exception {
 impl From<ConfigError> for Exception {
     fn from(error: ConfigError) -> Self {
         match error {
-            ConfigError::UnknownKey { .. } => Self::new(
-                "org.apache.kafka.common.errors.InvalidConfigurationException",
-                error.to_string(),
-            ),
+            ConfigError::UnknownKey { .. } => Self::invalid_configuration(error.to_string()),
             error => Self::config(error.to_string()),
         }
     }

@@ -90,9 +90,11 @@ impl Io {
     pub fn process() -> Self {
         Self {
             input: Box::new(io::stdin()),
+            // A script that reads standard output must see Apache Kafka's errors, wherever they go.
             out: Sink::new(BufWriter::with_capacity(64 << 10, io::stdout()))
                 .with_terminal(io::stdout().is_terminal()),
-            err: Sink::new(io::stderr()).with_terminal(io::stderr().is_terminal()),
+            err: Sink::new(io::stderr())
+                .with_terminal(io::stdout().is_terminal() && io::stderr().is_terminal()),
             interactive: io::stdin().is_terminal() && io::stdout().is_terminal(),
         }
     }

@@ -35,6 +35,7 @@ mod e2e_latency;
 mod exception;
 mod features;
 mod formatter;
+mod front;
 mod get_offsets;
 mod groups;
 mod input;
@@ -47,9 +48,11 @@ mod metadata_quorum;
 mod metadata_shell;
 mod options;
 mod output;
+mod principal;
 mod producer_perf_test;
 mod progress;
 mod properties;
+mod random;
 mod reassign_partitions;
 mod replica_verification;
 mod report;
@@ -59,6 +62,7 @@ mod share_groups;
 pub mod storage;
 mod streams_application_reset;
 mod streams_groups;
+mod suggest;
 mod syntax;
 mod tools;
 mod top;
@@ -70,4 +74,9 @@ mod verifiable_share_consumer;
 
 pub use controller::{active_controller, is_serving};
 pub use io::{Captured, Io, Sink};
-pub use tools::{KAFKA_VERSION, TOOLS, Tool, tool_for};
+#[doc(hidden)]
+pub use suggest::closest;
+pub use tools::{TOOLS, Tool, tool_for};
+
+/// The version of Apache Kafka whose tools these are.
+pub const KAFKA_VERSION: &str = "4.3.1";

@@ -1,13 +1,15 @@
 //! Log lines of the tools: `[time] LEVEL text (logger)` on standard error.
 
 use std::{
+    collections::VecDeque,
     fmt,
+    sync::{Mutex, PoisonError},
     time::{SystemTime, UNIX_EPOCH},
 };
 
 use ottla_client::{Notice, Notices};
 
-use crate::Sink;
+use crate::{Sink, report::printable};
 
 /// The level of a line.
 #[derive(Clone, Copy, Debug)]
@@ -25,24 +27,45 @@ impl fmt::Display for Level {
     }
 }
 
-/// Writes one line.
+/// Writes one line. A terminal gets only its level and its text.
 pub(crate) fn log(err: &Sink, level: Level, text: impl fmt::Display, logger: &str) {
+    if err.is_terminal() {
+        let level = match level {
+            Level::Warn => "warning",
+            Level::Error => "error",
+        };
+        let text = printable(text.to_string().trim_end());
+        return err.line(format_args!("{level}: {text}"));
+    }
     err.line(format_args!(
         "[{}] {level} {text} ({logger})",
         Timestamp::now()
     ));
 }
 
-/// Logs the notices of the client library.
+/// Logs the notices of the client library. A terminal does not get the repetitions that retries cause.
 pub(crate) fn notices(err: &Sink) -> Notices {
     let err = err.clone();
+    let recent = Mutex::new(VecDeque::new());
     Notices::new(move |notice: &Notice| {
+        let mut text = notice.text.as_str();
+        if err.is_terminal() {
+            // The client's name in brackets tells a person nothing.
+            let unnamed = text.strip_prefix('[').and_then(|it| it.split_once("] "));
+            text = unnamed.map_or(text, |(_, rest)| rest);
+            let mut recent = recent.lock().unwrap_or_else(PoisonError::into_inner);
+            if recent.iter().any(|it| it == text) {
+                return;
+            }
+            recent.push_front(text.to_owned());
+            recent.truncate(16);
+        }
         let level = if notice.error {
             Level::Error
         } else {
             Level::Warn
         };
-        log(&err, level, &notice.text, notice.logger);
+        log(&err, level, text, notice.logger);
     })
 }
 

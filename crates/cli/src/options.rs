@@ -6,7 +6,7 @@ mod parse;
 pub(crate) use help::words;
 pub(crate) use parse::{ParseError, Parsed};
 
-use crate::{Sink, tools::KAFKA_VERSION};
+use crate::{KAFKA_VERSION, Sink, report};
 
 /// Whether an option has a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,6 +25,8 @@ pub(crate) enum Kind {
     Text,
     Int,
     Long,
+    /// A type with its own name in the help, such as the constants of an enum.
+    Named(&'static str),
 }
 
 impl Kind {
@@ -33,6 +35,7 @@ impl Kind {
             Self::Text => "String",
             Self::Int => "Integer",
             Self::Long => "Long",
+            Self::Named(name) => name,
         }
     }
 }
@@ -147,16 +150,21 @@ impl Usage {
         help::table(self.options)
     }
 
-    /// A message, the table, and the exit code.
+    /// Reports a mistake, followed by the table unless a person reads it. Returns the exit code.
     pub(crate) fn refuse(&self, err: &Sink, message: impl std::fmt::Display) -> i32 {
-        err.text(format_args!("{message}\n{}", self.table()));
+        if err.is_terminal() {
+            report::mistake(err, &message.to_string());
+        } else {
+            err.text(format_args!("{message}\n{}", self.table()));
+        }
         1
     }
 
     /// Answers `--help`, `--version` and a command line with no options at all.
     pub(crate) fn answer(&self, parsed: &Parsed, out: &Sink, err: &Sink) -> Option<i32> {
         if parsed.is_bare() || parsed.has("help") {
-            return Some(self.refuse(err, self.purpose));
+            err.text(format_args!("{}\n{}", self.purpose, self.table()));
+            return Some(1);
         }
         if parsed.has("version") {
             out.line(KAFKA_VERSION);

@@ -54,18 +54,18 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
     };
     match result {
         Ok(code) => code,
-        Err(failure) => fail(&failure, &io.err),
+        Err(failure) => fail(&failure, &io),
     }
 }
 
-fn fail(failure: &Failure, err: &Sink) -> i32 {
+fn fail(failure: &Failure, io: &Io) -> i32 {
     match failure {
-        Failure::Terse(text) => err.line(text),
-        Failure::Exception(exception) => {
-            err.line(format_args!("Exception in thread \"main\" {exception}"));
+        Failure::Terse(text) => {
+            io.err.line(text);
+            1
         }
+        Failure::Exception(exception) => crate::report::uncaught(io, exception),
     }
-    1
 }
 
 fn random_uuid(out: &Sink) -> Result<i32, Failure> {

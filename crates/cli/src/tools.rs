@@ -2,10 +2,7 @@
 
 use std::ffi::OsString;
 
-use crate::{Io, syntax::Syntax};
-
-/// The version of Apache Kafka whose tools these are.
-pub const KAFKA_VERSION: &str = "4.3.1";
+use crate::{Io, front::Definition, syntax::Syntax};
 
 /// A tool.
 #[derive(Clone, Copy, Debug)]
@@ -18,31 +15,53 @@ pub struct Tool {
     pub run: fn(Vec<OsString>, Io) -> i32,
 }
 
-/// The heading under which the help lists a tool.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Section {
-    Topics,
-    Records,
-    Groups,
-    Cluster,
-    Security,
-    Files,
-    Testing,
+impl Tool {
+    /// The heading under which the help lists the tool.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn section(&self) -> &'static str {
+        let found = DEFINITIONS.iter().find(|(_, it)| it.name == self.name);
+        found.map_or("Other", |(section, _)| section)
+    }
+
+    /// The name of Apache Kafka's script for the tool; `None` if only Ottla has the tool.
+    #[must_use]
+    pub fn script(&self) -> Option<String> {
+        let is_apaches = !matches!(definition(self.name)?.syntax, Syntax::Clap(_));
+        is_apaches.then(|| format!("kafka-{}.sh", self.name))
+    }
+
+    /// The tool's options, for shell completion and man pages.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn command(&self) -> clap::Command {
+        definition(self.name).map_or_else(|| clap::Command::new(self.name), Definition::command)
+    }
 }
 
-/// Declares [`TOOLS`] and [`DETAILS`] from one list.
+pub(crate) fn definition(name: &str) -> Option<&'static Definition> {
+    let mut definitions = DEFINITIONS.iter().map(|(_, definition)| definition);
+    definitions.find(|it| it.name == name)
+}
+
+/// Declares [`TOOLS`] and [`DEFINITIONS`] from one list.
 macro_rules! tools {
     ($($section:ident $name:literal $module:ident $about:literal,)*) => {
         /// Every tool.
         pub const TOOLS: &[Tool] = &[$(Tool {
             name: $name,
             about: $about,
-            run: crate::$module::run,
+            run: |arguments, io| {
+                let definition = Definition { name: $name, about: $about, syntax: crate::$module::SYNTAX };
+                definition.run(crate::$module::run, arguments, io)
+            },
         }),*];
 
-        /// The section and the syntax of each of [`TOOLS`], in the same order.
-        pub(crate) const DETAILS: &[(Section, Syntax)] =
-            &[$((Section::$section, crate::$module::SYNTAX)),*];
+        /// The section of the help and the definition of each tool.
+        const DEFINITIONS: &[(&str, Definition)] = &[$((
+            stringify!($section),
+            Definition { name: $name, about: $about, syntax: crate::$module::SYNTAX },
+        )),*];
     };
 }
 
@@ -98,6 +117,13 @@ pub fn tool_for(program: &str) -> Option<&'static Tool> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_options_of_every_tool_make_a_valid_clap_command() {
+        for tool in TOOLS {
+            tool.command().debug_assert();
+        }
+    }
 
     #[test]
     fn tools_answer_to_apaches_names() {

@@ -94,8 +94,13 @@ impl Parsed {
                     .cloned()
                     .ok_or_else(|| ParseError::NoArgument(opt.name.to_owned()))?,
             ),
-            (Takes::Maybe(..), _) => match rest.as_slice().first() {
+            (Takes::Maybe(kind, _), _) => match rest.as_slice().first() {
                 Some(next) if !next.starts_with('-') => rest.next().cloned(),
+                Some(next)
+                    if matches!(kind, Kind::Int | Kind::Long) && next.parse::<i64>().is_ok() =>
+                {
+                    rest.next().cloned()
+                }
                 _ => None,
             },
         };
@@ -111,6 +116,24 @@ impl Parsed {
     /// Whether the option was given.
     pub(crate) fn has(&self, name: &str) -> bool {
         self.given.iter().any(|(given, _)| *given == name)
+    }
+
+    /// How many of the options were given.
+    pub(crate) fn count(&self, names: &[&str]) -> usize {
+        names.iter().filter(|name| self.has(name)).count()
+    }
+
+    /// The options with their values, in the order of the command line.
+    pub(crate) fn in_order(&self) -> impl Iterator<Item = (&'static str, Option<&str>)> {
+        self.given
+            .iter()
+            .map(|(name, value)| (*name, value.as_deref()))
+    }
+
+    /// Every value of an option, split at commas. Empty elements are skipped.
+    pub(crate) fn separated(&self, name: &str) -> Vec<&str> {
+        let elements = self.values(name).into_iter().flat_map(|it| it.split(','));
+        elements.filter(|it| !it.is_empty()).collect()
     }
 
     /// The value of an option, or its default.

@@ -11,8 +11,12 @@ use ottla_types::ErrorCode;
 use regex::Regex;
 use tokio::time::sleep;
 
-use super::parse_exception;
-use crate::{Sink, exception::Exception, options::Parsed};
+use crate::{
+    Sink,
+    exception::Exception,
+    options::Parsed,
+    output::{self, Format},
+};
 
 pub(super) async fn create(admin: &Admin, parsed: &Parsed, out: &Sink) -> Result<(), Exception> {
     let name = text(parsed, "topic")?.unwrap_or_default();
@@ -202,10 +206,18 @@ pub(super) async fn alter(admin: &Admin, parsed: &Parsed) -> Result<(), Exceptio
     }
 }
 
-pub(super) async fn list(admin: &Admin, parsed: &Parsed, out: &Sink) -> Result<(), Exception> {
+pub(super) async fn list(
+    admin: &Admin,
+    parsed: &Parsed,
+    format: Format,
+    out: &Sink,
+) -> Result<(), Exception> {
     let topics = matching(admin, parsed).await?;
     let names: Vec<_> = topics.iter().map(|topic| topic.name.as_str()).collect();
-    out.line(names.join("\n"));
+    match format {
+        Format::Text => out.line(names.join("\n")),
+        Format::Json => output::json(out, &names.into()),
+    }
     Ok(())
 }
 
@@ -305,13 +317,11 @@ pub(super) fn ensure_found(topics: &[TopicListing], parsed: &Parsed) -> Result<(
 }
 
 pub(super) fn text<'a>(parsed: &'a Parsed, name: &str) -> Result<Option<&'a str>, Exception> {
-    parsed.value(name).map_err(|error| parse_exception(&error))
+    parsed.value(name).map_err(Exception::from)
 }
 
 pub(super) fn number(parsed: &Parsed, name: &str) -> Result<Option<i32>, Exception> {
-    let number = parsed
-        .number(name)
-        .map_err(|error| parse_exception(&error))?;
+    let number = parsed.number(name).map_err(Exception::from)?;
     Ok(number.and_then(|number| i32::try_from(number).ok()))
 }
 

@@ -7,19 +7,31 @@ use ottla_client::{
     TopicListing,
 };
 use ottla_types::{ErrorCode, Uuid, java::string_hash};
+use serde_json::{Map, Value, json};
 
 use super::commands::{ensure_found, keep_matching, listed, number, text};
-use crate::{Sink, exception::Exception, java_map::JavaMap, options::Parsed};
+use crate::{
+    Sink,
+    exception::Exception,
+    java_map::JavaMap,
+    options::Parsed,
+    output::{self, Format},
+};
 
 /// Default number of partitions in one response (`--partition-size-limit-per-response`).
 const PAGE: i32 = 2000;
 
-pub(super) async fn describe(admin: &Admin, parsed: &Parsed, out: &Sink) -> Result<(), Exception> {
+pub(super) async fn describe(
+    admin: &Admin,
+    parsed: &Parsed,
+    format: Format,
+    out: &Sink,
+) -> Result<(), Exception> {
     let topics = match text(parsed, "topic-id")?.map(parse_id).transpose()? {
         Some(id) if !id.is_zero() => by_id(admin, parsed, id).await?,
         _ => by_name(admin, parsed).await?,
     };
-    if topics.is_empty() {
+    if topics.is_empty() && format == Format::Text {
         return Ok(());
     }
     let resources: Vec<_> = topics
@@ -36,13 +48,65 @@ pub(super) async fn describe(admin: &Admin, parsed: &Parsed, out: &Sink) -> Resu
     let brokers = admin.brokers().await?;
     let live: Vec<i32> = brokers.iter().map(|broker| broker.id).collect();
     let filters = Filters::of(parsed);
-    let mut text = String::new();
-    for topic in &topics {
+    let selected = topics.iter().filter_map(|topic| {
         let entries = configs.get(&topic.name).map_or(&[][..], Vec::as_slice);
-        filters.print(&mut text, topic, entries, &moves, &live);
+        filters.select(topic, entries, &moves, &live)
+    });
+    if format == Format::Json {
+        output::json(out, &selected.map(|it| it.document(&moves)).collect());
+        return Ok(());
+    }
+    let mut text = String::new();
+    for it in selected {
+        if !filters.looks_at_replicas() {
+            print_topic(&mut text, it.topic, &it.configs, &moves);
+        }
+        for (partition, moving) in it.partitions {
+            print_partition(&mut text, it.topic, partition, moving);
+        }
     }
     out.text(text);
     Ok(())
+}
+
+type Moves = BTreeMap<(Arc<str>, i32), Reassignment>;
+
+/// A topic with the partitions that the filters select.
+struct Selected<'a> {
+    topic: &'a DescribedTopic,
+    /// The settings that do not have their default.
+    configs: Vec<&'a ConfigEntry>,
+    partitions: Vec<(&'a DescribedPartition, Option<&'a Reassignment>)>,
+}
+
+impl Selected<'_> {
+    fn document(&self, moves: &Moves) -> Value {
+        let configs = self
+            .configs
+            .iter()
+            .map(|it| (it.name.clone(), json!(it.value)));
+        let partitions = self.partitions.iter().map(|(partition, moving)| {
+            json!({
+                "partition": partition.index,
+                "leader": partition.leader,
+                "replicas": partition.replicas,
+                "isr": partition.isr,
+                "addingReplicas": moving.map_or(&[][..], |it| &it.adding),
+                "removingReplicas": moving.map_or(&[][..], |it| &it.removing),
+                "elr": partition.elr,
+                "lastKnownElr": partition.last_known_elr,
+            })
+        });
+        json!({
+            "topic": self.topic.name,
+            "topicId": self.topic.id.to_string(),
+            "internal": self.topic.is_internal,
+            "partitionCount": self.topic.partitions.len(),
+            "replicationFactor": replication_factor(self.topic, moves),
+            "configs": configs.collect::<Map<_, _>>(),
+            "partitions": partitions.collect::<Value>(),
+        })
+    }
 }
 
 async fn by_id(admin: &Admin, parsed: &Parsed, id: Uuid) -> Result<Vec<DescribedTopic>, Exception> {
@@ -136,20 +200,20 @@ impl Filters {
         self.under_replicated || self.unavailable || self.under_min_isr || self.at_min_isr
     }
 
-    fn print(
+    fn select<'a>(
         &self,
-        out: &mut String,
-        topic: &DescribedTopic,
-        configs: &[ConfigEntry],
-        moves: &BTreeMap<(Arc<str>, i32), Reassignment>,
+        topic: &'a DescribedTopic,
+        configs: &'a [ConfigEntry],
+        moves: &'a Moves,
         live: &[i32],
-    ) {
-        let set: Vec<_> = configs.iter().filter(|entry| !entry.is_default()).collect();
-        if !self.looks_at_replicas() && (!self.overrides || !set.is_empty()) {
-            print_topic(out, topic, &set, moves);
-        }
+    ) -> Option<Selected<'a>> {
+        let mut selected = Selected {
+            topic,
+            configs: configs.iter().filter(|entry| !entry.is_default()).collect(),
+            partitions: Vec::new(),
+        };
         if self.overrides {
-            return;
+            return (!selected.configs.is_empty()).then_some(selected);
         }
         let min_isr = configs
             .iter()
@@ -159,9 +223,10 @@ impl Filters {
         for partition in &topic.partitions {
             let moving = moves.get(&(Arc::from(topic.name.as_str()), partition.index));
             if !self.looks_at_replicas() || self.accepts(partition, moving, min_isr, live) {
-                print_partition(out, topic, partition, moving);
+                selected.partitions.push((partition, moving));
             }
         }
+        (!selected.partitions.is_empty() || !self.looks_at_replicas()).then_some(selected)
     }
 
     fn accepts(
@@ -183,21 +248,17 @@ impl Filters {
     }
 }
 
-fn print_topic(
-    out: &mut String,
-    topic: &DescribedTopic,
-    set: &[&ConfigEntry],
-    moves: &BTreeMap<(Arc<str>, i32), Reassignment>,
-) {
-    let first = topic.partitions.first();
-    let adding = first.map_or(0, |first| {
-        moves
-            .get(&(Arc::from(topic.name.as_str()), first.index))
-            .map_or(0, |moving| moving.adding.len())
-    });
-    let replicas = first
-        .map_or(0, |first| first.replicas.len())
-        .saturating_sub(adding);
+/// The number of replicas of the first partition, without those that a reassignment adds.
+fn replication_factor(topic: &DescribedTopic, moves: &Moves) -> usize {
+    topic.partitions.first().map_or(0, |first| {
+        let moving = moves.get(&(Arc::from(topic.name.as_str()), first.index));
+        let adding = moving.map_or(0, |moving| moving.adding.len());
+        first.replicas.len().saturating_sub(adding)
+    })
+}
+
+fn print_topic(out: &mut String, topic: &DescribedTopic, set: &[&ConfigEntry], moves: &Moves) {
+    let replicas = replication_factor(topic, moves);
     let mut line = format!("Topic: {}", topic.name);
     if !topic.id.is_zero() {
         push(&mut line, format_args!("\tTopicId: {}", topic.id));

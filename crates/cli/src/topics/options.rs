@@ -123,6 +123,7 @@ const OPTIONS: &[Opt] = &[
         "The maximum partition size to be included in one DescribeTopicPartitions response.",
     )
     .of(Kind::Int),
+    crate::options::OUTPUT,
     HELP,
     VERSION,
 ];
