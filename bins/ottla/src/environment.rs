@@ -23,7 +23,6 @@ impl Environment {
         Self(std::env::vars_os().filter_map(text).collect())
     }
 
-    #[cfg(test)]
     pub(crate) fn of(variables: &[(&str, &str)]) -> Self {
         let owned = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
         Self(variables.iter().map(owned).collect())

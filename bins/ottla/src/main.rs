@@ -2,88 +2,105 @@
 //! binary is called under (`kafka-topics.sh`, `kafka-server-start`, ...).
 
 mod arguments;
+mod catalog;
 mod cluster;
 mod container;
 mod daemon;
 mod environment;
+mod links;
 mod log;
+mod manual;
+mod retired;
 mod server;
 mod signals;
+mod stop;
 
-use std::{ffi::OsString, fmt::Write as _, process::ExitCode};
+use std::{ffi::OsString, process::ExitCode};
 
-use ottla_cli::{Io, TOOLS, Tool, tool_for};
-
-/// The end of the help text, after the list of commands.
-const HINTS: &str = "
-Each prints its options with --help; those of the tools are Apache Kafka's.
-
-To see more of what the server does, start it with OTTLA_LOG=debug. The log levels of a running server are its
-broker-loggers, which Apache Kafka's kafka-configs.sh shows and changes.
-";
+use clap::Parser;
+use ottla_cli::{Io, closest, tool_for};
 
 const SERVER: &str = "server-start";
-const CLUSTER: &str = "cluster";
+
+/// The prefixes of the scripts in a Kafka distribution.
+const SCRIPT_PREFIXES: [&str; 2] = ["kafka-", "zookeeper-"];
 
 fn main() -> ExitCode {
     environment::export_kerberos_config();
     let mut arguments = std::env::args_os();
     let program = lossy(arguments.next());
-    if let Some(command) = Command::named(&program) {
-        return command.run(Some(&program), arguments.collect());
-    }
-    let io = Io::process();
-    if file_name(&program).starts_with("kafka-") {
-        return unknown(file_name(&program), &io);
+    let called = file_name(&program);
+    let is_script = SCRIPT_PREFIXES.iter().any(|it| called.starts_with(it));
+    if is_script
+        || tool_for(called).is_some()
+        || [SERVER, "server-stop"].contains(&command_name(called))
+    {
+        return run(called, Some(&program), arguments.collect());
     }
     let name = lossy(arguments.next());
-    match &*name {
-        "" | "help" | "--help" | "-h" => io.out.text(usage()),
+    run(file_name(&name), None, arguments.collect())
+}
+
+/// Runs the command or script `typed`. `script` is the link that was called instead of `ottla`, if any.
+fn run(typed: &str, script: Option<&str>, mut arguments: Vec<OsString>) -> ExitCode {
+    let io = Io::process();
+    let name = command_name(typed);
+    let outcome = match name {
+        "help" if !arguments.is_empty() => {
+            let name = lossy(Some(arguments.remove(0)));
+            arguments.push("--help".into());
+            return run(&name, None, arguments);
+        }
+        "" | "help" | "--help" | "-h" => {
+            io.out.text(catalog::help(io.interactive));
+            Ok(())
+        }
         "version" | "--version" => {
             io.out
                 .line(format_args!("ottla {}", env!("CARGO_PKG_VERSION")));
+            Ok(())
         }
-        name => {
-            return match Command::named(name) {
-                Some(command) => command.run(None, arguments.collect()),
-                None => unknown(name, &io),
-            };
+        SERVER => return server::run(script, arguments),
+        "server-stop" => return stop::run(&parse(arguments), &io),
+        "cluster" if typed == name && catalog::is_local_cluster(&arguments, io.interactive) => {
+            return cluster::run(&arguments, &io);
         }
-    }
-    ExitCode::SUCCESS
-}
-
-enum Command {
-    Server,
-    Cluster,
-    Tool(&'static Tool),
-}
-
-impl Command {
-    /// The command of that name, or of the script of Apache Kafka with that name and any path.
-    fn named(name: &str) -> Option<Self> {
-        let file_name = file_name(name);
-        let stem = file_name.strip_suffix(".sh").unwrap_or(file_name);
-        if stem.strip_prefix("kafka-").unwrap_or(stem) == SERVER {
-            return Some(Self::Server);
-        }
-        if name == CLUSTER {
-            return Some(Self::Cluster);
-        }
-        tool_for(name).map(Self::Tool)
-    }
-
-    /// Runs it. `script` is the link that was called instead of `ottla`, if any.
-    fn run(self, script: Option<&str>, arguments: Vec<OsString>) -> ExitCode {
-        match self {
-            Self::Server => server::run(script, arguments),
-            Self::Cluster => cluster::run(&arguments, &Io::process()),
-            Self::Tool(tool) => {
-                let code = (tool.run)(arguments, Io::process());
-                ExitCode::from(u8::try_from(code).unwrap_or(1))
+        "links" => links::run(&parse(arguments), &io),
+        "completions" => manual::completions(&parse(arguments), &io),
+        "man" => manual::man(&parse(arguments), &io),
+        "run-class" => match retired::command_of_class(&mut arguments) {
+            Ok(name) => return run(name, script, arguments),
+            Err(reason) => Err(reason),
+        },
+        _ => match (tool_for(name), retired::explanation(name)) {
+            (Some(tool), _) => {
+                return ExitCode::from(u8::try_from((tool.run)(arguments, io)).unwrap_or(1));
             }
-        }
-    }
+            (None, Some(explanation)) => {
+                io.err.line(explanation.text);
+                return ExitCode::from(u8::from(!explanation.is_success));
+            }
+            (None, None) => Err(unknown(typed)),
+        },
+    };
+    outcome.map_or_else(
+        |reason| {
+            io.err.line(format_args!("ottla: {reason}"));
+            ExitCode::FAILURE
+        },
+        |()| ExitCode::SUCCESS,
+    )
+}
+
+/// Parses the arguments of a command that uses clap. After the help or a mistake, the process ends.
+fn parse<T: Parser>(arguments: Vec<OsString>) -> T {
+    T::parse_from(std::iter::once("ottla".into()).chain(arguments))
+}
+
+/// `topics` for `kafka-topics.sh`.
+fn command_name(typed: &str) -> &str {
+    let stem = typed.strip_suffix(".sh").unwrap_or(typed);
+    stem.strip_prefix("kafka-").unwrap_or(stem)
 }
 
 fn file_name(program: &str) -> &str {
@@ -95,25 +112,14 @@ fn lossy(argument: Option<OsString>) -> String {
     argument.to_string_lossy().into_owned()
 }
 
-fn unknown(name: &str, io: &Io) -> ExitCode {
-    io.err.line(format_args!(
-        "ottla: there is no command {name}; `ottla help` lists them"
-    ));
-    ExitCode::FAILURE
-}
-
-fn usage() -> String {
-    let mut text = "usage: ottla COMMAND [ARGUMENTS]\n\n".to_owned();
-    let servers = [
-        (SERVER, "run the server"),
-        (
-            CLUSTER,
-            "run several servers on this machine, to try things out",
-        ),
-    ];
-    let tools = TOOLS.iter().map(|tool| (tool.name, tool.about));
-    for (name, about) in servers.into_iter().chain(tools) {
-        writeln!(text, "  {name:<22}{about}").unwrap_or_default();
-    }
-    text + HINTS
+fn unknown(typed: &str) -> String {
+    let all = catalog::command();
+    let names = all.get_subcommands().map(clap::Command::get_name);
+    let suggestion =
+        closest(command_name(typed), names).map(|name| format!("\nDid you mean `ottla {name}`?"));
+    format!(
+        "there is no command {}; `ottla help` lists them{}",
+        typed.escape_debug(),
+        suggestion.unwrap_or_default()
+    )
 }

@@ -22,9 +22,8 @@ Without a configuration file the server listens on localhost:9092.
 The log goes to standard error. To see more of what the server does, start it with OTTLA_LOG=debug, or with
 OTTLA_LOG=info,ottla_net=debug for one of the loggers, which are named at the end of each line. In a running
 server with node.id 1:
-  kafka-configs.sh --bootstrap-server localhost:9092 --entity-type broker-loggers --entity-name 1 --describe
-  kafka-configs.sh --bootstrap-server localhost:9092 --entity-type broker-loggers --entity-name 1 --alter \
-    --add-config ottla_net=DEBUG
+  ottla configs --bootstrap-server localhost:9092 --broker-logger 1 --describe
+  ottla configs --bootstrap-server localhost:9092 --broker-logger 1 --alter --add-config ottla_net=DEBUG
 The levels are TRACE, DEBUG, INFO, WARN, ERROR and FATAL; a new start begins with those of the environment.";
 
 /// Runs the server until a signal stops it, or starts one in the background. `script` is the link that was
@@ -140,7 +139,8 @@ fn chain(error: &dyn std::error::Error) -> String {
     text
 }
 
-fn load(arguments: Arguments, environment: Environment) -> Result<Loaded, String> {
+/// The configuration of a server with these arguments and variables.
+pub(crate) fn load(arguments: Arguments, environment: Environment) -> Result<Loaded, String> {
     let file = match arguments.file {
         None => None,
         Some(path) => {

@@ -1,0 +1,100 @@
+//! The list of all commands with their options, for the help, shell completion and man pages.
+
+use std::{ffi::OsString, fmt::Write as _};
+
+use clap::{Arg, ArgAction, Command, CommandFactory as _, ValueHint, builder::styling::Style};
+use ottla_cli::TOOLS;
+
+use crate::{links, manual, stop};
+
+const ABOUT: &str = "A Kafka server and its tools in one binary";
+
+/// The end of the help, after the list of commands.
+pub(crate) const HINTS: &str = "\
+`ottla COMMAND --help` prints a command's options; those of Kafka's tools are the same as in Apache Kafka.
+KAFKA_BOOTSTRAP_SERVERS is the default for --bootstrap-server. Commands that list or describe accept --output json.
+To see more of what the server does, start it with OTTLA_LOG=debug, or change its broker-loggers with `ottla configs`.
+";
+
+/// Each command with the heading under which the help lists it, in that order.
+fn commands() -> Vec<(&'static str, Command)> {
+    let mut commands = vec![
+        ("Server", server_start()),
+        ("Server", stop::Arguments::command()),
+    ];
+    commands.extend(TOOLS.iter().map(|tool| match tool.name {
+        "cluster" => (tool.section(), with_local_cluster(tool.command())),
+        _ => (tool.section(), tool.command()),
+    }));
+    let setup = [
+        links::Arguments::command(),
+        manual::Completions::command(),
+        manual::Man::command(),
+    ];
+    commands.extend(setup.map(|command| ("Installation", command)));
+    commands
+}
+
+/// `ottla` with all its commands.
+pub(crate) fn command() -> Command {
+    let commands = commands().into_iter().map(|(_, command)| command);
+    Command::new("ottla")
+        .about(ABOUT)
+        .version(env!("CARGO_PKG_VERSION"))
+        .after_help(HINTS)
+        .disable_help_subcommand(true)
+        .subcommands(commands)
+}
+
+/// The text of `ottla help`.
+pub(crate) fn help(is_styled: bool) -> String {
+    let bold = if is_styled {
+        Style::new().bold()
+    } else {
+        Style::new()
+    };
+    let mut text = "usage: ottla COMMAND [ARGUMENTS]\n".to_owned();
+    for section in commands().chunk_by(|a, b| a.0 == b.0) {
+        writeln!(text, "\n{bold}{}{bold:#}", section[0].0).unwrap_or_default();
+        for (_, command) in section {
+            let about = command
+                .get_about()
+                .map(ToString::to_string)
+                .unwrap_or_default();
+            writeln!(text, "  {:<27}{about}", command.get_name()).unwrap_or_default();
+        }
+    }
+    format!("{text}\n{HINTS}")
+}
+
+fn server_start() -> Command {
+    let file = Arg::new("server.properties").value_hint(ValueHint::FilePath);
+    let setting = Arg::new("override")
+        .long("override")
+        .value_name("KEY=VALUE")
+        .action(ArgAction::Append);
+    Command::new(crate::SERVER)
+        .about("Run the server")
+        .after_help("With -daemon, the server runs in the background and writes its log to logs/kafkaServer.out.")
+        .arg(file.help("The configuration. Without one, the server listens on localhost:9092"))
+        .arg(setting.help("A setting that takes precedence over the file"))
+}
+
+/// Adds the sub-commands that run a cluster on this machine to those of `kafka-cluster`.
+fn with_local_cluster(apache: Command) -> Command {
+    let about = "Run a cluster on this machine; show a cluster's id and nodes";
+    apache
+        .about(about)
+        .subcommands(["up", "status", "kill", "restart", "down"].map(Command::new))
+}
+
+/// Whether `ottla cluster` with `arguments` is about a cluster on this machine. Otherwise it is `kafka-cluster`.
+pub(crate) fn is_local_cluster(arguments: &[OsString], is_interactive: bool) -> bool {
+    let Some(first) = arguments.first().and_then(|it| it.to_str()) else {
+        return is_interactive;
+    };
+    [
+        "up", "status", "kill", "restart", "down", "help", "--help", "-h",
+    ]
+    .contains(&first)
+}
