@@ -1,6 +1,8 @@
 //! The command-line tools and the client, against servers that run as processes.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod admin;
+mod commands;
 mod harness;
 #[path = "../server/mod.rs"]
 mod server;

@@ -1,0 +1,204 @@
+//! `configs`, `acls`, `client-metrics`, `top`, and the JSON of `topics` and `broker-api-versions`.
+
+use std::fs;
+
+use serde_json::json;
+
+use crate::harness::{Cluster, Ran};
+
+/// Runs a describe command until its JSON has `expected` at `pointer`: a broker learns of a change a moment after
+/// the controller has answered.
+#[track_caller]
+fn shows(cluster: &Cluster, line: &str, pointer: &str, expected: &serde_json::Value) {
+    let describe = || {
+        cluster
+            .run(&format!("{line} --bootstrap-server {{B}} --output json"))
+            .json()
+    };
+    let is_shown = (0..100).any(|_| describe().pointer(pointer) == Some(expected));
+    assert!(is_shown, "{line}: {}", describe());
+}
+
+fn run(cluster: &Cluster, line: &str) -> Ran {
+    cluster.run(&format!("{line} --bootstrap-server {{B}}"))
+}
+
+#[test]
+fn settings_quotas_and_credentials_are_changed_and_described() {
+    let cluster = Cluster::start(2);
+    run(&cluster, "topics --create --topic orders").ok();
+    let file = "\u{feff}cleanup.policy=compact,delete\r\n\r\n";
+    fs::write(cluster.directory().join("topic.properties"), file).unwrap();
+    for (entity, change, pointer, expected) in [
+        (
+            "--topic orders",
+            "--add-config-file topic.properties",
+            "/0/configs/0/value",
+            json!("compact,delete"),
+        ),
+        (
+            "--topic orders",
+            "--delete-config cleanup.policy",
+            "/0/configs",
+            json!([]),
+        ),
+        (
+            "--broker 1",
+            "--add-config log.retention.ms=1000",
+            "/0/configs/0/value",
+            json!("1000"),
+        ),
+        (
+            "--broker 2",
+            "--add-config log.retention.ms=2000",
+            "/0/configs/0/value",
+            json!("2000"),
+        ),
+        (
+            "--user alice --client app",
+            "--add-config producer_byte_rate=10",
+            "/quotas/0",
+            json!({"entity": {"user": "alice", "clientId": "app"}, "values": {"producer_byte_rate": 10.0}}),
+        ),
+        (
+            "--ip-defaults",
+            "--add-config connection_creation_rate=5000",
+            "/quotas/0/entity",
+            json!({"ip": null}),
+        ),
+        (
+            "--user bob",
+            "--add-config SCRAM-SHA-256=[password=x]",
+            "/scramCredentials",
+            json!([{"user": "bob", "mechanism": "SCRAM-SHA-256", "iterations": 4096}]),
+        ),
+        (
+            "--user bob",
+            "--delete-config SCRAM-SHA-256",
+            "/scramCredentials",
+            json!([]),
+        ),
+    ] {
+        run(&cluster, &format!("configs --alter {entity} {change}")).ok();
+        shows(
+            &cluster,
+            &format!("configs --describe {entity}"),
+            pointer,
+            &expected,
+        );
+    }
+
+    run(
+        &cluster,
+        "client-metrics --alter --name all --interval 1000",
+    )
+    .ok();
+    shows(&cluster, "client-metrics --list", "", &json!(["all"]));
+    shows(
+        &cluster,
+        "client-metrics --describe",
+        "/0/configs/interval.ms",
+        &json!("1000"),
+    );
+    run(&cluster, "client-metrics --delete --name all").ok();
+    shows(&cluster, "client-metrics --list", "", &json!([]));
+
+    for value in ["[iterations=99999,password=hunter2]", "[pasword=hunter2]"] {
+        let refused = run(
+            &cluster,
+            &format!("configs --alter --user bob --add-config SCRAM-SHA-256={value}"),
+        );
+        assert_eq!(refused.code, Some(1));
+        assert!(!refused.err.contains("hunter2"), "{}", refused.err);
+    }
+}
+
+#[test]
+fn acls_are_added_listed_and_removed() {
+    let cluster = Cluster::start_with(1, |_| {
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n".to_owned()
+    });
+    run(
+        &cluster,
+        "acls --add --consumer --topic orders --group billing --allow-principal User:alice",
+    )
+    .ok();
+    let group = json!([{
+        "resourceType": "GROUP", "resourceName": "billing", "patternType": "LITERAL",
+        "principal": "User:alice", "host": "*", "operation": "READ", "permissionType": "ALLOW",
+    }]);
+    shows(&cluster, "acls --list --group billing", "", &group);
+
+    let unconfirmed =
+        cluster.run_with_input("acls --bootstrap-server {B} --remove --topic orders", "y\n");
+    assert!(
+        unconfirmed.code == Some(1) && unconfirmed.out.contains("--force"),
+        "{unconfirmed:?}"
+    );
+    shows(
+        &cluster,
+        "acls --list --topic orders",
+        "/1/operation",
+        &json!("DESCRIBE"),
+    );
+    run(&cluster, "acls --remove --force --topic orders").ok();
+    shows(&cluster, "acls --list", "", &group);
+}
+
+#[tokio::test]
+async fn the_overview_has_sizes_rates_and_lag() {
+    let cluster = Cluster::start(1);
+    run(&cluster, "topics --create --topic orders --partitions 2").ok();
+    let admin = cluster.admin();
+    let before = admin.overview(None).await.unwrap();
+    assert_eq!(before.load.records_per_second, None);
+    cluster
+        .run_with_input(
+            "console-producer --bootstrap-server {B} --topic orders",
+            "a\nb\nc\n",
+        )
+        .ok();
+    let after = admin.overview(Some(&before)).await.unwrap();
+    assert!(after.load.records_per_second > Some(0.0) && after.load.bytes_per_second > Some(0.0));
+    assert_eq!(after.topics[0].load, after.brokers[0].load);
+
+    run(
+        &cluster,
+        "consumer-groups --group billing --reset-offsets --topic orders --to-earliest --execute",
+    )
+    .ok();
+    let top = run(&cluster, "top --interval-ms 100 --output json").json();
+    assert_eq!(top["groups"][0]["lag"], 3, "{top}");
+    assert_eq!(top["topics"][1]["load"]["bytes"], after.load.bytes, "{top}");
+    assert_eq!(top["topics"][1]["load"]["recordsPerSecond"], 0.0, "{top}");
+    let text = run(&cluster, "top --interval-ms 100").ok();
+    assert!(
+        text.contains("\norders ") && text.contains("\nbilling "),
+        "{text}"
+    );
+
+    shows(
+        &cluster,
+        "topics --list --exclude-internal",
+        "",
+        &json!(["orders"]),
+    );
+    shows(
+        &cluster,
+        "topics --describe --topic orders",
+        "/0/partitions/1/isr",
+        &json!([1]),
+    );
+    shows(
+        &cluster,
+        "topics --describe --under-replicated-partitions",
+        "",
+        &json!([]),
+    );
+    shows(
+        &cluster,
+        "broker-api-versions",
+        "/0/apis/0/name",
+        &json!("Produce"),
+    );
+}
