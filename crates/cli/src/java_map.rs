@@ -1,6 +1,15 @@
 //! The iteration order of a Java `HashMap`, in which some tools print.
 
-use ottla_types::java::bucket_index;
+use ottla_types::{
+    TopicPartition,
+    java::{bucket_index, string_hash},
+};
+
+/// The capacity of `new HashMap<>()`.
+const DEFAULT_CAPACITY: usize = 16;
+/// A map with fewer buckets grows when one of them gets more than [`LONGEST_LIST`] keys.
+const FEW_BUCKETS: usize = 64;
+const LONGEST_LIST: usize = 8;
 
 /// The keys of a `HashMap`. Buckets are lists here; in Java a bucket with more than eight keys may become a
 /// tree, which is not imitated.
@@ -36,6 +45,9 @@ impl<K: PartialEq> JavaMap<K> {
         }
         bucket.push((hash, key));
         self.len += 1;
+        if bucket.len() > LONGEST_LIST && self.buckets.len() < FEW_BUCKETS {
+            self.grow();
+        }
         if self.len > self.buckets.len() * 3 / 4 {
             self.grow();
         }
@@ -57,22 +69,43 @@ impl<K: PartialEq> JavaMap<K> {
     }
 }
 
+impl<K: AsRef<str> + PartialEq> JavaMap<K> {
+    /// Puts `names`, and returns the keys in iteration order.
+    pub(crate) fn order(mut self, names: impl IntoIterator<Item = K>) -> Vec<K> {
+        for name in names {
+            self.put(string_hash(name.as_ref()), name);
+        }
+        self.into_keys().collect()
+    }
+}
+
+/// The distinct `names` in the order of a `new HashMap<>()`.
+pub(crate) fn name_order<K: AsRef<str> + PartialEq>(names: impl IntoIterator<Item = K>) -> Vec<K> {
+    JavaMap::with_capacity(DEFAULT_CAPACITY).order(names)
+}
+
+/// The distinct `partitions` in the order of a `new HashMap<>()`.
+pub(crate) fn partition_order(
+    partitions: impl IntoIterator<Item = TopicPartition>,
+) -> Vec<TopicPartition> {
+    let mut map = JavaMap::with_capacity(DEFAULT_CAPACITY);
+    for partition in partitions {
+        let index = partition.partition.0.wrapping_add(31).wrapping_mul(31);
+        map.put(index.wrapping_add(string_hash(&partition.topic)), partition);
+    }
+    map.into_keys().collect()
+}
+
 fn empty<K>(size: usize) -> Vec<Vec<(i32, K)>> {
     std::iter::repeat_with(Vec::new).take(size).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use ottla_types::java::string_hash;
-
     use super::*;
 
     fn order(names: &[&'static str]) -> Vec<&'static str> {
-        let mut map = JavaMap::for_all_of(names.len());
-        for name in names {
-            map.put(string_hash(name), *name);
-        }
-        map.into_keys().collect()
+        JavaMap::for_all_of(names.len()).order(names.iter().copied())
     }
 
     #[test]
@@ -86,5 +119,10 @@ mod tests {
             ]
         );
         assert_eq!(order(&["alpha", "beta"]), ["beta", "alpha"]);
+        let partition = |index| TopicPartition::new("t3", index);
+        assert_eq!(
+            partition_order([0, 1, 2].map(partition)),
+            [0, 2, 1].map(partition)
+        );
     }
 }

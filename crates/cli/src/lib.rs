@@ -37,6 +37,7 @@ mod features;
 mod formatter;
 mod front;
 mod get_offsets;
+mod group_tools;
 mod groups;
 mod input;
 mod io;

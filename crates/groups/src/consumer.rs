@@ -28,7 +28,7 @@ mod heartbeat;
 mod leave;
 mod migration;
 mod protocol;
-mod re2;
+pub(crate) mod re2;
 mod reconcile;
 mod regexes;
 mod state;

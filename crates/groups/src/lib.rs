@@ -80,6 +80,9 @@ pub use config::{
     ConsumerGroupConfig, ConsumerGroupSettings, GroupConfig, MigrationPolicy, OwnSettings,
     ShareGroupConfig, ShareGroupSettings, StreamsGroupConfig, StreamsGroupSettings,
 };
+// For `consumer-groups --validate-regex`, and not part of the public API.
+#[doc(hidden)]
+pub use consumer::re2::compile as compile_re2;
 pub use consumer::{RegexJob, RegexMatches, TopicFilter};
 pub use coordinator::Coordinator;
 pub use journal::{Output, Transaction, WriteId};

@@ -17,7 +17,7 @@ type Set = u128;
 type Error = &'static str;
 
 /// Compiles a pattern that has to match a whole topic name.
-pub(super) fn compile(pattern: &str) -> Result<Regex, Error> {
+pub fn compile(pattern: &str) -> Result<Regex, Error> {
     let mut parser = Parser {
         rest: pattern,
         ..Parser::default()

@@ -15,7 +15,7 @@ use super::{
     kinds::{GroupKind, GroupState},
     streams,
 };
-use crate::{Admin, BrokerNode, ClientError};
+use crate::{Admin, BrokerNode, ClientConfig, ClientError};
 
 const CONSUMER_PROTOCOL: &str = "consumer";
 
@@ -31,7 +31,7 @@ impl Admin {
         kind: GroupKind,
         groups: &[String],
     ) -> GroupResults<GroupDescription> {
-        match kind {
+        let results = match kind {
             GroupKind::Consumer => {
                 self.ask_coordinators("describeConsumerGroups", groups, consumers)
                     .await
@@ -48,6 +48,53 @@ impl Admin {
                 self.ask_coordinators("describeStreamsGroups", groups, streams::describe)
                     .await
             }
+        };
+        report_unexpected(self.cluster().config(), kind, &results);
+        results
+    }
+}
+
+/// Logs the errors that Apache's admin client logs, such as that of an empty group id.
+fn report_unexpected(
+    config: &ClientConfig,
+    kind: GroupKind,
+    results: &GroupResults<GroupDescription>,
+) {
+    const EXPECTED: [ErrorCode; 3] = [
+        ErrorCode::GROUP_ID_NOT_FOUND,
+        ErrorCode::GROUP_AUTHORIZATION_FAILED,
+        ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+    ];
+    let (api, logger, end) = match kind {
+        GroupKind::Consumer => (
+            "ConsumerGroupDescribe",
+            "org.apache.kafka.clients.admin.internals.DescribeConsumerGroupsHandler",
+            ".",
+        ),
+        GroupKind::Share => (
+            "DescribeShareGroups",
+            "org.apache.kafka.clients.admin.internals.DescribeShareGroupsHandler",
+            "",
+        ),
+        GroupKind::Streams => (
+            "DescribeStreamsGroups",
+            "org.apache.kafka.clients.admin.internals.DescribeStreamsGroupsHandler",
+            "",
+        ),
+        GroupKind::Classic | GroupKind::Unknown => (
+            "DescribeGroups",
+            "org.apache.kafka.clients.admin.internals.DescribeClassicGroupsHandler",
+            ".",
+        ),
+    };
+    for (id, result) in results {
+        let code = result.as_ref().err().and_then(ClientError::code);
+        if let Some(code) = code.filter(|code| !EXPECTED.contains(code)) {
+            let name = code.name();
+            let text = format_args!(
+                "`{api}` request for group id {id} failed due to unexpected error {name}{end}"
+            );
+            config.error(logger, text);
         }
     }
 }

@@ -35,9 +35,10 @@ pub struct PartitionLag {
     /// The end offset (high watermark) of the partition, unless there is an error.
     pub end: Option<i64>,
     /// The end offset minus the committed offset. For a share group it is the coordinator's count
-    /// of the records that remain.
+    /// of the records that remain. A streams group without a committed offset lags by the whole
+    /// partition, since Kafka Streams starts at the beginning.
     pub lag: Option<i64>,
-    /// The reason why the end offset is not known, such as `LEADER_NOT_AVAILABLE`.
+    /// The reason why the end offset or the lag is not known, such as `LEADER_NOT_AVAILABLE`.
     pub error: Option<ClientError>,
 }
 
@@ -126,60 +127,77 @@ impl Admin {
     async fn with_end_offsets(&self, mut lags: GroupResults<GroupLag>) -> GroupResults<GroupLag> {
         let groups = lags.values().flatten();
         let partitions = groups.flat_map(|lag| lag.partitions.keys()).collect();
-        let ends = self.end_offsets(partitions).await;
+        let ends = self.log_offsets(partitions, OffsetQuery::Latest).await;
+        let streams = lags
+            .values()
+            .flatten()
+            .filter(|lag| lag.group.kind == GroupKind::Streams);
+        let unread = streams
+            .flat_map(|lag| &lag.partitions)
+            .filter(|(_, it)| it.committed.is_none());
+        let unread = unread.map(|(partition, _)| partition).collect();
+        let starts = self.log_offsets(unread, OffsetQuery::Earliest).await;
         for lag in lags.values_mut().flatten() {
-            let is_share = lag.group.kind == GroupKind::Share;
             for (partition, position) in &mut lag.partitions {
                 match ends.get(partition) {
                     Some(Ok(end)) => position.end = Some(*end),
                     Some(Err(error)) => position.error = Some(error.clone()),
                     None => position.error = Some(left_out(partition)),
                 }
-                if !is_share {
-                    let known = position.end.zip(position.committed);
-                    position.lag = known.map(|(end, committed)| end.saturating_sub(committed));
-                }
+                let next = match (lag.group.kind, position.committed, starts.get(partition)) {
+                    (GroupKind::Share, ..) => continue,
+                    (GroupKind::Streams, None, Some(Ok(start))) => Some(*start),
+                    (GroupKind::Streams, None, Some(Err(error))) => {
+                        position.error = Some(error.clone());
+                        None
+                    }
+                    (_, committed, _) => committed,
+                };
+                let known = position.end.zip(next);
+                position.lag = known.map(|(end, next)| end.saturating_sub(next));
             }
         }
         lags
     }
 
-    async fn end_offsets(
+    /// The start or end offsets of `partitions`. Those without a leader fail at once.
+    async fn log_offsets(
         &self,
         partitions: BTreeSet<&TopicPartition>,
+        query: OffsetQuery,
     ) -> BTreeMap<TopicPartition, Result<i64, ClientError>> {
         let topics = partitions.iter().map(|it| &*it.topic).collect();
         let metadata = self.topic_metadata(&topics).await;
-        let mut ends = BTreeMap::new();
+        let mut offsets = BTreeMap::new();
         let mut queries = Vec::new();
         for partition in partitions {
             let metadata = metadata.as_ref().map_err(Clone::clone);
             let error = match metadata.and_then(|metadata| has_leader(metadata, partition)) {
                 Ok(Some(true)) => {
-                    queries.push((partition.clone(), OffsetQuery::Latest));
+                    queries.push((partition.clone(), query));
                     continue;
                 }
                 Ok(Some(false)) => ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE),
                 Ok(None) => ClientError::api(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
                 Err(error) => error,
             };
-            ends.insert(partition.clone(), Err(error));
+            offsets.insert(partition.clone(), Err(error));
         }
         let found = self.partition_offsets(&queries, Isolation::ReadUncommitted);
-        for (partition, end) in found.await {
-            if let Some(end) = end.transpose() {
-                ends.insert(partition, end.map(|end| end.offset));
+        for (partition, result) in found.await {
+            if let Some(result) = result.transpose() {
+                offsets.insert(partition, result.map(|found| found.offset));
             }
         }
-        ends
+        offsets
     }
 }
 
 fn convert<T>(
-    groups: GroupResults<BTreeMap<TopicPartition, T>>,
+    groups: GroupResults<Vec<(TopicPartition, T)>>,
     position: impl Fn(T) -> PartitionLag,
 ) -> GroupResults<Positions> {
-    let positions = |offsets: BTreeMap<TopicPartition, T>| {
+    let positions = |offsets: Vec<(TopicPartition, T)>| {
         let offsets = offsets.into_iter();
         offsets.map(|(key, it)| (key, position(it))).collect()
     };

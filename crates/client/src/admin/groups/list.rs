@@ -1,6 +1,6 @@
 //! Lists the groups of a cluster.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use futures_util::future::try_join_all;
 use ottla_protocol::{
@@ -75,7 +75,8 @@ impl GroupFilter {
 }
 
 impl Admin {
-    /// The groups that `filter` accepts, ordered by id. All brokers are asked concurrently.
+    /// The groups that `filter` accepts, in the order in which the brokers list them. All brokers
+    /// are asked concurrently.
     ///
     /// # Errors
     /// [`ClientError::Timeout`] if a broker does not answer in time, and [`ClientError::Api`] if
@@ -104,9 +105,9 @@ impl Admin {
             match within("listGroups", deadline, attempt).await {
                 Ok(lists) => {
                     // A group is listed twice while its coordinator moves.
+                    let mut seen = BTreeSet::new();
                     let groups = lists.into_iter().flatten();
-                    let by_id: BTreeMap<_, _> = groups.map(|it| (it.id.clone(), it)).collect();
-                    return Ok(by_id.into_values().collect());
+                    return Ok(groups.filter(|it| seen.insert(it.id.clone())).collect());
                 }
                 Err(error) if !error.is_transient() => return Err(error),
                 Err(error) if Instant::now() + config.retry_backoff >= deadline => {

@@ -25,7 +25,7 @@ const FIRST_BATCHED: i16 = 8;
 
 const LOGGER: &str = "org.apache.kafka.clients.admin.internals.ListConsumerGroupOffsetsHandler";
 
-type Offsets = BTreeMap<TopicPartition, CommittedOffset>;
+type Offsets = Vec<(TopicPartition, CommittedOffset)>;
 
 /// An offset that a group has committed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,12 +52,12 @@ impl CommittedOffset {
 }
 
 impl Admin {
-    /// All committed offsets of classic, consumer or streams groups. A group that does not exist
-    /// has none. A partition that has an error is left out, with a warning.
+    /// All committed offsets of classic, consumer or streams groups, in the coordinator's order. A
+    /// group that does not exist has none. A partition that has an error is left out, with a warning.
     pub async fn group_offsets(
         &self,
         groups: &[String],
-    ) -> GroupResults<BTreeMap<TopicPartition, CommittedOffset>> {
+    ) -> GroupResults<Vec<(TopicPartition, CommittedOffset)>> {
         let config = self.cluster().config();
         self.ask_coordinators("offsetFetch", groups, |batch| fetch(batch, config))
             .await
@@ -201,7 +201,7 @@ fn fetched(
 async fn commit(
     connection: Arc<Connection>,
     group: &str,
-    offsets: &Offsets,
+    offsets: &BTreeMap<TopicPartition, CommittedOffset>,
 ) -> Result<PartitionResults<()>, ClientError> {
     let topics = by_topic(offsets, |index, committed| OffsetCommitRequestPartition {
         partition_index: index,

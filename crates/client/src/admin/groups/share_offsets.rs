@@ -23,7 +23,7 @@ use crate::{Admin, ClientConfig, ClientError, Connection, admin::partitions::Par
 
 const LOGGER: &str = "org.apache.kafka.clients.admin.internals.ListShareGroupOffsetsHandler";
 
-type Offsets = BTreeMap<TopicPartition, ShareOffset>;
+type Offsets = Vec<(TopicPartition, ShareOffset)>;
 
 /// The position of a share group in a partition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -39,12 +39,12 @@ pub struct ShareOffset {
 }
 
 impl Admin {
-    /// The positions of share groups in all their partitions. A partition that has an error is
-    /// left out, with a warning.
+    /// The positions of share groups in all their partitions, in the coordinator's order. A
+    /// partition that has an error is left out, with a warning.
     pub async fn share_group_offsets(
         &self,
         groups: &[String],
-    ) -> GroupResults<BTreeMap<TopicPartition, ShareOffset>> {
+    ) -> GroupResults<Vec<(TopicPartition, ShareOffset)>> {
         let config = self.cluster().config();
         let call = "describeShareGroupOffsets";
         self.ask_coordinators(call, groups, |batch| fetch(batch, config))
@@ -125,7 +125,7 @@ fn offsets_of(
                 leader_epoch: (it.leader_epoch >= 0).then_some(it.leader_epoch),
                 lag: (it.lag >= 0).then_some(it.lag),
             });
-            offsets.insert(partition, offset.unwrap_or_default());
+            offsets.push((partition, offset.unwrap_or_default()));
         }
     }
     Ok(offsets)

@@ -1,0 +1,135 @@
+//! The group tools, and the admin calls behind them.
+
+use std::{collections::BTreeMap, fs};
+
+use ottla_client::{
+    TopicPartition,
+    admin::groups::{CommittedOffset, GroupFilter},
+};
+use serde_json::{Value, json};
+
+use crate::harness::{Cluster, Ran};
+
+/// A cluster with the topic `t`, whose one partition has five records.
+fn cluster(nodes: u16) -> Cluster {
+    let cluster = Cluster::start(nodes);
+    let create = "topics --bootstrap-server {B} --create --topic t --partitions 1";
+    cluster.run(create).ok();
+    let produce = "console-producer --bootstrap-server {B} --topic t";
+    cluster.run_with_input(produce, "1\n2\n3\n4\n5\n").ok();
+    cluster
+}
+
+fn run(cluster: &Cluster, tool: &str, arguments: &str) -> Ran {
+    cluster.run(&format!("{tool} --bootstrap-server {{B}} {arguments}"))
+}
+
+/// The committed offset and the lag of each group in its first partition.
+fn positions(cluster: &Cluster) -> Value {
+    let arguments = "--describe --all-groups --output json";
+    let document = run(cluster, "consumer-groups", arguments).json();
+    let groups = document["groups"].as_array().unwrap().iter();
+    groups
+        .map(|it| json!([it["group"], it["offsets"][0]["currentOffset"], it["lag"]]))
+        .collect()
+}
+
+#[test]
+fn offsets_are_previewed_exported_and_restored() {
+    let cluster = cluster(1);
+    let reset = |arguments: &str| {
+        let arguments = format!("--reset-offsets {arguments}");
+        run(&cluster, "consumer-groups", &arguments)
+    };
+    reset("--group a --group b --topic t --to-offset 2 --execute").ok();
+    let saved = reset("--all-groups --all-topics --to-current --dry-run --export").ok();
+    assert_eq!(saved, "a,t,0,2\nb,t,0,2\n\n");
+    reset("--group a --all-topics --shift-by 9 --execute").ok();
+    reset("--group b --all-topics --to-earliest --dry-run").ok();
+    let shifted = json!([["a", 5, 0], ["b", 2, 3]]);
+    assert_eq!(positions(&cluster), shifted);
+
+    // A mistake in the rows of one group keeps those of the other from being applied.
+    let file = cluster.directory().join("offsets.csv");
+    fs::write(&file, "a,t,0,1\n\nb,t,0\n").unwrap();
+    let malformed = reset("--all-groups --from-file offsets.csv --execute");
+    assert_eq!(malformed.code, Some(1));
+    assert!(
+        malformed.err.contains("offsets.csv, line 3"),
+        "{malformed:?}"
+    );
+    for rows in ["a,t,0,1\nb,t,7,1\n", "a,t,7,1\nb,t,0,1\n"] {
+        fs::write(&file, rows).unwrap();
+        let unknown = reset("--all-groups --from-file offsets.csv --execute");
+        assert!(unknown.err.contains("\"t-7\" do not exist"), "{unknown:?}");
+    }
+    assert_eq!(positions(&cluster), shifted);
+
+    fs::write(&file, format!("\u{feff}{}", saved.replace('\n', "\r\n"))).unwrap();
+    reset("--all-groups --from-file offsets.csv --execute").ok();
+    assert_eq!(positions(&cluster), json!([["a", 2, 3], ["b", 2, 3]]));
+
+    run(
+        &cluster,
+        "streams-application-reset",
+        "--application-id a --input-topics t",
+    )
+    .ok();
+    run(&cluster, "consumer-groups", "--delete --group b").ok();
+    assert_eq!(positions(&cluster), json!([["a", 0, 5]]));
+}
+
+#[test]
+fn json_is_one_document_or_a_failure() {
+    let cluster = cluster(1);
+    let reset = "--reset-offsets --group queue --topic t --to-earliest --execute";
+    run(&cluster, "share-groups", reset).ok();
+    let listed = json!({ "groups": [{ "group": "queue", "type": "Share", "protocol": "share", "state": "Empty" }] });
+    assert_eq!(
+        run(&cluster, "groups", "--list --output json").json(),
+        listed
+    );
+    assert_eq!(
+        run(&cluster, "share-groups", "--list --output json").json(),
+        listed
+    );
+    let describe = "--describe --group queue --output json";
+    let described = run(&cluster, "share-groups", describe).json();
+    let offset = &described["groups"][0]["offsets"][0];
+    assert_eq!(
+        json!([offset["startOffset"], offset["logEndOffset"], offset["lag"]]),
+        json!([0, 5, 5])
+    );
+    for tool in ["consumer-groups", "streams-groups"] {
+        let none = run(&cluster, tool, "--list --output json").json();
+        assert_eq!(none, json!({ "groups": [] }));
+        let failed = run(&cluster, tool, describe);
+        assert_eq!((failed.code, failed.out.as_str()), (Some(1), ""));
+        assert!(failed.err.contains("Group queue is not a"), "{failed:?}");
+    }
+}
+
+#[tokio::test]
+async fn lag_is_collected_from_all_coordinators() {
+    let cluster = cluster(3);
+    let admin = cluster.admin();
+    let partition = TopicPartition::new("t", 0);
+    let mut expected = BTreeMap::new();
+    for index in 0..12 {
+        let (group, offset) = (format!("group-{index}"), index % 6);
+        let offsets = BTreeMap::from([(partition.clone(), CommittedOffset::new(offset))]);
+        let mut results = admin.alter_group_offsets(&group, &offsets).await.unwrap();
+        results.remove(&partition).unwrap().unwrap();
+        expected.insert(group, Some(5 - offset));
+    }
+    let groups = admin.list_groups(&GroupFilter::default()).await.unwrap();
+    let lags = admin.group_lags(&groups).await;
+    let coordinators: Vec<_> = lags
+        .values()
+        .flatten()
+        .map(|it| it.group.coordinator.id)
+        .collect();
+    assert!(coordinators.iter().any(|id| *id != coordinators[0]));
+    let totals = lags.into_iter().map(|(id, lag)| (id, lag.unwrap().total()));
+    assert_eq!(totals.collect::<BTreeMap<_, _>>(), expected);
+}
