@@ -167,7 +167,7 @@ pub use ottla_security::sasl;
 pub use ottla_tls as tls;
 pub use ottla_types::{ErrorCode, LeaderEpoch, Offset, PartitionIndex, TopicPartition, Uuid};
 pub use producer::{
-    Acks, Delivery, FailedRecord, OnFailure, ProduceRecord, Producer, ProducerConfig,
+    Acks, Delivery, DeliveryRun, FailedRecord, OnFailure, ProduceRecord, Producer, ProducerConfig,
     RecordMetadata, TransactionConfig, partition_for_key,
 };
 pub use share::{

@@ -18,7 +18,7 @@ use tokio::{
 };
 
 use accumulator::{Accumulator, Append};
-pub use delivery::{Delivery, RecordMetadata};
+pub use delivery::{Delivery, RecordMetadata, run::DeliveryRun};
 pub use partitioner::partition_for_key;
 pub use transaction::TransactionConfig;
 use transaction::Transactions;

@@ -1,5 +1,7 @@
 //! The results of writing records, for the callers that wait for them.
 
+pub(super) mod run;
+
 use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::sync::Notify;
