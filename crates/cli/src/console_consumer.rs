@@ -3,27 +3,18 @@
 mod options;
 mod settings;
 
-use std::{
-    ffi::OsString,
-    ops::ControlFlow,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{ffi::OsString, ops::ControlFlow};
 
-use ottla_client::{ConsumedRecord, Consumer, PartitionBatches, Subscription};
-use ottla_records::Decompressor;
-use ottla_types::TopicPartition;
-use regex::Regex;
-use tokio::signal::unix::{SignalKind, signal};
+use ottla_client::{Consumer, Decompressor, PartitionBatches, Subscription, TopicPartition};
 
 use crate::{
-    Io, Sink,
+    Io,
+    console::{self, Ended, printer::Printer, unknown_error, until_signal},
     exception::Exception,
     formatter::Formatter,
     io::lossy,
-    log::{Level, log},
     options::Parsed,
-    runtime,
+    runtime, subscription,
     syntax::Syntax,
 };
 use options::USAGE;
@@ -31,14 +22,7 @@ use settings::{Settings, Start, Topics};
 
 const LOGGER: &str = "org.apache.kafka.tools.consumer.ConsoleConsumer";
 
-/// Exit codes of a process that a signal ended.
-const INTERRUPTED: i32 = 130;
-const TERMINATED: i32 = 143;
-
-/// Output is buffered up to this number of bytes.
-const BUFFER_BYTES: usize = 64 << 10;
-
-pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&options::USAGE);
+pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
 
 /// Runs the tool; the result is the exit code.
 #[must_use]
@@ -51,82 +35,40 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
         Ok(prepared) => prepared,
         Err(code) => return code,
     };
-    match runtime::block_on(consume(&parsed, settings, formatter, &io)) {
-        Ok(code) => code,
-        Err(error) => unknown_error(&io.err, &Exception::kafka(error.to_string())),
-    }
+    // Heartbeats continue on other threads while the output is blocked.
+    let result = runtime::block_on(consume(&parsed, settings, formatter, &io));
+    let result = result.unwrap_or_else(|error| Err(Exception::kafka(error.to_string())));
+    result.unwrap_or_else(|exception| unknown_error(&io, LOGGER, &exception))
 }
 
 fn prepare(parsed: &Parsed, io: &Io) -> Result<(Settings, Formatter), i32> {
     options::check(parsed, &io.out, &io.err)?;
-    let settings = Settings::of(parsed, &io.err)?;
-    let formatter = Formatter::of(parsed, &io.err)
-        .map_err(|exception| USAGE.refuse(&io.err, exception.text()))?;
-    Ok((settings, formatter))
+    let settings = Settings::of(parsed, io)?;
+    Ok((settings, console::settings::formatter(&USAGE, parsed, io)?))
 }
 
-fn unknown_error(err: &Sink, exception: &Exception) -> i32 {
-    log(
-        err,
-        Level::Error,
-        "Unknown error when running consumer: ",
-        LOGGER,
-    );
-    err.line(exception);
-    1
-}
-
-async fn consume(parsed: &Parsed, settings: Settings, formatter: Formatter, io: &Io) -> i32 {
-    let config = match settings.consumer_config() {
-        Ok(config) => config,
-        Err(exception) => return unknown_error(&io.err, &exception),
-    };
+async fn consume(
+    parsed: &Parsed,
+    settings: Settings,
+    formatter: Formatter,
+    io: &Io,
+) -> Result<i32, Exception> {
+    let mut consumer = settings.consumer(&io.err)?.open()?;
     if settings.shows_hint() {
         io.err.line("The consumer rebalance protocol (KIP-848) is production-ready! Set group.protocol=consumer to try it out. See https://kafka.apache.org/documentation/#consumer_rebalance_protocol");
     }
-    let client = settings.client.clone();
-    let mut consumer = Consumer::new(client, config);
-    if let Err(exception) = start(&mut consumer, &settings) {
-        return unknown_error(&io.err, &exception);
-    }
-    let mut printing = Printing {
-        formatter,
-        io,
-        limit: None,
-        timeout: settings.timeout,
-        skip_errors: parsed.has("skip-message-on-error"),
-        count: 0,
-        buffer: Vec::with_capacity(BUFFER_BYTES),
-    };
-    let ended = match parsed.number("max-messages") {
-        Ok(limit) => {
-            // -1 means no limit. Any other negative limit is reached at once, as in Apache Kafka.
-            printing.limit = limit
-                .filter(|limit| *limit != -1)
-                .map(|limit| u64::try_from(limit).unwrap_or(0));
-            printing.until_signal(&mut consumer).await
-        }
-        Err(error) => Ended::Failed(Exception::new(error.class(), error.to_string())),
-    };
-    consumer.close().await;
-    printing.finish();
-    let code = match ended {
-        Ended::Done => 0,
-        Ended::Signal(code) => code,
-        Ended::Failed(exception) => {
-            printing.report();
-            return unknown_error(&io.err, &exception);
-        }
-    };
-    printing.report();
-    if parsed.has("enable-systest-events") {
-        io.out.line("shutdown_complete");
-    }
-    code
+    start(&mut consumer, &settings.topics)?;
+    let mut printer = Printer::new(formatter, settings.timeout, LOGGER, io);
+    let ended = until_signal(print_all(&mut consumer, &mut printer, parsed)).await;
+    let closed = until_signal(async {
+        consumer.close().await;
+        ended
+    });
+    Ok(printer.finish(&closed.await, parsed))
 }
 
-fn start(consumer: &mut Consumer, settings: &Settings) -> Result<(), Exception> {
-    match &settings.topics {
+fn start(consumer: &mut Consumer, topics: &Topics) -> Result<(), Exception> {
+    match topics {
         Topics::Partition(topic, partition, start) => {
             let partition = TopicPartition::new(topic.as_str(), *partition);
             consumer.assign([partition.clone()]);
@@ -136,221 +78,73 @@ fn start(consumer: &mut Consumer, settings: &Settings) -> Result<(), Exception> 
             }
         }
         Topics::Named(topic) => {
-            consumer.subscribe(Subscription::Topics(vec![Arc::from(topic.as_str())]));
+            consumer.subscribe(Subscription::Topics(vec![topic.as_str().into()]));
         }
-        Topics::Matching(pattern) => {
-            let regex =
-                Regex::new(&format!("^(?:{pattern})$")).map_err(|_| bad_pattern(pattern))?;
-            consumer.subscribe(Subscription::Matching(Arc::new(move |name| {
-                regex.is_match(name)
-            })));
-        }
+        Topics::Matching(pattern) => consumer.subscribe(subscription::matching(pattern)?),
     }
     Ok(())
 }
 
-/// The exception for an invalid pattern: with Java's message for an unclosed group, the most common mistake;
-/// for other mistakes without the position.
-fn bad_pattern(pattern: &str) -> Exception {
-    let text = if pattern.matches('(').count() > pattern.matches(')').count() {
-        format!(
-            "Unclosed group near index {}\n{pattern}",
-            pattern.chars().count()
-        )
-    } else {
-        format!("Illegal pattern\n{pattern}")
-    };
-    Exception::new("java.util.regex.PatternSyntaxException", text)
-}
-
-/// How printing came to an end.
-enum Ended {
-    Done,
-    Signal(i32),
-    Failed(Exception),
-}
-
-struct Printing<'a> {
-    formatter: Formatter,
-    io: &'a Io,
-    limit: Option<u64>,
-    timeout: Option<Duration>,
-    skip_errors: bool,
-    count: u64,
-    buffer: Vec<u8>,
-}
-
-impl Printing<'_> {
-    async fn until_signal(&mut self, consumer: &mut Consumer) -> Ended {
-        let interrupt = signal(SignalKind::interrupt());
-        let terminate = signal(SignalKind::terminate());
-        let (Ok(mut interrupt), Ok(mut terminate)) = (interrupt, terminate) else {
-            return self.all(consumer).await;
+async fn print_all(consumer: &mut Consumer, printer: &mut Printer<'_>, parsed: &Parsed) -> Ended {
+    if let Err(exception) = printer.read_limit(parsed) {
+        return Ended::Failed(exception);
+    }
+    let mut decompressor = Decompressor::new();
+    while !printer.is_done() {
+        let fetched = match consumer.poll(printer.patience()).await {
+            Ok(fetched) => fetched,
+            Err(error) => return Ended::Stopped(error.into()),
         };
-        tokio::select! {
-            ended = self.all(consumer) => ended,
-            _ = interrupt.recv() => Ended::Signal(INTERRUPTED),
-            _ = terminate.recv() => Ended::Signal(TERMINATED),
-        }
-    }
-
-    /// Prints until the limit, an idle time, or an error.
-    async fn all(&mut self, consumer: &mut Consumer) -> Ended {
-        let mut decompressor = Decompressor::new();
-        let mut idle_since = now();
-        while self.limit.is_none_or(|limit| self.count < limit) {
-            let wait = match self.timeout {
-                Some(timeout) => timeout.saturating_sub(idle_since.elapsed()),
-                None => Duration::from_secs(1),
-            };
-            let fetched = match consumer.poll(wait).await {
-                Ok(fetched) => fetched,
-                Err(error) => {
-                    self.processing_error(&Exception::from(error));
-                    return Ended::Done;
-                }
-            };
-            if fetched.is_empty() {
-                if self
-                    .timeout
-                    .is_some_and(|timeout| idle_since.elapsed() >= timeout)
-                {
-                    self.processing_error(&Exception {
-                        class: "org.apache.kafka.common.errors.TimeoutException".to_owned(),
-                        message: None,
-                    });
-                    return Ended::Done;
-                }
-                continue;
+        if fetched.is_empty() {
+            if printer.patience().is_zero() {
+                return Ended::Idle;
             }
-            if let Some(ended) = self.batches(consumer, &fetched, &mut decompressor) {
-                return ended;
-            }
-            idle_since = now();
+            continue;
         }
-        Ended::Done
-    }
-
-    fn batches(
-        &mut self,
-        consumer: &mut Consumer,
-        fetched: &[PartitionBatches],
-        decompressor: &mut Decompressor,
-    ) -> Option<Ended> {
-        for (index, batches) in fetched.iter().enumerate() {
-            let ended = self.partition(consumer, batches, decompressor);
-            let full = self.limit.is_some_and(|limit| self.count >= limit);
-            if ended.is_some() || full {
-                for unread in fetched.iter().skip(index + 1) {
-                    consumer.seek(unread.partition(), unread.from());
-                }
-                return ended;
+        let mut result = Ok(());
+        for batches in &fetched {
+            if result.is_ok() && !printer.is_done() {
+                result = print(batches, consumer, printer, parsed, &mut decompressor);
+            } else {
+                consumer.seek(batches.partition(), batches.from());
             }
         }
-        self.flush().then_some(Ended::Done)
-    }
-
-    fn partition(
-        &mut self,
-        consumer: &mut Consumer,
-        batches: &PartitionBatches,
-        decompressor: &mut Decompressor,
-    ) -> Option<Ended> {
-        let partition = batches.partition();
-        let mut ended = None;
-        let mut stop_at = None;
-        let result = batches.for_each(decompressor, |consumed| {
-            if self.limit.is_some_and(|limit| self.count >= limit) {
-                stop_at = Some(consumed.record.offset.0);
-                return ControlFlow::Break(());
-            }
-            self.count += 1;
-            if let Err(exception) = self.one(partition, &consumed) {
-                stop_at = Some(consumed.record.offset.next().0);
-                ended = Some(Ended::Failed(exception));
-                return ControlFlow::Break(());
-            }
-            if self.buffer.len() >= BUFFER_BYTES && self.flush() {
-                stop_at = Some(consumed.record.offset.next().0);
-                ended = Some(Ended::Done);
-                return ControlFlow::Break(());
-            }
-            ControlFlow::Continue(())
-        });
-        if let Err(error) = result {
-            self.flush();
-            self.processing_error(&Exception::from(error));
-            return Some(Ended::Done);
-        }
-        if let Some(offset) = stop_at {
-            consumer.seek(partition, offset);
-        }
-        ended
-    }
-
-    fn one(
-        &mut self,
-        partition: &TopicPartition,
-        consumed: &ConsumedRecord<'_>,
-    ) -> Result<(), Exception> {
-        match self.formatter.write(partition, consumed, &mut self.buffer) {
-            Err(exception) if self.skip_errors => {
-                log(
-                    &self.io.err,
-                    Level::Error,
-                    "Error processing message, skipping this message: ",
-                    LOGGER,
-                );
-                self.io.err.line(exception);
-                Ok(())
-            }
-            result => result,
+        printer.flush();
+        if let Err(ended) = result {
+            return ended;
         }
     }
-
-    fn processing_error(&self, exception: &Exception) {
-        log(
-            &self.io.err,
-            Level::Error,
-            "Error processing message, terminating consumer process: ",
-            LOGGER,
-        );
-        self.io.err.line(exception);
-    }
-
-    /// Writes the buffered output. Returns true if the reader of the output has ended.
-    fn flush(&mut self) -> bool {
-        let written = self
-            .io
-            .out
-            .bytes(&self.buffer)
-            .and_then(|()| self.io.out.flush());
-        self.buffer.clear();
-        if written.is_err() {
-            self.io
-                .err
-                .line("Unable to write to standard out, closing consumer.");
-        }
-        written.is_err()
-    }
-
-    fn finish(&mut self) {
-        if !self.buffer.is_empty() {
-            self.flush();
-        }
-    }
-
-    fn report(&self) {
-        self.io
-            .err
-            .line(format_args!("Processed a total of {} messages", self.count));
-    }
+    Ended::Done
 }
 
-#[expect(
-    clippy::disallowed_methods,
-    reason = "the tool is a shell: how long nothing came is its own affair"
-)]
-fn now() -> Instant {
-    Instant::now()
+/// Prints the records of a partition. If it stops early, it moves the consumer back to the first unread record.
+fn print(
+    batches: &PartitionBatches,
+    consumer: &mut Consumer,
+    printer: &mut Printer<'_>,
+    parsed: &Parsed,
+    decompressor: &mut Decompressor,
+) -> Result<(), Ended> {
+    let partition = batches.partition();
+    let (mut next, mut is_cut, mut result) = (batches.from(), false, Ok(()));
+    let read = batches.for_each(decompressor, |consumed| {
+        if result.is_err() || printer.is_done() {
+            (next, is_cut) = (consumed.record.offset.0, true);
+            return ControlFlow::Break(());
+        }
+        next = consumed.record.offset.next().0;
+        match printer.print(partition, &consumed, None) {
+            Ok(()) => {}
+            Err(exception) if parsed.has("skip-message-on-error") => {
+                printer.log_error("skipping this message", &exception);
+            }
+            Err(exception) => result = Err(Ended::Failed(exception)),
+        }
+        ControlFlow::Continue(())
+    });
+    if is_cut || read.is_err() {
+        consumer.seek(partition, next);
+    }
+    result?;
+    read.map_err(|error| Ended::Stopped(error.into()))
 }

@@ -16,7 +16,7 @@ use crate::{
     io::lossy,
     log::{Level, log},
     options::{ParseError, Parsed},
-    runtime,
+    report, runtime,
     syntax::Syntax,
 };
 use lines::Lines;
@@ -29,7 +29,7 @@ const CALLBACK_LOGGER: &str = "org.apache.kafka.clients.producer.internals.Error
 /// Exit code of a process that Ctrl-C ended.
 const INTERRUPTED: i32 = 130;
 
-pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&options::USAGE);
+pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
 
 /// Runs the tool; the result is the exit code.
 #[must_use]
@@ -43,11 +43,11 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
     }
     match start(&parsed, &io) {
         Ok((settings, reader)) => produce(settings, reader, io),
-        Err(Mistake::Option(error)) => {
+        Err(Mistake::Option(error)) => report::failure(&io, &error.clone().into(), || {
             io.err.line(error);
             1
-        }
-        Err(Mistake::Exception(exception)) => die(&io.err, &exception),
+        }),
+        Err(Mistake::Exception(exception)) => die(&io, &exception),
     }
 }
 
@@ -76,24 +76,21 @@ fn start(parsed: &Parsed, io: &Io) -> Result<(Settings, LineReader), Mistake> {
     Ok((settings, reader))
 }
 
-fn die(err: &Sink, exception: &Exception) -> i32 {
-    err.line(exception);
-    1
+fn die(io: &Io, exception: &Exception) -> i32 {
+    report::failure(io, exception, || {
+        io.err.line(exception);
+        1
+    })
 }
 
-fn produce(settings: Settings, reader: LineReader, io: Io) -> i32 {
-    let Io {
-        input,
-        out,
-        err,
-        interactive,
-    } = io;
-    let prompt = interactive.then_some(out);
+fn produce(settings: Settings, reader: LineReader, mut io: Io) -> i32 {
+    let input = std::mem::replace(&mut io.input, Box::new(std::io::empty()));
+    let prompt = io.interactive.then(|| io.out.clone());
     let lines = Lines::spawn(input, prompt);
     let result = runtime::block_on(async {
         let mut config = settings.producer;
         if !settings.sync {
-            let hook = err.clone();
+            let hook = io.err.clone();
             config = config.on_failure(move |record| {
                 report(
                     &hook,
@@ -109,7 +106,7 @@ fn produce(settings: Settings, reader: LineReader, io: Io) -> i32 {
             producer: &producer,
             topic: &settings.topic,
             sync: settings.sync,
-            err: &err,
+            io: &io,
         };
         let interrupt = signal(SignalKind::interrupt());
         let terminate = signal(SignalKind::terminate());
@@ -126,7 +123,7 @@ fn produce(settings: Settings, reader: LineReader, io: Io) -> i32 {
     });
     match result {
         Ok(code) => code,
-        Err(error) => die(&err, &Exception::kafka(error.to_string())),
+        Err(error) => die(&io, &Exception::kafka(error.to_string())),
     }
 }
 
@@ -134,7 +131,7 @@ struct Sending<'a> {
     producer: &'a Producer,
     topic: &'a str,
     sync: bool,
-    err: &'a Sink,
+    io: &'a Io,
 }
 
 impl Sending<'_> {
@@ -144,7 +141,7 @@ impl Sending<'_> {
                 let line = ottla_wire::text(line);
                 let record = match reader.record(&line) {
                     Ok(record) => record,
-                    Err(exception) => return die(self.err, &exception),
+                    Err(exception) => return die(self.io, &exception),
                 };
                 let headers = record.headers();
                 let record = ProduceRecord {
@@ -155,7 +152,7 @@ impl Sending<'_> {
                     ..ProduceRecord::default()
                 };
                 if let Err(exception) = self.one(&record).await {
-                    return die(self.err, &exception);
+                    return die(self.io, &exception);
                 }
             }
         }
@@ -173,7 +170,7 @@ impl Sending<'_> {
             (Err(error), false) => {
                 let length = |bytes: Option<&[u8]>| bytes.map(<[u8]>::len);
                 let (key, value) = (length(record.key), length(record.value));
-                report(self.err, record.topic, key, value, &error);
+                report(&self.io.err, record.topic, key, value, &error);
                 Ok(())
             }
         }

@@ -11,7 +11,7 @@ use ottla_records::TimestampType;
 use ottla_types::TopicPartition;
 
 use crate::{
-    Sink,
+    Io, Sink,
     exception::Exception,
     log::{Level, log},
     options::Parsed,
@@ -22,73 +22,132 @@ use deserializer::Deserializer;
 
 const PACKAGE: &str = "org.apache.kafka.tools.consumer.";
 
+/// The kinds of formatters.
+#[derive(Clone, Copy, Debug)]
+enum Kind {
+    Default,
+    Coordinator(Family, &'static [i16]),
+    NoOp,
+}
+
+/// The formatter classes in [`PACKAGE`].
+const CLASSES: [(&str, Kind); 8] = [
+    ("DefaultMessageFormatter", Kind::Default),
+    ("LoggingMessageFormatter", Kind::Default),
+    ("NoOpMessageFormatter", Kind::NoOp),
+    (
+        "OffsetsMessageFormatter",
+        Kind::Coordinator(Family::Group, &[0, 1]),
+    ),
+    (
+        "GroupMetadataMessageFormatter",
+        Kind::Coordinator(Family::Group, &[2]),
+    ),
+    (
+        "ShareGroupMessageFormatter",
+        Kind::Coordinator(Family::Group, &[10, 11, 12, 13, 14, 15]),
+    ),
+    (
+        "TransactionLogMessageFormatter",
+        Kind::Coordinator(Family::Transaction, &[0]),
+    ),
+    (
+        "group.share.ShareGroupStateMessageFormatter",
+        Kind::Coordinator(Family::Share, &[0, 1]),
+    ),
+];
+
 /// Prints records.
 #[derive(Debug)]
 pub(crate) enum Formatter {
     /// The parts of a record as text.
     Default(Box<DefaultFormatter>),
-    /// Records of a coordinator's topic as JSON, those of these types.
-    Coordinator(Family, &'static [i16]),
+    /// The records of a coordinator's topic as JSON.
+    Coordinator {
+        family: Family,
+        /// The record types that are printed.
+        types: &'static [i16],
+        /// The text after each record. Apache Kafka prints none.
+        end: &'static str,
+    },
     /// Nothing.
     NoOp,
 }
 
 impl Formatter {
-    pub(crate) fn of(parsed: &Parsed, err: &Sink) -> Result<Self, Exception> {
-        let value = |name: &str| {
-            parsed
-                .value(name)
-                .map_err(|error| Exception::new(error.class(), error.to_string()))
-        };
-        let class = value("formatter")?.unwrap_or_default();
-        let mut properties = match value("formatter-config")? {
-            Some(path) => load_verbatim(path)?,
-            None => Properties::default(),
-        };
-        let mut given = parsed.values("property");
-        given.extend(parsed.values("formatter-property"));
-        let given = pairs(&given)?;
-        for (key, value) in given.iter() {
-            properties.set(key, value);
-        }
+    pub(crate) fn of(parsed: &Parsed, io: &Io) -> Result<Self, Exception> {
+        let kind = kind_of(parsed.value("formatter")?.unwrap_or_default())?;
+        let file = parsed.value("formatter-config")?;
+        let mut properties = file.map(load_verbatim).transpose()?.unwrap_or_default();
         for (option, key) in [
             ("key-deserializer", "key.deserializer"),
             ("value-deserializer", "value.deserializer"),
         ] {
-            if let Some(class) = value(option)? {
+            if let Some(class) = parsed.value(option)?.filter(|class| !class.is_empty()) {
                 properties.set(key, class);
             }
         }
-        match class.strip_prefix(PACKAGE) {
-            Some("DefaultMessageFormatter" | "LoggingMessageFormatter") => Ok(Self::Default(
-                Box::new(DefaultFormatter::of(&properties, err)),
-            )),
-            Some("NoOpMessageFormatter") => Ok(Self::NoOp),
-            Some("OffsetsMessageFormatter") => Ok(Self::Coordinator(Family::Group, &[0, 1])),
-            Some("GroupMetadataMessageFormatter") => Ok(Self::Coordinator(Family::Group, &[2])),
-            Some("TransactionLogMessageFormatter") => {
-                Ok(Self::Coordinator(Family::Transaction, &[0]))
-            }
-            Some("group.share.ShareGroupStateMessageFormatter") => {
-                Ok(Self::Coordinator(Family::Share, &[0, 1]))
-            }
-            _ => Err(Exception::new("java.lang.ClassNotFoundException", class)),
+        let mut given = parsed.values("property");
+        given.extend(parsed.values("formatter-property"));
+        for (key, value) in pairs(&given)?.iter() {
+            properties.set(key, value);
         }
+        Ok(match kind {
+            Kind::Default => Self::Default(Box::new(DefaultFormatter::of(&properties, &io.err))),
+            Kind::Coordinator(family, types) => {
+                let end = if io.out.is_terminal() { "\n" } else { "" };
+                Self::Coordinator { family, types, end }
+            }
+            Kind::NoOp => Self::NoOp,
+        })
     }
 
-    /// Appends the record.
+    /// Appends the record. `delivery` is its delivery count in a share group.
     pub(crate) fn write(
-        &mut self,
+        &self,
         partition: &TopicPartition,
         consumed: &ConsumedRecord<'_>,
+        delivery: Option<i16>,
         out: &mut Vec<u8>,
     ) -> Result<(), Exception> {
         match self {
-            Self::Default(formatter) => formatter.write(partition, consumed, out),
-            Self::Coordinator(family, types) => coordinator::write(*family, types, consumed, out),
+            Self::Default(formatter) => formatter.write(partition, consumed, delivery, out),
+            Self::Coordinator { family, types, end } => {
+                if let Some(json) = coordinator::to_json(*family, types, &consumed.record)? {
+                    push(out, format_args!("{json}{end}"));
+                }
+                Ok(())
+            }
             Self::NoOp => Ok(()),
         }
     }
+}
+
+/// The formatter of a class name. For a class of an earlier release, the error names its successor.
+fn kind_of(class: &str) -> Result<Kind, Exception> {
+    let name = class.strip_prefix(PACKAGE);
+    if let Some((_, kind)) = CLASSES.iter().find(|(known, _)| Some(*known) == name) {
+        return Ok(*kind);
+    }
+    let simple = match class.rsplit(['.', '$']).next() {
+        // The shell has removed `$Formatter` from the name of a nested class.
+        Some("GroupMetadataManager" | "OffsetManager") => Some("OffsetsMessageFormatter"),
+        Some("TransactionLog") => Some("TransactionLogMessageFormatter"),
+        simple => simple,
+    };
+    let is_kafkas = class.starts_with("kafka.") || class.starts_with("org.apache.kafka.");
+    let successor = CLASSES
+        .iter()
+        .find(|(known, _)| is_kafkas && known.rsplit('.').next() == simple);
+    let message = match successor {
+        Some((new, _)) => {
+            format!(
+                "{class} does not exist in this release. Use --formatter {PACKAGE}{new} instead."
+            )
+        }
+        None => class.to_owned(),
+    };
+    Err(Exception::new("java.lang.ClassNotFoundException", message))
 }
 
 /// Columns, joined by the key separator.
@@ -145,6 +204,7 @@ impl DefaultFormatter {
         &self,
         partition: &TopicPartition,
         consumed: &ConsumedRecord<'_>,
+        delivery: Option<i16>,
         out: &mut Vec<u8>,
     ) -> Result<(), Exception> {
         let record = &consumed.record;
@@ -172,7 +232,10 @@ impl DefaultFormatter {
         }
         if self.delivery {
             self.separate(&mut first, out);
-            out.extend_from_slice(b"Delivery:NOT_PRESENT");
+            match delivery {
+                Some(count) => push(out, format_args!("Delivery:{count}")),
+                None => out.extend_from_slice(b"Delivery:NOT_PRESENT"),
+            }
         }
         if self.epoch {
             self.separate(&mut first, out);
@@ -254,4 +317,35 @@ fn deserializer(class: &str, err: &Sink) -> Option<Deserializer> {
 /// Writing to memory cannot fail.
 fn push(out: &mut Vec<u8>, text: std::fmt::Arguments<'_>) {
     drop(out.write_fmt(text));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn classes_of_earlier_releases_name_their_successors() {
+        let error = |class| kind_of(class).expect_err(class).text().to_owned();
+        for (old, new) in [
+            (
+                "kafka.coordinator.group.GroupMetadataManager$OffsetsMessageFormatter",
+                "Offsets",
+            ),
+            ("kafka.coordinator.group.GroupMetadataManager", "Offsets"),
+            (
+                "kafka.coordinator.group.GroupMetadataManager$GroupMetadataMessageFormatter",
+                "GroupMetadata",
+            ),
+            (
+                "kafka.coordinator.transaction.TransactionLog$TransactionLogMessageFormatter",
+                "TransactionLog",
+            ),
+            ("kafka.tools.DefaultMessageFormatter", "Default"),
+        ] {
+            let advice = format!("Use --formatter {PACKAGE}{new}MessageFormatter instead.");
+            assert!(error(old).ends_with(&advice), "{}", error(old));
+        }
+        let foreign = "com.example.DefaultMessageFormatter";
+        assert_eq!(error(foreign), foreign);
+    }
 }

@@ -1,7 +1,9 @@
 //! Properties of a client, from files and the command line, as typed values.
 
 pub(crate) mod consumer;
+mod creation;
 pub(crate) mod producer;
+pub(crate) mod share_consumer;
 pub(crate) mod support;
 
 use std::{fs, time::Duration};

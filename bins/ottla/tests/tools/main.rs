@@ -3,6 +3,7 @@
 
 mod admin;
 mod commands;
+mod data;
 mod groups;
 mod harness;
 #[path = "../server/mod.rs"]

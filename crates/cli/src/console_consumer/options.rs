@@ -141,12 +141,6 @@ const OPTIONS: &[Opt] = &[
     VERSION,
 ];
 
-const RENAMED: [(&str, &str); 3] = [
-    ("property", "formatter-property"),
-    ("consumer-property", "command-property"),
-    ("consumer.config", "command-config"),
-];
-
 /// Checks the options. The error is the exit code, after the help or an error message was printed.
 pub(super) fn check(parsed: &Parsed, out: &Sink, err: &Sink) -> Result<(), i32> {
     if let Some(code) = USAGE.answer(parsed, out, err) {
@@ -172,17 +166,5 @@ pub(super) fn check(parsed: &Parsed, out: &Sink, err: &Sink) -> Result<(), i32> 
             return refuse("The partition is required when offset is specified.");
         }
     }
-    USAGE.require(parsed, &["bootstrap-server"], err)?;
-    for (old, new) in RENAMED {
-        if parsed.has(old) && parsed.has(new) {
-            let message = format!("Options --{old} and --{new} cannot be specified together.");
-            return Err(USAGE.refuse(err, message));
-        }
-        if parsed.has(old) {
-            out.line(format_args!(
-                "Option --{old} is deprecated and will be removed in a future version. Use --{new} instead."
-            ));
-        }
-    }
-    Ok(())
+    USAGE.require(parsed, &["bootstrap-server"], err)
 }

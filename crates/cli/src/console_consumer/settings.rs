@@ -1,25 +1,21 @@
 //! The consumer's configuration, from defaults, file and options.
 
-use std::{
-    hash::{BuildHasher, RandomState},
-    time::Duration,
-};
+use std::time::Duration;
 
-use ottla_client::{Connector, ConsumerConfig, OffsetSpec};
+use ottla_client::OffsetSpec;
 use ottla_config::Properties;
 use ottla_types::Saturate;
 
 use super::options::USAGE;
 use crate::{
-    Sink,
+    Io, Sink, console,
     exception::Exception,
     options::{ParseError, Parsed},
     properties::{
-        Typed, Unusable, client_config,
-        consumer::consumer_config,
-        load, pairs, resolve,
+        consumer::{ConsumerSettings, random_group},
         support::{self, Client},
     },
+    report,
 };
 
 /// Where one partition is started.
@@ -40,42 +36,18 @@ pub(super) enum Topics {
 pub(super) struct Settings {
     pub(super) topics: Topics,
     pub(super) timeout: Option<Duration>,
-    pub(super) client: Connector,
     properties: Properties,
 }
 
 impl Settings {
     /// The settings that the options ask for. The error is the exit code, after an error message was printed.
-    pub(super) fn of(parsed: &Parsed, err: &Sink) -> Result<Self, i32> {
-        let topics = topics(parsed, err)?;
-        let timeout = parsed
-            .number("timeout-ms")
-            .map_err(|error| uncaught(err, &conversion(&error)))?
-            .and_then(|millis| u64::try_from(millis).ok())
-            .map(Duration::from_millis);
-        let properties = properties(parsed, err)?;
-        support::check(Client::Consumer, &properties, err)
-            .map_err(|exception| super::unknown_error(err, &exception))?;
-        let bootstrap = parsed
-            .value("bootstrap-server")
-            .map_err(|error| uncaught(err, &conversion(&error)))?
-            .or_else(|| properties.get("bootstrap.servers"))
-            .unwrap_or_default();
-        let client_id = properties.get("client.id").unwrap_or_default();
-        let group = properties.get("group.id").unwrap_or_default();
-        let role = format!("Consumer clientId={client_id}, groupId={group}");
-        let client = match client_config(&properties, bootstrap, role, client_id, err) {
-            Err(Unusable::Addresses(_)) => {
-                Err(Exception::kafka("Failed to construct kafka consumer"))
-            }
-            config => config.map_err(Exception::from),
-        };
-        let client = client.map_err(|exception| super::unknown_error(err, &exception))?;
+    pub(super) fn of(parsed: &Parsed, io: &Io) -> Result<Self, i32> {
+        let topics = topics(parsed, io)?;
+        let timeout = console::settings::timeout(parsed);
         Ok(Self {
             topics,
-            timeout,
-            client,
-            properties,
+            timeout: timeout.map_err(|exception| report::uncaught(io, &exception))?,
+            properties: properties(parsed, io)?,
         })
     }
 
@@ -88,39 +60,27 @@ impl Settings {
         !newer && !matches!(self.topics, Topics::Partition(..))
     }
 
-    pub(super) fn consumer_config(&self) -> Result<ConsumerConfig, Exception> {
-        consumer_config(Typed(&self.properties))
+    /// The settings of the client. Properties without an effect are reported.
+    pub(super) fn consumer(&self, err: &Sink) -> Result<ConsumerSettings, Exception> {
+        let settings = ConsumerSettings::of(&self.properties, err)?;
+        support::check(Client::Consumer, &self.properties, err)?;
+        Ok(settings)
     }
 }
 
-fn conversion(error: &ParseError) -> Exception {
-    Exception::new(error.class(), error.to_string())
-}
-
-/// Prints an exception as Java does when nothing catches it, and returns the exit code.
-fn uncaught(err: &Sink, exception: &Exception) -> i32 {
-    err.line(format_args!("Exception in thread \"main\" {exception}"));
-    1
-}
-
-fn topics(parsed: &Parsed, err: &Sink) -> Result<Topics, i32> {
-    let value = |name: &str| {
-        parsed
-            .value(name)
-            .map_err(|error| uncaught(err, &conversion(&error)))
-    };
+fn topics(parsed: &Parsed, io: &Io) -> Result<Topics, i32> {
+    let uncaught = |error: ParseError| report::uncaught(io, &error.into());
+    let value = |name: &str| parsed.value(name).map_err(uncaught);
     if let Some(pattern) = value("include")? {
         return Ok(Topics::Matching(pattern.to_owned()));
     }
     let topic = value("topic")?.unwrap_or_default().to_owned();
-    let partition = parsed
-        .number("partition")
-        .map_err(|error| uncaught(err, &conversion(&error)))?;
+    let partition = parsed.number("partition").map_err(uncaught)?;
     let Some(partition) = partition else {
         return Ok(Topics::Named(topic));
     };
     let start = match value("offset")? {
-        Some(text) if parsed.has("offset") => offset(text, err)?,
+        Some(text) if parsed.has("offset") => offset(text, &io.err)?,
         _ if parsed.has("from-beginning") => Start::Spec(OffsetSpec::Earliest),
         _ => Start::Spec(OffsetSpec::Latest),
     };
@@ -145,43 +105,21 @@ fn offset(text: &str, err: &Sink) -> Result<Start, i32> {
     }
 }
 
-fn properties(parsed: &Parsed, err: &Sink) -> Result<Properties, i32> {
-    let fail = |exception: Exception| uncaught(err, &exception);
-    let mut file = None;
-    for option in ["consumer.config", "command-config"] {
-        let given = parsed
-            .value(option)
-            .map_err(|error| fail(conversion(&error)))?;
-        file = given.or(file);
-    }
-    let mut properties = match file {
-        Some(path) => load(path).map_err(fail)?,
-        None => Properties::default(),
-    };
-    let file_group = properties.get("group.id").map(str::to_owned);
-    let mut given = parsed.values("consumer-property");
-    given.extend(parsed.values("command-property"));
-    let given = pairs(&given).map_err(fail)?;
-    for (key, value) in given.iter() {
-        properties.set(key, value);
-    }
-    let mut properties = resolve(properties).map_err(fail)?;
-    let given_group = given
-        .get("group.id")
-        .and_then(|_| properties.get("group.id"))
-        .map(str::to_owned);
-    set_reset(parsed, &mut properties, err)?;
-    let isolation = parsed
-        .value("isolation-level")
-        .map_err(|error| fail(conversion(&error)))?;
+fn properties(parsed: &Parsed, io: &Io) -> Result<Properties, i32> {
+    let mut properties = console::settings::properties(&USAGE, parsed, "consumer.config", io)?;
+    set_reset(parsed, &mut properties, &io.err)?;
+    let isolation = parsed.value("isolation-level");
+    let isolation = isolation.map_err(|error| report::uncaught(io, &error.into()))?;
     if let Some(level) = isolation.filter(|_| parsed.has("isolation-level")) {
         properties.set("isolation.level", level);
     }
-    let option_group = parsed
-        .value("group")
-        .map_err(|error| fail(conversion(&error)))?;
-    let groups = [option_group, given_group.as_deref(), file_group.as_deref()];
-    set_group(groups, &mut properties, err)?;
+    // A random group commits no offsets.
+    if properties.get("group.id").is_none() {
+        properties.set("group.id", random_group("console-consumer"));
+        if properties.get("enable.auto.commit").is_none() {
+            properties.set("enable.auto.commit", "false");
+        }
+    }
     if properties.get("client.id").is_none() {
         properties.set("client.id", "console-consumer");
     }
@@ -206,57 +144,26 @@ fn set_reset(parsed: &Parsed, properties: &mut Properties, err: &Sink) -> Result
     }
 }
 
-/// Sets the group, which can be given in three ways that must agree. Without one, a random group is used and
-/// no offsets are committed.
-fn set_group(
-    groups: [Option<&str>; 3],
-    properties: &mut Properties,
-    err: &Sink,
-) -> Result<(), i32> {
-    let mut distinct: Vec<&str> = Vec::new();
-    for group in groups.into_iter().flatten() {
-        if !distinct.contains(&group) {
-            distinct.push(group);
-        }
-    }
-    if distinct.len() > 1 {
-        let quoted: Vec<_> = distinct.iter().map(|group| format!("'{group}'")).collect();
-        let message = format!(
-            "The group ids provided in different places (directly using '--group', via '--consumer-property', or via '--consumer.config') do not match. Detected group ids: {}",
-            quoted.join(", ")
-        );
-        return Err(USAGE.refuse(err, message));
-    }
-    if let Some(group) = distinct.first() {
-        properties.set("group.id", *group);
-        return Ok(());
-    }
-    let number = RandomState::new().hash_one(0u8) % 100_000;
-    properties.set("group.id", format!("console-consumer-{number}"));
-    if properties.get("enable.auto.commit").is_none() {
-        properties.set("enable.auto.commit", "false");
-    }
-    Ok(())
-}
-
 #[cfg(test)]
 mod tests {
     use ottla_client::Isolation;
 
     use super::*;
-    use crate::Io;
 
-    fn settings(options: &str, err: &Sink) -> Result<Settings, i32> {
+    fn settings(options: &str, err: &Sink) -> Option<ConsumerSettings> {
         let line = format!("--bootstrap-server 127.0.0.1:1 --group g {options}");
         let arguments: Vec<_> = line.split_whitespace().map(String::from).collect();
-        Settings::of(&USAGE.parse(&arguments).expect("valid"), err)
+        let (mut io, _) = Io::captured(b"");
+        io.err = err.clone();
+        let settings = Settings::of(&USAGE.parse(&arguments).expect("valid"), &io);
+        settings.ok()?.consumer(err).ok()
     }
 
     #[test]
     fn every_consumer_property_is_read_or_reported() {
         support::tests::assert_no_key_is_dropped(|property, err| {
             let settings = settings(&format!("--command-property {property}"), err);
-            format!("{:?}", settings.map(|it| (it.consumer_config(), it.client)))
+            format!("{settings:?}")
         });
     }
 
@@ -265,11 +172,7 @@ mod tests {
         let (io, _) = Io::captured(b"");
         let isolation = |option| {
             let options = format!("--command-property isolation.level=read_committed {option}");
-            settings(&options, &io.err)
-                .expect("valid")
-                .consumer_config()
-                .expect("valid")
-                .isolation
+            settings(&options, &io.err).expect("valid").config.isolation
         };
         assert_eq!(isolation(""), Isolation::ReadCommitted);
         assert_eq!(

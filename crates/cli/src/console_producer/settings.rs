@@ -6,11 +6,10 @@ use ottla_config::Properties;
 use super::Mistake;
 use crate::{
     Sink,
-    exception::Exception,
     options::Parsed,
     properties::{
-        Typed, Unusable, client_config, load, pairs,
-        producer::producer_config,
+        load, pairs,
+        producer::ProducerSettings,
         resolve,
         support::{self, Client},
     },
@@ -41,21 +40,15 @@ const OPTIONS: [(&str, &str, bool); 10] = [
 impl Settings {
     pub(super) fn of(parsed: &Parsed, err: &Sink) -> Result<Self, Mistake> {
         let bootstrap = parsed.value("bootstrap-server")?.unwrap_or_default();
-        let properties = properties(parsed, err)?;
-        let client_id = properties.get("client.id").unwrap_or_default();
-        let role = format!("Producer clientId={client_id}");
-        let producer = producer_config(Typed(&properties))?;
-        let client = match client_config(&properties, bootstrap, role, client_id, err) {
-            Err(Unusable::Addresses(_)) => {
-                Err(Exception::kafka("Failed to construct kafka producer"))
-            }
-            config => config.map_err(Exception::from),
-        }?;
+        let mut properties = properties(parsed, err)?;
+        let (key, option) = ("bootstrap.servers", "bootstrap-server");
+        support::set_from_option(&mut properties, key, option, bootstrap, err);
+        let ProducerSettings { client, config, .. } = ProducerSettings::of(&properties, err)?;
         Ok(Self {
             topic: parsed.value("topic")?.unwrap_or_default().to_owned(),
             sync: parsed.has("sync"),
             client,
-            producer,
+            producer: config,
         })
     }
 }
@@ -77,14 +70,8 @@ fn properties(parsed: &Parsed, err: &Sink) -> Result<Properties, Mistake> {
     }
     let mut properties = resolve(properties)?;
     let codec = codec(parsed)?;
-    support::check_override(
-        &properties,
-        "compression.type",
-        "compression-codec",
-        &codec,
-        err,
-    );
-    properties.set("compression.type", codec);
+    let (key, option) = ("compression.type", "compression-codec");
+    support::set_from_option(&mut properties, key, option, &codec, err);
     // The default of this option is not set, because it would cause a warning.
     if parsed.has("socket-buffer-size")
         && let Some(size) = parsed.number("socket-buffer-size")?

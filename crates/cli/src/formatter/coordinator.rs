@@ -1,6 +1,6 @@
-//! Prints the records of the coordinators' topics as JSON, without line ends between them.
+//! The records of the coordinators' topics as JSON.
 
-use ottla_client::ConsumedRecord;
+use ottla_client::RecordView;
 use ottla_protocol::{
     RecordError, group::GroupKey, json::to_text, share::ShareKey, transaction::TransactionKey,
 };
@@ -15,36 +15,32 @@ pub(crate) enum Family {
     Share,
 }
 
-/// Appends the record if it is of one of `types`.
-pub(super) fn write(
+/// The record as JSON, if it is of one of `types`.
+pub(super) fn to_json(
     family: Family,
     types: &[i16],
-    consumed: &ConsumedRecord<'_>,
-    out: &mut Vec<u8>,
-) -> Result<(), Exception> {
-    let record = &consumed.record;
+    record: &RecordView<'_>,
+) -> Result<Option<String>, Exception> {
     let Some(key) = record.key else {
-        return Ok(());
+        return Ok(None);
     };
     let text = match family {
         Family::Group => group(types, key, record.value),
         Family::Transaction => transaction(types, key, record.value),
         Family::Share => share(types, key, record.value),
     };
-    match text {
-        Ok(Some(text)) => {
-            out.extend_from_slice(text.as_bytes());
-            Ok(())
+    let cause = match text {
+        Ok(text) => return Ok(text),
+        Err(RecordError::UnknownType(_)) => return Ok(None),
+        Err(_) if key.len() < 2 => "Could not read version from key's buffer.".to_owned(),
+        Err(_) if record.value.is_some_and(|value| value.len() < 2) => {
+            "Could not read version from value's buffer.".to_owned()
         }
-        Ok(None) | Err(RecordError::UnknownType(_)) => Ok(()),
-        Err(error) => Err(Exception::new(
-            "java.lang.RuntimeException",
-            format!(
-                "Could not read record at offset {} due to: {error}",
-                record.offset
-            ),
-        )),
-    }
+        Err(error) => error.to_string(),
+    };
+    let offset = record.offset;
+    let message = format!("Could not read record at offset {offset} due to: {cause}");
+    Err(Exception::new("java.lang.RuntimeException", message))
 }
 
 macro_rules! json_of {

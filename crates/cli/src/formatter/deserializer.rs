@@ -2,9 +2,7 @@
 
 use std::borrow::Cow;
 
-use ottla_types::Saturate;
-
-use crate::exception::Exception;
+use crate::{decimal, exception::Exception};
 
 /// How bytes become a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,13 +48,8 @@ impl Deserializer {
             Self::Integer => i32::from_be_bytes(self.sized(bytes)?).to_string(),
             Self::Long => i64::from_be_bytes(self.sized(bytes)?).to_string(),
             Self::Short => i16::from_be_bytes(self.sized(bytes)?).to_string(),
-            Self::Float => java_float(f32::from_be_bytes(self.sized(bytes)?).into(), |number| {
-                let single: f32 = f32_of(number);
-                format!("{single:?}")
-            }),
-            Self::Double => java_float(f64::from_be_bytes(self.sized(bytes)?), |number| {
-                format!("{number:?}")
-            }),
+            Self::Float => decimal::shortest(f32::from_be_bytes(self.sized(bytes)?)),
+            Self::Double => decimal::shortest(f64::from_be_bytes(self.sized(bytes)?)),
             Self::Boolean => match self.sized::<1>(bytes)? {
                 [0] => "false".to_owned(),
                 [1] => "true".to_owned(),
@@ -89,54 +82,6 @@ fn serialization(text: String) -> Exception {
         "org.apache.kafka.common.errors.SerializationException",
         text,
     )
-}
-
-#[expect(
-    clippy::cast_possible_truncation,
-    reason = "it was a 32-bit number before"
-)]
-const fn f32_of(number: f64) -> f32 {
-    number as f32
-}
-
-/// Java writes large and small numbers with an exponent `E`.
-fn java_float(number: f64, shortest: impl Fn(f64) -> String) -> String {
-    if number.is_nan() {
-        return "NaN".to_owned();
-    }
-    if number.is_infinite() {
-        return if number > 0.0 {
-            "Infinity"
-        } else {
-            "-Infinity"
-        }
-        .to_owned();
-    }
-    let plain = shortest(number);
-    let size = number.abs();
-    if number == 0.0 || (1e-3..1e7).contains(&size) {
-        return plain;
-    }
-    with_exponent(&plain)
-}
-
-/// `12300000.0` and `1.23e7` as `1.23E7`.
-fn with_exponent(plain: &str) -> String {
-    let (sign, rest) = plain
-        .strip_prefix('-')
-        .map_or(("", plain), |rest| ("-", rest));
-    let (mantissa, exponent) = rest.split_once('e').unwrap_or((rest, "0"));
-    let exponent: i32 = exponent.parse().unwrap_or(0);
-    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-    let digits: String = format!("{whole}{fraction}");
-    let leading = digits.chars().take_while(|digit| *digit == '0').count();
-    let significant = digits.trim_start_matches('0').trim_end_matches('0');
-    let point: i32 = whole.len().saturate();
-    let leading: i32 = leading.saturate();
-    let exponent = exponent + point - leading - 1;
-    let (first, tail) = significant.split_at(significant.len().min(1));
-    let tail = if tail.is_empty() { "0" } else { tail };
-    format!("{sign}{first}.{tail}E{exponent}")
 }
 
 fn uuid(bytes: &[u8]) -> Result<String, Exception> {

@@ -1,12 +1,162 @@
 //! The settings of a consumer, from its properties.
 
-use ottla_client::{AutoOffsetReset, ConsumerConfig, Isolation};
+use std::hash::{BuildHasher, RandomState};
+
+use ottla_client::{
+    Assignor, AutoOffsetReset, Connector, Consumer, ConsumerConfig, GroupProtocol, Isolation,
+};
+use ottla_config::Properties;
 use ottla_types::Saturate;
 
-use super::{Number, Typed, invalid};
-use crate::exception::Exception;
+use super::{
+    Number, Typed,
+    creation::{self, CREATE_CONSUMER},
+    invalid, support,
+};
+use crate::{Sink, exception::Exception};
 
-pub(crate) fn consumer_config(typed: Typed<'_>) -> Result<ConsumerConfig, Exception> {
+const STRATEGY: &str = "partition.assignment.strategy";
+
+/// The settings from which a consumer is created.
+#[derive(Debug)]
+pub(crate) struct ConsumerSettings {
+    pub(crate) client: Connector,
+    pub(crate) client_id: String,
+    pub(crate) config: ConsumerConfig,
+    protocol: GroupProtocol,
+    /// The client returns whole fetches, so a tool has to apply this limit itself.
+    pub(crate) max_poll_records: usize,
+}
+
+impl ConsumerSettings {
+    /// Reads the properties. The caller reports those without an effect.
+    pub(crate) fn of(properties: &Properties, err: &Sink) -> Result<Self, Exception> {
+        let typed = Typed(properties);
+        let config = consumer_config(typed)?;
+        let max_poll_records = max_poll_records(typed)?;
+        let protocol = protocol(typed, err)?;
+        let client_id = client_id(properties);
+        let instance = config.group_instance_id.as_ref();
+        let instance = instance.map(|id| format!("instanceId={id}, "));
+        let role = format!(
+            "Consumer {}clientId={client_id}, groupId={}",
+            instance.unwrap_or_default(),
+            config.group_id.as_deref().unwrap_or("null")
+        );
+        let client = creation::connector(properties, role, &client_id, CREATE_CONSUMER, err)?;
+        if config.heartbeat_interval >= config.session_timeout {
+            let cause = "heartbeat.interval.ms must be lower than session.timeout.ms";
+            return Err(creation::wrap(
+                CREATE_CONSUMER,
+                Exception::config(cause),
+                err,
+            ));
+        }
+        Ok(Self {
+            client,
+            client_id,
+            config,
+            protocol,
+            max_poll_records,
+        })
+    }
+
+    pub(crate) fn open(&self) -> Result<Consumer, Exception> {
+        let (client, config) = (self.client.clone(), self.config.clone());
+        Ok(Consumer::with_protocol(
+            client,
+            config,
+            self.protocol.clone(),
+        )?)
+    }
+}
+
+/// A group id such as `prefix-12345`.
+pub(crate) fn random_group(prefix: &str) -> String {
+    format!("{prefix}-{}", RandomState::new().hash_one(0u8) % 100_000)
+}
+
+/// `client.id`, or the id that Apache Kafka gives to the first consumer of a process.
+pub(super) fn client_id(properties: &Properties) -> String {
+    if let Some(id) = properties.get("client.id").filter(|id| !id.is_empty()) {
+        return id.to_owned();
+    }
+    let group = properties.get("group.id").unwrap_or("null");
+    let instance = properties.get("group.instance.id").unwrap_or("1");
+    format!("consumer-{group}-{instance}")
+}
+
+pub(super) fn max_poll_records(typed: Typed<'_>) -> Result<usize, Exception> {
+    let records = typed.number("max.poll.records", Number::Int, 1)?;
+    Ok(records.map_or(500, Saturate::saturate))
+}
+
+fn protocol(typed: Typed<'_>, err: &Sink) -> Result<GroupProtocol, Exception> {
+    let given = typed.text("group.protocol").unwrap_or("classic");
+    let name = given.to_uppercase();
+    let of_the_other: &[&str] = match name.as_str() {
+        "CLASSIC" => &["group.remote.assignor"],
+        "CONSUMER" => &[STRATEGY, "heartbeat.interval.ms", "session.timeout.ms"],
+        _ => {
+            let why = "String must be one of (case insensitive): CONSUMER, CLASSIC";
+            return Err(invalid("group.protocol", given, why));
+        }
+    };
+    let value = |key: &str| typed.text(key).filter(|value| !value.is_empty());
+    let mut refused = [
+        of_the_other,
+        &["share.acknowledgement.mode", "share.acquire.mode"],
+    ]
+    .concat();
+    refused.retain(|key| value(key).is_some());
+    if !refused.is_empty() {
+        let keys = refused.join(", ");
+        let message = format!("{keys} cannot be set when group.protocol={name}");
+        return Err(Exception::config(message));
+    }
+    if name == "CONSUMER" {
+        let assignor = value("group.remote.assignor").map(str::to_owned);
+        return Ok(GroupProtocol::Consumer(assignor));
+    }
+    Ok(match value(STRATEGY).map(assignors) {
+        Some(Ok(assignors)) => GroupProtocol::Classic(assignors),
+        Some(Err(_)) => {
+            support::warn(
+                err,
+                STRATEGY,
+                format_args!("only {ASSIGNORS} are available"),
+            );
+            GroupProtocol::default()
+        }
+        None => GroupProtocol::default(),
+    })
+}
+
+const ASSIGNORS: &str = "Kafka's RangeAssignor, RoundRobinAssignor and CooperativeStickyAssignor";
+
+/// The assignors of a list of Java classes. The error is the first class that is not implemented.
+fn assignors(classes: &str) -> Result<Vec<Assignor>, &str> {
+    let assignor = |class| match str::strip_prefix(class, "org.apache.kafka.clients.consumer.") {
+        Some("RangeAssignor") => Ok(Assignor::Range),
+        Some("RoundRobinAssignor") => Ok(Assignor::RoundRobin),
+        Some("CooperativeStickyAssignor") => Ok(Assignor::CooperativeSticky),
+        _ => Err(class),
+    };
+    classes.split(',').map(str::trim).map(assignor).collect()
+}
+
+/// Refuses a list of Java classes unless all are assignors that the client implements.
+pub(crate) fn require_assignors(classes: &str, err: &Sink) -> Result<(), Exception> {
+    assignors(classes).map(drop).map_err(|class| {
+        let cause = Exception::config(format!("{class} is not available. Use one of {ASSIGNORS}."));
+        match class {
+            "org.apache.kafka.clients.consumer.StickyAssignor" => cause,
+            _ => creation::wrap(CREATE_CONSUMER, cause, err),
+        }
+    })
+}
+
+fn consumer_config(typed: Typed<'_>) -> Result<ConsumerConfig, Exception> {
     let mut config = ConsumerConfig {
         group_id: typed.text("group.id").map(str::to_owned),
         group_instance_id: typed.text("group.instance.id").map(str::to_owned),

@@ -2,14 +2,87 @@
 
 use std::time::Duration;
 
-use ottla_client::{Acks, ProducerConfig};
+use ottla_client::{Acks, Connector, ErrorCode, Producer, ProducerConfig, TransactionConfig};
+use ottla_config::Properties;
 use ottla_records::Compression;
 use ottla_types::Saturate;
 
-use super::{Number, Typed};
-use crate::exception::Exception;
+use super::{
+    Number, Typed,
+    creation::{self, CREATE_PRODUCER},
+    support::{self, Client},
+};
+use crate::{Sink, exception::Exception};
 
-pub(crate) fn producer_config(typed: Typed<'_>) -> Result<ProducerConfig, Exception> {
+/// The settings from which a producer is created.
+#[derive(Debug)]
+pub(crate) struct ProducerSettings {
+    pub(crate) client: Connector,
+    pub(crate) client_id: String,
+    pub(crate) config: ProducerConfig,
+    transactions: Option<TransactionConfig>,
+}
+
+impl ProducerSettings {
+    /// Reads the properties, except those of transactions. The caller reports those without an effect.
+    pub(crate) fn of(properties: &Properties, err: &Sink) -> Result<Self, Exception> {
+        let config = producer_config(Typed(properties))?;
+        let client_id = properties.get("client.id").unwrap_or("producer-1");
+        let mut role = format!("Producer clientId={client_id}");
+        if let Some(id) = properties.get("transactional.id") {
+            role = format!("{role}, transactionalId={id}");
+        }
+        Ok(Self {
+            client: creation::connector(properties, role, client_id, CREATE_PRODUCER, err)?,
+            client_id: client_id.to_owned(),
+            config,
+            transactions: None,
+        })
+    }
+
+    /// Reads all properties, and reports those without an effect.
+    pub(crate) fn allowing_transactions(
+        properties: &Properties,
+        err: &Sink,
+    ) -> Result<Self, Exception> {
+        let mut settings = Self::of(properties, err)?;
+        let Some(id) = properties.get("transactional.id") else {
+            support::check(Client::Producer, properties, err)?;
+            return Ok(settings);
+        };
+        let timeout = Typed(properties).millis("transaction.timeout.ms", Number::Int)?;
+        let mut transactions = TransactionConfig::new(id);
+        transactions.timeout = timeout.unwrap_or(transactions.timeout);
+        settings.transactions = Some(transactions);
+        let keys = ["transactional.id", "transaction.timeout.ms"];
+        support::check_all(&[Client::Producer], &keys, properties, err)?;
+        Ok(settings)
+    }
+
+    /// Creates the producer, and initializes its transactions if it has any.
+    pub(crate) async fn open(&self) -> Result<Producer, Exception> {
+        let (client, config) = (self.client.clone(), self.config.clone());
+        let Some(transactions) = self.transactions.clone() else {
+            return Ok(Producer::new(client, config));
+        };
+        let producer = Producer::transactional(client, config, transactions)?;
+        match producer
+            .init_transactions()
+            .await
+            .map_err(|error| error.cause)
+        {
+            Ok(()) => Ok(producer),
+            Err(error) if error.code() == Some(ErrorCode::INVALID_TRANSACTION_TIMEOUT) => {
+                Err(Exception::kafka(format!(
+                    "Unexpected error in InitProducerIdResponse; {error}"
+                )))
+            }
+            Err(error) => Err(error.into()),
+        }
+    }
+}
+
+fn producer_config(typed: Typed<'_>) -> Result<ProducerConfig, Exception> {
     let mut config = ProducerConfig::default();
     let size = |key: &str, kind: Number, least: i64| -> Result<Option<usize>, Exception> {
         Ok(typed.number(key, kind, least)?.map(Saturate::saturate))
@@ -96,7 +169,10 @@ fn idempotence(typed: Typed<'_>, config: &ProducerConfig) -> Result<bool, Except
         ),
         (
             config.max_in_flight > 5,
-            "Must set max.in.flight.requests.per.connection to at most 5 to use the idempotent producer.",
+            &format!(
+                "To use the idempotent producer, max.in.flight.requests.per.connection must be set to at most 5. Current value is {}.",
+                config.max_in_flight
+            ),
         ),
     ];
     let against = reasons.iter().find(|(holds, _)| *holds);

@@ -16,6 +16,7 @@ use crate::{
 pub(crate) enum Client {
     Producer,
     Consumer,
+    ShareConsumer,
     Admin,
 }
 
@@ -55,12 +56,30 @@ impl Client {
                 "fetch.min.bytes",
                 "group.id",
                 "group.instance.id",
+                "group.protocol",
+                "group.remote.assignor",
                 "heartbeat.interval.ms",
                 "isolation.level",
                 "max.partition.fetch.bytes",
                 "max.poll.interval.ms",
                 "metadata.max.age.ms",
+                "partition.assignment.strategy",
                 "session.timeout.ms",
+            ],
+            Self::ShareConsumer => &[
+                "allow.auto.create.topics",
+                "check.crcs",
+                "client.rack",
+                "default.api.timeout.ms",
+                "fetch.max.bytes",
+                "fetch.max.wait.ms",
+                "fetch.min.bytes",
+                "group.id",
+                "max.poll.interval.ms",
+                "max.poll.records",
+                "metadata.max.age.ms",
+                "share.acknowledgement.mode",
+                "share.acquire.mode",
             ],
             Self::Admin => &["default.api.timeout.ms"],
         }
@@ -221,10 +240,14 @@ const RULES: &[Rule] = &[
         reason: "partitions are chosen regardless of the speed of their leaders",
     },
     Rule {
-        keys: &[
-            "transaction.timeout.ms",
-            "transaction.two.phase.commit.enable",
-        ],
+        keys: &["transaction.two.phase.commit.enable"],
+        client: Some(Client::Producer),
+        is_error: false,
+        except: Some("false"),
+        reason: "the tool does not take part in two-phase commits",
+    },
+    Rule {
+        keys: &["transaction.timeout.ms"],
         client: Some(Client::Producer),
         is_error: false,
         except: None,
@@ -238,32 +261,18 @@ const RULES: &[Rule] = &[
         reason: "deserializers are set with --formatter-property",
     },
     Rule {
-        keys: &["group.protocol", "group.remote.assignor"],
-        client: Some(Client::Consumer),
+        keys: &["key.deserializer", "value.deserializer"],
+        client: Some(Client::ShareConsumer),
         is_error: false,
-        except: Some("classic"),
-        reason: "the tool uses the classic group protocol",
-    },
-    Rule {
-        keys: &["partition.assignment.strategy"],
-        client: Some(Client::Consumer),
-        is_error: false,
-        except: None,
-        reason: "the tool always offers the range and cooperative-sticky assignors",
+        except: Some("org.apache.kafka.common.serialization.ByteArrayDeserializer"),
+        reason: "deserializers are set with --formatter-property",
     },
     Rule {
         keys: &["max.poll.records"],
         client: Some(Client::Consumer),
         is_error: false,
         except: None,
-        reason: "the tool prints all fetched records, up to --max-messages",
-    },
-    Rule {
-        keys: &["share.*"],
-        client: None,
-        is_error: false,
-        except: None,
-        reason: "the tool is not a share consumer",
+        reason: "the tool processes all fetched records at once",
     },
     Rule {
         keys: &["internal.throw.on.fetch.stable.offset.unsupported"],
@@ -279,8 +288,22 @@ const RULES: &[Rule] = &[
 /// Keys that no Kafka client defines are skipped, as in Kafka's tools. Values may be secret, and are
 /// not printed.
 pub(crate) fn check(client: Client, properties: &Properties, err: &Sink) -> Result<(), Exception> {
+    check_all(&[client], &[], properties, err)
+}
+
+/// Like [`check`], for a tool that passes the properties to several clients, or implements `tool_keys` itself.
+pub(crate) fn check_all(
+    clients: &[Client],
+    tool_keys: &[&str],
+    properties: &Properties,
+    err: &Sink,
+) -> Result<(), Exception> {
     for (key, value) in properties.iter() {
-        let applies = |rule: &&Rule| rule.has(key) && rule.client.is_none_or(|it| it == client);
+        if tool_keys.contains(&key) || clients.iter().any(|it| it.own_keys().contains(&key)) {
+            continue;
+        }
+        let applies =
+            |rule: &&Rule| rule.has(key) && rule.client.is_none_or(|it| clients.contains(&it));
         match RULES.iter().find(applies) {
             Some(rule) if rule.except.is_some_and(|it| it.eq_ignore_ascii_case(value)) => {}
             Some(rule) if rule.is_error => {
@@ -293,9 +316,7 @@ pub(crate) fn check(client: Client, properties: &Properties, err: &Sink) -> Resu
             None if let Some(reason) = unused_security_key(properties, key) => {
                 warn(err, key, reason)
             }
-            None if is_for_others(client, key) => {
-                warn(err, key, "it is for another kind of client")
-            }
+            None if is_for_others(key) => warn(err, key, "it is for another kind of client"),
             None => {}
         }
     }
@@ -328,10 +349,35 @@ fn unused_security_key(properties: &Properties, key: &str) -> Option<&'static st
     }
 }
 
-fn is_for_others(client: Client, key: &str) -> bool {
+fn is_for_others(key: &str) -> bool {
     let reads = |client: Client| client.own_keys().contains(&key);
-    let all = [Client::Producer, Client::Consumer, Client::Admin];
-    !reads(client) && (all.into_iter().any(reads) || RULES.iter().any(|rule| rule.has(key)))
+    let all = [
+        Client::Producer,
+        Client::Consumer,
+        Client::ShareConsumer,
+        Client::Admin,
+    ];
+    all.into_iter().any(reads) || RULES.iter().any(|rule| rule.has(key))
+}
+
+/// Sets the property `key` to the `value` of `option`, with a warning if it had another.
+pub(crate) fn set_from_option(
+    properties: &mut Properties,
+    key: &str,
+    option: &str,
+    value: &str,
+    err: &Sink,
+) {
+    check_override(properties, key, option, value, err);
+    properties.set(key, value);
+}
+
+/// Sets the property `key` to the `value` that a tool needs, with a warning if it had another.
+pub(crate) fn set_fixed(properties: &mut Properties, key: &str, value: &str, err: &Sink) {
+    if properties.get(key).is_some_and(|given| given != value) {
+        warn(err, key, format_args!("the tool always sets it to {value}"));
+    }
+    properties.set(key, value);
 }
 
 /// Warns if the property `key` differs from `value`, which `option` sets in its place.
@@ -351,7 +397,7 @@ pub(crate) fn check_override(
     }
 }
 
-fn warn(err: &Sink, key: &str, reason: impl fmt::Display) {
+pub(super) fn warn(err: &Sink, key: &str, reason: impl fmt::Display) {
     let text = format!("{} has no effect: {reason}.", key.escape_debug());
     log(
         err,

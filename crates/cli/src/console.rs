@@ -1,0 +1,58 @@
+//! The shared parts of `console-consumer` and `console-share-consumer`.
+
+pub(crate) mod printer;
+pub(crate) mod settings;
+
+use std::future::Future;
+
+use tokio::signal::unix::{SignalKind, signal};
+
+use crate::{
+    Io,
+    exception::Exception,
+    log::{Level, log},
+    report,
+};
+
+/// Exit codes of a process that a signal ended.
+const INTERRUPTED: i32 = 130;
+const TERMINATED: i32 = 143;
+
+/// The reason why a tool stops consuming.
+#[derive(Debug)]
+pub(crate) enum Ended {
+    /// The limit is reached, or the reader of the output has ended.
+    Done,
+    /// No record has arrived within `--timeout-ms`.
+    Idle,
+    /// A signal, with its exit code.
+    Signal(i32),
+    /// The consumer has failed.
+    Stopped(Exception),
+    /// The formatter has failed, or an option is invalid.
+    Failed(Exception),
+}
+
+/// Runs `work` until it ends, or until Ctrl-C or SIGTERM arrives.
+pub(crate) async fn until_signal(work: impl Future<Output = Ended>) -> Ended {
+    let interrupt = signal(SignalKind::interrupt());
+    let terminate = signal(SignalKind::terminate());
+    let (Ok(mut interrupt), Ok(mut terminate)) = (interrupt, terminate) else {
+        return work.await;
+    };
+    tokio::select! {
+        ended = work => ended,
+        _ = interrupt.recv() => Ended::Signal(INTERRUPTED),
+        _ = terminate.recv() => Ended::Signal(TERMINATED),
+    }
+}
+
+/// Reports an error that ends the tool, and returns the exit code.
+pub(crate) fn unknown_error(io: &Io, logger: &str, exception: &Exception) -> i32 {
+    report::failure(io, exception, || {
+        let text = "Unknown error when running consumer: ";
+        log(&io.err, Level::Error, text, logger);
+        io.err.line(exception);
+        1
+    })
+}
