@@ -156,7 +156,7 @@ pub(crate) fn require_assignors(classes: &str, err: &Sink) -> Result<(), Excepti
     })
 }
 
-fn consumer_config(typed: Typed<'_>) -> Result<ConsumerConfig, Exception> {
+pub(crate) fn consumer_config(typed: Typed<'_>) -> Result<ConsumerConfig, Exception> {
     let mut config = ConsumerConfig {
         group_id: typed.text("group.id").map(str::to_owned),
         group_instance_id: typed.text("group.instance.id").map(str::to_owned),
