@@ -1,1 +1,109 @@
-//! Plans that even out replicas and leaders, or empty a broker.
+//! Plans that even out replicas and leaders, or empty a broker, and their throttled execution.
+//!
+//! ```no_run
+//! use ottla_client::admin::balance::{BalanceError, Goal};
+//!
+//! # async fn example(admin: ottla_client::Admin) -> Result<(), BalanceError> {
+//! if let Some(run) = admin.unfinished_run().await? {
+//!     admin.finish_run(run, None, |event| println!("{event:?}")).await?;
+//! }
+//! let plan = admin.layout().await?.plan(&Goal::drain([4]))?;
+//! println!("{} bytes to copy", plan.bytes_to_copy());
+//! admin.execute_plan(&plan, None, |event| println!("{event:?}")).await?;
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! # Plans
+//!
+//! A plan puts the replicas of each partition in as many racks as possible. Within that limit it
+//! makes the brokers' numbers of replicas as even as possible, and of all such plans it copies the
+//! fewest bytes. Then it evens out the preferred leaders, with the fewest changes. A drain moves
+//! only the replicas and leaders of the drained brokers.
+//!
+//! # Runs
+//!
+//! A run moves the partitions in waves. Before it changes anything it writes a record of the change
+//! to the cluster, so a run may be dropped or killed at any point, and finished or cancelled from
+//! any machine. The record is the client metrics subscription `ottla-balance`, which matches no
+//! client; it needs Kafka 3.7. There is one run at a time.
+
+mod event;
+mod journal;
+mod layout;
+mod plan;
+mod planner;
+mod run;
+mod spread;
+#[cfg(test)]
+mod tests;
+mod throttle;
+mod wave;
+
+use ottla_types::TopicPartition;
+use thiserror::Error;
+
+use crate::ClientError;
+
+pub use event::{Event, Progress};
+pub use journal::Run;
+pub use layout::{BrokerLayout, Layout, PartitionLayout};
+pub use plan::{BrokerChange, Goal, Load, Move, Plan};
+pub use throttle::DEFAULT_THROTTLE;
+
+/// Why there is no plan, or why a run has stopped.
+#[derive(Clone, Debug, Error)]
+#[non_exhaustive]
+pub enum BalanceError {
+    /// A request has failed.
+    #[error(transparent)]
+    Client(#[from] ClientError),
+    /// The goal names a broker that is not running and has no replicas.
+    #[error("Broker {0} is not running and has no replicas.")]
+    UnknownBroker(i32),
+    /// Some brokers have a rack, and this one has none.
+    #[error("Broker {0} has no rack, but other brokers have one.")]
+    MissingRack(i32),
+    /// A replica has nowhere to go.
+    #[error(
+        "{partition} has {replicas} replicas, but only {brokers} broker(s) can hold one. Add a broker, or lower the replication factor."
+    )]
+    TooFewBrokers {
+        /// The partition.
+        partition: TopicPartition,
+        /// Its replication factor.
+        replicas: usize,
+        /// Number of brokers that keep a replica of it or can take one.
+        brokers: usize,
+    },
+    /// A partition has to move, but there is no leader to copy it from.
+    #[error("{0} has no leader, so it cannot be copied. Start one of its brokers.")]
+    NoLeader(TopicPartition),
+    /// The plan does not fit on the disks of a broker.
+    #[error("Broker {broker} would grow by {needed} bytes, but has only {free} bytes free.")]
+    NoSpace {
+        /// Node id of the broker.
+        broker: i32,
+        /// Bytes that it receives, less those that it gives away.
+        needed: u64,
+        /// Free bytes in its log directories.
+        free: u64,
+    },
+    /// Another run has to be finished or cancelled first.
+    #[error("Another run is in progress or was interrupted.")]
+    Unfinished(Box<Run>),
+    /// The controller has refused to move a partition.
+    #[error("{partition} cannot be reassigned: {error}")]
+    Refused {
+        /// The partition.
+        partition: TopicPartition,
+        /// The controller's error.
+        error: ClientError,
+    },
+    /// Another client has changed or cancelled the assignment of a partition in the plan.
+    #[error("Another client has changed the replicas of {0} or cancelled its move.")]
+    Changed(TopicPartition),
+    /// The record of the run has an entry that this version does not know.
+    #[error("The client metrics subscription {name} is not the record of a run: {0:?}", name = journal::NAME)]
+    Unreadable(String),
+}

@@ -17,7 +17,7 @@ use super::{
     partitions::{
         PartitionResults,
         leaders::{Answers, LeaderCall},
-        requests::{by_topic, millis},
+        requests::by_topic,
     },
 };
 use crate::{ClientError, Connection, Isolation, cluster::Topics, consumer::offsets::list_offsets};
@@ -116,6 +116,7 @@ pub struct ListedOffset {
 const LIST_OFFSETS: LeaderCall = LeaderCall {
     name: "listOffsets",
     api: ApiKey::LIST_OFFSETS,
+    logger: "org.apache.kafka.clients.admin.internals.ListOffsetsHandler",
     waits_for_topics: false,
 };
 
@@ -143,7 +144,7 @@ impl Admin {
         queries: &[(TopicPartition, OffsetQuery)],
         isolation: Isolation,
     ) -> PartitionResults<Option<ListedOffset>> {
-        let timeout_ms = millis(self.cluster().config().request_timeout);
+        let timeout_ms = self.timeout_ms();
         let partitions = queries.iter().cloned().collect();
         self.ask_partition_leaders(LIST_OFFSETS, partitions, move |leader, batch| {
             look_up(leader, batch, isolation, timeout_ms)
@@ -241,21 +242,5 @@ fn request(
         topics: topics.collect(),
         timeout_ms,
         ..ListOffsetsRequest::default()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::ClientConfig;
-
-    #[test]
-    fn calls_about_partitions_can_run_on_any_thread() {
-        fn is_send(_: impl Future + Send) {}
-        let admin = Admin::new(ClientConfig::new("localhost:9092").expect("an address"));
-        is_send(admin.partition_offsets(&[], Isolation::ReadUncommitted));
-        is_send(admin.delete_records(&[]));
-        is_send(admin.describe_log_dirs(&[]));
-        is_send(admin.alter_replica_log_dirs(&BTreeMap::new()));
     }
 }

@@ -14,10 +14,16 @@
 //! # }
 //! ```
 
+mod elections;
 pub(super) mod leaders;
 mod log_dirs;
+mod metadata;
+mod placement;
+pub(super) mod reassignments;
 mod records;
 pub(super) mod requests;
+pub(super) mod throttles;
+mod verification;
 
 use std::collections::BTreeMap;
 
@@ -25,7 +31,34 @@ use ottla_types::TopicPartition;
 
 use crate::ClientError;
 
-pub use log_dirs::{LogDir, Replica, ReplicaLog};
+pub use elections::ElectionType;
+pub use log_dirs::{LogDir, Replica, ReplicaLocation, ReplicaLog};
+pub use placement::place_replicas;
+pub use reassignments::OngoingReassignment;
+pub use verification::{Lag, Mismatch, ReplicaVerifier, Round};
 
 /// The result of a call for each partition that it was asked about.
 pub type PartitionResults<T> = BTreeMap<TopicPartition, Result<T, ClientError>>;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Admin, ClientConfig, Isolation, admin::OffsetQuery};
+
+    #[test]
+    fn calls_about_partitions_can_run_on_any_thread() {
+        fn is_send(_: impl Future + Send) {}
+        let admin = Admin::new(ClientConfig::new("localhost:9092").expect("an address"));
+        is_send(admin.partition_offsets(&[], Isolation::ReadUncommitted));
+        is_send(admin.delete_records(&[]));
+        is_send(admin.locate_replicas(&[]));
+        is_send(admin.alter_replica_log_dirs(&BTreeMap::new()));
+        is_send(admin.elect_leaders(ElectionType::Preferred, None));
+        is_send(admin.reassign_partitions(&BTreeMap::new(), true));
+        is_send(admin.throttle_reassignments(&BTreeMap::new(), 1));
+        is_send(async {
+            let verifier = ReplicaVerifier::start(&admin, &[], OffsetQuery::Latest);
+            verifier.await?.next_round().await
+        });
+    }
+}

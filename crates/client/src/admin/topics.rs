@@ -7,8 +7,7 @@ use ottla_protocol::{
     messages::{
         CreatePartitionsRequest, CreatePartitionsResponse, CreateTopicsRequest,
         CreateTopicsResponse, DeleteTopicsRequest, DeleteTopicsResponse,
-        DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse,
-        ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, MetadataRequest,
+        DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, MetadataRequest,
         MetadataResponse,
         create_partitions_request::{CreatePartitionsAssignment, CreatePartitionsTopic},
         create_topics_request::{CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig},
@@ -21,9 +20,9 @@ use ottla_protocol::{
         metadata_response::MetadataResponseTopic,
     },
 };
-use ottla_types::{ErrorCode, Saturate, Uuid};
+use ottla_types::{ErrorCode, Uuid};
 
-use super::Admin;
+use super::{Admin, partitions::requests::millis};
 use crate::{ClientError, Connection, cluster::Topics};
 
 /// A topic to create.
@@ -341,37 +340,19 @@ impl Admin {
     pub async fn reassignments(
         &self,
     ) -> Result<BTreeMap<(Arc<str>, i32), Reassignment>, ClientError> {
-        let timeout_ms = self.timeout_ms();
-        self.retry("listPartitionReassignments", async |connection| {
-            let request = ListPartitionReassignmentsRequest {
-                timeout_ms,
-                topics: None,
-                ..ListPartitionReassignmentsRequest::default()
+        let ongoing = self.list_partition_reassignments().await?;
+        let moves = ongoing.into_iter().map(|(partition, ongoing)| {
+            let reassignment = Reassignment {
+                adding: ongoing.adding,
+                removing: ongoing.removing,
             };
-            let reply = connection.call(&request).await?;
-            let response = reply.decode(ListPartitionReassignmentsResponse::decode)?;
-            ClientError::check(response.error_code, response.error_message.as_deref())?;
-            let mut moves = BTreeMap::new();
-            for topic in &response.topics {
-                let name: Arc<str> = Arc::from(topic.name.as_ref());
-                for partition in &topic.partitions {
-                    let key = (Arc::clone(&name), partition.partition_index);
-                    let value = Reassignment {
-                        adding: partition.adding_replicas.clone(),
-                        removing: partition.removing_replicas.clone(),
-                    };
-                    moves.insert(key, value);
-                }
-            }
-            Ok(moves)
-        })
-        .await
+            ((partition.topic, partition.partition.0), reassignment)
+        });
+        Ok(moves.collect())
     }
 
-    fn timeout_ms(&self) -> i32 {
-        let millis = self.cluster().config().request_timeout.as_millis();
-        let millis: u64 = millis.saturate();
-        millis.saturate()
+    pub(super) fn timeout_ms(&self) -> i32 {
+        millis(self.cluster().config().request_timeout)
     }
 }
 

@@ -1,21 +1,21 @@
 //! Calls that go to the leaders of partitions: one request per leader, all at the same time, and
 //! again for the partitions whose leader has changed.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use futures_util::future::join_all;
-use ottla_protocol::{
-    ApiKey,
-    messages::{MetadataRequest, MetadataResponse, metadata_request::MetadataRequestTopic},
-};
+use ottla_protocol::ApiKey;
 use ottla_types::{ErrorCode, TopicPartition};
-use tokio::time::{Instant, sleep_until, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{
     PartitionResults,
     requests::{longer, unassigned},
 };
-use crate::{Admin, ClientError, ClusterMetadata, Connection, cluster::Topics};
+use crate::{Admin, ClientConfig, ClientError, ClusterMetadata, Connection, clock};
 
 /// A kind of request that the leaders of partitions answer.
 #[derive(Clone, Copy, Debug)]
@@ -23,8 +23,40 @@ pub(crate) struct LeaderCall {
     /// Name of the call in the text of a timeout.
     pub(crate) name: &'static str,
     pub(crate) api: ApiKey,
+    /// The class of Apache's clients that reports its failures.
+    pub(crate) logger: &'static str,
     /// Whether an unknown topic may still appear. Otherwise its partitions fail at once.
     pub(crate) waits_for_topics: bool,
+}
+
+impl LeaderCall {
+    /// Reports a leader's refusal, in the words of Apache's clients.
+    fn log_failure(self, config: &ClientConfig, partition: &TopicPartition, code: ErrorCode) {
+        let class = self.logger.rsplit('.').next().unwrap_or_default();
+        let (request, code) = (class.trim_end_matches("Handler"), code.name());
+        let text = format_args!(
+            "{request} request for topic partition {partition} failed due to an unexpected error {code}"
+        );
+        config.error(self.logger, text);
+    }
+
+    /// The error of a partition when the time has run out, after `lookups` metadata responses.
+    fn timeout(self, has_leader: bool, lookups: usize) -> ClientError {
+        let api = if has_leader {
+            self.api
+        } else {
+            ApiKey::METADATA
+        };
+        let call = format!("{}(api={})", self.name, api.name());
+        if has_leader || lookups == 0 {
+            return unassigned(&call);
+        }
+        let now = clock::wall_ms();
+        let text = format!(
+            "Call(callName={call}, deadlineMs={now}, tries={lookups}, nextAllowedTryMs={now}) timed out at {now} after {lookups} attempt(s)"
+        );
+        ClientError::Timeout(text.into())
+    }
 }
 
 /// A leader's answers for the partitions in one request.
@@ -44,59 +76,52 @@ impl Admin {
     {
         let config = self.cluster().config();
         let deadline = Instant::now() + config.api_timeout;
-        let no_leader = unassigned(&format!("{}(api=METADATA)", call.name));
-        let no_answer = unassigned(&format!("{}(api={})", call.name, call.api.name()));
         let mut pause = config.retry_backoff;
-        // A pending partition has the error that it gets if the time runs out.
-        let mut results: PartitionResults<T> = PartitionResults::new();
-        results.extend(
-            pending
-                .keys()
-                .map(|it| (it.clone(), Err(no_leader.clone()))),
-        );
+        let mut results = PartitionResults::new();
+        let (mut lookups, mut asked) = (0, BTreeSet::new());
         while !pending.is_empty() {
             let topics = topics_of(&pending);
-            let mut answers = Answers::new();
             let mut batches: BTreeMap<i32, Vec<(TopicPartition, I)>> = BTreeMap::new();
-            match timeout_at(deadline, self.look_up_leaders(&topics, deadline)).await {
-                Ok(Ok(metadata)) => {
-                    for (partition, input) in &pending {
-                        match leader_of(&metadata, partition, call) {
-                            Ok(Some(leader)) => {
-                                let batch = batches.entry(leader).or_default();
-                                batch.push((partition.clone(), *input));
-                                results.insert(partition.clone(), Err(no_answer.clone()));
-                            }
-                            Ok(None) => {}
-                            Err(error) => answers.push((partition.clone(), Err(error))),
-                        }
+            let Ok(metadata) = timeout_at(deadline, self.describe_partitions(&topics)).await else {
+                break;
+            };
+            lookups += usize::from(metadata.is_ok());
+            for (partition, input) in &pending {
+                let metadata = metadata.as_ref().map_err(Clone::clone);
+                match metadata.and_then(|metadata| leader_of(metadata, partition, call)) {
+                    Ok(Some(leader)) => {
+                        let batch = batches.entry(leader).or_default();
+                        batch.push((partition.clone(), *input));
+                        asked.insert(partition.clone());
                     }
+                    Ok(None) | Err(ClientError::Timeout(_) | ClientError::Disconnected) => {
+                        asked.remove(partition);
+                    }
+                    Err(error) => drop(results.insert(partition.clone(), Err(error))),
                 }
-                Ok(Err(error)) if !error.is_transient() => {
-                    answers.extend(pending.keys().map(|it| (it.clone(), Err(error.clone()))));
-                }
-                Ok(Err(_)) | Err(_) => {}
             }
             let mut requests = Vec::new();
             for (leader, batch) in batches {
                 requests.push(timeout_at(deadline, self.ask_leader(leader, batch, &ask)));
             }
-            for batch in join_all(requests).await.into_iter().flatten() {
-                let is_final = |result: &Result<T, ClientError>| {
-                    !result.as_ref().is_err_and(ClientError::is_transient)
-                };
-                answers.extend(batch.into_iter().filter(|(_, result)| is_final(result)));
-            }
-            for (partition, result) in answers {
-                if pending.remove(&partition).is_some() {
+            for (partition, result) in join_all(requests).await.into_iter().flatten().flatten() {
+                let error = result.as_ref().err();
+                if pending.contains_key(&partition) && !error.is_some_and(|it| it.is_transient()) {
+                    if let Some(code) = error.and_then(ClientError::code) {
+                        call.log_failure(config, &partition, code);
+                    }
                     results.insert(partition, result);
                 }
             }
-            if pending.is_empty() || Instant::now() >= deadline {
+            pending.retain(|partition, _| !results.contains_key(partition));
+            if pending.is_empty() || timeout_at(deadline, sleep(pause)).await.is_err() {
                 break;
             }
-            sleep_until(deadline.min(Instant::now() + pause)).await;
             pause = longer(pause);
+        }
+        for partition in pending.into_keys() {
+            let error = call.timeout(asked.contains(&partition), lookups);
+            results.insert(partition, Err(error));
         }
         results
     }
@@ -120,37 +145,6 @@ impl Admin {
             let failed = asked.into_iter().map(|it| (it, Err(error.clone())));
             failed.collect()
         })
-    }
-
-    /// Requests the metadata of `topics`, without a warning for those that do not exist.
-    async fn look_up_leaders(
-        &self,
-        topics: &[Arc<str>],
-        deadline: Instant,
-    ) -> Result<ClusterMetadata, ClientError> {
-        let cluster = self.cluster();
-        let connection = cluster.any(deadline, "fetchMetadata").await?;
-        let topics = topics.iter().map(|name| MetadataRequestTopic {
-            name: Some(name.as_ref().into()),
-            ..MetadataRequestTopic::default()
-        });
-        let request = MetadataRequest {
-            topics: Some(topics.collect()),
-            // Older versions cannot forbid it.
-            allow_auto_topic_creation: connection.version_of(ApiKey::METADATA)? < 4,
-            ..MetadataRequest::default()
-        };
-        let reply = connection.call(&request).await?;
-        let response = reply.decode(MetadataResponse::decode)?;
-        ClientError::check(response.error_code, None)?;
-        let metadata = ClusterMetadata::of(&response);
-        if metadata.brokers != cluster.metadata().brokers {
-            let brokers_only = Topics::Named(&[]);
-            cluster
-                .refresh_from(&connection, brokers_only, false)
-                .await?;
-        }
-        Ok(metadata)
     }
 }
 

@@ -3,16 +3,21 @@
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
 use futures_util::future::join_all;
-use ottla_protocol::messages::{
-    AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, DescribeLogDirsRequest,
-    DescribeLogDirsResponse,
-    alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic},
-    describe_log_dirs_response::DescribeLogDirsResult,
+use ottla_protocol::{
+    messages::{
+        AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, DescribeLogDirsRequest,
+        DescribeLogDirsResponse,
+        alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic},
+        describe_log_dirs_response::DescribeLogDirsResult,
+    },
 };
 use ottla_types::{ErrorCode, TopicPartition};
 
-use super::{PartitionResults, requests::by_topic};
-use crate::{Admin, ClientError, Connection};
+use super::{
+    PartitionResults,
+    requests::{by_topic, unanswered},
+};
+use crate::{Admin, ClientError, Reply};
 
 /// A log directory of a broker.
 #[derive(Clone, Debug)]
@@ -71,7 +76,44 @@ impl fmt::Display for Replica {
     }
 }
 
+/// The log directories that a replica is in.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ReplicaLocation {
+    /// The directory of its log; `None` if no online directory of the broker has it.
+    pub current: Option<String>,
+    /// The directory that it is being moved to, if any.
+    pub future: Option<String>,
+}
+
 impl Admin {
+    /// The log directories that `replicas` are in.
+    ///
+    /// # Errors
+    /// The first error of [`Admin::describe_log_dirs`] for their brokers.
+    pub async fn locate_replicas(
+        &self,
+        replicas: &[Replica],
+    ) -> Result<BTreeMap<Replica, ReplicaLocation>, ClientError> {
+        let unknown = |replica: &Replica| (replica.clone(), ReplicaLocation::default());
+        let mut locations: BTreeMap<_, _> = replicas.iter().map(unknown).collect();
+        let mut brokers: Vec<_> = locations.keys().map(|replica| replica.broker).collect();
+        brokers.dedup();
+        for (broker, directories) in self.describe_log_dirs(&brokers).await {
+            for directory in directories? {
+                for log in directory.replicas {
+                    let path = Some(directory.path.clone());
+                    match locations.get_mut(&Replica::new(log.partition, broker)) {
+                        Some(location) if log.is_future => location.future = path,
+                        Some(location) => location.current = path,
+                        None => {}
+                    }
+                }
+            }
+        }
+        Ok(locations)
+    }
+
     /// The log directories of `brokers` with all their replicas, by node id. The brokers are asked
     /// at the same time.
     ///
@@ -83,7 +125,11 @@ impl Admin {
     ) -> BTreeMap<i32, Result<Vec<LogDir>, ClientError>> {
         let mut requests = Vec::new();
         for broker in brokers {
-            requests.push(self.ask_one_broker(*broker, "describeLogDirs", describe));
+            let request = DescribeLogDirsRequest {
+                topics: None,
+                ..DescribeLogDirsRequest::default()
+            };
+            requests.push(self.call_node(Some(*broker), "describeLogDirs", request, described));
         }
         let results = join_all(requests).await;
         brokers.iter().copied().zip(results).collect()
@@ -105,9 +151,11 @@ impl Admin {
         }
         let mut requests = Vec::new();
         for (broker, targets) in &brokers {
-            requests.push(self.move_logs(*broker, alter_request(targets)));
+            let request = alter_request(targets);
+            requests.push(self.call_node(Some(*broker), "alterReplicaLogDirs", request, altered));
         }
-        let answers: BTreeMap<_, _> = join_all(requests).await.into_iter().collect();
+        let answers = join_all(requests).await;
+        let answers: BTreeMap<_, _> = brokers.into_keys().zip(answers).collect();
         let result_of = |replica: &Replica| match answers.get(&replica.broker)? {
             Ok(results) => results.get(&replica.partition).cloned(),
             Err(error) => Some(Err(error.clone())),
@@ -118,34 +166,12 @@ impl Admin {
         });
         results.collect()
     }
-
-    async fn move_logs(
-        &self,
-        broker: i32,
-        request: AlterReplicaLogDirsRequest<'static>,
-    ) -> (i32, Result<PartitionResults<()>, ClientError>) {
-        let attempt = |connection| alter(connection, request.clone());
-        let results = self.ask_one_broker(broker, "alterReplicaLogDirs", attempt);
-        (broker, results.await)
-    }
 }
 
 /// The partitions to move on one broker, by target directory.
 type Targets<'a> = BTreeMap<&'a str, Vec<&'a TopicPartition>>;
 
-fn unanswered(replica: &Replica) -> ClientError {
-    let broker = replica.broker;
-    let text =
-        format!("The response from broker {broker} did not contain a result for replica {replica}");
-    ClientError::api_with(ErrorCode::UNKNOWN_SERVER_ERROR, Some(&text))
-}
-
-async fn describe(broker: Arc<Connection>) -> Result<Vec<LogDir>, ClientError> {
-    let request = DescribeLogDirsRequest {
-        topics: None,
-        ..DescribeLogDirsRequest::default()
-    };
-    let reply = broker.call(&request).await?;
+fn described(reply: &Reply) -> Result<Vec<LogDir>, ClientError> {
     let response = reply.decode(DescribeLogDirsResponse::decode)?;
     ClientError::check(response.error_code, None)?;
     // Before version 3, an empty list is the only sign of a refusal.
@@ -196,11 +222,7 @@ fn alter_request(targets: &Targets<'_>) -> AlterReplicaLogDirsRequest<'static> {
     }
 }
 
-async fn alter(
-    broker: Arc<Connection>,
-    request: AlterReplicaLogDirsRequest<'static>,
-) -> Result<PartitionResults<()>, ClientError> {
-    let reply = broker.call(&request).await?;
+fn altered(reply: &Reply) -> Result<PartitionResults<()>, ClientError> {
     let mut results = PartitionResults::new();
     for topic in reply.decode(AlterReplicaLogDirsResponse::decode)?.results {
         let name: Arc<str> = Arc::from(topic.topic_name.as_ref());

@@ -14,13 +14,14 @@ use ottla_types::TopicPartition;
 use super::{
     PartitionResults,
     leaders::{Answers, LeaderCall},
-    requests::{by_topic, millis},
+    requests::by_topic,
 };
 use crate::{Admin, ClientError, Connection};
 
 const DELETE_RECORDS: LeaderCall = LeaderCall {
     name: "deleteRecords",
     api: ApiKey::DELETE_RECORDS,
+    logger: "org.apache.kafka.clients.admin.internals.DeleteRecordsHandler",
     waits_for_topics: true,
 };
 
@@ -31,7 +32,7 @@ impl Admin {
     /// A partition that does not exist or has no leader fails with [`ClientError::Timeout`], after
     /// the API timeout.
     pub async fn delete_records(&self, before: &[(TopicPartition, i64)]) -> PartitionResults<i64> {
-        let timeout_ms = millis(self.cluster().config().request_timeout);
+        let timeout_ms = self.timeout_ms();
         let partitions = before.iter().cloned().collect();
         self.ask_partition_leaders(DELETE_RECORDS, partitions, move |leader, batch| {
             delete(leader, batch, timeout_ms)

@@ -2,10 +2,14 @@
 
 use std::{sync::Arc, time::Duration};
 
-use ottla_types::{Saturate, TopicPartition};
+use ottla_types::{ErrorCode, Saturate, TopicPartition};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::{Admin, ClientError, Connection, cluster::Topics};
+
+/// The most partitions in one request to the controller, which refuses to write more than 10,000
+/// records for a request.
+pub(super) const PARTITIONS_PER_REQUEST: usize = 5000;
 
 /// Groups `entries` by topic, as requests list them. The entries of a topic must be adjacent.
 pub(crate) fn by_topic<'a, T>(
@@ -73,7 +77,13 @@ impl Admin {
     }
 }
 
-/// The pause before the next attempt: twice the last, up to a second.
-pub(super) fn longer(pause: Duration) -> Duration {
+/// The next pause of a call that is repeated: twice the last, up to a second.
+pub(crate) fn longer(pause: Duration) -> Duration {
     (pause * 2).min(Duration::from_secs(1).max(pause))
+}
+
+/// The error for a partition or replica that a response leaves out.
+pub(super) fn unanswered(what: impl std::fmt::Display) -> ClientError {
+    let text = format!("The response did not contain a result for {what}.");
+    ClientError::api_with(ErrorCode::UNKNOWN_SERVER_ERROR, Some(&text))
 }

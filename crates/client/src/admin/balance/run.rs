@@ -1,0 +1,246 @@
+//! Executes a plan, and finishes or cancels a run that was interrupted.
+//!
+//! R1  the journal names each throttle and move before it is set or started, so the record in the
+//!     cluster is enough to undo whatever has happened
+//! R2  a move is ours only while its target is the one in the journal; no other is ever changed
+
+use std::collections::BTreeMap;
+
+use ottla_types::{ErrorCode, TopicPartition};
+
+use super::{
+    BalanceError, Event, Move, Plan, Run,
+    journal::Step,
+    throttle::{Ongoing, is_deleted},
+    wave::Reporter,
+};
+use crate::{
+    Admin, ClientError,
+    admin::partitions::{ElectionType, PartitionResults, throttles::senders_and_receivers},
+};
+
+/// The most partitions that move at the same time.
+const WAVE_MOVES: usize = 200;
+
+/// The most bytes that the moves of a wave take in the journal. The limit of a setting is 32,767.
+const WAVE_BYTES: usize = 16_000;
+
+impl Admin {
+    /// Carries out `plan`: throttles its moves, waits for them, removes the throttle and elects the
+    /// preferred leaders.
+    ///
+    /// `throttle` is the rate of each broker in bytes per second. Without it, a broker keeps the
+    /// rate that it has, or else gets [`DEFAULT_THROTTLE`](super::DEFAULT_THROTTLE). A rate on which
+    /// a reassignment of others depends is never changed. Former rates are restored at the end.
+    ///
+    /// The call has no time limit. If it is dropped, the current wave continues throttled: see
+    /// [`Admin::unfinished_run`].
+    ///
+    /// # Errors
+    /// - [`BalanceError::Unfinished`] if there is another run.
+    /// - [`BalanceError::Changed`] or [`BalanceError::Refused`], after which the run has ended.
+    /// - [`BalanceError::Client`] if a request fails. The run may then be unfinished.
+    pub async fn execute_plan(
+        &self,
+        plan: &Plan,
+        throttle: Option<u64>,
+        on_event: impl FnMut(Event),
+    ) -> Result<(), BalanceError> {
+        if let Some(other) = self.unfinished_run().await? {
+            return Err(BalanceError::Unfinished(Box::new(other)));
+        }
+        let mut reporter = Reporter::new(&plan.moves, on_event);
+        if !plan.moves.is_empty() {
+            let mut run = Run {
+                goal: plan.goal.clone(),
+                throttle,
+                ..Run::default()
+            };
+            self.write_journal(Some(&run)).await?;
+            match self.run_waves(&mut run, &plan.moves, &mut reporter).await {
+                Err(BalanceError::Client(error)) => return Err(error.into()),
+                // Another client has cancelled the run, and may have started the next.
+                Err(error) if self.unfinished_run().await?.as_ref() != Some(&run) => {
+                    return Err(error);
+                }
+                result => {
+                    self.end_run(&run, &mut reporter).await?;
+                    result?;
+                }
+            }
+        }
+        Ok(self.elect_preferred(&plan.elections, &mut reporter).await?)
+    }
+
+    /// Waits for the moves that `run` has started, removes its throttle and elects their preferred
+    /// leaders. `throttle` replaces the rate of the run. For the moves that it had not started yet,
+    /// compute and execute a new plan for [`Run::goal`].
+    ///
+    /// # Errors
+    /// If a request fails. The run is then still unfinished.
+    pub async fn finish_run(
+        &self,
+        mut run: Run,
+        throttle: Option<u64>,
+        on_event: impl FnMut(Event),
+    ) -> Result<(), BalanceError> {
+        let moves: Vec<_> = run.moves().cloned().collect();
+        let mut reporter = Reporter::new(&moves, on_event);
+        run.throttle = throttle.or(run.throttle);
+        let ongoing = self.list_partition_reassignments().await?;
+        if moves.iter().any(|change| is_active(change, &ongoing)) {
+            self.throttle_wave(&mut run, &ongoing, &mut reporter)
+                .await?;
+        }
+        self.await_moves(&moves, &mut reporter).await?;
+        let mut partitions = partitions_of(&moves);
+        let ongoing = self.list_partition_reassignments().await?;
+        partitions.retain(|partition| !ongoing.contains_key(partition));
+        self.elect_preferred(&partitions, &mut reporter).await?;
+        if self.unfinished_run().await?.as_ref() != Some(&run) {
+            return partitions
+                .pop()
+                .map_or(Ok(()), |it| Err(BalanceError::Changed(it)));
+        }
+        Ok(self.end_run(&run, &mut reporter).await?)
+    }
+
+    /// Reverts the moves of `run` that are under way and removes its throttle. Moves that have
+    /// ended stay. Returns the reverted moves.
+    ///
+    /// # Errors
+    /// If a request fails, or [`BalanceError::Refused`] if no former replica of a partition is in
+    /// sync. The run is then still unfinished.
+    pub async fn cancel_run(
+        &self,
+        run: &Run,
+        on_event: impl FnMut(Event),
+    ) -> Result<Vec<Move>, BalanceError> {
+        let ongoing = self.list_partition_reassignments().await?;
+        let mut moves: Vec<_> = run.moves().cloned().collect();
+        moves.retain(|change| is_active(change, &ongoing));
+        let mut results = self.cancel_reassignments(&partitions_of(&moves)).await;
+        moves.retain(|change| results.get(&change.partition).is_some_and(Result::is_ok));
+        // The controller leaves the former replicas in the order of the target.
+        let orders = targets(&moves, |change| &change.from);
+        results.extend(self.reassign_partitions(&orders, true).await);
+        first_refusal(results)?;
+        self.end_run(run, &mut Reporter::new(&[], on_event)).await?;
+        Ok(moves)
+    }
+
+    async fn run_waves(
+        &self,
+        run: &mut Run,
+        mut moves: &[Move],
+        reporter: &mut Reporter<impl FnMut(Event)>,
+    ) -> Result<(), BalanceError> {
+        while !moves.is_empty() {
+            let wave;
+            (wave, moves) = moves.split_at(wave_length(moves));
+            let ongoing = self.list_partition_reassignments().await?;
+            if let Some(taken) = wave.iter().find(|it| ongoing.contains_key(&it.partition)) {
+                return Err(BalanceError::Changed(taken.partition.clone()));
+            }
+            self.expect_replicas(wave, |change| &change.from).await?;
+            run.steps = self.steps_for(wave).await?;
+            self.throttle_wave(run, &ongoing, reporter).await?;
+            let targets = targets(wave, |change| &change.to);
+            let started = first_refusal(self.reassign_partitions(&targets, true).await);
+            self.await_moves(wave, reporter).await?;
+            started?;
+            self.expect_replicas(wave, |change| &change.to).await?;
+            self.unthrottle_replicas(run).await?;
+            self.elect_preferred(&partitions_of(wave), reporter).await?;
+        }
+        Ok(())
+    }
+
+    /// Records the current wave of `run`, and then throttles it (R1).
+    async fn throttle_wave(
+        &self,
+        run: &mut Run,
+        ongoing: &Ongoing,
+        reporter: &mut Reporter<impl FnMut(Event)>,
+    ) -> Result<(), ClientError> {
+        let (changes, kept) = self.prepare_throttle(run, ongoing).await?;
+        for (broker, rate) in kept {
+            reporter.emit(Event::RateKept { broker, rate });
+        }
+        self.write_journal(Some(run)).await?;
+        self.change_existing(&changes).await
+    }
+
+    async fn end_run(
+        &self,
+        run: &Run,
+        reporter: &mut Reporter<impl FnMut(Event)>,
+    ) -> Result<(), ClientError> {
+        self.unthrottle_replicas(run).await?;
+        for broker in self.restore_rates(run).await? {
+            reporter.emit(Event::RateLeft(broker));
+        }
+        self.write_journal(None).await
+    }
+
+    async fn elect_preferred(
+        &self,
+        partitions: &[TopicPartition],
+        reporter: &mut Reporter<impl FnMut(Event)>,
+    ) -> Result<(), ClientError> {
+        let results = self.elect_leaders(ElectionType::Preferred, Some(partitions));
+        for (partition, result) in results.await? {
+            if let Err(error) = result
+                && error.code() != Some(ErrorCode::ELECTION_NOT_NEEDED)
+                && !is_deleted(&error)
+            {
+                reporter.emit(Event::NotElected(partition, error));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Whether `change` is under way (R2).
+fn is_active(change: &Move, ongoing: &Ongoing) -> bool {
+    let ongoing = ongoing.get(&change.partition);
+    ongoing.is_some_and(|it| it.target() == change.to)
+}
+
+/// Number of `moves`, from the first, that make up the next wave.
+fn wave_length(moves: &[Move]) -> usize {
+    let bytes = |change: &Move| {
+        let throttled = senders_and_receivers(&change.from, &change.to);
+        let change = change.clone();
+        Step { change, throttled }.encode().len() + 1
+    };
+    let mut total = 0;
+    let fitting = moves.iter().take(WAVE_MOVES).take_while(|change| {
+        total += bytes(change);
+        total <= WAVE_BYTES
+    });
+    fitting.count().max(1)
+}
+
+fn partitions_of(moves: &[Move]) -> Vec<TopicPartition> {
+    moves.iter().map(|it| it.partition.clone()).collect()
+}
+
+fn targets(moves: &[Move], replicas: fn(&Move) -> &[i32]) -> BTreeMap<TopicPartition, Vec<i32>> {
+    let target = |change: &Move| (change.partition.clone(), replicas(change).to_vec());
+    moves.iter().map(target).collect()
+}
+
+/// A partition that has been deleted, or whose move has just ended, is no error.
+fn first_refusal(results: PartitionResults<()>) -> Result<(), BalanceError> {
+    for (partition, result) in results {
+        match result {
+            Err(error) if is_deleted(&error) => {}
+            Err(error) if error.code() == Some(ErrorCode::NO_REASSIGNMENT_IN_PROGRESS) => {}
+            Err(error) if error.code().is_none() => return Err(error.into()),
+            Err(error) => return Err(BalanceError::Refused { partition, error }),
+            Ok(()) => {}
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,136 @@
+//! Waits for the moves of one wave.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use ottla_types::{ErrorCode, Saturate};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::{BalanceError, Event, Move, Progress};
+use crate::{Admin, ClientError, admin::partitions::requests::longer};
+
+/// The first pause between two polls. It doubles up to a second.
+const FIRST_PAUSE: Duration = Duration::from_millis(25);
+
+/// How long the brokers may take to report the sizes of the new replicas.
+const SIZE_LIMIT: Duration = Duration::from_secs(5);
+
+/// How long a broker's metadata may be behind the controller's.
+const METADATA_LIMIT: Duration = Duration::from_secs(10);
+
+/// The progress of a run, and the receiver of its events.
+pub(super) struct Reporter<F> {
+    /// The moves of the current wave do not count as done here.
+    progress: Progress,
+    on_event: F,
+}
+
+impl<F: FnMut(Event)> Reporter<F> {
+    pub(super) fn new(moves: &[Move], on_event: F) -> Self {
+        let progress = Progress {
+            moves: moves.len(),
+            bytes: moves.iter().map(Move::bytes_to_copy).sum(),
+            ..Progress::default()
+        };
+        Self { progress, on_event }
+    }
+
+    pub(super) fn emit(&mut self, event: Event) {
+        (self.on_event)(event);
+    }
+}
+
+impl Admin {
+    /// Waits until none of `moves` is under way.
+    pub(super) async fn await_moves(
+        &self,
+        moves: &[Move],
+        reporter: &mut Reporter<impl FnMut(Event)>,
+    ) -> Result<(), ClientError> {
+        let mut pause = FIRST_PAUSE;
+        let mut missed = BTreeSet::new();
+        loop {
+            let ongoing = self.list_partition_reassignments().await?;
+            let mut progress = reporter.progress;
+            let mut active = Vec::new();
+            for change in moves {
+                let target = ongoing.get(&change.partition).map(|it| it.target());
+                if target.as_ref() == Some(&change.to) {
+                    active.push(change);
+                } else {
+                    progress.moves_done += 1;
+                    progress.bytes_done += change.bytes_to_copy();
+                }
+            }
+            if active.is_empty() {
+                reporter.progress = progress;
+                reporter.emit(Event::Progress(progress));
+                return Ok(());
+            }
+            let running = self.describe_partitions(&[]).await?.brokers;
+            let receivers = active.iter().flat_map(|change| change.added());
+            let (up, down): (BTreeSet<_>, _) = receivers.partition(|id| running.contains_key(id));
+            for broker in down.difference(&missed) {
+                reporter.emit(Event::WaitingForBroker(*broker));
+            }
+            missed = down;
+            progress.bytes_done += self.bytes_received(&active, &Vec::from_iter(up)).await;
+            reporter.emit(Event::Progress(progress));
+            sleep(pause).await;
+            pause = longer(pause);
+        }
+    }
+
+    /// The size of the new replicas of `moves` on `brokers`. It serves only the progress report, so
+    /// a broker that does not answer counts as having nothing yet.
+    async fn bytes_received(&self, moves: &[&Move], brokers: &[i32]) -> u64 {
+        let moves: BTreeMap<_, _> = moves.iter().map(|it| (&it.partition, *it)).collect();
+        let answers = timeout(SIZE_LIMIT, self.describe_log_dirs(brokers)).await;
+        let mut bytes = 0;
+        for (broker, directories) in answers.unwrap_or_default() {
+            let logs = directories.iter().flatten().flat_map(|it| &it.replicas);
+            for log in logs.filter(|log| !log.is_future) {
+                let change = moves.get(&log.partition);
+                if let Some(change) = change.filter(|it| !it.from.contains(&broker)) {
+                    bytes += change.size.min(log.size.saturate());
+                }
+            }
+        }
+        bytes
+    }
+
+    /// Checks that each partition of `moves` has the replicas that `expected` selects, or has been
+    /// deleted.
+    pub(super) async fn expect_replicas(
+        &self,
+        moves: &[Move],
+        expected: fn(&Move) -> &[i32],
+    ) -> Result<(), BalanceError> {
+        let mut topics: Vec<_> = moves
+            .iter()
+            .map(|it| Arc::clone(&it.partition.topic))
+            .collect();
+        topics.dedup();
+        let deadline = Instant::now() + METADATA_LIMIT;
+        let mut pause = FIRST_PAUSE;
+        loop {
+            let metadata = self.describe_partitions(&topics).await?;
+            let other = moves.iter().find(|change| {
+                let (topic, index) = (&change.partition.topic, change.partition.partition.0);
+                let error = metadata.topics.get(topic).map(|topic| topic.error);
+                let partition = metadata.partition(topic, index);
+                error != Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+                    && partition.is_none_or(|it| it.replicas != expected(change))
+            });
+            let Some(other) = other else { return Ok(()) };
+            if Instant::now() >= deadline || self.unfinished_run().await?.is_none() {
+                return Err(BalanceError::Changed(other.partition.clone()));
+            }
+            sleep(pause).await;
+            pause = longer(pause);
+        }
+    }
+}
