@@ -1,13 +1,28 @@
-//! `ottla balance`.
+//! `ottla balance`: evens out replicas and leaders.
 
 use std::ffi::OsString;
 
-use crate::{Io, syntax::Syntax};
+use clap::{CommandFactory as _, Parser};
 
-pub(crate) const SYNTAX: Syntax = Syntax::Clap(|| clap::Command::new("balance"));
+use crate::{Io, relocation, syntax::Syntax};
+
+pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
+
+/// Evens out replicas and leaders among the brokers
+///
+/// Shows a plan that spreads the replicas of each partition over the racks, gives all brokers the same number of
+/// replicas and leaders as far as possible, and copies as few bytes as it can. Nothing changes without --execute.
+#[derive(Debug, Parser)]
+#[command(name = "balance", bin_name = "ottla balance")]
+struct Arguments {
+    #[command(flatten)]
+    options: relocation::Options,
+}
 
 /// Runs the tool; the result is the exit code.
-pub(crate) fn run(_: Vec<OsString>, io: Io) -> i32 {
-    io.err.line("balance is not written yet");
-    1
+pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
+    match relocation::parse::<Arguments>(arguments, &io) {
+        Ok(arguments) => relocation::run(&arguments.options, None, &io),
+        Err(code) => code,
+    }
 }

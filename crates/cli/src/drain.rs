@@ -1,13 +1,36 @@
-//! `ottla drain`.
+//! `ottla drain`: moves all replicas off brokers.
 
 use std::ffi::OsString;
 
-use crate::{Io, syntax::Syntax};
+use clap::{CommandFactory as _, Parser, value_parser};
 
-pub(crate) const SYNTAX: Syntax = Syntax::Clap(|| clap::Command::new("drain"));
+use crate::{Io, relocation, syntax::Syntax};
+
+pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
+
+/// Moves all replicas off a broker
+///
+/// Shows a plan that moves the broker's replicas, and no others, to the brokers with the fewest replicas, in as many
+/// racks as possible. The broker may be down. Nothing changes without --execute.
+#[derive(Debug, Parser)]
+#[command(name = "drain", bin_name = "ottla drain")]
+struct Arguments {
+    /// The node ids of the brokers to empty
+    #[arg(
+        value_name = "BROKER",
+        value_delimiter = ',',
+        value_parser = value_parser!(i32).range(0..),
+        required_unless_present_any = ["resume", "cancel"]
+    )]
+    brokers: Vec<i32>,
+    #[command(flatten)]
+    options: relocation::Options,
+}
 
 /// Runs the tool; the result is the exit code.
-pub(crate) fn run(_: Vec<OsString>, io: Io) -> i32 {
-    io.err.line("drain is not written yet");
-    1
+pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
+    match relocation::parse::<Arguments>(arguments, &io) {
+        Ok(arguments) => relocation::run(&arguments.options, Some(&arguments.brokers), &io),
+        Err(code) => code,
+    }
 }
