@@ -187,8 +187,8 @@ fn print_json(found: &[Found], io: &Io) -> i32 {
 
 fn query_of(time: &str) -> Result<OffsetQuery, ToolError> {
     let number = time.parse::<i64>().ok();
-    let mut named = (1..).zip(NAMED_TIMES);
-    let named = named.find(|(index, (name, _))| time == *name || number == Some(-index));
+    let mut named = (1_i64..).zip(NAMED_TIMES);
+    let named = named.find(|(index, (name, _))| time == *name || number == Some(-*index));
     let query = named.map(|(_, (_, query))| query);
     query.or_else(|| number.map(OffsetQuery::Timestamp)).ok_or_else(|| {
         ToolError::terse(format!(

@@ -184,6 +184,6 @@ fn describe(mismatch: &Mismatch) -> String {
 
 /// Prints a line after the local time.
 fn print(out: &Sink, text: impl Display) {
-    let now = jiff::Zoned::now();
+    let now = jiff::ZonedDateTime::now();
     out.line(format_args!("{}: {text}", now.strftime("%F %T,%3f")));
 }

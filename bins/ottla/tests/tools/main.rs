@@ -6,5 +6,6 @@ mod commands;
 mod data;
 mod groups;
 mod harness;
+mod replicas;
 #[path = "../server/mod.rs"]
 mod server;

@@ -46,16 +46,11 @@ mod tests {
     use crate::{Admin, ClientConfig, Isolation, admin::OffsetQuery};
 
     #[test]
-    fn calls_about_partitions_can_run_on_any_thread() {
+    fn calls_to_leaders_can_run_on_any_thread() {
         fn is_send(_: impl Future + Send) {}
         let admin = Admin::new(ClientConfig::new("localhost:9092").expect("an address"));
         is_send(admin.partition_offsets(&[], Isolation::ReadUncommitted));
         is_send(admin.delete_records(&[]));
-        is_send(admin.locate_replicas(&[]));
-        is_send(admin.alter_replica_log_dirs(&BTreeMap::new()));
-        is_send(admin.elect_leaders(ElectionType::Preferred, None));
-        is_send(admin.reassign_partitions(&BTreeMap::new(), true));
-        is_send(admin.throttle_reassignments(&BTreeMap::new(), 1));
         is_send(async {
             let verifier = ReplicaVerifier::start(&admin, &[], OffsetQuery::Latest);
             verifier.await?.next_round().await

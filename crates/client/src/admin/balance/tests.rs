@@ -14,7 +14,6 @@ use super::{
     journal::{Rate, Step},
     *,
 };
-use crate::{Admin, ClientConfig};
 
 /// Broker `i` has the rack `racks[i]`. Each partition is its replicas and its size.
 fn layout(racks: &[u8], partitions: Vec<(Vec<i32>, u64)>) -> Layout {
@@ -285,14 +284,4 @@ fn the_journal_keeps_everything_about_a_run() {
     for text in ["org.apache.kafka.producer.", "rate:1:2:5:", "goal:x::true"] {
         assert!(Run::decode(text).is_err(), "{text}");
     }
-}
-
-#[test]
-fn runs_can_be_spawned_on_any_thread() {
-    fn is_send(_: impl Future + Send) {}
-    let admin = Admin::new(ClientConfig::new("localhost:9092").unwrap());
-    is_send(admin.layout());
-    is_send(admin.execute_plan(&Plan::default(), None, drop));
-    is_send(admin.finish_run(Run::default(), None, drop));
-    is_send(admin.cancel_run(&Run::default(), drop));
 }

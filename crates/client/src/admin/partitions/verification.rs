@@ -268,9 +268,13 @@ impl ReplicaVerifier {
             for data in &topic.partitions {
                 let partition = TopicPartition::new(Arc::clone(&name), data.partition_index);
                 // A follower has not learned the latest high watermark yet.
-                if data.error_code != ErrorCode::OFFSET_NOT_AVAILABLE {
+                let is_failed = !matches!(
+                    data.error_code,
+                    ErrorCode::NONE | ErrorCode::OFFSET_NOT_AVAILABLE
+                );
+                if is_failed && result.is_ok() {
                     let text = format!("{partition}: {}", ClientError::api(data.error_code));
-                    result = result.and(ClientError::check(data.error_code, Some(&text)));
+                    result = ClientError::check(data.error_code, Some(&text));
                 }
                 let bytes = data.records.as_ref().and_then(|records| records.as_slice());
                 // The last batch may be cut off.
