@@ -65,7 +65,7 @@ const USAGE: Usage = Usage {
             "election-type",
             "election type",
             "Type of election to attempt. Possible values are \"preferred\" for preferred leader election or \"unclean\" for unclean leader election. If preferred election is selection, the election is only performed if the current leader is not the preferred leader for the topic partition. If unclean election is selected, the election is only performed if there are no leader for the topic partition. REQUIRED.",
-        ),
+        ).of(Kind::Named("[PREFERRED,UNCLEAN]")),
         HELP,
         VERSION,
     ],

@@ -115,7 +115,7 @@ pub struct ListedOffset {
 
 const LIST_OFFSETS: LeaderCall = LeaderCall {
     name: "listOffsets",
-    api: ApiKey::LIST_OFFSETS,
+    api: "LIST_OFFSETS",
     logger: "org.apache.kafka.clients.admin.internals.ListOffsetsHandler",
     waits_for_topics: false,
 };

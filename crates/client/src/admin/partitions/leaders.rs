@@ -7,7 +7,6 @@ use std::{
 };
 
 use futures_util::future::join_all;
-use ottla_protocol::ApiKey;
 use ottla_types::{ErrorCode, TopicPartition};
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -22,7 +21,8 @@ use crate::{Admin, ClientConfig, ClientError, ClusterMetadata, Connection, clock
 pub(crate) struct LeaderCall {
     /// Name of the call in the text of a timeout.
     pub(crate) name: &'static str,
-    pub(crate) api: ApiKey,
+    /// Name of the API in that text.
+    pub(crate) api: &'static str,
     /// The class of Apache's clients that reports its failures.
     pub(crate) logger: &'static str,
     /// Whether an unknown topic may still appear. Otherwise its partitions fail at once.
@@ -42,12 +42,8 @@ impl LeaderCall {
 
     /// The error of a partition when the time has run out, after `lookups` metadata responses.
     fn timeout(self, has_leader: bool, lookups: usize) -> ClientError {
-        let api = if has_leader {
-            self.api
-        } else {
-            ApiKey::METADATA
-        };
-        let call = format!("{}(api={})", self.name, api.name());
+        let api = if has_leader { self.api } else { "METADATA" };
+        let call = format!("{}(api={api})", self.name);
         if has_leader || lookups == 0 {
             return unassigned(&call);
         }

@@ -2,12 +2,9 @@
 
 use std::sync::Arc;
 
-use ottla_protocol::{
-    ApiKey,
-    messages::{
-        DeleteRecordsRequest, DeleteRecordsResponse,
-        delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic},
-    },
+use ottla_protocol::messages::{
+    DeleteRecordsRequest, DeleteRecordsResponse,
+    delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic},
 };
 use ottla_types::TopicPartition;
 
@@ -20,7 +17,7 @@ use crate::{Admin, ClientError, Connection};
 
 const DELETE_RECORDS: LeaderCall = LeaderCall {
     name: "deleteRecords",
-    api: ApiKey::DELETE_RECORDS,
+    api: "DELETE_RECORDS",
     logger: "org.apache.kafka.clients.admin.internals.DeleteRecordsHandler",
     waits_for_topics: true,
 };
