@@ -4,7 +4,10 @@ use std::ffi::OsString;
 
 use clap::{CommandFactory as _, Parser};
 
-use crate::{Io, relocation, syntax::Syntax};
+use crate::{
+    Io, relocation,
+    syntax::{Syntax, parse_clap},
+};
 
 pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
 
@@ -21,7 +24,7 @@ struct Arguments {
 
 /// Runs the tool; the result is the exit code.
 pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
-    match relocation::parse::<Arguments>(arguments, &io) {
+    match parse_clap::<Arguments>(arguments, &io) {
         Ok(arguments) => relocation::run(&arguments.options, None, &io),
         Err(code) => code,
     }

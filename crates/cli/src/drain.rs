@@ -4,7 +4,10 @@ use std::ffi::OsString;
 
 use clap::{CommandFactory as _, Parser, value_parser};
 
-use crate::{Io, relocation, syntax::Syntax};
+use crate::{
+    Io, relocation,
+    syntax::{Syntax, parse_clap},
+};
 
 pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
 
@@ -29,7 +32,7 @@ struct Arguments {
 
 /// Runs the tool; the result is the exit code.
 pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
-    match relocation::parse::<Arguments>(arguments, &io) {
+    match parse_clap::<Arguments>(arguments, &io) {
         Ok(arguments) => relocation::run(&arguments.options, Some(&arguments.brokers), &io),
         Err(code) => code,
     }

@@ -19,7 +19,7 @@ use crate::{
 };
 use watch::Watch;
 
-pub(crate) use options::{Options, parse};
+pub(crate) use options::Options;
 
 /// One invocation.
 struct Command<'a> {
@@ -32,12 +32,7 @@ struct Command<'a> {
 
 /// Runs `drain` for the brokers `drained`, or else `balance`. The result is the exit code.
 pub(crate) fn run(options: &Options, drained: Option<&[i32]>, io: &Io) -> i32 {
-    let fail = |exception: &Exception| {
-        report::failure(io, exception, || {
-            io.err.line(format_args!("error: {}", exception.text()));
-            1
-        })
-    };
+    let fail = |exception: &Exception| report::plain(io, exception);
     let admin = match options.connection.admin(&io.err) {
         Ok(admin) => admin,
         Err(exception) => return fail(&exception),

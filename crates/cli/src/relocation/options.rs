@@ -1,10 +1,8 @@
 //! The options that `ottla balance` and `ottla drain` share.
 
-use std::ffi::OsString;
-
 use clap::value_parser;
 
-use crate::{Io, connect::Connection, output::Format};
+use crate::{connect::Connection, output::Format};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Options {
@@ -32,16 +30,6 @@ pub(crate) struct Options {
     /// The output format
     #[arg(long, value_name = "FORMAT", value_enum, default_value_t)]
     pub(super) output: Format,
-}
-
-/// Reads a command line. The error is the exit code, after the help or a message.
-pub(crate) fn parse<T: clap::Parser>(arguments: Vec<OsString>, io: &Io) -> Result<T, i32> {
-    let program = OsString::from("ottla");
-    T::try_parse_from([program].into_iter().chain(arguments)).map_err(|error| {
-        let sink = if error.use_stderr() { &io.err } else { &io.out };
-        sink.text(error.render());
-        error.exit_code()
-    })
 }
 
 /// A whole number with an optional unit. `K`, `M` and `G` alone are powers of 1024.

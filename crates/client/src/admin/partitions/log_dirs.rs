@@ -3,13 +3,11 @@
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
 use futures_util::future::join_all;
-use ottla_protocol::{
-    messages::{
-        AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, DescribeLogDirsRequest,
-        DescribeLogDirsResponse,
-        alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic},
-        describe_log_dirs_response::DescribeLogDirsResult,
-    },
+use ottla_protocol::messages::{
+    AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, DescribeLogDirsRequest,
+    DescribeLogDirsResponse,
+    alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic},
+    describe_log_dirs_response::DescribeLogDirsResult,
 };
 use ottla_types::{ErrorCode, TopicPartition};
 
