@@ -326,8 +326,11 @@ impl Followed {
 mod tests {
     use super::*;
 
-    /// The next offset, and the offsets and checksums of each mismatch.
-    fn compare(copies: [&[(i64, u32)]; 2]) -> (i64, Vec<([i64; 2], [u32; 2])>) {
+    /// The offsets and checksums of a mismatch.
+    type Found = ([i64; 2], [u32; 2]);
+
+    /// The next offset, and the mismatches.
+    fn compare(copies: [&[(i64, u32)]; 2]) -> (i64, Vec<Found>) {
         let mut followed = Followed {
             topic_id: Uuid::ZERO,
             replicas: vec![1, 2],
