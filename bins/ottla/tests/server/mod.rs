@@ -65,6 +65,18 @@ impl Server {
         &self.address
     }
 
+    /// Sends a signal such as `STOP` to the server.
+    pub(crate) fn signal(&self, name: &str) {
+        let arguments = [format!("-{name}"), self.process.id().to_string()];
+        assert!(
+            Command::new("kill")
+                .args(arguments)
+                .status()
+                .unwrap()
+                .success()
+        );
+    }
+
     pub(crate) fn directory(&self) -> &Path {
         self.directory.as_ref().unwrap().path()
     }
