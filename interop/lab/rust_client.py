@@ -10,6 +10,7 @@ import json
 import os
 import signal
 import subprocess
+import time
 from pathlib import Path
 
 from . import process
@@ -22,6 +23,7 @@ ROOT = Path(__file__).resolve().parent.parent.parent
 PROTOCOLS = ("classic", "consumer")
 SOURCE = "source"
 PARTITIONS = 6
+STALL_S = 22
 SETTINGS = [
     "min.insync.replicas=2",
     "broker.session.timeout.ms=6000",
@@ -57,6 +59,9 @@ class Program:
             self.exits += 1
             self.restart()
         return self._output.read_text().split("\n")[:-1]
+
+    def send(self, how: signal.Signals) -> None:
+        self._process.send_signal(how)
 
     def kill(self) -> None:
         process.end(self._process, signal.SIGKILL)
@@ -101,8 +106,9 @@ def exercise(cluster: Cluster, examples: dict[str, str], work: Path) -> str:
         for turn, node in enumerate(cluster.nodes.values()):
             wait_for_progress(groups)
             node.kill()
-            # In the first turn, the processors have to get over the failure themselves.
-            if turn > 0:
+            if turn == 0:
+                stall([group[1] for group in groups.values()])
+            else:
                 for group in groups.values():
                     group[turn - 1].restart()
             wait_for_progress(groups)
@@ -123,6 +129,15 @@ def exercise(cluster: Cluster, examples: dict[str, str], work: Path) -> str:
         f"{len(sent)} lines were copied once under each group protocol ({exits} restarts after fatal errors), "
         f"and all reached the share group ({again} of them again)"
     )
+
+
+def stall(programs: list[Program]) -> None:
+    """Stops programs for longer than their sessions last. They continue with partitions that are no longer theirs."""
+    for program in programs:
+        program.send(signal.SIGSTOP)
+    time.sleep(STALL_S)
+    for program in programs:
+        program.send(signal.SIGCONT)
 
 
 def wait_for_progress(groups: dict[str, list[Program]]) -> None:
