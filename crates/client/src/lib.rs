@@ -65,6 +65,30 @@
 //! # }
 //! ```
 //!
+//! [`Consumer::with_protocol`] chooses the assignors, or the consumer group protocol of Kafka 4.
+//! [`Consumer::poll_event`] also reports the partitions that are assigned, revoked and lost.
+//!
+//! ```no_run
+//! # use ottla_client::{ClientConfig, ClientError, Consumer, ConsumerConfig, GroupProtocol};
+//! # fn example(client: ClientConfig, config: ConsumerConfig) -> Result<(), ClientError> {
+//! let mut consumer = Consumer::with_protocol(client, config, GroupProtocol::Consumer(None))?;
+//! consumer.subscribe_regex("orders-.*")?;
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! # Queues
+//!
+//! The members of a share group read the same partitions, and acknowledge each record. See
+//! [`ShareConsumer`], and the example `share_worker`.
+//!
+//! # Transactions
+//!
+//! [`Producer::transactional`] writes records to several partitions atomically, together with the
+//! offsets of a consumer. Consumers with [`Isolation::ReadCommitted`] see only committed records.
+//! Each [`TransactionError`] says whether to repeat the call, abort the transaction or close the
+//! producer. The example `exactly_once` is a complete consume-transform-produce loop.
+//!
 //! # Administration
 //!
 //! [`Admin`] creates, lists, describes and deletes topics, reads and changes configurations, and
@@ -117,12 +141,12 @@
 //! - C2: the records for a partition are written in the order in which they were sent, and each of
 //!   them once, if the producer is idempotent (the default).
 //! - C3: the position of a consumer moves only past records that [`Consumer::poll`] has returned.
+//! - C4: a commit that may have taken effect is never reported as abortable, and cannot be aborted.
+//! - C5: a consumer does not start at a committed offset that an open transaction may replace.
 //!
-//! Transactions are not supported yet.
-//!
-//! Spec: the Kafka protocol guide; KIP-35 (versions), KIP-98 (idempotence), KIP-429 (incremental
-//! rebalances), KIP-480 (sticky partitioner), KIP-966 (eligible leader replicas); the classic group
-//! protocol, the predecessor of KIP-848.
+//! Spec: the Kafka protocol guide; KIP-35 (versions), KIP-98, KIP-447 and KIP-890 (idempotence and
+//! transactions), KIP-429 (incremental rebalances), KIP-480 (sticky partitioner), KIP-848 (consumer
+//! groups) and the classic group protocol, KIP-932 (share groups), KIP-966 (eligible leader replicas).
 
 pub mod admin;
 mod clock;

@@ -191,7 +191,6 @@ impl Fetcher {
                 self.back_off();
                 return Err(error);
             }
-            Err(error) if error.is_authentication_failure() => return Err(error),
             Err(_) => {
                 let failed = answer.broker;
                 self.followers.retain(|_, (broker, _)| *broker != failed);

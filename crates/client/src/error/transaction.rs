@@ -52,12 +52,12 @@ impl TransactionError {
     /// The error of a transaction in which records or offsets could not be written.
     pub(crate) const fn of_write(cause: ClientError) -> Self {
         let kind = match cause.code() {
+            _ if cause.is_authentication_failure() => TransactionErrorKind::Fatal,
             Some(
                 ErrorCode::PRODUCER_FENCED
                 | ErrorCode::INVALID_PRODUCER_ID_MAPPING
                 | ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED
                 | ErrorCode::CLUSTER_AUTHORIZATION_FAILED
-                | ErrorCode::SASL_AUTHENTICATION_FAILED
                 | ErrorCode::UNSUPPORTED_VERSION,
             ) => TransactionErrorKind::Fatal,
             // With INVALID_PRODUCER_EPOCH the transaction may only have timed out. If the producer

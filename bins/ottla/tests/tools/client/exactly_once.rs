@@ -25,7 +25,10 @@ const PARTITIONS: i32 = 3;
 
 /// Settings with which dead nodes and members are noticed soon. With three partitions in each
 /// topic, every node is a leader and a coordinator.
-const IMPATIENT: [&str; 7] = [
+const IMPATIENT: [&str; 10] = [
+    "controller.quorum.fetch.timeout.ms=800",
+    "controller.quorum.election.timeout.ms=400",
+    "controller.quorum.election.backoff.max.ms=200",
     "broker.session.timeout.ms=1500",
     "broker.heartbeat.interval.ms=200",
     "group.min.session.timeout.ms=1000",

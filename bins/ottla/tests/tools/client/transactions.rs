@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use ottla_client::{
-    ClientConfig, Consumer, GroupMetadata, NewTopic, OffsetAndMetadata, Producer, ProducerConfig,
-    TopicPartition, TransactionConfig,
+    ClientConfig, ClientError, Consumer, GroupMetadata, NewTopic, OffsetAndMetadata, Producer,
+    ProducerConfig, TopicPartition, TransactionConfig,
     TransactionErrorKind::{Abortable, Fatal, InvalidState, Retriable},
 };
 
@@ -23,9 +23,14 @@ async fn initialized(client: &ClientConfig, config: ProducerConfig, id: &str) ->
 
 /// Begins a transaction, and waits until `value` is written in it.
 async fn begin_with(producer: &Producer, topic: &str, value: &str) {
-    producer.begin_transaction().unwrap();
-    let delivery = producer.send(&record(topic, 0, value)).await.unwrap();
-    delivery.wait().await.unwrap();
+    loop {
+        producer.begin_transaction().unwrap();
+        match producer.send(&record(topic, 0, value)).await {
+            // The metadata took longer than a short `max.block.ms`.
+            Err(ClientError::Timeout(_)) => repeat(|| producer.abort_transaction()).await.unwrap(),
+            sent => return drop(sent.unwrap().wait().await.unwrap()),
+        }
+    }
 }
 
 #[test]
