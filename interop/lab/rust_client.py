@@ -10,7 +10,10 @@ import json
 import os
 import signal
 import subprocess
+import threading
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from . import process
@@ -100,11 +103,10 @@ def exercise(cluster: Cluster, examples: dict[str, str], work: Path) -> str:
 
     groups = {protocol: [processor(protocol, version) for version in "12"] for protocol in PROTOCOLS}
     workers = [Program([examples["share_worker"], brokers, SOURCE, "workers"], work / f"worker-{n}.out") for n in "12"]
-    # Small batches spread the lines over all partitions.
-    spread = ["--command-property", "partitioner.adaptive.partitioning.enable=false", "--command-property", "batch.size=100"]
-    with cluster.producing(SOURCE, options=spread) as sent:
+    with feeding(cluster, work / "producer.err") as sent:
         for turn, node in enumerate(cluster.nodes.values()):
             wait_for_progress(groups)
+            wait_in_sync(cluster)
             node.kill()
             if turn == 0:
                 stall([group[1] for group in groups.values()])
@@ -113,7 +115,6 @@ def exercise(cluster: Cluster, examples: dict[str, str], work: Path) -> str:
                     group[turn - 1].restart()
             wait_for_progress(groups)
             node.start(timeout_s=180)
-            wait_in_sync(cluster)
 
     for protocol, group in groups.items():
         check_copy(cluster, protocol, group, sent)
@@ -129,6 +130,37 @@ def exercise(cluster: Cluster, examples: dict[str, str], work: Path) -> str:
         f"{len(sent)} lines were copied once under each group protocol ({exits} restarts after fatal errors), "
         f"and all reached the share group ({again} of them again)"
     )
+
+
+@contextmanager
+def feeding(cluster: Cluster, log: Path) -> Iterator[list[str]]:
+    """Writes numbered lines to all partitions during the block. The producer retries until each is written."""
+    args = ["--bootstrap-server", ",".join(cluster.brokers), "--topic", SOURCE, "--reader-property", "parse.key=true"]
+    args += ["--message-send-max-retries", "1000000", "--request-timeout-ms", "30000"]
+    with log.open("wb") as err:
+        argv = cluster.apache.tool("kafka-console-producer", *args)
+        producer = process.start(argv, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=err, bufsize=0)
+    sent: list[str] = []
+    ended = threading.Event()
+
+    def feed() -> None:
+        while not ended.wait(0.04):
+            line = f"line-{len(sent):07}"
+            producer.stdin.write(f"{len(sent)}\t{line}\n".encode())
+            sent.append(line)
+
+    thread = threading.Thread(target=feed, daemon=True)
+    thread.start()
+    try:
+        yield sent
+        ended.set()
+        thread.join()
+        producer.communicate(timeout=180)
+    finally:
+        ended.set()
+        process.end(producer, signal.SIGKILL)
+    if producer.returncode != 0 or b"] ERROR " in log.read_bytes():
+        raise Failure(f"the producer has failed{process.last_lines(log.read_bytes())}")
 
 
 def stall(programs: list[Program]) -> None:
@@ -155,7 +187,7 @@ def wait_for_progress(groups: dict[str, list[Program]]) -> None:
 def wait_in_sync(cluster: Cluster) -> None:
     """Until no partition lacks a replica, so that another node may fail."""
     args = ["--describe", "--under-replicated-partitions"]
-    process.wait_until(lambda: not cluster.tool("kafka-topics", *args).strip(), 180, "all replicas are in sync", every_s=2)
+    process.wait_until(lambda: not cluster.tool("kafka-topics", *args).strip(), 180, "all replicas are in sync", every_s=5)
 
 
 def check_copy(cluster: Cluster, topic: str, group: list[Program], sent: list[str]) -> None:

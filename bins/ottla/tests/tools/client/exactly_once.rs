@@ -232,7 +232,9 @@ fn records_are_processed_once_while_nodes_and_processors_are_killed() {
             for pipeline in &pipelines {
                 pipeline.progress().await;
             }
-            control(format!("restart {node}")).await.unwrap();
+            if node < 3 {
+                control(format!("restart {node}")).await.unwrap();
+            }
         }
         stop.send_replace(true);
         let (sent, ends) = feeding.await.unwrap();
@@ -248,4 +250,7 @@ fn records_are_processed_once_while_nodes_and_processors_are_killed() {
             tokio::time::sleep(POLL).await;
         }
     });
+    // An orderly shutdown would wait for the other nodes.
+    cluster.control("kill 1");
+    cluster.control("kill 2");
 }
