@@ -44,6 +44,7 @@ struct Running(Option<Runtime>);
 
 impl Running {
     /// Starts `processor`, and again after each fatal error, as a supervisor would.
+    #[expect(clippy::print_stderr, reason = "explains a failed test")]
     fn start(processor: Processor, commits: watch::Sender<u64>) -> Self {
         let mut builder = tokio::runtime::Builder::new_multi_thread();
         let runtime = builder.worker_threads(1).enable_all().build().unwrap();
