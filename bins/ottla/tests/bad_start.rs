@@ -225,17 +225,17 @@ fn a_port_that_is_in_use_is_refused() {
 }
 
 #[test]
-fn access_control_that_is_not_there_stops_the_start() {
+fn an_unknown_authorizer_stops_the_start() {
     let directory = TempDir::new().unwrap();
     let data = directory.path().join("data");
-    let class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let class = "com.example.Authorizer";
     let output = server::command(&data, ANY_PORT)
         .env("KAFKA_AUTHORIZER_CLASS_NAME", class)
         .output()
         .unwrap();
     let said = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(1), "{said}");
-    let reason = "authorizer.class.name asks for access control, which Ottla does not have yet";
+    let reason = "authorizer.class.name asks for another authorizer than";
     assert!(said.contains(reason), "{said}");
     assert!(!data.exists());
 }

@@ -12,8 +12,8 @@ use std::{
 use ottla_links::{LinkEvent, LinkId, LinkOrder};
 use ottla_metadata::Image;
 use ottla_node::{
-    ApplyFault, ConnectionFacts, DirectoryError, Messenger, MoveFault, MoveStep, Node, Output,
-    Parked, Partition, PeerClient, ReplicaFetchers,
+    ApplyFault, Caller, ConnectionFacts, DirectoryError, Messenger, MoveFault, MoveStep, Node,
+    Output, Parked, Partition, PeerClient, ReplicaFetchers, Reply,
 };
 use ottla_protocol::{
     ApiKey, Request, encode_request,
@@ -21,6 +21,7 @@ use ottla_protocol::{
     metadata::{MetadataRecord, PartitionChangeRecord},
 };
 use ottla_quorum::{MetadataLogError, Quorum};
+use ottla_security::Identity;
 use ottla_types::{BrokerEpoch, BrokerId, Mono, Now, Offset, RequestToken, Saturate as _, Uuid};
 
 pub(crate) use start::number_starts_from;
@@ -52,6 +53,8 @@ pub struct TestNode {
     messenger: Messenger,
     now: Now,
     connection: ConnectionFacts,
+    /// The client on `connection`.
+    identity: Identity,
     orders: VecDeque<Order>,
     held: BTreeMap<Hold, VecDeque<Order>>,
     parked: BTreeMap<RequestToken, (Parked, PendingRequest)>,
@@ -132,6 +135,16 @@ impl TestNode {
         self.connection.client_id = OnceLock::new();
     }
 
+    /// Sets the client of the following requests, and of those that are parked. At first it is anonymous.
+    pub fn set_identity(&mut self, identity: Identity) {
+        self.identity = identity;
+    }
+
+    /// Sends the following requests to a controller listener, or to a broker listener again.
+    pub const fn use_controller_listener(&mut self, is_controller: bool) {
+        self.connection.is_controller = is_controller;
+    }
+
     /// Sends a request to the node, which handles it as far as possible without time passing.
     pub fn put<R: Request>(&mut self, version: i16, request: &R) -> RequestToken {
         let token = RequestToken(self.next_token);
@@ -179,22 +192,28 @@ impl TestNode {
         token
     }
 
-    const fn connection_of(&self, request: &PendingRequest) -> &ConnectionFacts {
+    fn caller_of(&self, request: &PendingRequest) -> Caller<'_> {
         if request.is_from_node {
-            &self.peers
+            Caller::anonymous(&self.peers)
         } else {
-            &self.connection
+            Caller::new(&self.connection, &self.identity)
         }
     }
 
     fn handle(&mut self, token: RequestToken, request: PendingRequest, frame: &[u8]) {
-        let mut out = Vec::new();
-        let connection = self.connection_of(&request);
-        let reply = self
-            .node
-            .handle(self.now, connection, token, frame, &mut out);
+        let (mut out, mut late, mut replies) = (Vec::new(), Vec::new(), Vec::new());
+        let (caller, mut early) = (self.caller_of(&request), |outputs, _| out.extend(outputs));
+        self.node.handle_each_as(
+            self.now,
+            caller,
+            [(token, frame)],
+            &mut late,
+            &mut replies,
+            &mut early,
+        );
+        out.extend(late);
         self.order(out);
-        self.take(token, request, reply);
+        self.take(token, request, replies.pop().unwrap_or(Reply::Close));
         self.settle();
     }
 

@@ -46,7 +46,8 @@ const MODULES: &[(&[&str], &[&str])] = &[
             "ottla_node::request::slow",
         ],
     ),
-    (&["kafka.authorizer.logger"], &["ottla_node::admission"]),
+    // The audit log has this name itself.
+    (&["kafka.authorizer.logger"], &[]),
     (
         &[
             "kafka.network.SocketServer",

@@ -127,7 +127,8 @@ macro_rules! with {
     };
 }
 
-// After the macros that it uses.
+// After the macros that they use.
+mod acls;
 mod groups;
 
 #[test]

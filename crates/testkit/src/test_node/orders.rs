@@ -270,10 +270,10 @@ impl TestNode {
             return;
         };
         let mut out = Vec::new();
-        let connection = self.connection_of(&request);
+        let caller = self.caller_of(&request);
         let reply = self
             .node
-            .resume(self.now, connection, parked, false, &mut out);
+            .resume_as(self.now, caller, parked, false, &mut out);
         self.order(out);
         self.take(token, request, reply);
     }

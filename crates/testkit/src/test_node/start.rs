@@ -16,6 +16,7 @@ use ottla_node::{
     open_storage,
 };
 use ottla_quorum::{MetadataLogError, Quorum, QuorumStart};
+use ottla_security::Identity;
 use ottla_storage::{directory::DirectoryError as StorageError, fs::FileSystem};
 use ottla_types::{BrokerEpoch, Mono, Now, Uuid, WallMs};
 
@@ -173,6 +174,7 @@ impl TestNode {
             )),
             quorum,
             now,
+            identity: Identity::anonymous(),
             connection: ConnectionFacts {
                 id: 1,
                 listener: "PLAINTEXT".into(),
