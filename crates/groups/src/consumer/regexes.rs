@@ -101,7 +101,9 @@ impl Edit<'_> {
         // A run in the future means that the clock was set back.
         let age = runs.last.filter(|last| *last <= self.now.wall).map(age);
         let regexes: Vec<_> = state.used_regexes().map(Arc::clone).collect();
-        if runs.is_running || regexes.is_empty() || age.is_some_and(|age| age < RUNS_APART) {
+        // A group without any result has nothing to go on with, so it does not wait.
+        let is_early = age.is_some_and(|age| age < RUNS_APART) && !state.regexes.is_empty();
+        if runs.is_running || regexes.is_empty() || is_early {
             return None;
         }
         let last_creation = self.topics.last_creation().0;

@@ -95,7 +95,7 @@ impl Command for BrokerHeartbeat {
         let id = self.broker;
         let Some(registered_at) = controller.registered_at.get(&id).copied() else {
             let message = format!("Receive a heartbeat from broker {id} before registration");
-            return Err(Refusal::new(ErrorCode::BROKER_ID_NOT_REGISTERED, message));
+            return Err(Refusal::new(ErrorCode::STALE_BROKER_EPOCH, message));
         };
         let broker = controller
             .check_broker_epoch(id, self.broker_epoch)?

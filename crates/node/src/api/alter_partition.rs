@@ -17,6 +17,9 @@ use crate::{
 const TIMEOUT_MS: i32 = 30_000;
 
 pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<AlterPartitionRequest<'_>>) -> Reply {
+    if request.topics.is_empty() {
+        return call.respond(alter_partition::response(Ok(Vec::new())));
+    }
     let command = alter_partition::command(&request, call.version());
     let command = MetadataCommand::AlterPartitions(command);
     call.ask_controller(request.with(command), TIMEOUT_MS, respond)

@@ -24,6 +24,19 @@ pub(crate) fn handle(
     call: &mut Call<'_>,
     request: Admitted<AlterPartitionReassignmentsRequest<'_>>,
 ) -> Reply {
+    let (command, timeout_ms) = (command(&request), request.timeout_ms);
+    let request = request.map(AlterPartitionReassignmentsRequest::into_owned);
+    call.forward(request, command, timeout_ms, respond)
+}
+
+pub(crate) fn refuse(call: &Call<'_>, request: &AlterPartitionReassignmentsRequest<'_>) -> Reply {
+    respond(
+        call,
+        command(request).refuse(ErrorCode::CLUSTER_AUTHORIZATION_FAILED),
+    )
+}
+
+fn command(request: &AlterPartitionReassignmentsRequest<'_>) -> MetadataCommand {
     let topics = request.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|partition| {
             let replicas = partition.replicas.as_ref();
@@ -32,20 +45,9 @@ pub(crate) fn handle(
         });
         (topic.name.to_string(), partitions.collect())
     });
-    let command = MetadataCommand::ReassignPartitions(ReassignPartitions {
+    MetadataCommand::ReassignPartitions(ReassignPartitions {
         topics: topics.collect(),
         allows_other_factor: request.allow_replication_factor_change,
-    });
-    let timeout_ms = request.timeout_ms;
-    let request = request.map(AlterPartitionReassignmentsRequest::into_owned);
-    call.forward(request, command, timeout_ms, respond)
-}
-
-pub(crate) fn refuse(call: &Call<'_>, _: &AlterPartitionReassignmentsRequest<'_>) -> Reply {
-    call.respond(AlterPartitionReassignmentsResponse {
-        error_code: ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
-        error_message: Some(Cow::Borrowed(CLUSTER_REFUSED)),
-        ..AlterPartitionReassignmentsResponse::default()
     })
 }
 
@@ -54,6 +56,7 @@ fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
     let MetadataReply::ElectedLeaders(topics, error_code) = reply else {
         return Reply::Close;
     };
+    let is_denied = error_code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
     let topics = topics.into_iter().map(|(name, outcomes)| {
         let partitions = outcomes.into_iter().map(|(index, outcome)| {
             let refusal = outcome.err();
@@ -72,6 +75,7 @@ fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
     });
     call.respond(AlterPartitionReassignmentsResponse {
         error_code,
+        error_message: Some(Cow::Borrowed(if is_denied { CLUSTER_REFUSED } else { "" })),
         responses: topics.collect(),
         ..AlterPartitionReassignmentsResponse::default()
     })

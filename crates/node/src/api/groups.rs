@@ -41,12 +41,15 @@ pub(crate) fn join(call: &mut Call<'_>, request: JoinGroupRequest<'_>) -> Reply 
 }
 
 pub(crate) fn sync(call: &mut Call<'_>, request: SyncGroupRequest<'_>) -> Reply {
-    let group = request.group_id.to_string();
-    ask_one(
-        call,
-        call.access().group(group),
-        GroupRequest::SyncGroup(request.into_owned()),
-    )
+    // As in Apache Kafka, every client is told that the protocol is missing, which version 5 requires.
+    let group = if call.version() >= 5
+        && (request.protocol_type.is_none() || request.protocol_name.is_none())
+    {
+        Err(ErrorCode::INCONSISTENT_GROUP_PROTOCOL)
+    } else {
+        call.access().group(request.group_id.to_string())
+    };
+    ask_one(call, group, GroupRequest::SyncGroup(request.into_owned()))
 }
 
 pub(crate) fn heartbeat(call: &mut Call<'_>, request: HeartbeatRequest<'_>) -> Reply {

@@ -153,16 +153,24 @@ fn answer_topic(
         return describe(call, image, topic, with_operations);
     }
     let may_create = request.allow_auto_topic_creation && call.node.config().topics.auto_create;
-    if check_topic_name(name).is_err() {
-        return missing(name, ErrorCode::INVALID_TOPIC_EXCEPTION);
-    }
-    if may_create {
+    let is_valid = check_topic_name(name).is_ok();
+    if may_create && is_valid {
         match call.access().creation(name) {
             Ok(name) => call.auto_create_topic(name),
             Err(refusal) => return missing(name, refusal),
         }
     }
-    missing(name, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+    let code = if is_valid {
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+    } else {
+        ErrorCode::INVALID_TOPIC_EXCEPTION
+    };
+    let mut topic = missing(name, code);
+    if with_operations {
+        topic.topic_authorized_operations =
+            call.access().authorized_operations(Resource::Topic(name));
+    }
+    topic
 }
 
 fn is_visible(call: &Call<'_>, topic: &str) -> bool {

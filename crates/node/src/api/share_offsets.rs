@@ -246,7 +246,9 @@ pub(crate) fn alter(call: &mut Call<'_>, request: AlterShareGroupOffsetsRequest<
             error_code,
             ..AlterShareGroupOffsetsResponsePartition::default()
         });
+        let topic_id = call.node.image().topics().id_of(&topic.topic_name);
         refused.push(AlterShareGroupOffsetsResponseTopic {
+            topic_id: topic_id.unwrap_or_default(),
             topic_name: topic.topic_name.clone(),
             partitions: partitions.collect(),
             ..AlterShareGroupOffsetsResponseTopic::default()

@@ -3,6 +3,7 @@
 //! KIPs: 1071.
 
 use ottla_groups::{GroupReply, GroupRequest};
+use ottla_metadata::check_topic_name;
 use ottla_protocol::messages::{
     StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, StreamsGroupHeartbeatRequest,
 };
@@ -15,6 +16,7 @@ use crate::{
         newer_groups::{Protocol, admit_member, describe_groups},
     },
     request::{Call, Reply},
+    topics::is_internal_topic,
 };
 
 pub(crate) fn heartbeat(call: &mut Call<'_>, request: StreamsGroupHeartbeatRequest<'_>) -> Reply {
@@ -28,7 +30,16 @@ pub(crate) fn heartbeat(call: &mut Call<'_>, request: StreamsGroupHeartbeatReque
             .chain(&part.repartition_sink_topics);
         named.chain(created.map(|topic| &topic.name))
     });
-    let group = admit_member(call, Protocol::Streams, &request.group_id, topics);
+    let is_invalid = topics
+        .clone()
+        .any(|name| is_internal_topic(name) || check_topic_name(name).is_err());
+    // As in Apache Kafka, an invalid topology comes before the rights on its topics.
+    let group = match admit_member(call, Protocol::Streams, &request.group_id, topics) {
+        Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED) if is_invalid => {
+            Err(ErrorCode::STREAMS_INVALID_TOPOLOGY)
+        }
+        group => group,
+    };
     let request = GroupRequest::StreamsGroupHeartbeat(request.into_owned());
     ask_one(call, group, request)
 }

@@ -3,8 +3,9 @@
 use std::{sync::Arc, time::Duration};
 
 use ottla_protocol::messages::{
-    CreatePartitionsRequest, create_partitions_request::CreatePartitionsTopic,
+    CreatePartitionsRequest, MetadataRequest, create_partitions_request::CreatePartitionsTopic,
 };
+use ottla_security::{Authentication, Identity, Principal};
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_testkit::{Hold, TestNode, batch, config, produce_request};
 use ottla_types::ErrorCode;
@@ -147,5 +148,41 @@ fn the_reason_for_closing_a_connection_is_logged() {
             let start = "WARN Closing the connection from 127.0.0.1:50000 on listener PLAINTEXT: ";
             lines.check(&[&format!("{start}{reason}")]);
         }
+    });
+}
+
+#[test]
+fn a_denial_names_the_missing_acl_and_a_listing_logs_nothing() {
+    let lines = Lines::default();
+    tracing::subscriber::with_default(lines.clone(), || {
+        let config = config(&[
+            (
+                "authorizer.class.name",
+                "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            ),
+            ("super.users", "User:ANONYMOUS"),
+        ]);
+        let mut node = TestNode::start(Arc::new(MemoryFileSystem::new()), config).expect("a start");
+        node.create_topic("orders", 1, &[]);
+        node.set_identity(Identity::new(
+            Principal::user("a\nb"),
+            Authentication::Certificate,
+        ));
+        lines.take();
+        node.ask(
+            12,
+            &MetadataRequest {
+                topics: None,
+                ..MetadataRequest::default()
+            },
+        );
+        assert_eq!(lines.take(), [""; 0]);
+        node.fetch("orders", 0, 0);
+        lines.check(&[
+            "INFO Principal = User:a\\nb is Denied operation = READ from host = 127.0.0.1 on resource = \
+             Topic:LITERAL:orders for request = Fetch with resourceRefCount = 1 based on rule DefaultDeny. This ACL \
+             would allow it: StandardAcl[resourceType=TOPIC, resourceName=orders, patternType=LITERAL, \
+             principal=User:a\\nb, host=*, operation=READ, permissionType=ALLOW]",
+        ]);
     });
 }

@@ -173,7 +173,14 @@ impl Partition {
             if fetch.offset < log.log_start_offset() {
                 return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
             }
-            self.follower_fetched(now, fetch, out)?;
+            self.follower_fetched(now, fetch, out)
+                .map_err(|code| match code {
+                    // A broker that is no replica and has named no epoch.
+                    ErrorCode::UNKNOWN_LEADER_EPOCH if request.current_leader_epoch == -1 => {
+                        ErrorCode::NOT_LEADER_OR_FOLLOWER
+                    }
+                    code => code,
+                })?;
         }
         let mut outcome = self.without_records(log, request.bound, leader_epoch);
         if diverging.is_some() {

@@ -81,7 +81,13 @@ pub(crate) fn groups(node: &mut TestNode, id: Uuid) -> BTreeSet<(ApiKey, i16)> {
             protocol_type: "consumer".into(),
             protocols: vec![Default::default()],
         }) => JoinGroupResponse, |r| vec![r.error_code], [30];
-        SyncGroupRequest 0..=5, with!(SyncGroupRequest { group_id: "g".into() })
+        SyncGroupRequest 5..=5, with!(SyncGroupRequest { group_id: "g".into() })
+            => SyncGroupResponse, |r| vec![r.error_code], [23];
+        SyncGroupRequest 0..=5, with!(SyncGroupRequest {
+            group_id: "g".into(),
+            protocol_type: Some("consumer".into()),
+            protocol_name: Some("range".into()),
+        })
             => SyncGroupResponse, |r| vec![r.error_code], [30];
         HeartbeatRequest 0..=4, with!(HeartbeatRequest { group_id: "g".into() })
             => HeartbeatResponse, |r| vec![r.error_code], [30];

@@ -1,0 +1,192 @@
+#!/usr/bin/env python3
+"""Compares Ottla's authorization with recordings of Apache Kafka 4.3.1, alone and in mixed clusters.
+
+The judges and their recordings are in `$OTTLA_REFERENCE/reference/security`. Each layout has one broker:
+
+  combined           one Ottla node; the judges also use its controller listener
+  split              an Ottla broker and an Ottla controller
+  apache-controller  an Ottla broker and an Apache Kafka controller
+  apache-broker      an Apache Kafka broker and an Ottla controller
+
+In the last three, the judge sends only the requests that a broker forwards.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+# The server of each role.
+LAYOUTS = {
+    "combined": {"broker,controller": "ottla"},
+    "split": {"controller": "ottla", "broker": "ottla"},
+    "apache-controller": {"controller": "apache", "broker": "ottla"},
+    "apache-broker": {"controller": "ottla", "broker": "apache"},
+}
+# Differences that docs/differences.md explains, by the judge's name for the case.
+KNOWN = (
+    "incremental alter configs, broker logger",
+    "controller: incremental alter configs, broker logger",
+    "what CreateAcls refuses",
+    "regex subscription",
+)
+FORWARDED = (
+    "auto-creation",
+    "topics to create",
+    "create topics",
+    "delete topics",
+    "create partitions",
+    "alter configs, topic",
+    "acls",
+    "elect leaders",
+    "reassignments",
+    "alter client quotas",
+    "alter scram",
+    "update features",
+    "unregister",
+    "describe quorum",
+    "raft voter",
+    "token",
+)
+FORWARDED_ACLS = ("none", "all", "other host", "only cluster:ALTER", "only topic:CREATE", "only topic:DESCRIBE topic:CREATE")
+CLUSTER = "MkU3OEVBNTcwNTJENDM2Qk"
+JAAS = (
+    'org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="admin-secret" '
+    'user_admin="admin-secret" user_alice="alice-secret" user_bob="bob-secret";'
+)
+# Runs the judge on some cases and sets of ACLs, which its command line cannot select together.
+SOME_CASES = """
+import sys, judge
+broker, words, sets = sys.argv[1], sys.argv[2].split("|"), sys.argv[3].split("|")
+judge.CASES[:] = [case for case in judge.CASES if any(word in case[0] for word in words)]
+judge.SETS[:] = sets
+judge.check(broker, "-", "authorization.jsonl")
+"""
+
+
+def free_port() -> int:
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        return int(probe.getsockname()[1])
+
+
+def settings(roles: str, home: Path, ports: dict[str, int]) -> str:
+    """The configuration of a node. The judge needs the broker to have the id 1."""
+    listeners = ",".join(f"{role.upper()}://127.0.0.1:{ports[role]}" for role in roles.split(","))
+    controller_id = 1 if "," in roles else 9
+    values = {
+        "process.roles": roles,
+        "node.id": 1 if "broker" in roles else controller_id,
+        "log.dirs": home / "data",
+        "controller.quorum.voters": f"{controller_id}@127.0.0.1:{ports['controller']}",
+        "listeners": listeners,
+        "controller.listener.names": "CONTROLLER",
+        "inter.broker.listener.name": "BROKER",
+        "listener.security.protocol.map": "BROKER:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+        "sasl.enabled.mechanisms": "PLAIN",
+        "sasl.mechanism.inter.broker.protocol": "PLAIN",
+        "sasl.mechanism.controller.protocol": "PLAIN",
+        "listener.name.broker.plain.sasl.jaas.config": JAAS,
+        "listener.name.controller.plain.sasl.jaas.config": JAAS,
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users": "User:admin",
+        "delegation.token.secret.key": "secret",
+        "group.streams.initial.rebalance.delay.ms": 0,
+    }
+    for topic in ("offsets.topic", "transaction.state.log", "share.coordinator.state.topic"):
+        values |= {f"{topic}.num.partitions": 1, f"{topic}.replication.factor": 1}
+    values |= {"transaction.state.log.min.isr": 1, "share.coordinator.state.topic.min.isr": 1}
+    return "".join(f"{key}={value}\n" for key, value in values.items())
+
+
+@contextmanager
+def node(storage: list[str], server: list[str], config: Path) -> Iterator[None]:
+    """Formats and runs a node. It is killed at the end, since its data is not kept."""
+    subprocess.run([*storage, "format", "-t", CLUSTER, "-c", config], check=True, stdout=subprocess.DEVNULL)
+    with config.with_name("log").open("w") as log:
+        process = subprocess.Popen([*server, config], stdout=log, stderr=log)
+    try:
+        yield
+    finally:
+        process.kill()
+        process.wait()
+
+
+def wait_for_broker(port: int) -> None:
+    """Waits until the broker answers an ApiVersions request."""
+    deadline = time.monotonic() + 180
+    while True:
+        try:
+            with socket.create_connection(("127.0.0.1", port), timeout=60) as connection:
+                connection.sendall(bytes([0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 255, 255]))
+                if connection.recv(1):
+                    return
+        except OSError:
+            pass  # It does not listen yet.
+        if time.monotonic() > deadline:
+            raise TimeoutError("the broker has not started")
+        time.sleep(0.2)
+
+
+def judge(judges: Path, arguments: list[str]) -> bool:
+    """Runs a judge, and prints the differences that are not known. Returns whether there are none."""
+    done = subprocess.run([sys.executable, "-B", *arguments], cwd=judges, capture_output=True, text=True, check=False)
+    lines = done.stdout.splitlines()
+    blocks = [lines[at - 1 : at + 2] for at, line in enumerate(lines) if line.startswith("   expected")]
+    unknown = [block for block in blocks if block[0].split(" | ")[0] not in KNOWN]
+    for block in unknown:
+        print(*block, sep="\n")
+    print(done.stderr, end="")
+    totals = [line for line in lines if line.endswith(" differ")]
+    print(*totals, f"({len(blocks) - len(unknown)} known, {len(unknown)} unknown differences)", flush=True)
+    return not unknown and "Traceback" not in done.stderr and bool(totals or arguments[0] == "stories.py")
+
+
+def run(layout: str, ottla: str, reference: Path, work: Path) -> bool:
+    print(f"{layout}:", flush=True)
+    ports = {"broker": free_port(), "controller": free_port()}
+    with ExitStack() as nodes:
+        for roles, server in LAYOUTS[layout].items():
+            home = work / layout / roles.replace(",", "-")
+            home.mkdir(parents=True)
+            config = home / "server.properties"
+            config.write_text(settings(roles, home, ports))
+            if server == "ottla":
+                nodes.enter_context(node([ottla, "storage"], [ottla, "server-start"], config))
+            else:
+                tools = subprocess.check_output([reference / "kafka-kit" / "kit", "bin"], text=True).strip()
+                nodes.enter_context(node([f"{tools}/kafka-storage.sh"], [f"{tools}/kafka-server-start.sh"], config))
+        wait_for_broker(ports["broker"])
+        judges = reference / "reference" / "security"
+        broker, controller = (f"127.0.0.1:{ports[role]}" for role in ("broker", "controller"))
+        if layout != "combined":
+            return judge(judges, ["-c", SOME_CASES, broker, "|".join(FORWARDED), "|".join(FORWARDED_ACLS)])
+        matrix = judge(judges, ["judge.py", "check", broker, controller, "authorization.jsonl"])
+        return judge(judges, ["stories.py", "check", broker, "stories.jsonl"]) and matrix
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("ottla", help="the binary")
+    parser.add_argument("--only", action="append", choices=LAYOUTS, help="a layout; by default all")
+    parser.add_argument("--keep", type=Path, metavar="DIR", help="keep settings, data and logs in this directory")
+    options = parser.parse_args()
+    if "OTTLA_REFERENCE" not in os.environ:
+        parser.error("OTTLA_REFERENCE is not set")
+    reference = Path(os.environ["OTTLA_REFERENCE"]).resolve()
+    with tempfile.TemporaryDirectory(prefix="ottla-authorization-") as temporary:
+        work = options.keep or Path(temporary)
+        passed = [run(layout, options.ottla, reference, work) for layout in options.only or LAYOUTS]
+    return 0 if all(passed) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
