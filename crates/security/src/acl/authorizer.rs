@@ -189,15 +189,15 @@ impl Authorizer {
             return for_all;
         }
         let usable = acls.patterns(resource_type).find_map(|pattern| {
-            let allow = pattern.of(client).find(|acl| acl.allows(operation))?;
+            let allow = pattern.find(client, |acl| acl.allows(operation))?;
             let is_as_wide = |other: &&Pattern| {
                 [PatternType::PREFIXED, pattern.pattern_type].contains(&other.pattern_type)
             };
-            let wider = acls
+            let mut wider = acls
                 .covering(resource_type, &pattern.name)
                 .filter(is_as_wide);
-            let mut rules = wider.flat_map(|other| other.of(client));
-            (!rules.any(|acl| acl.denies(operation))).then_some(allow)
+            let is_denied = wider.any(|other| other.find(client, |acl| acl.denies(operation)).is_some());
+            (!is_denied).then_some(allow)
         });
         usable.map_or(Decision::DefaultDeny, Decision::Allowed)
     }
@@ -211,13 +211,14 @@ impl Authorizer {
         let (mut allow, mut has_acls) = (None, false);
         for pattern in patterns {
             has_acls = true;
-            for acl in pattern.of(client) {
-                if acl.denies(operation) {
-                    return Decision::Denied(acl);
-                }
+            let deny = pattern.find(client, |acl| {
                 if acl.allows(operation) {
                     allow = Some(acl);
                 }
+                acl.denies(operation)
+            });
+            if let Some(acl) = deny {
+                return Decision::Denied(acl);
             }
         }
         match allow {

@@ -38,7 +38,8 @@ struct Node {
 pub(super) struct Pattern {
     pub(super) name: Arc<str>,
     pub(super) pattern_type: PatternType,
-    by_principal: SharedMap<Arc<str>, SharedMap<Host, Vec<Arc<Acl>>>>,
+    /// By [`hash`] of the principal. Principals with the same hash share their lists.
+    by_principal: SharedMap<u64, SharedMap<Host, Vec<Arc<Acl>>>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -94,7 +95,7 @@ impl AclIndex {
     pub fn contains(&self, acl: &Acl) -> bool {
         let mut patterns = self.along(acl.resource_type, &acl.resource_name);
         let pattern = patterns.find(|pattern| pattern.is_of(acl));
-        let hosts = pattern.and_then(|pattern| pattern.by_principal.get(&*acl.principal));
+        let hosts = pattern.and_then(|pattern| pattern.by_principal.get(&hash(&acl.principal)));
         let acls = hosts.and_then(|hosts| hosts.get(&Host::parse(&acl.host)));
         acls.is_some_and(|acls| acls.iter().any(|it| **it == *acl))
     }
@@ -164,6 +165,16 @@ fn key(name: &str) -> &[u8] {
     &name.as_bytes()[..name.len().min(MAX_KEY_LEN)]
 }
 
+/// FNV-1a. Numbers are much faster to search than names with a long common prefix.
+const fn hash(principal: &str) -> u64 {
+    let (mut hash, mut rest) = (0xcbf2_9ce4_8422_2325_u64, principal.as_bytes());
+    while let [byte, others @ ..] = rest {
+        hash = (hash ^ *byte as u64).wrapping_mul(0x100_0000_01b3);
+        rest = others;
+    }
+    hash
+}
+
 impl Node {
     fn search(&self, first: u8) -> Result<usize, usize> {
         self.children.binary_search_by_key(&first, |child| child.0)
@@ -216,16 +227,21 @@ impl Node {
 }
 
 impl Pattern {
-    /// The ACLs that apply to a client.
-    pub(super) fn of<'a>(&'a self, client: Client<'_>) -> impl Iterator<Item = &'a Acl> + use<'a> {
-        let principals = [client.principal.as_str(), ANY_PRINCIPAL];
-        let principals = principals.map(|principal| self.by_principal.get(principal));
-        let hosts = [Host::Any, Host::Address(client.host)];
-        let acls = principals
-            .into_iter()
-            .flatten()
-            .flat_map(move |by_host| hosts.into_iter().filter_map(|host| by_host.get(&host)));
-        acls.flatten().map(|acl| &**acl)
+    /// The first ACL that applies to the client and passes `test`.
+    pub(super) fn find<'a>(&'a self, client: Client<'_>, mut test: impl FnMut(&'a Acl) -> bool) -> Option<&'a Acl> {
+        let own = client.principal.as_str();
+        for (principal, hash) in [(own, hash(own)), (ANY_PRINCIPAL, const { hash(ANY_PRINCIPAL) })] {
+            let Some(by_host) = self.by_principal.get(&hash) else {
+                continue;
+            };
+            for host in [Host::Any, Host::Address(client.host)] {
+                let acls = by_host.get(&host).map_or(&[][..], Vec::as_slice);
+                if let Some(acl) = acls.iter().find(|acl| acl.principal == principal && test(acl)) {
+                    return Some(acl);
+                }
+            }
+        }
+        None
     }
 
     fn is_wildcard(&self) -> bool {
@@ -237,7 +253,7 @@ impl Pattern {
     }
 
     fn insert(&mut self, acl: Acl) {
-        let (principal, host) = (Arc::from(&*acl.principal), Host::parse(&acl.host));
+        let (principal, host) = (hash(&acl.principal), Host::parse(&acl.host));
         let mut by_host = self.by_principal.remove(&principal).unwrap_or_default();
         let mut acls = by_host.remove(&host).unwrap_or_default();
         acls.push(Arc::new(acl));
@@ -247,7 +263,7 @@ impl Pattern {
 
     fn remove(&mut self, acl: &Acl) {
         let host = Host::parse(&acl.host);
-        let Some(by_host) = self.by_principal.get_mut(&*acl.principal) else {
+        let Some(by_host) = self.by_principal.get_mut(&hash(&acl.principal)) else {
             return;
         };
         let Some(acls) = by_host.get_mut(&host) else {
@@ -260,7 +276,7 @@ impl Pattern {
             by_host.remove(&host);
         }
         if by_host.is_empty() {
-            self.by_principal.remove(&*acl.principal);
+            self.by_principal.remove(&hash(&acl.principal));
         }
     }
 }
