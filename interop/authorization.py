@@ -31,13 +31,16 @@ LAYOUTS = {
     "apache-controller": {"controller": "apache", "broker": "ottla"},
     "apache-broker": {"controller": "ottla", "broker": "apache"},
 }
-# Differences that docs/differences.md explains, by the judge's name for the case.
+# Differences that docs/differences.md explains, by the judge's name for the case: INVALID_CONFIG (40) becomes 0.
 KNOWN = (
     "incremental alter configs, broker logger",
     "controller: incremental alter configs, broker logger",
-    "what CreateAcls refuses",
-    "regex subscription",
 )
+# For stories: the text in Apache Kafka's steps, and that in Ottla's.
+KNOWN_STEPS = {
+    "what CreateAcls refuses": (", -1]", ", 42]"),
+    "regex subscription": ("given to her', 1]", "given to her', 0]"),
+}
 FORWARDED = (
     "auto-creation",
     "topics to create",
@@ -136,12 +139,18 @@ def wait_for_broker(port: int) -> None:
         time.sleep(0.2)
 
 
+def is_known(title: str, expected: str, got: str) -> bool:
+    if title in KNOWN_STEPS:
+        return expected.split(maxsplit=1)[1].replace(*KNOWN_STEPS[title]) == got.split(maxsplit=1)[1]
+    return title.split(" | ")[0] in KNOWN and expected.split(maxsplit=1)[1].replace(": 40", ": 0") == got.split(maxsplit=1)[1]
+
+
 def judge(judges: Path, arguments: list[str]) -> bool:
     """Runs a judge, and prints the differences that are not known. Returns whether there are none."""
     done = subprocess.run([sys.executable, "-B", *arguments], cwd=judges, capture_output=True, text=True, check=False)
     lines = done.stdout.splitlines()
     blocks = [lines[at - 1 : at + 2] for at, line in enumerate(lines) if line.startswith("   expected")]
-    unknown = [block for block in blocks if block[0].split(" | ")[0] not in KNOWN]
+    unknown = [block for block in blocks if not is_known(*block)]
     for block in unknown:
         print(*block, sep="\n")
     print(done.stderr, end="")

@@ -12,6 +12,8 @@ const DERIVED: &[(&str, &str)] = &[
     ("broker.id", "identity.node_id"),
     ("config.providers", "sources.load"),
     ("controller.listener.names", ".controller_names"),
+    ("delegation.token.secret.key", ".delegation_token_key"),
+    ("early.start.listeners", ".starts_early"),
     ("inter.broker.listener.name", ".inter_broker"),
     (
         "internal.metadata.log.segment.bytes",

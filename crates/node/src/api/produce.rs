@@ -18,7 +18,7 @@ mod request_checks;
 mod state;
 mod transaction;
 
-use std::{sync::Arc, time::Duration};
+use std::{borrow::Cow, sync::Arc, time::Duration};
 
 use ottla_protocol::{
     Records,
@@ -29,14 +29,14 @@ use ottla_protocol::{
     },
 };
 use ottla_records::Decompressor;
-use ottla_types::{ErrorCode, Mono, Now, RequestToken, Saturate};
+use ottla_types::{ErrorCode, Mono, Now, RequestToken, Saturate, TopicId};
 
 use self::{
     state::{ResponsePosition, refused, refused_by},
     transaction::{Unverified, Verified, VerifiedBatches},
 };
 use crate::{
-    admission::{Access, Caller, TopicKey},
+    admission::{Access, Admitted, Caller, TopicKey},
     node::Node,
     partitions::{Acks, Append, Output, Partition, ProduceRefusal},
     request::{Call, Early, Reply, RequestContext},
@@ -53,6 +53,8 @@ pub(crate) struct ProduceRequests<'a> {
     node: &'a Node,
     now: Now,
     connection: Caller<'a>,
+    /// Id and name of the topic that was authorized last. Requests that arrive together mostly share their topic.
+    authorized: Option<Admitted<(TopicId, Cow<'a, str>)>>,
     decompressor: Decompressor,
     requests: Vec<CheckedRequest<'a>>,
     appends: Vec<PendingAppend<'a>>,
@@ -104,6 +106,7 @@ impl<'a> ProduceRequests<'a> {
             node,
             now,
             connection,
+            authorized: None,
             decompressor: Decompressor::with_limit(node.context().output_limit()),
             requests: Vec::new(),
             appends: Vec::new(),
@@ -272,7 +275,17 @@ impl<'a> ProduceRequests<'a> {
         } else {
             TopicKey::Name(&topic.name)
         };
-        let admitted = self.access(origin).topic(key).map_err(bare)?;
+        let access = self.access(origin);
+        let admitted = match &self.authorized {
+            Some(last) if last.0 == topic.topic_id && last.1 == topic.name => last.with(key),
+            _ => {
+                let admitted = access.topic(key).map_err(bare)?;
+                if access.is_restricted() {
+                    self.authorized = Some(admitted.with((topic.topic_id, topic.name.clone())));
+                }
+                admitted
+            }
+        };
         let found = self.node.partitions().leader(admitted, data.index);
         let partition =
             found.map_err(|error| refused(ProduceRefusal::bare(error.error_code), error.leader))?;

@@ -167,7 +167,7 @@ fn invalid_requests_close_the_connection() {
     let mut node = node();
     let token = node.put(2, &m::ProduceRequest::default());
     assert_eq!(node.answer(token), Some(Answer::Closed));
-    let token = node.put(0, &m::SaslHandshakeRequest::default());
+    let token = node.put(0, &m::VoteRequest::default());
     assert_eq!(node.answer(token), Some(Answer::Closed));
     // A frame that is not a request, and an incomplete body.
     for frame in [

@@ -196,7 +196,8 @@ impl Authorizer {
             let mut wider = acls
                 .covering(resource_type, &pattern.name)
                 .filter(is_as_wide);
-            let is_denied = wider.any(|other| other.find(client, |acl| acl.denies(operation)).is_some());
+            let is_denied =
+                wider.any(|other| other.find(client, |acl| acl.denies(operation)).is_some());
             (!is_denied).then_some(allow)
         });
         usable.map_or(Decision::DefaultDeny, Decision::Allowed)

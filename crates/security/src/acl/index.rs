@@ -228,15 +228,25 @@ impl Node {
 
 impl Pattern {
     /// The first ACL that applies to the client and passes `test`.
-    pub(super) fn find<'a>(&'a self, client: Client<'_>, mut test: impl FnMut(&'a Acl) -> bool) -> Option<&'a Acl> {
+    pub(super) fn find<'a>(
+        &'a self,
+        client: Client<'_>,
+        mut test: impl FnMut(&'a Acl) -> bool,
+    ) -> Option<&'a Acl> {
         let own = client.principal.as_str();
-        for (principal, hash) in [(own, hash(own)), (ANY_PRINCIPAL, const { hash(ANY_PRINCIPAL) })] {
+        for (principal, hash) in [
+            (own, hash(own)),
+            (ANY_PRINCIPAL, const { hash(ANY_PRINCIPAL) }),
+        ] {
             let Some(by_host) = self.by_principal.get(&hash) else {
                 continue;
             };
             for host in [Host::Any, Host::Address(client.host)] {
                 let acls = by_host.get(&host).map_or(&[][..], Vec::as_slice);
-                if let Some(acl) = acls.iter().find(|acl| acl.principal == principal && test(acl)) {
+                if let Some(acl) = acls
+                    .iter()
+                    .find(|acl| acl.principal == principal && test(acl))
+                {
                     return Some(acl);
                 }
             }
