@@ -72,6 +72,8 @@ fn row(scope: Scope, key: &Key) -> String {
     let kind = key.kind.name().to_lowercase();
     let missing = key
         .missing_protection
+        // One class is supported, as its description says.
+        .filter(|_| key.name != "authorizer.class.name")
         .map(|protection| format!(" **Stops the start**: asks for {protection}."))
         .or_else(|| Some(format!(" **No effect**: {}.", key.no_effect()?)));
     format!(

@@ -22,7 +22,8 @@ rows! {
     List "config.providers" = "", Items, Low ClusterWide,
         "Names of the providers that resolve `${name:path:key}` at startup. Set `config.providers.NAME.class` to one of these classes in `org.apache.kafka.common.config.provider`: `FileConfigProvider` or `DirectoryConfigProvider` (restricted by `.param.allowed.paths`; files up to 4 MiB), or `EnvVarConfigProvider` (restricted by `.param.allowlist.pattern`). An unresolved reference stops the start.";
     String "authorizer.class.name" = "", Unchecked, Low ReadOnly, lacks "another authorizer than org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-        "Set to org.apache.kafka.metadata.authorizer.StandardAuthorizer to enforce ACLs; empty allows every request.";
+        "org.apache.kafka.metadata.authorizer.StandardAuthorizer enforces ACLs, with the keys super.users and \
+         allow.everyone.if.no.acl.found. Empty allows every request; any other class stops the start.";
     List "early.start.listeners" = null, Items, High ReadOnly,
         "Listeners that serve super users before the ACLs are loaded; by default those of the controller.";
     String "broker.rack" = null, Unchecked, Medium ReadOnly,

@@ -29,6 +29,7 @@ fn advertised(node: &mut TestNode) -> Vec<(ApiKey, i16, i16)> {
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "one line for each API")]
 fn every_api_answers_at_every_version() {
     let mut node = node();
     let advertised = advertised(&mut node);
