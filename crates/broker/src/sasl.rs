@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use ottla_config::{BrokerConfig, SecurityProtocol};
+use ottla_config::{BrokerConfig, ConfigMap, Endpoint, SecurityProtocol};
 use ottla_login::System;
 use ottla_security::sasl::{Client, ConfigError, Mechanism, Server};
 use tracing::warn;
@@ -27,11 +27,11 @@ impl Sasl {
         let (listeners, roles) = (&config.listeners, &config.identity.roles);
         let (settings, host) = (config.sasl(), System::from_environment().shared());
         let mut servers = BTreeMap::new();
-        for endpoint in listeners
-            .listeners
-            .iter()
-            .filter(|it| it.protocol.uses_sasl())
-        {
+        for endpoint in &listeners.listeners {
+            if !endpoint.protocol.uses_sasl() {
+                warn_of_unused(endpoint, &settings.properties);
+                continue;
+            }
             let server = Server::new(&endpoint.listener, &settings.properties, &host)?;
             server.warnings().iter().for_each(|it| warn!("{it}"));
             servers.insert(endpoint.listener.clone(), Arc::new(server));
@@ -76,5 +76,19 @@ impl Sasl {
     /// The server of a listener, if that uses SASL.
     pub(crate) fn server(&self, listener: &str) -> Option<&Arc<Server>> {
         self.servers.get(listener)
+    }
+}
+
+/// Warns about the SASL keys of a listener without SASL, whose operator may believe that it is protected.
+fn warn_of_unused(endpoint: &Endpoint, properties: &ConfigMap) {
+    let (name, protocol) = (&endpoint.listener, endpoint.protocol);
+    let prefix = format!("listener.name.{}.", name.to_lowercase());
+    for key in properties.keys() {
+        if key
+            .strip_prefix(&prefix)
+            .is_some_and(|it| it.contains("sasl."))
+        {
+            warn!("{key} has no effect: listener {name} uses {protocol}, and asks for no login.");
+        }
     }
 }

@@ -17,11 +17,18 @@ impl Key {
     }
 }
 
+/// The keys, apart from those of TLS and SASL, that may have a listener prefix.
+const PER_LISTENER: &[&str] = &[
+    "max.connections",
+    "connections.max.reauth.ms",
+    "ottla.unauthenticated.request.max.bytes",
+];
+
 /// The reason why a known key has no effect. A broker key may have a listener prefix.
 pub(crate) fn no_effect(scope: Scope, name: &str) -> Option<&'static str> {
     let key = find(scope, base_name(name))?;
     let is_misplaced =
-        key.name != name && key.missing_protection.is_none() && key.name != "max.connections";
+        key.name != name && key.missing_protection.is_none() && !PER_LISTENER.contains(&key.name);
     key.no_effect()
         .or_else(|| is_misplaced.then_some("it cannot be set for a single listener"))
 }

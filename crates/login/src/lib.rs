@@ -12,6 +12,7 @@
 //! # Ok::<(), ottla_security::sasl::ConfigError>(())
 //! ```
 
+mod http;
 mod java_options;
 mod kerberos;
 
@@ -99,8 +100,8 @@ impl Host for System {
         WallMs(since_epoch.unwrap_or_default().as_millis().saturate())
     }
 
-    fn http(&self, _: &HttpRequest) -> io::Result<String> {
-        Err(io::Error::other("only file: URLs are supported"))
+    fn http(&self, request: &HttpRequest) -> io::Result<String> {
+        http::send(request)
     }
 
     fn gssapi(&self) -> io::Result<Arc<dyn Gssapi>> {

@@ -38,6 +38,11 @@ impl Server {
         for setting in settings {
             command.arg("--override").arg(setting);
         }
+        Self::spawn(command, directory)
+    }
+
+    /// Runs a server's command, whose standard error must be piped, and returns when the server listens.
+    pub(crate) fn spawn(mut command: Command, directory: TempDir) -> Self {
         let mut process = command.spawn().unwrap();
         let mut lines = BufReader::new(process.stderr.take().unwrap()).lines();
         let (say, said) = channel();

@@ -208,3 +208,110 @@ impl Relay {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use ottla_protocol::{
+        ApiKey, Response, encode_response,
+        messages::{SaslAuthenticateResponse, SaslHandshakeResponse},
+    };
+    use ottla_types::ErrorCode;
+
+    use super::*;
+
+    /// Both ends of a relay.
+    struct Ends {
+        requests: UnboundedSender<Frame>,
+        events: UnboundedReceiver<LinkEvent>,
+        sent: UnboundedReceiver<Frame>,
+        receive: Arc<EventHandler>,
+    }
+
+    impl Ends {
+        /// A relay whose first request is answered, and whose second waits for the answer to its token.
+        async fn logging_in() -> Self {
+            let jaas = "org.apache.kafka.common.security.plain.PlainLoginModule required username=a password=b;";
+            let properties = [("sasl.mechanism", "PLAIN"), ("sasl.jaas.config", jaas)];
+            let properties = properties.map(|(key, value)| (key.into(), value.into()));
+            let login = Arc::new(PeerLogin::new(
+                ottla_login::client(&properties.into()).unwrap(),
+            ));
+            let ((requests, queued), (on_event, events)) =
+                (unbounded_channel(), unbounded_channel());
+            let on_event = Arc::new(move |_, event| drop(on_event.send(event)));
+            let address = Address {
+                host: "node".to_owned(),
+                port: 1,
+            };
+            let (sent, receive) =
+                login.interpose(&Handle::current(), (LinkId(1), &address), queued, on_event);
+            let mut ends = Self {
+                requests,
+                events,
+                sent,
+                receive,
+            };
+            ends.request();
+            assert_eq!(ends.next_api().await, ApiKey::FETCH);
+            ends.request();
+            ends.answer_request().await;
+            assert_eq!(ends.next_api().await, ApiKey::SASL_HANDSHAKE);
+            ends.answer(&SaslHandshakeResponse::default());
+            assert_eq!(ends.next_api().await, ApiKey::SASL_AUTHENTICATE);
+            ends
+        }
+
+        fn request(&self) {
+            self.requests.send(vec![0, 0, 0, 2, 0, 1].into()).unwrap();
+        }
+
+        async fn next_api(&mut self) -> ApiKey {
+            ApiKey(self.sent.recv().await.unwrap().to_vec().unwrap()[5].into())
+        }
+
+        fn answer(&self, response: &impl Response) {
+            let frame = encode_response(1, i32::MAX, response).unwrap();
+            (self.receive)(
+                LinkId(1),
+                LinkEvent::Frame(frame.to_vec().unwrap().split_off(4)),
+            );
+        }
+
+        /// Answers a request of the user, who must get the answer.
+        async fn answer_request(&mut self) {
+            (self.receive)(LinkId(1), LinkEvent::Frame(vec![7]));
+            assert!(
+                matches!(self.events.recv().await, Some(LinkEvent::Frame(frame)) if frame == [7])
+            );
+        }
+    }
+
+    #[tokio::test]
+    async fn a_session_is_renewed_between_requests() {
+        let mut ends = Ends::logging_in().await;
+        ends.answer(&SaslAuthenticateResponse {
+            session_lifetime_ms: 1,
+            ..SaslAuthenticateResponse::default()
+        });
+        while ends.next_api().await == ApiKey::FETCH {
+            ends.answer_request().await;
+            ends.request();
+        }
+        ends.answer(&SaslHandshakeResponse::default());
+        assert_eq!(ends.next_api().await, ApiKey::SASL_AUTHENTICATE);
+        ends.answer(&SaslAuthenticateResponse::default());
+        assert_eq!(ends.next_api().await, ApiKey::FETCH);
+        ends.answer_request().await;
+    }
+
+    #[tokio::test]
+    async fn no_request_follows_a_refused_login() {
+        let mut ends = Ends::logging_in().await;
+        ends.answer(&SaslAuthenticateResponse {
+            error_code: ErrorCode::SASL_AUTHENTICATION_FAILED,
+            ..SaslAuthenticateResponse::default()
+        });
+        assert!(matches!(ends.events.recv().await, Some(LinkEvent::Closed)));
+        assert!(ends.sent.recv().await.is_none());
+    }
+}

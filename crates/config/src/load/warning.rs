@@ -122,7 +122,7 @@ impl Warning {
             });
         }
         let is_secure = |name: &&String| {
-            ["ssl.", "sasl."]
+            ["ssl.", "sasl.", "connections.max.reauth.ms"]
                 .iter()
                 .any(|it| base_name(name).starts_with(it))
         };

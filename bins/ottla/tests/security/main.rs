@@ -1,0 +1,6 @@
+//! TLS, SASL and ACLs on real processes.
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod sasl;
+#[path = "../server/mod.rs"]
+mod server;

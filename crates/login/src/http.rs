@@ -1,0 +1,74 @@
+//! Requests to an OAuth provider.
+
+use std::{io, time::Duration};
+
+use ottla_security::sasl::HttpRequest;
+use ottla_tls::{
+    Settings, https_agent,
+    ureq::{self, Agent},
+};
+
+use crate::MAX_BYTES;
+
+/// Sends a request, and repeats it after failures that may pass.
+pub(crate) fn send(request: &HttpRequest) -> io::Result<String> {
+    let settings = Settings::from_properties(|key| request.ssl.get(key).map(|it| it.expose()));
+    let timeout = request.connect_timeout.saturating_add(request.read_timeout);
+    let agent = settings.and_then(|settings| https_agent(&settings, timeout));
+    let agent = agent.map_err(io::Error::other)?;
+    #[expect(clippy::disallowed_methods, reason = "this crate is the clock of SASL")]
+    let begun = std::time::Instant::now();
+    let mut backoff = request.retry_backoff.max(Duration::from_millis(1));
+    loop {
+        let error = match attempt(&agent, request) {
+            Ok(body) => return Ok(body),
+            Err(error) => error,
+        };
+        let may_pass = match &error {
+            ureq::Error::StatusCode(status) => matches!(status, 408 | 429 | 500..),
+            // rustls reports a refused certificate as invalid data.
+            ureq::Error::Io(error) => error.kind() != io::ErrorKind::InvalidData,
+            ureq::Error::Timeout(_) | ureq::Error::HostNotFound | ureq::Error::ConnectionFailed => {
+                true
+            }
+            _ => false,
+        };
+        if !may_pass || begun.elapsed().saturating_add(backoff) > request.retry_for {
+            return Err(io::Error::other(error));
+        }
+        #[expect(
+            clippy::disallowed_methods,
+            reason = "a backoff has no condition to wait on"
+        )]
+        std::thread::sleep(backoff);
+        backoff = backoff.saturating_mul(2);
+    }
+}
+
+fn attempt(agent: &Agent, request: &HttpRequest) -> Result<String, ureq::Error> {
+    let accept = ("Accept", "application/json");
+    let connect_timeout = Some(request.connect_timeout);
+    let mut response = match &request.post {
+        Some((authorization, form)) => {
+            let post = agent.post(&request.url).header(accept.0, accept.1);
+            let post = post.header("Authorization", authorization.expose());
+            let post = post
+                .content_type("application/x-www-form-urlencoded")
+                .config();
+            post.timeout_connect(connect_timeout).build().send(form)
+        }
+        None => {
+            let get = agent.get(&request.url).header(accept.0, accept.1).config();
+            get.timeout_connect(connect_timeout).build().call()
+        }
+    }?;
+    // The agent follows no redirect, which could lead to a URL that the operator has not allowed.
+    if !response.status().is_success() {
+        return Err(ureq::Error::StatusCode(response.status().as_u16()));
+    }
+    response
+        .body_mut()
+        .with_config()
+        .limit(MAX_BYTES)
+        .read_to_string()
+}

@@ -1,0 +1,35 @@
+//! SASL clients and servers against each other, and against what Apache Kafka 4.3.1 was recorded to do.
+#![allow(
+    clippy::unwrap_used,
+    clippy::print_stdout,
+    reason = "a test fails by panicking, and names its case"
+)]
+
+mod exchanges;
+mod fuzzed;
+mod names;
+mod oauth;
+#[path = "../../../../fuzz/replay.rs"]
+mod replay;
+mod world;
+
+use serde_json::Value;
+
+/// The lines of a recording. Empty if `OTTLA_REFERENCE` is not set.
+fn recording(name: &str) -> Vec<Value> {
+    let Some(root) = std::env::var_os("OTTLA_REFERENCE") else {
+        return Vec::new();
+    };
+    let path = std::path::Path::new(&root).join("reference/security");
+    let text = std::fs::read_to_string(path.join(name)).unwrap();
+    text.lines()
+        .map(|line| serde_json::from_str(line).unwrap())
+        .collect()
+}
+
+#[test]
+fn the_fuzz_corpora_cause_no_panic() {
+    replay::replay("jaas", fuzzed::jaas);
+    replay::replay("kerberos_rules", fuzzed::kerberos_rules);
+    replay::replay("sasl", fuzzed::sasl);
+}

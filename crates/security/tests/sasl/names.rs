@@ -1,0 +1,113 @@
+//! JAAS text and Kerberos names.
+
+use ottla_security::{
+    jaas::{parse_file, parse_setting},
+    kerberos::NameRules,
+    sasl::Client,
+};
+use serde_json::Value;
+
+use crate::{
+    recording,
+    world::{World, properties},
+};
+
+/// The recorded cases of one setting, each with its result or the message of its exception.
+fn cases(key: &str) -> impl Iterator<Item = (Value, Result<String, String>)> {
+    let lines = recording("names.jsonl").into_iter();
+    lines.filter(move |line| line["key"] == key).map(|line| {
+        let result = line["result"].as_str().map(str::to_owned);
+        let error = || {
+            line["error"]
+                .as_str()
+                .unwrap()
+                .split_once(": ")
+                .unwrap()
+                .1
+                .to_owned()
+        };
+        let expected = result.ok_or_else(error);
+        (line, expected)
+    })
+}
+
+#[test]
+fn kerberos_names_are_mapped_as_recorded() {
+    for (line, expected) in cases("sasl.kerberos.principal.to.local.rules") {
+        let rules = NameRules::parse(line["value"].as_str().unwrap(), "EXAMPLE.COM");
+        let name = rules.and_then(|rules| rules.apply(line["input"].as_str().unwrap()));
+        assert_eq!(name, expected, "{line}");
+    }
+}
+
+#[test]
+fn a_substitution_can_use_groups() {
+    let rules = NameRules::parse(r"RULE:[2:$1-$2]s/(.*)-(\w+).*/$2_$1\$/U", "R").unwrap();
+    assert_eq!(rules.apply("app/host.example@R").unwrap(), "HOST_APP$");
+}
+
+#[test]
+fn jaas_settings_are_parsed_as_recorded() {
+    for (line, expected) in cases("sasl.jaas.config") {
+        let text = line["value"].as_str().unwrap();
+        let parsed = parse_setting(text).map_err(|error| error.reason);
+        match expected {
+            Ok(expected) => {
+                let module = parsed.unwrap();
+                let options: Vec<_> = module
+                    .options()
+                    .map(|(key, value)| format!("{key}={value}"))
+                    .collect();
+                let (class, rest) = expected.split_once(' ').unwrap();
+                assert!(module.class().ends_with(class), "{line}");
+                assert_eq!(
+                    format!("{{{}}}", options.join(", ")),
+                    rest.split_once(' ').unwrap().1
+                );
+            }
+            // Every unknown class is refused, with a message of our own.
+            Err(message) if message.contains("is not allowed") => {
+                let client = Client::new(
+                    &properties(&[("sasl.jaas.config", text)]),
+                    &World::with(&[]).host(),
+                );
+                assert!(client.unwrap_err().reason.contains("cannot load"), "{line}");
+            }
+            // Apache Kafka's message shows a part of the value.
+            Err(message) if message.contains("'break'") => {
+                assert_eq!(
+                    parsed.unwrap_err(),
+                    "Value not specified for the key after 'a' in JAAS config"
+                );
+            }
+            Err(message) => assert_eq!(parsed.unwrap_err(), message),
+        }
+    }
+}
+
+#[test]
+fn a_jaas_file_has_sections_comments_and_properties() {
+    let text = "\u{feff}// users\r\nKafkaServer {\r\n  a.B required /* x */ key=\"${dir}${/}k\";\r\n  a.C optional;\r\n};\r\n\r\nb.KafkaServer { a.D required; };";
+    let property = |name: &str| (name == "dir").then(|| "/etc".to_owned());
+    let sections = parse_file(text, &property).unwrap();
+    assert_eq!(sections["KafkaServer"][0].option("key"), Some("/etc/k"));
+    assert_eq!(
+        (
+            sections["KafkaServer"].len(),
+            sections["b.KafkaServer"].len()
+        ),
+        (2, 1)
+    );
+    for (text, line) in [
+        ("A {\n a.B required password=\"pen\" cil;\n};", 2),
+        ("A {\n a.B required key=\"${pencil}\";\n};", 2),
+        ("A { a.B required; };\n\nA { a.B required; };", 3),
+        ("A { a.B required; }", 1),
+    ] {
+        let reason = parse_file(text, &property).unwrap_err().reason;
+        assert!(
+            reason.starts_with(&format!("line {line}: ")) && !reason.contains("cil"),
+            "{reason}"
+        );
+    }
+}
