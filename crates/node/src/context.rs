@@ -123,7 +123,7 @@ impl NodeContext {
             host: endpoint.host.clone(),
             port: endpoint.port,
         };
-        if broker != self.node_id {
+        if broker != self.node_id || self.verifies_host_names() {
             return Some(advertised);
         }
         // The advertised address may be one that works only from outside, such as that of a container.
@@ -136,6 +136,16 @@ impl NodeContext {
                 Some(host) => host.to_owned(),
             },
             port: if port == 0 { advertised.port } else { port },
+        })
+    }
+
+    /// Whether connections between brokers need the advertised name: certificates and Kerberos principals contain it.
+    fn verifies_host_names(&self) -> bool {
+        let config = &self.static_config;
+        let mechanism = || config.text("sasl.mechanism.inter.broker.protocol");
+        let protocol = config.listeners.protocol_of(&config.listeners.inter_broker);
+        protocol.is_some_and(|it| {
+            it.uses_tls() || it.uses_sasl() && mechanism().as_deref() == Some("GSSAPI")
         })
     }
 
