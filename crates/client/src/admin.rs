@@ -137,22 +137,56 @@ impl Admin {
 
     /// Runs `attempt` with a connection to any broker, and again after each retriable error, until
     /// the API timeout has passed. `call` names the call in the text of a timeout.
-    pub(crate) async fn retry<T>(
+    ///
+    /// `attempt` is not an `AsyncFn`, because the compiler cannot prove that the future of one is `Send`.
+    pub(crate) async fn retry<T, F>(
         &self,
         call: &str,
-        attempt: impl AsyncFn(&Connection) -> Result<T, ClientError>,
-    ) -> Result<T, ClientError> {
+        attempt: impl Fn(Arc<Connection>) -> F,
+    ) -> Result<T, ClientError>
+    where
+        F: Future<Output = Result<T, ClientError>>,
+    {
         self.cluster.check_supported(call)?;
         let config = self.cluster.config();
         let deadline = Instant::now() + config.api_timeout;
         loop {
             let connection = self.cluster.any(deadline, call).await?;
-            match attempt(&connection).await {
+            match attempt(connection).await {
                 Err(error) if error.is_transient() && Instant::now() < deadline => {
                     sleep(config.retry_backoff).await;
                 }
                 result => return result,
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use ottla_types::Uuid;
+
+    use super::*;
+    use crate::ClientConfig;
+
+    #[test]
+    fn calls_can_move_between_threads_and_connect_only_when_polled() -> Result<(), ClientError> {
+        fn is_send(_: impl Future + Send) {}
+        let admin = Admin::new(ClientConfig::new("127.0.0.1:9092")?);
+        is_send(admin.brokers());
+        is_send(admin.create_topics(&[]));
+        is_send(admin.describe_configs(&[]));
+        is_send(admin.alter_each_config(&BTreeMap::new()));
+        is_send(admin.describe_cluster(false));
+        is_send(admin.describe_quorum());
+        is_send(admin.add_voter(1, Uuid::ZERO, &[]));
+        is_send(admin.describe_features(None));
+        is_send(admin.update_features(&BTreeMap::new(), false));
+        is_send(admin.force_terminate_transaction(""));
+        is_send(admin.find_hanging_transactions(&transactions::HangingSearch::default()));
+        assert!(admin.cluster().metadata().brokers.is_empty());
+        Ok(())
     }
 }

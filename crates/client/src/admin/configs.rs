@@ -299,7 +299,7 @@ impl Admin {
         let Some(node) = node else {
             let request = &request;
             return self
-                .retry(call, async move |connection| {
+                .retry(call, async |connection| {
                     read(&connection.call(request).await?)
                 })
                 .await;

@@ -275,7 +275,7 @@ impl Admin {
         self.retry("listTopics", async |connection| {
             let metadata = self
                 .cluster()
-                .refresh_from(connection, Topics::All, false)
+                .refresh_from(&connection, Topics::All, false)
                 .await?;
             let listings = metadata.topics.iter().map(|(name, topic)| TopicListing {
                 name: name.to_string(),
@@ -305,10 +305,10 @@ impl Admin {
                 .version_of(ApiKey::DESCRIBE_TOPIC_PARTITIONS)
                 .is_err()
             {
-                return describe_by_metadata(connection, names.iter().map(|name| by_name(name)))
+                return describe_by_metadata(&connection, names.iter().map(|name| by_name(name)))
                     .await;
             }
-            describe_in_pages(connection, names, page).await
+            describe_in_pages(&connection, names, page).await
         })
         .await
     }
@@ -328,7 +328,7 @@ impl Admin {
                 name: None,
                 ..MetadataRequestTopic::default()
             });
-            describe_by_metadata(connection, topics).await
+            describe_by_metadata(&connection, topics).await
         })
         .await
     }

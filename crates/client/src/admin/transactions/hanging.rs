@@ -1,0 +1,185 @@
+//! The search for hanging transactions: those that are open in a partition, but that no coordinator will end.
+//! They hold back the last stable offset, and with it `read_committed` consumers and compaction.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use futures_util::future::join_all;
+use ottla_types::{ErrorCode, TopicPartition};
+use thiserror::Error;
+
+use super::{ProducerState, TransactionFilter};
+use crate::{Admin, ClientError, clock};
+
+/// The number of partitions per page of topic descriptions.
+const PAGE: i32 = 2000;
+
+/// The scope of a search. The default is all partitions, at their leaders.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HangingSearch {
+    /// Only the replicas on this broker.
+    pub broker: Option<i32>,
+    /// Only this topic.
+    pub topic: Option<String>,
+    /// Only this partition of the topic.
+    pub partition: Option<i32>,
+    /// Transactions with a more recent write are not suspected. The default is that of the brokers'
+    /// `transaction.max.timeout.ms`, 15 minutes.
+    pub max_timeout: Duration,
+}
+
+impl Default for HangingSearch {
+    fn default() -> Self {
+        Self {
+            broker: None,
+            topic: None,
+            partition: None,
+            max_timeout: Duration::from_mins(15),
+        }
+    }
+}
+
+/// A transaction that hangs in a partition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HangingTransaction {
+    /// The partition.
+    pub partition: TopicPartition,
+    /// The partition's state of the producer.
+    pub producer: ProducerState,
+    /// The time since the producer's last write, by the client's clock.
+    pub idle: Duration,
+}
+
+/// The failure of one step of a search.
+#[derive(Clone, Debug, Error)]
+#[error("{step}")]
+#[non_exhaustive]
+pub struct SearchError {
+    /// The step, in the words of Apache's tool: `Failed to list topics`.
+    pub step: String,
+    /// The error of the step.
+    #[source]
+    pub cause: ClientError,
+}
+
+fn failed(step: String) -> impl FnOnce(ClientError) -> SearchError {
+    |cause| SearchError { step, cause }
+}
+
+impl Admin {
+    /// The hanging transactions in the scope of `search`, ordered by partition.
+    ///
+    /// # Errors
+    /// If a partition or a coordinator cannot be asked, or `search` has a partition without a topic.
+    pub async fn find_hanging_transactions(
+        &self,
+        search: &HangingSearch,
+    ) -> Result<Vec<HangingTransaction>, SearchError> {
+        let partitions = self.partitions_in(search).await?;
+        let described = self.describe_producers(&partitions, search.broker).await;
+        let now = clock::wall_ms();
+        let mut suspects = Vec::new();
+        for (partition, producers) in described {
+            let producers = producers.map_err(|cause| {
+                let broker = search.broker.map(|id| format!("Optional[{id}]"));
+                let step = format!(
+                    "Failed to describe producers for {} partitions on broker {}",
+                    partitions.len(),
+                    broker.as_deref().unwrap_or("Optional.empty")
+                );
+                SearchError { step, cause }
+            })?;
+            for producer in producers {
+                let idle = now.saturating_sub(producer.last_timestamp_ms);
+                let idle = Duration::from_millis(idle.try_into().unwrap_or(0));
+                if producer.transaction_start_offset.is_some() && idle > search.max_timeout {
+                    suspects.push(HangingTransaction {
+                        partition: partition.clone(),
+                        producer,
+                        idle,
+                    });
+                }
+            }
+        }
+        if !suspects.is_empty() {
+            let producers = suspects.iter().map(|it| it.producer.producer_id).collect();
+            let known = self.coordinated_partitions(producers).await?;
+            suspects.retain(|it| {
+                let partitions = known.get(&it.producer.producer_id);
+                !partitions.is_some_and(|partitions| partitions.contains(&it.partition))
+            });
+        }
+        Ok(suspects)
+    }
+
+    async fn partitions_in(
+        &self,
+        search: &HangingSearch,
+    ) -> Result<Vec<TopicPartition>, SearchError> {
+        let names = match (&search.topic, search.partition) {
+            (Some(topic), Some(index)) => return Ok(vec![TopicPartition::new(&**topic, index)]),
+            (Some(topic), None) => vec![topic.clone()],
+            (None, Some(_)) => {
+                let cause = ClientError::Argument("a partition requires a topic".into());
+                return Err(failed("Failed to select partitions".to_owned())(cause));
+            }
+            (None, None) => {
+                let topics = self.list_topics().await;
+                let topics = topics.map_err(failed("Failed to list topics".to_owned()))?;
+                topics.into_iter().map(|topic| topic.name).collect()
+            }
+        };
+        if names.is_empty() {
+            return Ok(Vec::new());
+        }
+        let topics = self.describe_topics(&names, PAGE).await;
+        let topics: Vec<_> = topics
+            .and_then(|topics| topics.into_iter().collect())
+            .map_err(failed(format!("Failed to describe {} topics", names.len())))?;
+        let mut partitions = Vec::new();
+        for topic in topics {
+            let all = topic.partitions.iter();
+            let held = all.filter(|it| search.broker.is_none_or(|id| it.replicas.contains(&id)));
+            partitions.extend(held.map(|it| TopicPartition::new(&*topic.name, it.index)));
+        }
+        Ok(partitions)
+    }
+
+    /// The partitions in which coordinators will end the transactions of `producers`, by producer id.
+    async fn coordinated_partitions(
+        &self,
+        producers: BTreeSet<i64>,
+    ) -> Result<BTreeMap<i64, BTreeSet<TopicPartition>>, SearchError> {
+        let count = producers.len();
+        let filter = TransactionFilter {
+            producer_ids: producers.into_iter().collect(),
+            ..TransactionFilter::default()
+        };
+        let listings = self.list_transactions(&filter).await;
+        let step = format!("Failed to list transactions for {count} producers");
+        let listings = listings.map_err(failed(step))?;
+        let mut calls = Vec::new();
+        for listing in &listings {
+            calls.push(self.describe_transaction(&listing.transactional_id));
+        }
+        let mut known = BTreeMap::new();
+        for (listing, described) in listings.iter().zip(join_all(calls).await) {
+            match described {
+                Ok(description) => {
+                    known.insert(listing.producer_id, description.partitions);
+                }
+                // The id has expired since it was listed.
+                Err(error) if error.code() == Some(ErrorCode::TRANSACTIONAL_ID_NOT_FOUND) => {}
+                Err(cause) => {
+                    let step = format!("Failed to describe {} transactions", listings.len());
+                    return Err(SearchError { step, cause });
+                }
+            }
+        }
+        Ok(known)
+    }
+}
