@@ -34,7 +34,7 @@ pub(crate) use parse::{Mistake, Stop};
 use crate::{KAFKA_VERSION, Sink};
 
 /// The commit of Apache Kafka that [`KAFKA_VERSION`] was built from.
-const KAFKA_COMMIT: &str = "26b251a451ce941d";
+pub(crate) const KAFKA_COMMIT: &str = "26b251a451ce941d";
 
 impl Program {
     /// Parses a command line. The error is the exit code, after the help or an error message was printed.

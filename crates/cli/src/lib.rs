@@ -14,6 +14,7 @@
 //! ```
 
 mod acls;
+mod admin_tool;
 mod argparse;
 mod balance;
 pub mod broker_api_versions;
@@ -35,6 +36,7 @@ mod drain;
 pub mod dump_log;
 mod e2e_latency;
 mod exception;
+mod feature_levels;
 mod features;
 mod formatter;
 mod front;
@@ -55,6 +57,7 @@ mod metadata_shell;
 mod options;
 mod output;
 mod perf;
+mod pretty_table;
 mod principal;
 mod producer_perf_test;
 mod progress;

@@ -1,13 +1,55 @@
-//! `kafka-metadata-quorum`.
+//! `kafka-metadata-quorum`: describes the metadata quorum, and adds and removes its controllers.
 
-use std::ffi::OsString;
+mod describe;
+mod options;
+mod voters;
 
-use crate::{Io, syntax::Syntax};
+use std::{ffi::OsString, path::Path};
 
-pub(crate) const SYNTAX: Syntax = Syntax::Clap(|| clap::Command::new("metadata-quorum"));
+use ottla_config::Properties;
+
+use crate::{
+    Io,
+    admin_tool::{self, Failure},
+    argparse::Matches,
+    connect,
+    io::lossy,
+    runtime,
+    syntax::Syntax,
+};
+use options::PROGRAM;
+
+pub(crate) const SYNTAX: Syntax = Syntax::Argparse(&PROGRAM);
 
 /// Runs the tool; the result is the exit code.
-pub(crate) fn run(_: Vec<OsString>, io: Io) -> i32 {
-    io.err.line("metadata-quorum is not written yet");
-    1
+pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
+    let matches = match PROGRAM.parse(&lossy(arguments), &io.out, &io.err) {
+        Ok(matches) => matches,
+        Err(code) => return code,
+    };
+    runtime::run(&io, async {
+        let result = execute(&matches, &io).await;
+        result.map_or_else(|failure| failure.report(&io), |()| 0)
+    })
+}
+
+async fn execute(matches: &Matches, io: &Io) -> Result<(), Failure> {
+    let format = admin_tool::format(matches, &["describe"])?;
+    let file = matches.value("--command-config");
+    if let Some(path) = file.filter(|path| !Path::new(path).exists()) {
+        return Err(format!("Properties file {path} does not exists!").into());
+    }
+    let properties = connect::properties_of(file)?;
+    // A controller's file may configure the share coordinator, which is no reason for a warning.
+    let for_client = properties
+        .iter()
+        .filter(|(key, _)| !key.starts_with("share."));
+    let for_client = Properties::from_pairs(for_client);
+    let admin = connect::admin(admin_tool::bootstrap(matches)?, &for_client, &io.err)?;
+    match matches.command {
+        "describe" => describe::run(&admin, matches, format, &io.out).await,
+        "remove-controller" => voters::remove(&admin, matches, &io.out).await,
+        _ if file.is_none() => Err("You must supply the configuration file of the controller you are adding when using add-controller.".into()),
+        _ => voters::add(&admin, matches, &properties, &io.out).await,
+    }
 }

@@ -3,6 +3,7 @@
 
 mod admin;
 mod client;
+mod cluster;
 mod commands;
 mod data;
 mod groups;

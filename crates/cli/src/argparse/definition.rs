@@ -31,6 +31,7 @@ pub(crate) enum Count {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Type {
     String,
+    Short,
     Integer,
     Long,
     Double,

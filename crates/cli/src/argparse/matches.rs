@@ -30,6 +30,11 @@ impl Matches {
         self.values.get(name).map_or(&[], Vec::as_slice)
     }
 
+    /// The value or default of a [`Type::Short`].
+    pub(crate) fn short(&self, name: &str) -> Option<i16> {
+        self.value(name)?.parse().ok()
+    }
+
     /// The value or default of a [`Type::Integer`].
     pub(crate) fn integer(&self, name: &str) -> Option<i32> {
         self.value(name)?.parse().ok()
@@ -50,6 +55,7 @@ impl Matches {
 pub(super) fn check(argument: &Argument, value: &str) -> Result<(), String> {
     let canonical = match argument.value_type {
         Type::String => Some(value.to_owned()),
+        Type::Short => value.parse().ok().map(|it: i16| it.to_string()),
         Type::Integer => value.parse().ok().map(|it: i32| it.to_string()),
         Type::Long => value.parse().ok().map(|it: i64| it.to_string()),
         Type::Double => double(value).map(|it| it.to_string()),
@@ -57,6 +63,9 @@ pub(super) fn check(argument: &Argument, value: &str) -> Result<(), String> {
     let Some(canonical) = canonical else {
         let class = argument.value_type;
         let reason = match (class, value.trim()) {
+            (Type::Short, _) if value.parse::<i32>().is_ok() => {
+                format!("Value out of range. Value:\"{value}\" Radix:10")
+            }
             (Type::Double, "") => "empty String".to_owned(),
             (Type::Double, text) if has_two_points(text) => "multiple points".to_owned(),
             (Type::Double, text) => format!("For input string: \"{text}\""),

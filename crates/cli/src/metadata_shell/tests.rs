@@ -1,0 +1,47 @@
+use super::{commands::columns, tree::Node};
+use crate::Io;
+
+fn root() -> Node {
+    let names = ["a.b", "a*", "axb", "{x"];
+    let files = names.map(|name| (name, Node::file(name)));
+    Node::directory([("dir", Node::directory(files)), ("docs", Node::file(""))])
+}
+
+#[test]
+fn paths_match_with_wildcards() {
+    let root = root();
+    let matched = |path| {
+        let found = root.resolve(&["dir".to_owned()], path).into_iter();
+        found.map(|(path, _)| path.join("/")).collect::<Vec<_>>()
+    };
+    assert_eq!(matched("a?b"), ["dir/a.b", "dir/axb"]);
+    assert_eq!(matched("*.b"), ["dir/a.b"]);
+    assert_eq!(matched("?\\*"), ["dir/a*"]);
+    assert_eq!(matched("../../{docs,dir}/."), ["dir", "docs"]);
+    assert_eq!(matched("/d*/{x"), ["dir/{x"]);
+    assert!(matched("/docs/*").is_empty());
+}
+
+#[test]
+fn names_fill_the_columns_that_fit() {
+    let names = ["one", "two", "three", "four", "five"];
+    assert_eq!(columns(&names, Some(18)), ["one  three  five", "two  four"]);
+    assert_eq!(columns(&names, Some(8)), names);
+    assert_eq!(columns(&names, None), names);
+}
+
+#[test]
+fn a_file_without_metadata_is_refused() -> std::io::Result<()> {
+    for (content, reason) in [
+        ("", "holds no metadata records"),
+        ("node.id=1\n", "has no valid record batch at byte 0"),
+    ] {
+        let file = tempfile::NamedTempFile::new()?;
+        std::fs::write(&file, content)?;
+        let (io, captured) = Io::captured(b"");
+        let arguments = vec!["-s".into(), file.path().into(), "ls".into()];
+        assert_eq!(super::run(arguments, io), 1);
+        assert!(captured.err().contains(reason), "{}", captured.err());
+    }
+    Ok(())
+}
