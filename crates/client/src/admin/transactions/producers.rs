@@ -2,15 +2,12 @@
 
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
-use ottla_protocol::{
-    ApiKey,
-    messages::{
-        DescribeProducersRequest, DescribeProducersResponse, WriteTxnMarkersRequest,
-        WriteTxnMarkersResponse,
-        describe_producers_request::TopicRequest,
-        describe_producers_response::PartitionResponse,
-        write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic},
-    },
+use ottla_protocol::messages::{
+    DescribeProducersRequest, DescribeProducersResponse, WriteTxnMarkersRequest,
+    WriteTxnMarkersResponse,
+    describe_producers_request::TopicRequest,
+    describe_producers_response::PartitionResponse,
+    write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic},
 };
 use ottla_types::{ErrorCode, TopicPartition};
 
@@ -27,12 +24,14 @@ const ABORT_LOGGER: &str = "org.apache.kafka.clients.admin.internals.AbortTransa
 
 const DESCRIBE: LeaderCall = LeaderCall {
     name: "describeProducers",
-    api: ApiKey::DESCRIBE_PRODUCERS,
+    api: "DESCRIBE_PRODUCERS",
+    logger: "org.apache.kafka.clients.admin.internals.DescribeProducersHandler",
     waits_for_topics: true,
 };
 const ABORT: LeaderCall = LeaderCall {
     name: "abortTransaction",
-    api: ApiKey::WRITE_TXN_MARKERS,
+    api: "WRITE_TXN_MARKERS",
+    logger: ABORT_LOGGER,
     waits_for_topics: true,
 };
 
