@@ -10,13 +10,12 @@ use ottla_client::{
     ClientError, Consumer, ConsumerEvent, Decompressor, ErrorCode, OffsetAndMetadata,
     PartitionBatches, TopicPartition,
 };
-use ottla_types::java::string_hash;
 use serde_json::{Value, json};
 
 use crate::{
     Sink,
     argparse::Matches,
-    java_map::JavaMap,
+    java_map::partition_order,
     verifiable::{emit, record_data},
 };
 
@@ -144,7 +143,7 @@ impl<'a> Member<'a> {
             .filter_map(|it| Some((it.first()?.partition, it)))
             .collect();
         let mut summaries = Vec::new();
-        for partition in in_hash_order(groups.keys().copied()) {
+        for partition in &partition_order(groups.keys().copied().cloned()) {
             let all = groups.get(partition).copied().unwrap_or_default();
             let (entries, _) = all.split_at(all.len().min(self.remaining));
             let (Some(first), Some(last)) = (entries.first(), entries.last()) else {
@@ -189,7 +188,8 @@ impl<'a> Member<'a> {
     }
 
     fn print_committed(&self, error: Option<&ClientError>) {
-        let offsets = in_hash_order(self.uncommitted.keys()).map(|partition| {
+        let partitions = partition_order(self.uncommitted.keys().cloned());
+        let offsets = partitions.iter().map(|partition| {
             json!({
                 "topic": *partition.topic,
                 "partition": partition.partition.0,
@@ -212,16 +212,4 @@ impl<'a> Member<'a> {
         let partitions: Value = all.into_iter().map(object).collect();
         emit(self.out, name, json!({ "partitions": partitions }));
     }
-}
-
-/// Partitions in the order of a Java `HashMap`.
-fn in_hash_order<'a>(
-    partitions: impl Iterator<Item = &'a TopicPartition>,
-) -> impl Iterator<Item = &'a TopicPartition> {
-    let mut map = JavaMap::with_capacity(16);
-    for partition in partitions {
-        let index = partition.partition.0.wrapping_add(31).wrapping_mul(31);
-        map.put(index.wrapping_add(string_hash(&partition.topic)), partition);
-    }
-    map.into_keys()
 }
