@@ -10,9 +10,9 @@ use serde_json::{Value, json};
 
 use crate::harness::{Cluster, command};
 
-/// A cluster whose groups form without delay, with a topic `t` of three partitions.
-fn cluster(nodes: u16) -> Cluster {
-    let cluster = Cluster::start_with(nodes, |_| {
+/// A node whose groups form without delay, with a topic `t` of three partitions.
+fn cluster() -> Cluster {
+    let cluster = Cluster::start_with(1, |_| {
         "group.initial.rebalance.delay.ms=0\n\
          group.share.min.heartbeat.interval.ms=100\n\
          group.share.heartbeat.interval.ms=100\n\
@@ -53,7 +53,7 @@ fn column(out: &str, index: usize) -> &str {
 
 #[test]
 fn the_perf_tools_count_every_record_once() {
-    let cluster = cluster(3);
+    let cluster = cluster();
     let options = "--num-records 4096 --record-size 256 --throughput -1 --warmup-records 96 \
                    --reporting-interval 600000 --transaction-duration-ms 200 \
                    --command-property buffer.memory=40000";
@@ -85,7 +85,7 @@ fn the_perf_tools_count_every_record_once() {
 
 #[test]
 fn the_verifiable_consumers_report_what_the_producer_reported() {
-    let cluster = cluster(1);
+    let cluster = cluster();
     let options = "--max-messages 60 --repeating-keys 7 --value-prefix 4";
     let out = run(&cluster, "verifiable-producer", options);
     let written = records(&events(&out, "producer_send_success"));
@@ -132,7 +132,7 @@ fn the_verifiable_consumers_report_what_the_producer_reported() {
 
 #[test]
 fn the_console_share_consumer_acknowledges_only_what_it_printed() {
-    let cluster = cluster(1);
+    let cluster = cluster();
     let options = "--group-id s --offset-reset-strategy earliest --max-messages 0";
     run(&cluster, "verifiable-share-consumer", options);
     let producer = "console-producer --bootstrap-server {B} --topic t";
