@@ -121,6 +121,10 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
         "the Kerberos library renews tickets from a keytab, and a ticket cache is read at each login",
     ),
     (
+        &["sasl.oauthbearer.assertion.*"],
+        "JWT assertions are not supported, and a node that would log in with one does not start",
+    ),
+    (
         &["metrics.*", "controller.performance.*"],
         "these metrics are not recorded",
     ),

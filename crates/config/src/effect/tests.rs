@@ -23,6 +23,31 @@ const DERIVED: &[(&str, &str)] = &[
     ("listeners", "listeners.listeners"),
     ("log.dir", "logs.dirs"),
     ("security.inter.broker.protocol", ".inter_broker"),
+    (
+        "connection.failed.authentication.delay.ms",
+        "settings.failure_delay",
+    ),
+    ("ottla.authentication.timeout.ms", "settings.timeout"),
+    ("sasl.login.retry.backoff.ms", "{retry}.backoff.ms"),
+    ("sasl.login.retry.backoff.max.ms", "{retry}.backoff.max.ms"),
+    (
+        "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms",
+        "{retry}.backoff.ms",
+    ),
+    (
+        "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
+        "{retry}.backoff.max.ms",
+    ),
+    ("sasl.oauthbearer.expected.audience", "expected.{what}"),
+    ("sasl.oauthbearer.expected.issuer", "expected.{what}"),
+    (
+        "sasl.oauthbearer.allow.unverified.audience",
+        "unverified.{what}",
+    ),
+    (
+        "sasl.oauthbearer.allow.unverified.issuer",
+        "unverified.{what}",
+    ),
     ("cleanup.policy", "cleanup.delete"),
     ("compression.type", "CompressionPolicy::Producer"),
     ("compression.gzip.level", "CompressionPolicy::Gzip { level"),
@@ -76,6 +101,7 @@ impl Usage {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let mut files = Vec::new();
         for package in [
+            "crates/security",
             "crates/node",
             "crates/quorum",
             "crates/broker",
