@@ -25,8 +25,7 @@ mod tests;
 mod text;
 
 pub(crate) use definition::{
-    Action, Argument, Command, Count, Group, OUTPUT, Program, Type, VERSION, flag, list, option,
-    positional,
+    Argument, Command, Count, Group, OUTPUT, Program, Type, VERSION, flag, list, option, positional,
 };
 pub(crate) use matches::Matches;
 pub(crate) use parse::{Mistake, Stop};

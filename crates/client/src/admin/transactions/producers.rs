@@ -166,15 +166,19 @@ impl Admin {
         let pending = BTreeMap::from([(spec.partition.clone(), ())]);
         let results = self.ask_partition_leaders(ABORT, pending, |connection, _| async move {
             let code = write_marker(&connection, spec).await?;
-            Ok(vec![(spec.partition.clone(), self.aborted(spec, code))])
+            if code.is_retriable() {
+                return Err(ClientError::api(code));
+            }
+            // A refusal counts as an answer, because it has a log line of its own.
+            Ok(vec![(spec.partition.clone(), Ok(self.aborted(spec, code)))])
         });
-        results.await.into_values().collect()
+        results.await.into_values().try_for_each(|answer| answer?)
     }
 
     /// The result of an abort marker, with the log line and message of Apache's client.
     fn aborted(&self, spec: &AbortSpec, code: ErrorCode) -> Result<(), ClientError> {
         let (logged, reason) = match code {
-            _ if code.is_none() || code.is_retriable() => return ClientError::check(code, None),
+            ErrorCode::NONE => return Ok(()),
             ErrorCode::CLUSTER_AUTHORIZATION_FAILED => (
                 "cluster authorization".to_owned(),
                 "due to cluster authorization error".to_owned(),
