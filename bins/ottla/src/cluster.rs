@@ -4,6 +4,7 @@
 //! node is a process of `ottla server-start` with that configuration.
 
 mod create;
+mod secure;
 
 use std::{
     ffi::OsString,
@@ -15,7 +16,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_cli::{Io, active_controller, is_serving};
+use ottla_cli::{Io, Probe};
 use ottla_config::Properties;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 
@@ -26,10 +27,14 @@ use crate::{
 
 const USAGE: &str = "\
 usage: ottla cluster up [--nodes 3] [--port 9092] [--dir DIR]    start a cluster, or the one that is in DIR
+       ottla cluster up --secure [...]                           the same, with TLS, an admin user and ACLs
        ottla cluster status [--dir DIR]                          show which nodes run and serve
        ottla cluster kill N [--dir DIR]                          end a node at once, as a crash does
        ottla cluster restart N [--dir DIR]                       start a node again
        ottla cluster down [--dir DIR]                            stop all nodes; their data stays
+       ottla cluster cluster-id --bootstrap-server HOST:PORT     print the id of any Kafka cluster
+       ottla cluster unregister --bootstrap-server ... --id N    unregister one of its brokers
+       ottla cluster list-endpoints --bootstrap-server ...       list its brokers or controllers
 A cluster has 1 to 9 nodes. Without --port, a new one takes the first free ports from 9092 on.
 ";
 
@@ -47,6 +52,7 @@ struct Options {
     node: Option<u16>,
     nodes: Option<u16>,
     port: Option<u16>,
+    is_secure: bool,
     directory: PathBuf,
 }
 
@@ -94,6 +100,7 @@ fn parse(words: &[String], environment: &Environment) -> Option<Options> {
         node: None,
         nodes: None,
         port: None,
+        is_secure: false,
         directory: default_directory(environment),
     };
     while let Some(word) = words.next() {
@@ -103,6 +110,7 @@ fn parse(words: &[String], environment: &Environment) -> Option<Options> {
                 options.nodes = Some(nodes.filter(|it| (1..=MAX_NODES).contains(it))?);
             }
             "--port" => options.port = Some(words.next()?.parse().ok()?),
+            "--secure" if options.command == "up" => options.is_secure = true,
             "--dir" => options.directory = words.next()?.into(),
             number if options.node.is_none() => options.node = Some(number.parse().ok()?),
             _ => return None,
@@ -144,8 +152,8 @@ impl Node {
         let properties = properties.and_then(|bytes| Properties::decode(&bytes).ok());
         let listeners = properties.as_ref().and_then(|it| it.get("listeners"));
         let first = listeners.and_then(|listeners| listeners.split(',').next());
-        let address = first.and_then(|first| first.strip_prefix("PLAINTEXT://"));
-        address.unwrap_or("unknown").to_owned()
+        let address = first.and_then(|first| first.split_once("://"));
+        address.map_or("unknown", |(_, address)| address).to_owned()
     }
 
     /// Its process, if it runs.
@@ -226,6 +234,14 @@ fn up(options: &Options, io: &Io) -> Result<(), String> {
         create::create(options)?;
     }
     let nodes = existing_nodes(options)?;
+    let client_properties = secure::client_properties(&options.directory);
+    if options.is_secure && client_properties.is_none() {
+        return Err(format!(
+            "The cluster in {} was not created with --secure. For a secure cluster use another --dir, or stop this \
+             one and delete its directory.",
+            options.directory.display()
+        ));
+    }
     report_ignored_options(options, &nodes, io);
     let stopped: Vec<&Node> = nodes.iter().filter(|it| it.process().is_none()).collect();
     start_all_or_none(&stopped)?;
@@ -234,8 +250,11 @@ fn up(options: &Options, io: &Io) -> Result<(), String> {
             .line(format_args!("Node {} runs at {}", node.id, node.address()));
     }
     let addresses: Vec<String> = nodes.iter().map(Node::address).collect();
-    io.out
-        .line(format_args!("--bootstrap-server {}", addresses.join(",")));
+    let bootstrap = format!("--bootstrap-server {}", addresses.join(","));
+    match client_properties {
+        Some(file) => io.out.text(secure::instructions(&bootstrap, &file)),
+        None => io.out.line(bootstrap),
+    }
     Ok(())
 }
 
@@ -301,13 +320,22 @@ fn stop(nodes: &[&Node]) -> Result<(), String> {
 
 fn status(options: &Options, io: &Io) -> Result<(), String> {
     let nodes = existing_nodes(options)?;
-    let serving = nodes.iter().filter(|node| {
-        node.process().is_some() && is_serving(&node.address(), node.id.into(), STATUS_TIMEOUT)
-    });
-    let addresses: Vec<String> = serving.map(Node::address).collect();
+    let properties = secure::read_client_properties(&options.directory)?;
+    let probe = |bootstrap: &str| Probe::new(bootstrap, &properties, STATUS_TIMEOUT);
+    let mut addresses = Vec::new();
+    for node in nodes.iter().filter(|node| node.process().is_some()) {
+        match probe(&node.address()).and_then(|probe| probe.is_serving(node.id.into())) {
+            Ok(is_serving) => addresses.extend(is_serving.then(|| node.address())),
+            Err(error) => io
+                .err
+                .line(format_args!("Node {} cannot be asked: {error}", node.id)),
+        }
+    }
     let leader = match addresses.is_empty() {
         true => None,
-        false => active_controller(&addresses.join(","), STATUS_TIMEOUT),
+        false => probe(&addresses.join(","))
+            .ok()
+            .and_then(|probe| probe.active_controller()),
     };
     io.out.line("node  address          process  state");
     for node in &nodes {

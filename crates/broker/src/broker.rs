@@ -37,6 +37,7 @@ use crate::{
     sasl::Sasl,
     sockets::{bind, quota_limits},
     threads::Threads,
+    tls::Tls,
 };
 
 /// The options for starting a node.
@@ -109,9 +110,10 @@ impl Broker {
         is_stopped: impl Fn() -> bool,
     ) -> Result<Self, StartError> {
         let config = &options.config;
-        check_supported(config)?;
+        check_protections(config)?;
         let sasl = Arc::new(Sasl::load(config)?);
         let clock = Clock::start();
+        let tls = Arc::new(Tls::load(config, clock)?);
         descriptors::raise_limit();
         fs.open_files().limit_to(descriptors::for_logs());
         let (now, seed) = (clock.now().wall, entropy::number()?);
@@ -144,6 +146,7 @@ impl Broker {
             logs_created,
             index_writes,
             sasl,
+            tls,
             connections: ConnectionQuota::new(quota_limits(&config.network)),
             failed: watch::channel(false).0,
         };
@@ -450,21 +453,6 @@ fn log_recovery(directory: &Path, recovered: &Recovered) {
         );
     } else {
         info!("Wrote {bytes} bytes of {logs} logs back from the journal in {directory}");
-    }
-}
-
-fn check_supported(config: &BrokerConfig) -> Result<(), StartError> {
-    let secured = config
-        .listeners
-        .listeners
-        .iter()
-        .find(|endpoint| endpoint.protocol.uses_tls());
-    match secured {
-        Some(endpoint) => Err(StartError::Unsupported(format!(
-            "listener {endpoint}: security protocol {} does not work yet",
-            endpoint.protocol
-        ))),
-        None => check_protections(config),
     }
 }
 

@@ -40,6 +40,7 @@ pub(crate) struct Dispatch {
     /// The limits of the number of connections.
     pub(crate) connections: ConnectionQuota,
     pub(crate) sasl: Arc<crate::sasl::Sasl>,
+    pub(crate) tls: Arc<crate::tls::Tls>,
     /// Set when the process has to end.
     pub(crate) failed: watch::Sender<bool>,
 }

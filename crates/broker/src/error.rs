@@ -52,6 +52,15 @@ pub enum StartError {
     /// A SASL setting is invalid, or its credentials or keys cannot be loaded.
     #[error(transparent)]
     Sasl(#[from] ottla_security::sasl::ConfigError),
+    /// A TLS setting is invalid, or a store cannot be used.
+    #[error("Listener {listener}: {reason}")]
+    #[non_exhaustive]
+    Tls {
+        /// The name of the listener.
+        listener: String,
+        /// The setting and the cause.
+        reason: String,
+    },
     /// The start was cancelled while no controller was active.
     #[error("stopped before a controller was active")]
     Stopped,

@@ -50,6 +50,7 @@ mod sasl;
 mod service;
 mod sockets;
 mod threads;
+mod tls;
 mod worker_pool;
 
 pub use broker::{Broker, Options, Stopped};

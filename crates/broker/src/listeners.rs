@@ -17,6 +17,7 @@ use crate::{
     memory::{self, MemoryBounds},
     service::NodeService,
     sockets::{limits, names::hostname},
+    tls::Tls,
 };
 
 /// How long a stop waits for the tasks of the listeners, which finish the requests of their connections.
@@ -36,6 +37,7 @@ pub(crate) struct Servers {
     /// It has its own receive buffers, so that the requests of clients cannot delay the metadata quorum.
     controller: Server<NodeService>,
     responses: ResponseMemory,
+    tls: Arc<Tls>,
     /// The tasks of the broker's listeners, then those of the controller's, each with the signal that stops them.
     running: [(JoinSet<()>, watch::Sender<bool>); 2],
 }
@@ -68,11 +70,13 @@ impl Servers {
                 responses.clone(),
             )
         };
+        node.set_config_check(dispatch.tls.clone());
         let none = || (JoinSet::new(), watch::channel(false).0);
         Self {
             broker: server(),
             controller: server(),
             responses,
+            tls: Arc::clone(&dispatch.tls),
             running: [none(), none()],
         }
     }
@@ -88,17 +92,22 @@ impl Servers {
         } else {
             let (requests, responses) = (self.broker.buffers().clone(), self.responses.clone());
             runtime.spawn(memory::give_back_after_peaks(requests, responses));
+            runtime.spawn(Arc::clone(&self.tls).watch_expiry());
             self.broker.clone()
         };
         for listener in listeners {
-            let server = server.clone();
+            let (server, tls) = (server.clone(), self.tls.server(listener.name()));
             let (running, stop) = self.of(controllers);
             let mut stop = stop.subscribe();
             let task = async move {
                 let stopped = async move {
                     drop(stop.wait_for(|stop| *stop).await);
                 };
-                if let Err(fault) = server.serve(listener, stopped).await {
+                let served = match tls {
+                    Some(tls) => server.serve_tls(listener, tls, stopped).await,
+                    None => server.serve(listener, stopped).await,
+                };
+                if let Err(fault) = served {
                     warn!("A listener has failed: {fault}");
                 }
             };

@@ -80,7 +80,14 @@ impl MetadataThread {
             quorum,
             clock,
             peers: Peers::new(runtime, &node.config(), "metadata", send_event)
-                .with_login(dispatch.sasl.to_controllers.clone()),
+                .with_login(dispatch.sasl.to_controllers.clone())
+                .with_tls(
+                    node.config()
+                        .listeners
+                        .controller_names
+                        .first()
+                        .and_then(|it| dispatch.tls.client(it)),
+                ),
             dispatch,
             publisher: publisher_handle,
             has_started: false,

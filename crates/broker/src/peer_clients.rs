@@ -43,7 +43,12 @@ pub(crate) fn start<C: PeerClient<Message: Send> + Send + 'static>(
             dispatch: dispatch.clone(),
             client: make(),
             peers: Peers::new(runtime.clone(), &dispatch.node.config(), name, send_event)
-                .with_login(dispatch.sasl.to_brokers.clone()),
+                .with_login(dispatch.sasl.to_brokers.clone())
+                .with_tls(
+                    dispatch
+                        .tls
+                        .client(&dispatch.node.config().listeners.inter_broker),
+                ),
             events,
             messages: messages.clone(),
             stopped,

@@ -12,14 +12,12 @@ use std::{collections::BTreeMap, fmt, io, sync::Arc, time::Duration};
 use ottla_config::BrokerConfig;
 use ottla_links::{Address, LinkEvent, LinkId, LinkOrder};
 use ottla_protocol::{Frame, FrameSplitter};
+use ottla_tls::SharedContext;
 use ottla_types::Saturate;
 use parking_lot::Mutex;
 use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _},
-    net::{
-        TcpStream,
-        tcp::{ReadHalf, WriteHalf},
-    },
+    io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
+    net::TcpStream,
     runtime::Handle,
     sync::{
         mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel},
@@ -57,6 +55,7 @@ pub(crate) struct Peers {
     known: BTreeMap<Address, Arc<Peer>>,
     open: BTreeMap<LinkId, OpenLink>,
     login: Option<Arc<PeerLogin>>,
+    tls: Option<SharedContext>,
 }
 
 struct OpenLink {
@@ -91,12 +90,18 @@ impl Peers {
             known: BTreeMap::new(),
             open: BTreeMap::new(),
             login: None,
+            tls: None,
         }
     }
 
     /// Sets the credentials for a SASL listener.
     pub(crate) fn with_login(self, login: Option<Arc<PeerLogin>>) -> Self {
         Self { login, ..self }
+    }
+
+    /// Sets the context for a TLS listener.
+    pub(crate) fn with_tls(self, tls: Option<SharedContext>) -> Self {
+        Self { tls, ..self }
     }
 
     pub(crate) fn carry_out(&mut self, order: LinkOrder) {
@@ -116,6 +121,7 @@ impl Peers {
                     link,
                     peer: self.peer(address),
                     options: self.options,
+                    tls: self.tls.clone(),
                     on_event,
                     stage: Mutex::new(Stage::Resolving),
                 };
@@ -198,7 +204,7 @@ impl fmt::Display for Peer {
 enum Stage {
     Resolving,
     Connecting,
-    /// ApiVersions is not answered yet.
+    /// The TLS handshake has not ended, or ApiVersions is not answered yet.
     Connected,
     /// ApiVersions is answered, which even a listener that requires SASL does.
     Greeted,
@@ -213,6 +219,7 @@ struct Connection {
     link: LinkId,
     peer: Arc<Peer>,
     options: ConnectOptions,
+    tls: Option<SharedContext>,
     on_event: Arc<EventHandler>,
     stage: Mutex<Stage>,
 }
@@ -246,8 +253,23 @@ impl Connection {
     async fn exchange(&self, frames: UnboundedReceiver<Frame>) -> Result<(), Failure> {
         let mut stream = self.connect().await?;
         *self.stage.lock() = Stage::Connected;
+        let Some(tls) = &self.tls else {
+            return self.transfer(stream.split(), frames).await;
+        };
+        let context = tls.current();
+        let handshake = context.connect(&self.peer.address.host, stream);
+        let stream = timeout(self.options.timeout, handshake)
+            .await
+            .map_err(|_| Failure::Silent)??;
+        self.transfer(tokio::io::split(stream), frames).await
+    }
+
+    async fn transfer(
+        &self,
+        (receiver, sender): (impl AsyncRead + Unpin, impl AsyncWrite + Unpin),
+        frames: UnboundedReceiver<Frame>,
+    ) -> Result<(), Failure> {
         (self.on_event)(self.link, LinkEvent::Connected);
-        let (receiver, sender) = stream.split();
         // Both run at once: a peer does not read further requests while its responses are unread.
         tokio::select! {
             ended = self.send(sender, frames) => ended,
@@ -282,7 +304,7 @@ impl Connection {
 
     async fn send(
         &self,
-        mut sender: WriteHalf<'_>,
+        mut sender: impl AsyncWrite + Unpin,
         mut frames: UnboundedReceiver<Frame>,
     ) -> Result<(), Failure> {
         while let Some(frame) = frames.recv().await {
@@ -290,11 +312,12 @@ impl Connection {
                 *stage = Stage::Requested(Instant::now());
             }
             sender.write_all(&frame.to_vec()?).await?;
+            sender.flush().await?;
         }
         Ok(())
     }
 
-    async fn receive(&self, mut receiver: ReadHalf<'_>) -> Result<(), Failure> {
+    async fn receive(&self, mut receiver: impl AsyncRead + Unpin) -> Result<(), Failure> {
         let mut frames = FrameSplitter::new(FIRST_RESPONSE_MAX_BYTES);
         while receiver.read_buf(frames.buffer_mut()).await? > 0 {
             while let Some(frame) = frames.next_frame()? {

@@ -5,7 +5,7 @@
 //! on. So a client that has its response finds the change on this node. The logs of a large topic
 //! take seconds, during which the metadata thread must go on. The thread does not wait for disks
 //! that hang. If a disk is full, it tries again periodically to create the logs. It also applies
-//! changed limits of connections.
+//! changed limits of connections and TLS settings.
 
 use std::{
     collections::BTreeMap,
@@ -19,7 +19,7 @@ use std::{
 };
 
 use crossbeam_channel::{Receiver, Sender, after, never, unbounded};
-use ottla_config::Network;
+use ottla_config::{BrokerConfig, ConfigMap, Network};
 use ottla_metadata::Image;
 use ottla_node::{ApplyFault, Node, Output};
 use ottla_quorum::{QuorumOutput, Summary};
@@ -35,6 +35,7 @@ use crate::{
     metadata::{MetadataMessage, Started},
     new_logs::NewLogs,
     sockets::quota_limits,
+    tls,
 };
 
 /// How often the creation of logs is tried again while the disk is full.
@@ -67,6 +68,7 @@ impl Publisher {
         logs_created: Receiver<()>,
         started: Started,
     ) -> Result<(Self, JoinHandle<()>), StartError> {
+        tls::report_misplaced_keys(&node.config());
         let (messages, received) = unbounded();
         let published = Arc::new(AtomicI64::new(Offset::NONE.0));
         let publisher_thread = PublisherThread {
@@ -77,6 +79,8 @@ impl Publisher {
             started: Some(started),
             new_logs: NewLogs::new(logs_created),
             network: None,
+            tls_config: node.config(),
+            own_config: None,
         };
         let thread = std::thread::Builder::new()
             .name("publisher".to_owned())
@@ -124,6 +128,10 @@ struct PublisherThread {
     new_logs: NewLogs,
     /// The configuration from which the current limits of connections were taken.
     network: Option<Network>,
+    /// The configuration from which the TLS stores were last read.
+    tls_config: Arc<BrokerConfig>,
+    /// This node's dynamic configuration at that time. Each record for it makes a new `Arc`, even without a change.
+    own_config: Option<Arc<ConfigMap>>,
 }
 
 impl PublisherThread {
@@ -188,12 +196,33 @@ impl PublisherThread {
         }
     }
 
+    /// Reads the TLS stores again if the node's dynamic configuration was altered, even to the same values.
+    fn reload_tls(&mut self) {
+        let config = self.node.config();
+        let own = self
+            .node
+            .image()
+            .configs()
+            .broker(self.node.node_id())
+            .cloned();
+        let is_rewritten =
+            own.as_ref().map(Arc::as_ptr) != self.own_config.as_ref().map(Arc::as_ptr);
+        if is_rewritten || !Arc::ptr_eq(&config, &self.tls_config) {
+            if config.misplaced_tls_keys() != self.tls_config.misplaced_tls_keys() {
+                tls::report_misplaced_keys(&config);
+            }
+            self.dispatch.tls.reload(&config, self.started.is_some());
+            (self.tls_config, self.own_config) = (config, own);
+        }
+    }
+
     fn handle(&mut self, message: PublisherMessage, out: &mut Vec<Output>) {
         match message {
             PublisherMessage::Quorum(QuorumOutput::Publish(image)) => {
                 let offset = image.position().offset;
                 self.publish(image, out);
                 self.apply_connection_limits();
+                self.reload_tls();
                 self.published.store(offset.0, Ordering::Release);
             }
             PublisherMessage::Quorum(QuorumOutput::Replied(token, reply)) => {

@@ -29,6 +29,25 @@ pub(crate) enum Waiting {
 }
 
 impl NodeService {
+    /// Sets the principal of the client's certificate. Closes the connection if it has none.
+    fn apply_certificate(&self, connection: &mut ConnectionContext<Session>) {
+        let (Some(subject), peer) = (connection.certificate_subject(), connection.peer()) else {
+            return;
+        };
+        match self.dispatch.tls.principal(&peer.listener, subject) {
+            Ok(Some(principal)) => connection.session.set_certificate_principal(principal),
+            Ok(None) => {}
+            Err(reason) => {
+                tracing::warn!(
+                    "Failed authentication with {} on listener {}: {reason}.",
+                    peer.peer,
+                    peer.listener
+                );
+                connection.set_close_at(Some(Mono(0)));
+            }
+        }
+    }
+
     /// Carries out the node's reply to a frame of a login.
     fn login_reply(
         &self,
@@ -112,6 +131,7 @@ impl Service for NodeService {
             connection.set_request_max_bytes(Some(server.request_max_bytes()));
             connection.set_close_at(Some(self.clock.mono() + sasl.timeout));
         }
+        self.apply_certificate(connection);
     }
 
     fn handle(

@@ -86,7 +86,7 @@ mod verifiable_consumer;
 mod verifiable_producer;
 mod verifiable_share_consumer;
 
-pub use controller::{active_controller, is_serving};
+pub use controller::{Probe, active_controller, is_serving};
 pub use io::{Captured, Io, Sink};
 #[doc(hidden)]
 pub use suggest::closest;

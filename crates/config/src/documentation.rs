@@ -18,8 +18,7 @@ pub fn documentation() -> String {
          \n\
          **Stops the start** marks keys that require a feature which Ottla does not have yet. With any value but\n\
          the default, the node refuses to start and rejects the key as dynamic configuration, so that no node runs\n\
-         unprotected by mistake. The same applies to TLS keys for one listener\n\
-         (`listener.name.NAME.ssl...`). Without a listener prefix, these keys only log a warning.\n\
+         unprotected by mistake.\n\
          \n\
          **No effect** marks keys that are validated and described, but change nothing. Setting one logs a warning.\n\
          \n\

@@ -27,8 +27,10 @@ const PER_LISTENER: &[&str] = &[
 /// The reason why a known key has no effect. A broker key may have a listener prefix.
 pub(crate) fn no_effect(scope: Scope, name: &str) -> Option<&'static str> {
     let key = find(scope, base_name(name))?;
-    let is_misplaced =
-        key.name != name && key.missing_protection.is_none() && !PER_LISTENER.contains(&key.name);
+    let is_misplaced = key.name != name
+        && key.missing_protection.is_none()
+        && !PER_LISTENER.contains(&key.name)
+        && !key.name.starts_with("ssl.");
     key.no_effect()
         .or_else(|| is_misplaced.then_some("it cannot be set for a single listener"))
 }
@@ -38,6 +40,7 @@ pub(crate) fn no_effect(scope: Scope, name: &str) -> Option<&'static str> {
 pub fn no_dynamic_effect(scope: Scope, name: &str) -> Option<&'static str> {
     no_effect(scope, name).or_else(|| match find(scope, base_name(name)) {
         None => (scope == Scope::Broker).then_some("it is not a known configuration"),
+        Some(key) if key.name.starts_with("ssl.") && key.is_dynamic() => None,
         Some(key) if key.missing_protection.is_some() || key.name != name => {
             Some("it is not supported yet")
         }
@@ -100,8 +103,8 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
         "these buffers are sized automatically",
     ),
     (
-        &["ssl.*"],
-        "listeners do not support TLS or authentication yet",
+        &["ssl.secure.random.implementation"],
+        "random numbers come from the operating system",
     ),
     (
         &[

@@ -48,6 +48,7 @@ mod sasl;
 mod sections;
 mod stored;
 mod table;
+mod tls;
 mod topic;
 mod validate;
 mod value;

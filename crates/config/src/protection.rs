@@ -75,11 +75,10 @@ pub(crate) fn check_dynamic(configs: &ConfigMap) -> Result<(), MissingProtection
     Ok(())
 }
 
-/// The protection that a key asks for when it is set for one listener. No listener has TLS yet.
+/// The protection that a key asks for when it is set for one listener.
 fn of_listener(key: &Key) -> Option<&'static str> {
     match key.name {
         "max.connections" => Some("a limit of connections for one listener"),
-        name if name.starts_with("ssl.") => Some("TLS"),
         _ => key.missing_protection,
     }
 }
@@ -129,10 +128,8 @@ mod tests {
             ("alter.config.policy.class.name", "kafka.Policy"),
             ("principal.builder.class", "kafka.Builder"),
             ("client.quota.callback.class", "kafka.Quotas"),
-            ("ssl.client.auth", "required"),
             ("max.connection.creation.rate", "10"),
             ("listener.name.plaintext.max.connections", "10"),
-            ("listener.name.plaintext.ssl.keystore.location", "/x"),
         ] {
             assert_eq!(missing_with(key, value), [key]);
         }
@@ -168,7 +165,6 @@ mod tests {
                 "PLAIN",
                 "SASL settings that change while the node runs",
             ),
-            ("listener.name.plaintext.ssl.client.auth", "required", "TLS"),
             (
                 "listener.name.plaintext.max.connections",
                 "1",

@@ -82,6 +82,23 @@ impl Answers {
         Poll::Ready(Ok(written))
     }
 
+    /// Appends the first bytes to `buffer`, `most` at most. They stay unsent until [`Self::advance`].
+    pub(crate) fn copy_front(&self, buffer: &mut Vec<u8>, most: usize) -> io::Result<()> {
+        let mut left = most;
+        for chunk in &self.chunks {
+            let length = chunk.len().min(left);
+            match chunk {
+                Chunk::Bytes(bytes) => buffer.extend_from_slice(&bytes[..length]),
+                Chunk::Range(range) => range.read(buffer, length)?,
+            }
+            left -= length;
+            if left == 0 {
+                break;
+            }
+        }
+        Ok(())
+    }
+
     /// Replaces the beginning of the first range by its bytes, which were read from the file.
     fn replace_front(&mut self, bytes: Bytes) {
         if let Some(Chunk::Range(range)) = self.chunks.front_mut() {
@@ -94,7 +111,8 @@ impl Answers {
         }
     }
 
-    fn advance(&mut self, mut bytes: usize) {
+    /// Removes bytes that were sent.
+    pub(crate) fn advance(&mut self, mut bytes: usize) {
         self.unsent -= bytes;
         while let Some(first) = self.chunks.front_mut() {
             if first.len() > bytes {

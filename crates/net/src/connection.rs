@@ -3,7 +3,6 @@
 use std::{
     future::poll_fn,
     io,
-    pin::pin,
     sync::Arc,
     task::{Context, Poll, ready},
 };
@@ -11,7 +10,6 @@ use std::{
 use bytes::BufMut;
 use ottla_types::{Mono, RequestToken};
 use ottla_wire::Frame;
-use tokio::{io::AsyncReadExt, net::TcpStream};
 
 use crate::{
     answers::Answers,
@@ -23,6 +21,7 @@ use crate::{
     response_memory::{MemoryShare, ResponseMemory},
     service::{ConnectionContext, Order, Peer, Reply, Resume, Service},
     timer::Timer,
+    transport::Transport,
     wakers::{self, Registration},
     workers::Workers,
 };
@@ -30,7 +29,7 @@ use crate::{
 /// The parts from which a connection is built.
 pub(crate) struct Parts<S> {
     pub(crate) service: Arc<S>,
-    pub(crate) stream: TcpStream,
+    pub(crate) stream: Transport,
     pub(crate) peer: Peer,
     pub(crate) registration: Registration,
     pub(crate) permit: Permit,
@@ -44,7 +43,7 @@ pub(crate) struct Parts<S> {
 pub(crate) struct Connection<S: Service> {
     service: Arc<S>,
     context: ConnectionContext<S::Session>,
-    stream: TcpStream,
+    stream: Transport,
     limits: Arc<Limits>,
     intake: Intake,
     inbox: Inbox,
@@ -100,7 +99,11 @@ impl<S: Service> Connection<S> {
         let session = parts.service.opened(&parts.peer);
         let id = parts.registration.id();
         let mut connection = Self {
-            context: ConnectionContext::new(parts.peer, session, None),
+            context: ConnectionContext::new(
+                parts.peer,
+                session,
+                parts.stream.certificate_subject(),
+            ),
             stream: parts.stream,
             intake: Intake::Open,
             inbox: Inbox::new(parts.pool, id, parts.limits.request_max_bytes),
@@ -257,7 +260,8 @@ impl<S: Service> Connection<S> {
             if has_sent {
                 self.active_at = now;
             }
-            self.memory.update(now, self.answers.memory(), has_sent);
+            let held = self.answers.memory() + self.stream.unsent_memory();
+            self.memory.update(now, held, has_sent);
             self.is_memory_full = self.memory.is_full();
             if self.is_complete() {
                 return Ok(Exchange::Complete);
@@ -289,12 +293,7 @@ impl<S: Service> Connection<S> {
             match self.inbox.head() {
                 Head::Frame(_) => self.start(turn, &mut replies),
                 Head::Refused(length) => {
-                    let peer = self.context.peer();
-                    tracing::warn!(
-                        "Closing the connection from {} on listener {}: it announced a request of {length} bytes.",
-                        peer.peer,
-                        peer.listener
-                    );
+                    report_refused(self.context.peer(), length);
                     self.intake = Intake::Closed;
                 }
                 Head::Partial => break,
@@ -501,11 +500,11 @@ impl<S: Service> Connection<S> {
                 cx.waker().wake_by_ref();
                 break;
             }
-            let written = if self.answers.begin_in_file() {
+            let written = if self.stream.may_read_file(&self.answers) {
                 self.workers
-                    .call(|| self.answers.poll_write(&mut self.stream, cx))
+                    .call(|| self.stream.poll_write(cx, &mut self.answers))
             } else {
-                self.answers.poll_write(&mut self.stream, cx)
+                self.stream.poll_write(cx, &mut self.answers)
             };
             match written {
                 Poll::Ready(Ok(0)) => return Err(io::ErrorKind::WriteZero.into()),
@@ -533,8 +532,7 @@ impl<S: Service> Connection<S> {
             self.starved = true;
             return Poll::Pending;
         };
-        let mut buffer = buffer.limit(room);
-        pin!(self.stream.read_buf(&mut buffer)).poll(cx)
+        self.stream.poll_read(cx, &mut buffer.limit(room))
     }
 
     /// Whether all requests are answered, and no further one will come.
@@ -566,6 +564,21 @@ impl<S: Service> Drop for Connection<S> {
         parked.extend(self.queue.drain_parked());
         self.service.closed(&mut self.context, parked);
     }
+}
+
+/// Logs a frame length that closes the connection.
+fn report_refused(peer: &Peer, length: i32) {
+    let (address, listener) = (peer.peer, &peer.listener);
+    let hint = match length.to_be_bytes() {
+        [22, 3, 0..=4, _] => {
+            " This looks like a TLS handshake, but the listener does not use TLS. Set the client's security.protocol \
+             to PLAINTEXT or SASL_PLAINTEXT, or use another listener."
+        }
+        _ => "",
+    };
+    tracing::warn!(
+        "Closing the connection from {address} on listener {listener}: it announced a request of {length} bytes.{hint}"
+    );
 }
 
 /// Whether the peer or the network has ended the connection. Other errors are faults of this node, such as a file

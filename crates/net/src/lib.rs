@@ -1,4 +1,4 @@
-//! The socket side of a Kafka broker: listeners, connection limits, framing, answers in order.
+//! The socket side of a Kafka broker: listeners, TLS, connection limits, framing, answers in order.
 //!
 //! Responsible for turning the bytes of connections into calls of a [`Service`], and its replies into bytes.
 //! Not responsible for what a request means: of a frame, this crate reads only the first two bytes, the API
@@ -79,6 +79,7 @@
 
 mod answers;
 mod connection;
+mod handshake;
 mod inbox;
 mod limits;
 mod listener;
@@ -91,9 +92,11 @@ mod server;
 mod service;
 mod socket;
 mod timer;
+mod transport;
 mod wakers;
 mod workers;
 
+pub use handshake::TlsOptions;
 pub use limits::Limits;
 pub use listener::{BindOptions, Listener, ListenerRole, prepare_connection};
 pub use pool::BufferPool;

@@ -15,6 +15,7 @@ use tokio::{
 
 use crate::{
     connection::{Connection, Parts},
+    handshake::{Handshakes, TlsOptions},
     limits::Limits,
     listener::{Acceptor, Listener, ListenerRole},
     outages::{Ongoing, Outages},
@@ -22,6 +23,7 @@ use crate::{
     quota::{ConnectionQuota, Permit},
     response_memory::ResponseMemory,
     service::{Peer, Service},
+    transport::Transport,
     wakers::{Group, Wakers},
     workers::Workers,
 };
@@ -103,6 +105,33 @@ impl<S: Service> Server<S> {
     where
         F: Future<Output = ()>,
     {
+        self.serve_with(listener, None, shutdown).await
+    }
+
+    /// Like [`Self::serve`], with TLS. The service learns of a connection when its handshake has succeeded.
+    ///
+    /// # Errors
+    ///
+    /// The runtime could not take over the listener's socket.
+    pub async fn serve_tls<F>(
+        &self,
+        listener: Listener,
+        tls: TlsOptions,
+        shutdown: F,
+    ) -> io::Result<()>
+    where
+        F: Future<Output = ()>,
+    {
+        self.serve_with(listener, Some(Handshakes::new(tls)), shutdown)
+            .await
+    }
+
+    async fn serve_with(
+        &self,
+        listener: Listener,
+        tls: Option<Arc<Handshakes>>,
+        shutdown: impl Future<Output = ()>,
+    ) -> io::Result<()> {
         let mut shutdown = pin!(shutdown);
         let role = listener.role();
         let acceptor = listener.start()?;
@@ -120,7 +149,7 @@ impl<S: Service> Server<S> {
                 Some(ended) = tasks.join_next(), if !tasks.is_empty() => report(ended),
                 permit = self.permit(from, role), if from.is_some() => {
                     if let (Some(permit), Some(accepted)) = (permit, accepted.take()) {
-                        tasks.spawn(self.connection(accepted, permit, group));
+                        tasks.spawn(self.connection(accepted, permit, group, tls.clone()));
                     }
                 }
                 stream = next_stream(&acceptor, &self.shared.outages), if room => {
@@ -175,24 +204,39 @@ impl<S: Service> Server<S> {
         accepted: Accepted,
         mut permit: Permit,
         group: Group,
+        tls: Option<Arc<Handshakes>>,
     ) -> impl Future<Output = ()> + Send + use<S> {
         let registration = self.shared.wakers.register(group);
         permit.attach(&registration);
-        let parts = Parts {
-            service: Arc::clone(&self.shared.service),
-            stream: accepted.stream,
-            peer: Peer {
-                id: registration.id(),
-                ..accepted.peer
-            },
-            registration,
-            permit,
-            limits: Arc::clone(&self.shared.limits),
-            pool: self.shared.pool.clone(),
-            memory: self.shared.memory.clone(),
-            workers: self.shared.workers.get_or_init(Workers::of_runtime).clone(),
+        let peer = Peer {
+            id: registration.id(),
+            ..accepted.peer
         };
-        async move { Connection::open(parts).run().await }
+        let shared = Arc::clone(&self.shared);
+        async move {
+            let stream = match tls {
+                None => Transport::Plain(accepted.stream),
+                // Boxed, so that the task of a connection does not keep the size of a handshake.
+                Some(tls) => {
+                    match Box::pin(tls.accept(accepted.stream, &peer, &registration)).await {
+                        Some(stream) => Transport::tls(stream),
+                        None => return,
+                    }
+                }
+            };
+            let parts = Parts {
+                service: Arc::clone(&shared.service),
+                stream,
+                peer,
+                registration,
+                permit,
+                limits: Arc::clone(&shared.limits),
+                pool: shared.pool.clone(),
+                memory: shared.memory.clone(),
+                workers: shared.workers.get_or_init(Workers::of_runtime).clone(),
+            };
+            Connection::open(parts).run().await;
+        }
     }
 }
 

@@ -40,7 +40,7 @@ pub use admission::{
 };
 pub use loggers::{LogLevel, Loggers};
 pub use messages::Message;
-pub use node::Node;
+pub use node::{ConfigCheck, Node};
 pub use ottla_links::{Address, LinkEvent, LinkId, LinkOrder};
 pub use ottla_quorum::{
     LogCut, METADATA_DIRECTORY, MetadataCommand, MetadataLogError, MetadataReply, MetadataRequest,

@@ -6,6 +6,7 @@
 
 mod auto_creations;
 mod compat;
+mod config_check;
 mod log_tasks;
 mod maintenance_tasks;
 mod replies;
@@ -26,6 +27,7 @@ use ottla_protocol::ApiKey;
 use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
 use ottla_types::{BrokerEpoch, BrokerId, Now, RequestToken, Saturate};
 
+pub use self::config_check::ConfigCheck;
 use self::{auto_creations::AutoCreations, replies::Replies, state_machines::StateMachines};
 use crate::{
     admission::{Access, Admission, Caller, ConnectionFacts, Rights},
@@ -63,6 +65,7 @@ pub struct Node {
     active_controller: AtomicI32,
     is_response_memory_low: AtomicBool,
     admission: OnceLock<Arc<dyn Admission>>,
+    config_check: OnceLock<Arc<dyn ConfigCheck>>,
 }
 
 impl Node {
@@ -95,6 +98,7 @@ impl Node {
             active_controller: AtomicI32::new(-1),
             is_response_memory_low: AtomicBool::new(false),
             admission: OnceLock::new(),
+            config_check: OnceLock::new(),
         }
     }
 

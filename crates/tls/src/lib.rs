@@ -41,7 +41,7 @@ pub use error::{ConfigError, TlsError};
 pub use https::https_agent;
 pub use rotation::{RotationRules, SharedContext};
 pub use settings::{ClientAuth, KeyStore, Settings, TrustStore};
-#[cfg(fuzzing)]
+#[doc(hidden)]
 pub use store::fuzz;
 pub use stream::TlsStream;
 /// The HTTP client of [`https_agent`].

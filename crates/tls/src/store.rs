@@ -198,8 +198,7 @@ fn certificate(der: &[u8]) -> Result<Certificate, Fault> {
     Certificate::parse(der).ok_or_else(|| Fault::content("it contains a malformed certificate"))
 }
 
-/// Runs the parsers of this crate on arbitrary bytes.
-#[cfg(fuzzing)]
+/// Runs the parsers of this crate on arbitrary bytes, for the fuzz target. Not part of the stable API.
 pub fn fuzz(bytes: &[u8]) {
     drop(jks::parse(bytes, None, Some("secret")));
     drop(pem::key_entry(Vec::new(), bytes, None));

@@ -9,7 +9,10 @@ use std::{
 
 use ottla_cli::{Io, tool_for};
 
-use super::{Node, Options};
+use super::{
+    Node, Options,
+    secure::{self, Credentials},
+};
 
 const DEFAULT_NODES: u16 = 3;
 /// Without `--port`, the first node gets the first of these ports that leaves room for the cluster.
@@ -35,7 +38,7 @@ pub(super) fn create(options: &Options) -> Result<(), String> {
     let ports =
         ports.map_err(|reason| format!("{reason}. No node was started; choose another --port."))?;
     let directory = &options.directory;
-    write_nodes(directory, &ports).map_err(|error| {
+    write_nodes(directory, &ports, options.is_secure).map_err(|error| {
         let mut reason = format!("{}: {error}", directory.display());
         for node in super::nodes(directory) {
             if let Err(error) = fs::remove_file(&node.config) {
@@ -68,7 +71,7 @@ fn free_ports(first: u16, nodes: u16) -> Result<Ports, String> {
         .collect()
 }
 
-fn write_nodes(directory: &Path, ports: &Ports) -> io::Result<()> {
+fn write_nodes(directory: &Path, ports: &Ports, is_secure: bool) -> io::Result<()> {
     fs::create_dir_all(directory)?;
     let directory = directory.canonicalize()?;
     let Some(path) = directory
@@ -87,6 +90,14 @@ fn write_nodes(directory: &Path, ports: &Ports) -> io::Result<()> {
     let voters = voters.join(",");
     let replicas = ports.len().min(3);
     let min_isr = replicas.div_ceil(2);
+    let credentials = is_secure
+        .then(|| Credentials::create(&directory, &path))
+        .transpose()?;
+    let listener = if is_secure {
+        secure::LISTENER
+    } else {
+        "PLAINTEXT"
+    };
     let cluster_id = storage(&["random-uuid"])?;
     for ((broker, controller), id) in ports.iter().zip(1..) {
         let text = format!(
@@ -95,7 +106,7 @@ process.roles=broker,controller
 node.id={id}
 controller.quorum.voters={voters}
 controller.listener.names=CONTROLLER
-listeners=PLAINTEXT://localhost:{broker},CONTROLLER://localhost:{controller}
+listeners={listener}://localhost:{broker},CONTROLLER://localhost:{controller}
 log.dirs={path}/data-{id}
 offsets.topic.replication.factor={replicas}
 transaction.state.log.replication.factor={replicas}
@@ -109,14 +120,16 @@ broker.heartbeat.interval.ms=500
 "
         );
         let config = Node::of(&directory, id).config;
-        fs::write(&config, text)?;
-        storage(&[
-            "format",
-            "-t",
-            cluster_id.trim(),
-            "-c",
-            &config.to_string_lossy(),
-        ])?;
+        let file = config.to_string_lossy();
+        let format = ["format", "-t", cluster_id.trim(), "-c", &file];
+        if let Some(credentials) = &credentials {
+            secure::write_private(&config, &(text + &credentials.add_node(id)?))?;
+            let [admin, node] = credentials.format_arguments();
+            storage(&[&format[..], &[&admin, &node]].concat())?;
+        } else {
+            fs::write(&config, text)?;
+            storage(&format)?;
+        }
     }
     Ok(())
 }

@@ -4,3 +4,4 @@
 mod sasl;
 #[path = "../server/mod.rs"]
 mod server;
+mod tls;

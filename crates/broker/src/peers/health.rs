@@ -3,6 +3,7 @@
 use std::{io, sync::Arc, time::Duration};
 
 use ottla_protocol::FrameError;
+use ottla_tls::TlsError;
 use tokio::time::Instant;
 
 /// How long a peer may be unreachable without a warning: the nodes of a cluster never start at the same instant.
@@ -26,9 +27,20 @@ pub(super) enum Failure {
     #[error("it accepts connections but does not answer")]
     Silent,
     #[error("the connection was closed ({0})")]
-    Closed(#[from] io::Error),
+    Closed(io::Error),
+    #[error("TLS has failed: {0}")]
+    Tls(TlsError),
     #[error("its response is not in the Kafka protocol ({0})")]
     Malformed(#[from] FrameError),
+}
+
+impl From<io::Error> for Failure {
+    fn from(error: io::Error) -> Self {
+        match TlsError::of(&error) {
+            Some(reason) => Self::Tls(reason.clone()),
+            None => Self::Closed(error),
+        }
+    }
 }
 
 impl Failure {
@@ -40,8 +52,9 @@ impl Failure {
             }
             Self::Silent => "Check whether the node is starting, hangs or is at max.connections",
             Self::Closed(_) | Self::Malformed(_) => {
-                "Check the node's log and that the listener uses PLAINTEXT"
+                "Check the node's log and that the listener has the same security protocol on both nodes"
             }
+            Self::Tls(_) => "Check the certificates and trust stores of both nodes",
         }
     }
 }

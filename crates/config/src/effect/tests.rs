@@ -106,6 +106,7 @@ impl Usage {
             "crates/quorum",
             "crates/broker",
             "crates/metadata",
+            "crates/tls",
             "bins/ottla",
         ] {
             read_code(&root.join(package).join("src"), &mut files);

@@ -11,8 +11,8 @@ rows! {
         "Java security provider classes.";
     Class "principal.builder.class" = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", Unchecked, Medium PerBroker, lacks "principals of a custom builder",
         "Class that turns an authenticated peer into a principal.";
-    String "ssl.client.auth" = "none", OneOf(&["required", "requested", "none"]), Medium PerBroker, lacks "client certificates",
-        "Whether clients must show a certificate: `required`, `requested` or `none`.";
+    String "ssl.client.auth" = "none", OneOf(&["required", "requested", "none"]), Medium PerBroker,
+        "Whether clients must show a certificate: `required`, `requested` or `none`. SASL_SSL listeners need the listener prefix.";
     String "ssl.principal.mapping.rules" = "DEFAULT", Unchecked, Low ReadOnly,
         "Rules that turn a certificate's name into a principal name.";
     Boolean "ssl.allow.dn.changes" = "false", Unchecked, Low ReadOnly,
@@ -20,9 +20,9 @@ rows! {
     Boolean "ssl.allow.san.changes" = "false", Unchecked, Low ReadOnly,
         "Whether a reloaded key store may have different subject alternative names.";
     String "ssl.protocol" = "TLSv1.3", Unchecked, Medium PerBroker,
-        "TLS version preferred when a connection is made.";
+        "Highest TLS version that the node offers to other nodes.";
     String "ssl.provider" = null, Unchecked, Medium PerBroker,
-        "Java security provider for TLS.";
+        "Java security provider for TLS. Only `SunJSSE` is accepted.";
     List "ssl.enabled.protocols" = "TLSv1.2,TLSv1.3", Items, Medium PerBroker,
         "TLS versions accepted.";
     String "ssl.keystore.type" = "JKS", Unchecked, Medium PerBroker,
@@ -40,15 +40,15 @@ rows! {
     String "ssl.truststore.type" = "JKS", Unchecked, Medium PerBroker,
         "Format of the trust store: JKS, PKCS12 or PEM.";
     String "ssl.truststore.location" = null, Unchecked, Medium PerBroker,
-        "File with the certificates that are trusted.";
+        "File with the certificates that are trusted; not set for those of the operating system.";
     Password "ssl.truststore.password" = null, Unchecked, Medium PerBroker,
         "Password of the trust store file.";
     Password "ssl.truststore.certificates" = null, Unchecked, Medium PerBroker,
         "Trusted certificates as inline PEM text.";
     String "ssl.keymanager.algorithm" = "SunX509", Unchecked, Medium PerBroker,
-        "Java key manager algorithm.";
+        "Java key manager algorithm. Only the standard ones are accepted.";
     String "ssl.trustmanager.algorithm" = "PKIX", Unchecked, Medium PerBroker,
-        "Java trust manager algorithm.";
+        "Java trust manager algorithm. Only the standard ones are accepted.";
     String "ssl.endpoint.identification.algorithm" = "https", Unchecked, Low PerBroker,
         "How a peer's host name is checked against its certificate; empty for not at all.";
     String "ssl.secure.random.implementation" = null, Unchecked, Low PerBroker,
@@ -56,7 +56,7 @@ rows! {
     List "ssl.cipher.suites" = "", Items, Medium PerBroker,
         "Cipher suites accepted; empty for the library's choice.";
     Class "ssl.engine.factory.class" = null, Unchecked, Low PerBroker,
-        "Class that creates TLS engines.";
+        "Class that creates TLS engines. Only Apache Kafka's default is accepted.";
     String "sasl.mechanism.inter.broker.protocol" = "GSSAPI", Unchecked, Medium PerBroker,
         "SASL mechanism between brokers.";
     List "sasl.enabled.mechanisms" = "GSSAPI", Items, Medium PerBroker,

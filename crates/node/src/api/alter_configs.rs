@@ -5,6 +5,7 @@
 //! KIPs: 339 (incremental), 1142.
 
 mod check;
+mod own;
 
 use std::{borrow::Cow, collections::BTreeMap};
 
@@ -54,6 +55,7 @@ pub(crate) fn handle_incremental(
         let is_repeated = times.get(&(named.kind.0, named.name.as_str())) != Some(&1);
         let right = admit(call, &named).and_then(|right| {
             check_incremental(call, &named, is_repeated, &resource.configs)?;
+            own::check_incremental(call.node, &named, &resource.configs)?;
             Ok(right)
         });
         match right {
@@ -229,6 +231,7 @@ fn admit_legacy(
     if !call.is_controller_listener() {
         check()?;
     }
+    own::check_legacy(call.node, named, configs)?;
     Ok(right)
 }
 

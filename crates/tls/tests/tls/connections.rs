@@ -1,5 +1,4 @@
 //! Handshakes and data over loopback sockets.
-#![cfg(test)]
 
 use std::{future::poll_fn, io};
 

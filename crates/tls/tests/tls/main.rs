@@ -1,6 +1,12 @@
 //! Stores as keytool and openssl write them, and connections over loopback sockets.
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+#![allow(
+    clippy::print_stdout,
+    reason = "the last file named is the one that failed"
+)]
 
 mod connections;
+mod corpus;
 mod rotation;
 mod stores;
 
@@ -32,7 +38,6 @@ fn pem(file: &str) -> Vec<(&str, &str)> {
     ]
 }
 
-#[cfg(test)]
 fn text_of(file: &str) -> String {
     std::fs::read_to_string(format!("{STORES}/{file}")).unwrap()
 }

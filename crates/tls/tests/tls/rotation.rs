@@ -1,5 +1,4 @@
 //! The checks of new stores for a running listener.
-#![cfg(test)]
 
 use ottla_tls::{Authority, Context, RotationRules};
 

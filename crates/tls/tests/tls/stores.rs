@@ -1,5 +1,4 @@
 //! Loading stores and settings.
-#![cfg(test)]
 
 use ottla_tls::{ConfigError, Context};
 use serde_json::Value;

@@ -1,0 +1,179 @@
+//! The certificates, credentials and settings of `ottla cluster up --secure`.
+//!
+//! Clients use SASL_SSL with SCRAM. The nodes authenticate each other with their certificates on the controller
+//! listener, and as the SCRAM user `node` on the broker listener. The authority's key is never stored.
+
+use std::{
+    fs::{self, File, Permissions},
+    io::{self, Write},
+    ops::Range,
+    os::unix::fs::{OpenOptionsExt, PermissionsExt},
+    path::{Path, PathBuf},
+};
+
+use ottla_config::Properties;
+use ottla_tls::Authority;
+
+/// The name and protocol of the brokers' listener.
+pub(super) const LISTENER: &str = "SASL_SSL";
+const CLIENT_PROPERTIES: &str = "client.properties";
+const MECHANISM: &str = "SCRAM-SHA-512";
+const DAY: i64 = 24 * 3600;
+
+/// The secrets of a new cluster.
+pub(super) struct Credentials<'a> {
+    directory: &'a Path,
+    /// `directory` as a value in a properties file.
+    path: &'a str,
+    authority: Authority,
+    valid: Range<i64>,
+    admin: Account,
+    node: Account,
+    token_key: String,
+}
+
+impl<'a> Credentials<'a> {
+    /// Creates the authority and the admin user, and writes the files for clients.
+    pub(super) fn create(directory: &'a Path, path: &'a str) -> io::Result<Self> {
+        // The metadata log contains credentials too.
+        fs::set_permissions(directory, Permissions::from_mode(0o700))?;
+        let now = jiff::Timestamp::now().as_second();
+        let valid = now - DAY..now + 3650 * DAY;
+        let credentials = Self {
+            directory,
+            path,
+            authority: Authority::new("Ottla trial cluster", valid.clone())?,
+            valid,
+            admin: Account::new("admin")?,
+            node: Account::new("node")?,
+            token_key: random_text()?,
+        };
+        write_private(
+            &directory.join("ca.pem"),
+            &credentials.authority.certificate(),
+        )?;
+        let client = format!(
+            "\
+security.protocol=SASL_SSL
+ssl.truststore.type=PEM
+ssl.truststore.location={path}/ca.pem
+sasl.mechanism={MECHANISM}
+sasl.jaas.config={}
+",
+            credentials.admin.login()
+        );
+        write_private(&directory.join(CLIENT_PROPERTIES), &client)?;
+        Ok(credentials)
+    }
+
+    /// Writes the key store of a node, and returns its security settings.
+    pub(super) fn add_node(&self, id: u16) -> io::Result<String> {
+        let hosts = ["localhost", "127.0.0.1", "::1"];
+        let issued = self
+            .authority
+            .issue("ottla-node", &hosts, self.valid.clone())?;
+        write_private(
+            &self.directory.join(format!("node-{id}.pem")),
+            issued.key_store().expose(),
+        )?;
+        let (path, login, token_key) = (self.path, self.node.login(), &self.token_key);
+        Ok(format!(
+            "
+listener.security.protocol.map={LISTENER}:SASL_SSL,CONTROLLER:SSL
+inter.broker.listener.name={LISTENER}
+ssl.keystore.type=PEM
+ssl.keystore.location={path}/node-{id}.pem
+ssl.truststore.type=PEM
+ssl.truststore.location={path}/ca.pem
+listener.name.controller.ssl.client.auth=required
+sasl.enabled.mechanisms={MECHANISM}
+sasl.mechanism.inter.broker.protocol={MECHANISM}
+listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config={login}
+delegation.token.secret.key={token_key}
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users=User:admin;User:node;User:CN=ottla-node
+"
+        ))
+    }
+
+    /// The arguments with which `storage format` creates the users.
+    pub(super) fn format_arguments(&self) -> [String; 2] {
+        [&self.admin, &self.node].map(|Account { name, password }| {
+            format!("--add-scram={MECHANISM}=[name={name},password={password}]")
+        })
+    }
+}
+
+/// A SCRAM user.
+struct Account {
+    name: &'static str,
+    password: String,
+}
+
+impl Account {
+    fn new(name: &'static str) -> io::Result<Self> {
+        let password = random_text()?;
+        Ok(Self { name, password })
+    }
+
+    /// The value of `sasl.jaas.config`.
+    fn login(&self) -> String {
+        let Self { name, password } = self;
+        format!(
+            r#"org.apache.kafka.common.security.scram.ScramLoginModule required username="{name}" password="{password}";"#
+        )
+    }
+}
+
+/// 128 random bits in hexadecimal.
+fn random_text() -> io::Result<String> {
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes).map_err(io::Error::other)?;
+    Ok(format!("{:032x}", u128::from_le_bytes(bytes)))
+}
+
+/// Writes a file that only its owner can read.
+pub(super) fn write_private(path: &Path, text: &str) -> io::Result<()> {
+    let mut file = File::options()
+        .write(true)
+        .create(true)
+        .truncate(true)
+        .mode(0o600)
+        .open(path)?;
+    // The mode above applies only to a new file.
+    file.set_permissions(Permissions::from_mode(0o600))?;
+    file.write_all(text.as_bytes())
+}
+
+/// The path of the admin user's properties, if the cluster was created with `--secure`.
+pub(super) fn client_properties(directory: &Path) -> Option<PathBuf> {
+    let directory = directory.canonicalize().ok()?;
+    let is_secure = super::nodes(&directory)
+        .iter()
+        .any(|node| node.file("pem").exists());
+    is_secure.then(|| directory.join(CLIENT_PROPERTIES))
+}
+
+/// The properties with which clients reach the cluster.
+pub(super) fn read_client_properties(directory: &Path) -> Result<Properties, String> {
+    let Some(path) = client_properties(directory) else {
+        return Ok(Properties::default());
+    };
+    let bytes = fs::read(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+    Properties::decode(&bytes).map_err(|error| format!("{}: {error}", path.display()))
+}
+
+/// The options for tools, and a command to try.
+pub(super) fn instructions(bootstrap: &str, properties: &Path) -> String {
+    let path = properties.to_string_lossy();
+    let is_plain = |char: char| char.is_ascii_alphanumeric() || "/._-".contains(char);
+    let path = match path.chars().all(is_plain) {
+        true => path.into_owned(),
+        false => format!("'{}'", path.replace('\'', r"'\''")),
+    };
+    let options = format!("{bootstrap} --command-config {path}");
+    format!(
+        "Clients need TLS and a SCRAM login. The user admin may do everything; other users need ACLs. Try:\n  \
+         ottla topics {options} --create --topic hello\n{options}\n"
+    )
+}

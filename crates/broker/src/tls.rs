@@ -1,0 +1,253 @@
+//! The TLS contexts of a node's listeners and of its connections to other nodes, and their rotation.
+
+mod expiry;
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use ottla_config::{BrokerConfig, ConfigMap, SecurityProtocol};
+use ottla_net::TlsOptions;
+use ottla_node::ConfigCheck;
+use ottla_security::{MappingRules, Principal};
+use ottla_tls::{ConfigError, Context, RotationRules, Settings, SharedContext};
+use tracing::{error, info, warn};
+
+use crate::{StartError, clock::Clock};
+
+const MAPPING_RULES: &str = "ssl.principal.mapping.rules";
+
+/// The listeners that use TLS, by name.
+#[derive(Debug)]
+pub(crate) struct Tls {
+    listeners: BTreeMap<String, ListenerTls>,
+    handshake_timeout: Duration,
+    clock: Clock,
+}
+
+#[derive(Debug)]
+struct ListenerTls {
+    context: SharedContext,
+    /// False for the controllers' listener on a node that is only a broker.
+    is_served: bool,
+    /// `None` with SASL, whose login decides the principal.
+    mapping: Option<MappingRules>,
+    rotation: RotationRules,
+}
+
+impl Tls {
+    /// Reads and checks the stores of the static configuration.
+    pub(crate) fn load(config: &BrokerConfig, clock: Clock) -> Result<Self, StartError> {
+        let own = config.listeners.listeners.iter().map(|it| &it.listener);
+        let mut listeners = BTreeMap::new();
+        for name in own.chain(config.listeners.controller_names.first()) {
+            let protocol = config.listeners.protocol_of(name);
+            if protocol.is_some_and(SecurityProtocol::uses_tls) && !listeners.contains_key(name) {
+                let loaded = ListenerTls::load(config, name).map_err(|reason| StartError::Tls {
+                    listener: name.clone(),
+                    reason,
+                })?;
+                describe(name, &loaded.context.current(), clock);
+                listeners.insert(name.clone(), loaded);
+            }
+        }
+        Ok(Self {
+            listeners,
+            handshake_timeout: config.sasl().timeout,
+            clock,
+        })
+    }
+
+    /// The options for serving a listener, if it uses TLS.
+    pub(crate) fn server(&self, listener: &str) -> Option<TlsOptions> {
+        let context = self.client(listener)?;
+        Some(TlsOptions::new(context, self.handshake_timeout))
+    }
+
+    /// The context for connections to this listener of other nodes, if it uses TLS.
+    pub(crate) fn client(&self, listener: &str) -> Option<SharedContext> {
+        Some(self.listeners.get(listener)?.context.clone())
+    }
+
+    /// The principal for a client certificate; `None` on a SASL listener. Fails if no mapping rule matches.
+    pub(crate) fn principal(
+        &self,
+        listener: &str,
+        subject: &str,
+    ) -> Result<Option<Principal>, String> {
+        let Some(rules) = self
+            .listeners
+            .get(listener)
+            .and_then(|it| it.mapping.as_ref())
+        else {
+            return Ok(None);
+        };
+        match rules.name_of(subject) {
+            Some(name) => Ok(Some(Principal::user(&name))),
+            None => Err(format!(
+                "no rule in {MAPPING_RULES} applies to {subject:?}; the rules are [{rules}]"
+            )),
+        }
+    }
+
+    /// Reads all stores again after a change of the dynamic configuration, since a file may have been replaced. A
+    /// listener keeps its context if the new one is refused. While the node is starting, any usable store is taken.
+    pub(crate) fn reload(&self, config: &BrokerConfig, is_starting: bool) {
+        for (name, listener) in &self.listeners {
+            let loaded = match is_starting {
+                true => load_context(&config.tls_properties(name), listener.is_served),
+                false => listener.replacement(config, name),
+            };
+            match loaded {
+                Ok(context) => {
+                    if !context.has_same_certificates(&listener.context.current()) {
+                        describe(name, &context, self.clock);
+                    }
+                    listener.context.replace(context);
+                }
+                Err(reason) => {
+                    error!("Listener {name} keeps its previous TLS stores and settings: {reason}.")
+                }
+            }
+        }
+    }
+
+    /// Repeats the warnings about certificates that expire soon, for ever.
+    pub(crate) async fn watch_expiry(self: Arc<Self>) {
+        while !self.listeners.is_empty() {
+            tokio::time::sleep(expiry::CHECK_INTERVAL).await;
+            for (name, listener) in &self.listeners {
+                expiry::report(name, &listener.context.current(), self.clock.now().wall);
+            }
+        }
+    }
+}
+
+impl ListenerTls {
+    fn load(config: &BrokerConfig, name: &str) -> Result<Self, String> {
+        let listeners = &config.listeners;
+        let is_served = listeners.listeners.iter().any(|it| it.listener == name);
+        let properties = config.tls_properties(name);
+        let context = load_context(&properties, is_served).map_err(|error| error.to_string())?;
+
+        let is_set = |key: &str| {
+            properties
+                .get(key)
+                .is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
+        };
+        let mut rotation = RotationRules::default();
+        rotation.allow_dn_changes = is_set("ssl.allow.dn.changes");
+        rotation.allow_san_changes = is_set("ssl.allow.san.changes");
+        rotation.is_between_nodes = config.identity.roles.broker && name == listeners.inter_broker;
+        if rotation.is_between_nodes {
+            context
+                .check_own_handshake()
+                .map_err(|error| format!("Brokers could not connect to each other. {error}"))?;
+        }
+
+        let rules = properties
+            .get(MAPPING_RULES)
+            .map_or("DEFAULT", String::as_str);
+        let rules: MappingRules = rules
+            .parse()
+            .map_err(|error| format!("{error} (check {MAPPING_RULES})"))?;
+        let uses_sasl = listeners
+            .protocol_of(name)
+            .is_some_and(SecurityProtocol::uses_sasl);
+        let asks_for_certificates = config
+            .text("ssl.client.auth")
+            .is_some_and(|it| it != "none");
+        if uses_sasl
+            && is_served
+            && asks_for_certificates
+            && !properties.contains_key("ssl.client.auth")
+        {
+            warn!(
+                "ssl.client.auth has no effect on the SASL_SSL listener {name}. To ask its clients for certificates, \
+                 set listener.name.{}.ssl.client.auth.",
+                name.to_lowercase()
+            );
+        }
+        Ok(Self {
+            context: SharedContext::new(context),
+            is_served,
+            mapping: (!uses_sasl).then_some(rules),
+            rotation,
+        })
+    }
+
+    /// Loads the context of `config`, and checks that it may replace the current one.
+    fn replacement(&self, config: &BrokerConfig, name: &str) -> Result<Context, ConfigError> {
+        let context = load_context(&config.tls_properties(name), self.is_served)?;
+        self.context
+            .current()
+            .check_replacement(&context, self.rotation)?;
+        Ok(context)
+    }
+}
+
+impl ConfigCheck for Tls {
+    fn check(&self, proposed: &BrokerConfig, keys: &[&str]) -> Result<(), String> {
+        for (name, listener) in &self.listeners {
+            let prefix = format!("listener.name.{}.", name.to_lowercase());
+            let is_own = |key: &&str| key.strip_prefix(&prefix).unwrap_or(key).starts_with("ssl.");
+            if keys.iter().any(is_own) {
+                listener
+                    .replacement(proposed, name)
+                    .map_err(|error| refusal(&prefix, &error))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Apache Kafka's message for a refused store, followed by the setting and the cause where that leaves them out.
+fn refusal(prefix: &str, error: &ConfigError) -> String {
+    const CONFIG_EXCEPTION: &str = "org.apache.kafka.common.config.ConfigException";
+    let (class, detail) = match &error.cause {
+        Some(cause) => (
+            "org.apache.kafka.common.KafkaException",
+            format!(": {cause} (check {prefix}{})", error.setting),
+        ),
+        None => (CONFIG_EXCEPTION, String::new()),
+    };
+    format!(
+        "Invalid value {CONFIG_EXCEPTION}: Validation of dynamic config update of SSLFactory failed: {class}: {} for \
+         configuration Invalid dynamic configuration{detail}",
+        error.summary
+    )
+}
+
+fn load_context(properties: &ConfigMap, is_served: bool) -> Result<Context, ConfigError> {
+    let settings = Settings::from_properties(|key| properties.get(key).map(String::as_str))?;
+    match is_served {
+        true => Context::load_server(&settings),
+        false => Context::load(&settings),
+    }
+}
+
+/// Logs the certificate and the warnings of a new context.
+fn describe(listener: &str, context: &Context, clock: Clock) {
+    match context.own_certificates().next() {
+        Some(own) => info!(
+            "Listener {listener} uses the certificate {own}, valid until {}.",
+            own.expiry()
+        ),
+        None => {
+            info!("Connections to the listener {listener} use TLS without a client certificate.")
+        }
+    }
+    for warning in context.warnings() {
+        warn!("Listener {listener}: {warning}");
+    }
+    expiry::report(listener, context, clock.now().wall);
+}
+
+/// Warns of TLS settings for listeners that do not use TLS.
+pub(crate) fn report_misplaced_keys(config: &BrokerConfig) {
+    let keys = config.misplaced_tls_keys();
+    if !keys.is_empty() {
+        warn!(
+            "These settings have no effect, since they name no SSL or SASL_SSL listener in lower case: {}",
+            keys.join(", ").escape_debug()
+        );
+    }
+}

@@ -1,0 +1,112 @@
+//! The TLS settings of a listener.
+
+use crate::{BrokerConfig, ConfigMap, Scope, SecurityProtocol, find};
+
+impl BrokerConfig {
+    /// The `ssl.*` settings that are given for a listener, by their names without a prefix. Includes secrets.
+    ///
+    /// A key with the prefix `listener.name.NAME.` takes precedence over the plain key, and dynamic configuration over
+    /// static. On a SASL_SSL listener, `ssl.client.auth` counts only with the prefix (KIP-684).
+    #[must_use]
+    pub fn tls_properties(&self, listener: &str) -> ConfigMap {
+        let own = format!("listener.name.{}.", listener.to_lowercase());
+        let uses_sasl = self
+            .listeners
+            .protocol_of(listener)
+            .is_some_and(SecurityProtocol::uses_sasl);
+        let layers = self.layers();
+        let mut properties = ConfigMap::new();
+        for prefix in ["", &own] {
+            for (layer, is_static) in [
+                (&layers.fixed, true),
+                (&layers.shared, false),
+                (&layers.own, false),
+            ] {
+                for (name, text) in layer.iter() {
+                    let name = name
+                        .strip_prefix(prefix)
+                        .filter(|it| it.starts_with("ssl."));
+                    if let Some(key) = name.and_then(|name| find(Scope::Broker, name))
+                        && (is_static || key.is_dynamic())
+                        && !(uses_sasl && prefix.is_empty() && key.name == "ssl.client.auth")
+                    {
+                        properties.insert(key.name.to_owned(), text.clone());
+                    }
+                }
+            }
+        }
+        properties
+    }
+
+    /// The static and dynamic `listener.name.NAME.ssl.*` keys of listeners that do not use TLS.
+    #[must_use]
+    pub fn misplaced_tls_keys(&self) -> Vec<&str> {
+        let is_misplaced = |name: &&str| {
+            let parts = name
+                .strip_prefix("listener.name.")
+                .and_then(|it| it.split_once(".ssl."));
+            parts.is_some_and(|(listener, _)| {
+                let protocol = self.listeners.protocol_of(&listener.to_uppercase());
+                listener != listener.to_lowercase()
+                    || !protocol.is_some_and(SecurityProtocol::uses_tls)
+            })
+        };
+        let names = self.layers().fixed.keys().chain(self.layers().own.keys());
+        names.map(String::as_str).filter(is_misplaced).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{ConfigMap, Sources};
+
+    fn map(pairs: &[(&str, &str)]) -> ConfigMap {
+        pairs
+            .iter()
+            .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
+            .collect()
+    }
+
+    #[test]
+    fn the_listener_and_dynamic_configuration_take_precedence() {
+        let fixed = map(&[
+            (
+                "listener.security.protocol.map",
+                "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,A:SSL,B:SASL_SSL",
+            ),
+            ("ssl.client.auth", "required"),
+            ("ssl.keystore.location", "all"),
+            ("listener.name.a.ssl.keystore.location", "static"),
+            ("listener.name.plaintext.ssl.protocol", "TLS"),
+        ]);
+        let sources = Sources {
+            overrides: fixed.into_iter().collect(),
+            ..Sources::default()
+        };
+        let own = map(&[
+            ("listener.name.a.ssl.keystore.location", "dynamic"),
+            ("listener.name.a.ssl.allow.dn.changes", "true"),
+        ]);
+        let config = sources
+            .load()
+            .unwrap()
+            .config
+            .with_dynamic(&map(&[]), &own)
+            .unwrap();
+        assert_eq!(
+            config.tls_properties("A"),
+            map(&[
+                ("ssl.client.auth", "required"),
+                ("ssl.keystore.location", "dynamic")
+            ])
+        );
+        assert_eq!(
+            config.tls_properties("B"),
+            map(&[("ssl.keystore.location", "all")])
+        );
+        assert_eq!(
+            config.misplaced_tls_keys(),
+            ["listener.name.plaintext.ssl.protocol"]
+        );
+    }
+}

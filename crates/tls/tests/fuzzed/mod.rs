@@ -1,0 +1,21 @@
+//! The functions that the fuzz targets run.
+
+use ottla_security::MappingRules;
+
+/// The bytes as a JKS store, as PEM text and as a certificate.
+pub(crate) fn key_store(data: &[u8]) {
+    ottla_tls::fuzz(data);
+}
+
+/// Rules on the first line, and a subject after it. Printed rules must give the same name.
+pub(crate) fn mapping_rules(data: &[u8]) {
+    let text = String::from_utf8_lossy(data);
+    let (rules, subject) = text.split_once('\n').unwrap_or((&text, "CN=a"));
+    if let Ok(rules) = rules.parse::<MappingRules>() {
+        let again = rules.to_string().parse::<MappingRules>();
+        assert_eq!(
+            again.map(|it| it.name_of(subject)),
+            Ok(rules.name_of(subject))
+        );
+    }
+}
