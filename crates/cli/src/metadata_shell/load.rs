@@ -42,22 +42,17 @@ pub(super) fn image(path: &str, err: &Sink) -> Result<Image, Exception> {
     }
     let mut image = Image::default();
     let mut decompressor = Decompressor::new();
+    // Space that was allocated in advance holds zeros.
+    let is_unused_from = |at| bytes.iter().skip(at).all(|byte| *byte == 0);
     let mut position = 0;
     for batch in batches(&bytes) {
         let replayed = batch.and_then(|batch| {
             replay(&batch, &mut image, &mut decompressor, err)?;
             Ok(batch.header().size_in_bytes())
         });
-        let rest = bytes.get(position..).unwrap_or_default();
         match replayed {
             Ok(size) => position += size,
-            // Space that was allocated in advance.
-            Err(_) if rest.iter().all(|byte| *byte == 0) => break,
-            Err(BatchError::Truncated { .. }) if position > 0 => {
-                let text = format!("Ignoring an incomplete batch at byte {position}");
-                log(err, Level::Warn, text, LOGGER);
-                break;
-            }
+            Err(_) if is_unused_from(position) => break,
             Err(error) => {
                 return Err(refuse(&format!(
                     "has no valid record batch at byte {position}: {error}"
@@ -67,6 +62,10 @@ pub(super) fn image(path: &str, err: &Sink) -> Result<Image, Exception> {
     }
     if image.position() == Position::NONE {
         return Err(refuse("holds no metadata records"));
+    }
+    if !is_unused_from(position) {
+        let text = format!("Ignoring an incomplete batch at byte {position}");
+        log(err, Level::Warn, text, LOGGER);
     }
     Ok(image)
 }

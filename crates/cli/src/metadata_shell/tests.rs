@@ -34,7 +34,7 @@ fn names_fill_the_columns_that_fit() {
 fn a_file_without_metadata_is_refused() -> std::io::Result<()> {
     for (content, reason) in [
         ("", "holds no metadata records"),
-        ("node.id=1\n", "has no valid record batch at byte 0"),
+        ("node.id=1\n", "holds no metadata records"),
     ] {
         let file = tempfile::NamedTempFile::new()?;
         std::fs::write(&file, content)?;
@@ -43,5 +43,35 @@ fn a_file_without_metadata_is_refused() -> std::io::Result<()> {
         assert_eq!(super::run(arguments, io), 1);
         assert!(captured.err().contains(reason), "{}", captured.err());
     }
+    Ok(())
+}
+
+#[test]
+fn a_cut_snapshot_is_shown_with_a_warning_and_a_damaged_one_is_refused() -> std::io::Result<()> {
+    let directory = tempfile::tempdir()?;
+    let (config, data) = (
+        directory.path().join("config"),
+        directory.path().join("data"),
+    );
+    let settings = "process.roles=controller\nnode.id=1\ncontroller.quorum.voters=1@localhost:9093\n\
+        listeners=CONTROLLER://localhost:9093\ncontroller.listener.names=CONTROLLER";
+    std::fs::write(&config, format!("{settings}\nlog.dirs={}", data.display()))?;
+    let format = ["format", "-t", "q1Sh-9_ISia_zwGINzRvyQ", "-c"].map(Into::into);
+    let format = [&format[..], &[config.into()]].concat();
+    assert_eq!(crate::storage::run(format, Io::captured(b"").0), 0);
+    let file = data.join("bootstrap.checkpoint");
+    let show = |bytes: &[u8]| {
+        std::fs::write(&file, bytes)?;
+        let (io, captured) = Io::captured(b"");
+        let arguments = vec!["-s".into(), file.clone().into(), "ls".into()];
+        std::io::Result::Ok((super::run(arguments, io), captured.err()))
+    };
+    let mut bytes = std::fs::read(&file)?;
+    let last = bytes.len() - 1;
+    let (code, err) = show(&bytes[..last])?;
+    assert!(code == 0 && err.contains("incomplete batch"), "{err}");
+    bytes[last] ^= 1;
+    let (code, err) = show(&bytes)?;
+    assert!(code == 1 && err.contains("no valid record batch"), "{err}");
     Ok(())
 }
