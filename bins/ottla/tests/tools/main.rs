@@ -8,6 +8,7 @@ mod commands;
 mod data;
 mod groups;
 mod harness;
+mod manual;
 mod replicas;
 #[path = "../server/mod.rs"]
 mod server;
