@@ -26,7 +26,7 @@ fn examples(page: &str) -> Vec<(&str, String)> {
 fn matches(shown: &str, output: &str) -> bool {
     let dense = |text: &str| text.split_whitespace().collect::<String>();
     let (shown, output) = (dense(shown), dense(output));
-    let mut parts = shown.split("...");
+    let mut parts = shown.split("...").collect::<Vec<_>>().into_iter();
     let (first, last) = (parts.next().unwrap(), parts.next_back());
     let mut rest = output.strip_prefix(first);
     for part in parts {
