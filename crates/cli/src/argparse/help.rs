@@ -30,20 +30,22 @@ impl Program {
             let listed = arguments.iter().filter(|it| is_listed(it));
             listed.map(|it| describe(it, shows_defaults)).collect()
         };
+        let has_section =
+            |group: super::Group| !group.title.is_empty() || !group.description.is_empty();
         let mut positionals = entries(&|it| it.is_positional());
         let mut commands = command.map_or_else(|| self.command_entries(), |_| String::new());
         if !self.has_command_section {
             positionals.push_str(&std::mem::take(&mut commands));
         }
         let options =
-            entries(&|it| !it.is_positional() && it.group.is_none_or(|it| it.title.is_empty()));
+            entries(&|it| !it.is_positional() && it.group.is_none_or(|it| !has_section(it)));
         let mut sections = vec![
             ("positional arguments", positionals),
             ("optional arguments", options),
             ("commands", commands),
         ];
         for (group, _) in groups(&arguments) {
-            if !group.title.is_empty() {
+            if has_section(group) {
                 let description = match group.description {
                     "" => String::new(),
                     text => format!("  {}\n\n", wrap(text, 2)),
@@ -59,7 +61,8 @@ impl Program {
             help.push_str(&format!("\n{}\n", wrap(description, 0)));
         }
         for (title, body) in sections.iter().filter(|(_, body)| !body.is_empty()) {
-            help.push_str(&format!("\n{title}:\n{body}"));
+            let end = if title.is_empty() { "" } else { ":\n" };
+            help.push_str(&format!("\n{title}{end}{body}"));
         }
         help
     }

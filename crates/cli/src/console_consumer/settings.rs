@@ -62,7 +62,7 @@ impl Settings {
 
     /// The settings of the client. Properties without an effect are reported.
     pub(super) fn consumer(&self, err: &Sink) -> Result<ConsumerSettings, Exception> {
-        let settings = ConsumerSettings::of(&self.properties, err)?;
+        let settings = ConsumerSettings::lenient(&self.properties, err)?;
         support::check(Client::Consumer, &self.properties, err)?;
         Ok(settings)
     }

@@ -1,7 +1,5 @@
 //! The options of `kafka-console-producer`, and the check of their combinations.
 
-use ottla_client::host_and_port;
-
 use crate::{
     Sink,
     options::{HELP, Kind, Opt, Parsed, Usage, VERSION, flag, text},
@@ -193,18 +191,5 @@ fn check_bootstrap(parsed: &Parsed, err: &Sink) -> Result<(), i32> {
         .value("bootstrap-server")
         .map_err(|error| USAGE.refuse(err, error))?
         .unwrap_or_default();
-    if list.trim().is_empty() {
-        return Err(USAGE.refuse(err, "Error while validating the bootstrap address\n"));
-    }
-    let elements = list.trim_end_matches(',').split(',');
-    if !elements
-        .into_iter()
-        .all(|element| host_and_port(element).is_some())
-    {
-        return Err(USAGE.refuse(
-            err,
-            "Please provide valid host:port like host1:9091,host2:9092\n",
-        ));
-    }
-    Ok(())
+    crate::lists::check_addresses(list).map_err(|message| USAGE.refuse(err, message))
 }

@@ -132,14 +132,18 @@ fn word_len(text: &str) -> usize {
 }
 
 /// Opening punctuation, then anything that is not punctuation or blank. An apostrophe between two
-/// letters is neither.
+/// letters, or beside a slash, is neither.
 fn plain_len(text: &str) -> usize {
     let opening = run(text, is_opening);
     let rest = text.get(opening..).unwrap_or_default();
     let mut chars = rest.char_indices().peekable();
     while let Some((at, c)) = chars.next() {
-        let inside =
-            c == '\'' && at > 0 && chars.peek().is_some_and(|(_, next)| next.is_alphanumeric());
+        let inside = c == '\''
+            && at > 0
+            && (rest[..at].ends_with('/')
+                || chars
+                    .peek()
+                    .is_some_and(|(_, next)| next.is_alphanumeric() || *next == '/'));
         let ends = matches!(c, ' ' | '\t' | '-') || is_opening(c) || is_closing(c);
         if ends && !inside {
             return opening + at;

@@ -13,7 +13,11 @@ use super::{
     creation::{self, CREATE_CONSUMER},
     invalid, support,
 };
-use crate::{Sink, exception::Exception};
+use crate::{
+    Sink,
+    exception::Exception,
+    log::{Level, log},
+};
 
 const STRATEGY: &str = "partition.assignment.strategy";
 
@@ -31,10 +35,20 @@ pub(crate) struct ConsumerSettings {
 impl ConsumerSettings {
     /// Reads the properties. The caller reports those without an effect.
     pub(crate) fn of(properties: &Properties, err: &Sink) -> Result<Self, Exception> {
+        Self::read(properties, true, err)
+    }
+
+    /// Like [`Self::of`], but properties that contradict each other are only a warning. The console consumer has
+    /// always accepted them.
+    pub(crate) fn lenient(properties: &Properties, err: &Sink) -> Result<Self, Exception> {
+        Self::read(properties, false, err)
+    }
+
+    fn read(properties: &Properties, is_strict: bool, err: &Sink) -> Result<Self, Exception> {
         let typed = Typed(properties);
         let config = consumer_config(typed)?;
         let max_poll_records = max_poll_records(typed)?;
-        let protocol = protocol(typed, err)?;
+        let protocol = protocol(typed, is_strict, err)?;
         let client_id = client_id(properties);
         let instance = config.group_instance_id.as_ref();
         let instance = instance.map(|id| format!("instanceId={id}, "));
@@ -46,11 +60,19 @@ impl ConsumerSettings {
         let client = creation::connector(properties, role, &client_id, CREATE_CONSUMER, err)?;
         if config.heartbeat_interval >= config.session_timeout {
             let cause = "heartbeat.interval.ms must be lower than session.timeout.ms";
-            return Err(creation::wrap(
-                CREATE_CONSUMER,
-                Exception::config(cause),
+            if is_strict {
+                return Err(creation::wrap(
+                    CREATE_CONSUMER,
+                    Exception::config(cause),
+                    err,
+                ));
+            }
+            log(
                 err,
-            ));
+                Level::Warn,
+                cause,
+                "org.apache.kafka.clients.consumer.ConsumerConfig",
+            );
         }
         Ok(Self {
             client,
@@ -91,7 +113,7 @@ pub(super) fn max_poll_records(typed: Typed<'_>) -> Result<usize, Exception> {
     Ok(records.map_or(500, Saturate::saturate))
 }
 
-fn protocol(typed: Typed<'_>, err: &Sink) -> Result<GroupProtocol, Exception> {
+fn protocol(typed: Typed<'_>, is_strict: bool, err: &Sink) -> Result<GroupProtocol, Exception> {
     let given = typed.text("group.protocol").unwrap_or("classic");
     let name = given.to_uppercase();
     let of_the_other: &[&str] = match name.as_str() {
@@ -109,10 +131,17 @@ fn protocol(typed: Typed<'_>, err: &Sink) -> Result<GroupProtocol, Exception> {
     ]
     .concat();
     refused.retain(|key| value(key).is_some());
-    if !refused.is_empty() {
+    if is_strict && !refused.is_empty() {
         let keys = refused.join(", ");
         let message = format!("{keys} cannot be set when group.protocol={name}");
         return Err(Exception::config(message));
+    }
+    for key in refused {
+        support::warn(
+            err,
+            key,
+            format_args!("group.protocol={name} does not use it"),
+        );
     }
     if name == "CONSUMER" {
         let assignor = value("group.remote.assignor").map(str::to_owned);

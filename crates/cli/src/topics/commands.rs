@@ -8,12 +8,12 @@ use std::{
 use ottla_client::{Admin, ClientError, NewPartitions, NewTopic, TopicListing, TopicResult};
 use ottla_config::{Scope, find};
 use ottla_types::ErrorCode;
-use regex::Regex;
 use tokio::time::sleep;
 
 use crate::{
     Sink,
     exception::Exception,
+    lists::topic_pattern,
     options::Parsed,
     output::{self, Format},
 };
@@ -276,7 +276,7 @@ pub(super) fn keep_matching(
     topics: &mut Vec<TopicListing>,
 ) -> Result<(), Exception> {
     if let Some(pattern) = text(parsed, "topic")? {
-        let accepts = include_pattern(pattern)?;
+        let accepts = topic_pattern(pattern)?;
         topics.retain(|topic| accepts.is_match(&topic.name));
     }
     Ok(())
@@ -287,21 +287,6 @@ const INTERNAL: [&str; 3] = [
     "__transaction_state",
     "__share_group_state",
 ];
-
-/// A topic filter: commas mean "or", quotes and blanks are dropped.
-fn include_pattern(pattern: &str) -> Result<Regex, Exception> {
-    let pattern: String = pattern.trim().replace(',', "|").replace(' ', "");
-    let pattern = pattern.trim_matches(['"', '\'']);
-    Regex::new(&format!("^(?:{pattern})$"))
-        .ok()
-        .filter(|_| Regex::new(pattern).is_ok())
-        .ok_or_else(|| {
-            Exception::new(
-                "java.lang.RuntimeException",
-                format!("{pattern} is an invalid regex."),
-            )
-        })
-}
 
 /// Fails if no topic matches `--topic`, unless `--if-exists` is given.
 pub(super) fn ensure_found(topics: &[TopicListing], parsed: &Parsed) -> Result<(), Exception> {
@@ -342,11 +327,11 @@ mod tests {
 
     #[test]
     fn patterns_accept_whole_names() {
-        let accepts = include_pattern("a.*,beta").expect("valid");
+        let accepts = topic_pattern("a.*,beta").expect("valid");
         assert!(accepts.is_match("alpha") && accepts.is_match("beta"));
         assert!(!accepts.is_match("beta2") && !accepts.is_match("gamma"));
         assert_eq!(
-            include_pattern("(").expect_err("open").text(),
+            topic_pattern("(").expect_err("open").text(),
             "( is an invalid regex."
         );
     }

@@ -107,3 +107,17 @@ pub enum BalanceError {
     #[error("The client metrics subscription {name} is not the record of a run: {0:?}", name = journal::NAME)]
     Unreadable(String),
 }
+
+#[cfg(test)]
+#[test]
+fn runs_can_move_between_threads_and_connect_only_when_polled() {
+    fn is_send(_: impl Future + Send) {}
+    let config = crate::ClientConfig::new("127.0.0.1:1").expect("an address");
+    let admin = super::Admin::new(config);
+    is_send(admin.overview(None));
+    is_send(admin.layout());
+    is_send(admin.execute_plan(&Plan::default(), None, drop));
+    is_send(admin.finish_run(Run::default(), None, drop));
+    is_send(admin.cancel_run(&Run::default(), drop));
+    assert!(admin.cluster().metadata().brokers.is_empty());
+}

@@ -209,7 +209,7 @@ impl Admin {
         resources: &[ConfigResource],
         include_synonyms: bool,
     ) -> Vec<Result<Vec<ConfigEntry>, ClientError>> {
-        let batches = batches(resources.iter());
+        let batches = batches(resources.iter(), ConfigResource::node);
         let calls = batches.iter().map(|(node, batch)| {
             let asked = batch.iter().map(|resource| DescribeConfigsResource {
                 resource_type: resource.kind,
@@ -251,7 +251,12 @@ impl Admin {
         &self,
         changes: &BTreeMap<ConfigResource, Vec<AlterConfig>>,
     ) -> BTreeMap<ConfigResource, Result<(), ClientError>> {
-        let batches = batches(changes.keys());
+        // Of the controllers, only the active one can store a setting.
+        let is_direct = self.cluster.is_for_controllers();
+        let batches = batches(changes.keys(), |it| {
+            it.node()
+                .filter(|_| !is_direct || it.kind == ConfigResource::BROKER_LOGGER)
+        });
         let calls = batches.iter().map(|(node, batch)| {
             let resources = batch.iter().map(|it| altered(it, &changes[*it]));
             let request = IncrementalAlterConfigsRequest {
@@ -317,10 +322,13 @@ type Batch<'a> = (Option<i32>, Vec<&'a ConfigResource>);
 /// The results in one response.
 type Results<T> = BTreeMap<ConfigResource, Result<T, ClientError>>;
 
-fn batches<'a>(resources: impl Iterator<Item = &'a ConfigResource>) -> Vec<Batch<'a>> {
+fn batches<'a>(
+    resources: impl Iterator<Item = &'a ConfigResource>,
+    node: impl Fn(&ConfigResource) -> Option<i32>,
+) -> Vec<Batch<'a>> {
     let mut by_node: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for resource in resources {
-        by_node.entry(resource.node()).or_default().push(resource);
+        by_node.entry(node(resource)).or_default().push(resource);
     }
     let split = by_node.iter().flat_map(|(node, resources)| {
         let chunks = resources.chunks(RESOURCES_PER_REQUEST);

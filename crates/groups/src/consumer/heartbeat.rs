@@ -58,7 +58,11 @@ pub(crate) fn check_form(
     let mut known = config.assignors.iter().map(|assignor| assignor.name());
     match request.server_assignor.as_deref() {
         Some(name) if !known.any(|known| known == name) => {
-            let message = format!("there is no assignor {name}");
+            let supported: Vec<_> = config.assignors.iter().map(|it| it.name()).collect();
+            let supported = supported.join(", ");
+            let message = format!(
+                "ServerAssignor {name} is not supported. Supported assignors: {supported}."
+            );
             Err(Refusal::new(ErrorCode::UNSUPPORTED_ASSIGNOR, message))
         }
         _ => Ok(()),

@@ -166,7 +166,7 @@ impl Coordinator {
             return Err(Refusal::new(ErrorCode::GROUP_ID_NOT_FOUND, message));
         };
         if !group.latest().members.is_empty() {
-            let message = "the group has members";
+            let message = "The group is not empty.";
             return Err(Refusal::new(ErrorCode::NON_EMPTY_GROUP, message));
         }
         if group.is_busy() {
