@@ -4,7 +4,8 @@ use std::sync::{Arc, OnceLock};
 
 use crate::{clock::Clock, dispatch::Dispatch};
 use ottla_net::{
-    ConnectionContext, Peer, Reply as NetReply, ResponseMemory, Resume, Service, let_others_run,
+    ConnectionContext, ListenerRole, Pace, Peer, Reply as NetReply, ResponseMemory, Resume,
+    Service, let_others_run,
 };
 use ottla_node::{ConnectionFacts, Early, LoginReply, Node, Parked, Reply, SLOW_REQUEST, Session};
 use ottla_protocol::Frame;
@@ -84,6 +85,16 @@ impl NodeService {
         }
     }
 
+    /// Charges the time since `started` to the client, and mutes its connection if it is throttled.
+    fn throttle(&self, connection: &mut ConnectionContext<Session>, started: Mono) {
+        if let Some(until) = self
+            .node
+            .throttle(&connection.session, started, || self.clock.mono())
+        {
+            connection.mute_until(until);
+        }
+    }
+
     fn reply(reply: Reply) -> NetReply<Waiting> {
         match reply {
             Reply::Ready(frame) => NetReply::Ready(frame),
@@ -104,6 +115,18 @@ impl Service for NodeService {
 
     fn now(&self) -> Mono {
         self.clock.mono()
+    }
+
+    fn pace(&self, peer: &Peer, role: ListenerRole) -> Pace {
+        let (now, listener) = (self.clock.mono(), &peer.listener);
+        match self.node.refuse_connection(now, listener, peer.peer.ip()) {
+            Some(hold) => Pace::CloseAfter(hold),
+            None => Pace::ServeAfter(self.node.delay_connection(
+                now,
+                listener,
+                role == ListenerRole::Client,
+            )),
+        }
     }
 
     fn opened(&self, peer: &Peer) -> Session {
@@ -184,6 +207,7 @@ impl Service for NodeService {
         if took >= SLOW_REQUEST {
             connection.session.facts().handled_slowly(first, took);
         }
+        self.throttle(connection, now.mono);
         self.dispatch.carry_out_waiting(out);
         replies.extend(decided.into_iter().map(Self::reply));
     }
@@ -205,6 +229,7 @@ impl Service for NodeService {
         let reply =
             self.node
                 .resume_as(now, connection.session.caller(), parked, stopping, &mut out);
+        self.throttle(connection, now.mono);
         self.dispatch.carry_out_waiting(out);
         Self::reply(reply)
     }

@@ -4,6 +4,7 @@
 mod dial;
 mod login;
 mod tasks;
+mod throttle;
 mod transport;
 
 use std::{
@@ -28,7 +29,7 @@ use tokio::{
     net::TcpStream,
     sync::{mpsc, oneshot},
     task::AbortHandle,
-    time::timeout,
+    time::{timeout, timeout_at},
 };
 
 use self::{
@@ -291,24 +292,35 @@ impl Connection {
         Ok(receiver)
     }
 
-    /// Waits up to `limit` for the response to a request that [`Self::send`] has queued.
+    /// Waits up to `limit` for the response to a request that [`Self::send`] has queued. The time for which the
+    /// broker throttles the connection does not count.
     pub(crate) async fn wait(
         &self,
         api: ApiKey,
         version: i16,
-        answer: oneshot::Receiver<Bytes>,
+        mut answer: oneshot::Receiver<Bytes>,
         limit: Duration,
     ) -> Result<Reply, ClientError> {
-        let Ok(frame) = timeout(limit, answer).await else {
+        let mut outcome = timeout(limit, &mut answer).await;
+        while outcome.is_err()
+            && let Some(deadline) = self.shared.throttled_until(limit)
+        {
+            outcome = timeout_at(deadline, &mut answer).await;
+        }
+        let Ok(frame) = outcome else {
             self.close_if_overdue();
             return Err(ClientError::Timeout("The request timed out.".into()));
         };
         let frame = frame.map_err(|_| self.shared.error())?;
-        Ok(Reply {
+        let reply = Reply {
             api,
             version,
             frame,
-        })
+        };
+        if let Some(time) = reply.throttle_time() {
+            self.shared.throttle(time);
+        }
+        Ok(reply)
     }
 
     /// Queues a request to which the broker does not respond. The returned receiver is notified

@@ -10,8 +10,8 @@ use crate::{
     providers::is_provider_key,
     rules,
     sections::{
-        Groups, Identity, Logs, MetadataLog, Network, Offsets, Quorum, Replication, Shares, Topics,
-        Transactions,
+        Groups, Identity, Logs, MetadataLog, Network, Offsets, Quorum, Quotas, Replication, Shares,
+        Topics, Transactions,
     },
     table::{find, is_dynamic_only},
     validate::base_name,
@@ -49,6 +49,8 @@ pub struct BrokerConfig {
     pub transactions: Transactions,
     /// Share groups.
     pub shares: Shares,
+    /// The windows of client quotas.
+    pub quotas: Quotas,
     values: Arc<Values>,
     layers: Layers,
 }
@@ -136,6 +138,7 @@ impl BrokerConfig {
             topics: Topics::of(&values),
             logs: Logs::of(&values),
             replication: Replication::of(&values),
+            quotas: Quotas::of(&values),
             offsets: Offsets::of(&values),
             groups: Groups::of(&values),
             transactions: Transactions::of(&values),

@@ -136,10 +136,6 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
         "client metrics are not collected",
     ),
     (
-        &["quota.window.*", "controller.quota.window.*"],
-        "client quotas are not enforced",
-    ),
-    (
         &["alter.log.dirs.replication.quota.window.*"],
         "moves between log directories are paced after each copy, without sample windows",
     ),

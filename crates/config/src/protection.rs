@@ -128,7 +128,6 @@ mod tests {
             ("alter.config.policy.class.name", "kafka.Policy"),
             ("principal.builder.class", "kafka.Builder"),
             ("client.quota.callback.class", "kafka.Quotas"),
-            ("max.connection.creation.rate", "10"),
             ("listener.name.plaintext.max.connections", "10"),
         ] {
             assert_eq!(missing_with(key, value), [key]);
@@ -144,6 +143,7 @@ mod tests {
             ("ssl.keystore.location", "/x"),
             ("sasl.enabled.mechanisms", "PLAIN"),
             ("max.connections", "10"),
+            ("max.connection.creation.rate", "10"),
             ("listener.name.elsewhere.ssl.client.auth", "required"),
         ] {
             assert_eq!(missing_with(key, value), [""; 0], "{key}");

@@ -77,6 +77,14 @@ sections! {
         delete_delay_ms: i64 = "internal.metadata.delete.delay.millis",
     }
 
+    /// The windows in which client quotas are measured.
+    Quotas {
+        samples: i32 = "quota.window.num",
+        sample_seconds: i32 = "quota.window.size.seconds",
+        controller_samples: i32 = "controller.quota.window.num",
+        controller_sample_seconds: i32 = "controller.quota.window.size.seconds",
+    }
+
     /// Sockets and requests.
     Network {
         request_max_bytes: i32 = "socket.request.max.bytes",

@@ -19,6 +19,7 @@ use crate::{
     limits::Limits,
     listener::{Acceptor, Listener, ListenerRole},
     outages::{Ongoing, Outages},
+    pacing::Pacing,
     pool::BufferPool,
     quota::{ConnectionQuota, Permit},
     response_memory::ResponseMemory,
@@ -138,6 +139,7 @@ impl<S: Service> Server<S> {
         let group = self.shared.wakers.new_group();
         let mut tasks = JoinSet::new();
         let mut accepted: Option<Accepted> = None;
+        let mut pacing = Pacing::default();
         loop {
             let _full =
                 (tasks.len() >= acceptor.connections()).then(|| self.report_full(&acceptor));
@@ -147,20 +149,23 @@ impl<S: Service> Server<S> {
                 biased;
                 () = &mut shutdown => break,
                 Some(ended) = tasks.join_next(), if !tasks.is_empty() => report(ended),
-                permit = self.permit(from, role), if from.is_some() => {
+                permit = self.permit(from, role, &pacing), if from.is_some() => {
                     if let (Some(permit), Some(accepted)) = (permit, accepted.take()) {
                         tasks.spawn(self.connection(accepted, permit, group, tls.clone()));
                     }
                 }
                 stream = next_stream(&acceptor, &self.shared.outages), if room => {
                     match Accepted::new(stream, &acceptor) {
-                        Ok(new) => accepted = Some(new),
+                        Ok(Accepted { stream, peer }) => {
+                            let stream = pacing.apply(self.shared.service.pace(&peer, role), stream);
+                            accepted = stream.map(|stream| Accepted { stream, peer });
+                        }
                         Err(error) => tracing::debug!("A new connection has failed: {error}."),
                     }
                 }
             }
         }
-        drop((acceptor, accepted));
+        drop((acceptor, accepted, pacing));
         self.shared.wakers.stop(group);
         self.drain(tasks).await;
         Ok(())
@@ -195,7 +200,13 @@ impl<S: Service> Server<S> {
     }
 
     /// Waits for a permit for a connection from this address; `None` if the address has its maximum.
-    async fn permit(&self, from: Option<IpAddr>, role: ListenerRole) -> Option<Permit> {
+    async fn permit(
+        &self,
+        from: Option<IpAddr>,
+        role: ListenerRole,
+        pacing: &Pacing,
+    ) -> Option<Permit> {
+        pacing.pause().await;
         self.shared.quota.acquire(from?, role).await
     }
 

@@ -1,9 +1,11 @@
 //! The interface between the connections and the program that answers their requests.
 
-use std::{net::SocketAddr, sync::Arc};
+use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use ottla_types::{Mono, RequestToken};
 use ottla_wire::Frame;
+
+use crate::{listener::ListenerRole, pacing::Pace};
 
 /// Answers the requests of all connections.
 ///
@@ -17,6 +19,12 @@ pub trait Service: Send + Sync + 'static {
 
     /// The clock on which the deadlines of parked requests are measured.
     fn now(&self) -> Mono;
+
+    /// Decides about a connection that was just accepted, before any of its bytes are read. `peer` has no id yet. The
+    /// default serves it at once.
+    fn pace(&self, _peer: &Peer, _role: ListenerRole) -> Pace {
+        Pace::ServeAfter(Duration::ZERO)
+    }
 
     /// Creates the session of a newly accepted connection.
     fn opened(&self, peer: &Peer) -> Self::Session;
@@ -34,8 +42,8 @@ pub trait Service: Send + Sync + 'static {
 
     /// Handles consecutive requests of a connection together, each with its token: either a single one, or
     /// several that are all [`Order::Pipelined`]. Adds a reply for each, in order, up to the first one that
-    /// closes the connection or holds up the others; the requests after that one are not started. The default
-    /// handles them one after the other.
+    /// closes the connection or holds up the others; the requests after that one are not started. It may also stop
+    /// after a request that mutes the connection. The default handles them one after the other.
     fn handle_each<'f>(
         &self,
         connection: &mut ConnectionContext<Self::Session>,

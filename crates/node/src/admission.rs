@@ -16,7 +16,9 @@ mod access;
 mod acls;
 mod caller;
 mod connection;
+mod quotas;
 mod resource;
+mod throttle;
 
 use std::{fmt, time::Duration};
 
@@ -25,7 +27,9 @@ use ottla_protocol::ApiKey;
 pub(crate) use access::{Access, Admitted, Rights, TopicKey};
 pub use caller::Caller;
 pub use connection::ConnectionFacts;
+pub(crate) use quotas::Quotas;
 pub use resource::{Operation, Resource};
+pub(crate) use throttle::Throttle;
 
 /// An embedding program's own authorizer with quotas, in addition to the ACLs. Its methods are called by several threads at once.
 pub trait Admission: fmt::Debug + Send + Sync {

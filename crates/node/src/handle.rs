@@ -79,7 +79,8 @@ impl Node {
         self.handle_each_as(now, caller, requests, out, replies, dispatch_early);
     }
 
-    /// Like [`Self::handle_each`], for a client that may have authenticated.
+    /// Like [`Self::handle_each`], for a client that may have authenticated. For the caller of a
+    /// [`Session`](crate::Session), a throttled produce request is the last one that is handled: see [`Self::throttle`].
     pub fn handle_each_as<'f>(
         &self,
         now: Now,
@@ -92,7 +93,14 @@ impl Node {
         let mut produces = ProduceRequests::new(self, now, connection);
         for (token, frame) in requests {
             match self.parse_and_admit(now, connection, frame) {
-                ParsedRequest::Produce(context, client_id, request) => {
+                ParsedRequest::Produce(mut context, client_id, request) => {
+                    self.meter_produce(
+                        now.mono,
+                        (connection, &client_id),
+                        &mut context,
+                        request.acks != 0,
+                    );
+                    let is_muted = connection.is_muted(now.mono);
                     let origin = RequestOrigin {
                         token,
                         context,
@@ -100,11 +108,11 @@ impl Node {
                         frame,
                     };
                     let added = produces.add(origin, request, None);
-                    if added == Added::Plain {
+                    if added == Added::Plain && !is_muted {
                         continue;
                     }
                     produces.finish(out, replies, dispatch_early);
-                    if added == Added::HoldsOthers {
+                    if added == Added::HoldsOthers || is_muted {
                         return;
                     }
                 }
@@ -145,6 +153,7 @@ impl Node {
             client_id: &other.client_id,
             out,
         };
+        call.meter();
         match other.body {
             Some(mut body) => api::dispatch(&mut call, &mut body),
             None => api_versions::refuse_version(call),

@@ -30,7 +30,7 @@ use ottla_types::{BrokerEpoch, BrokerId, Now, RequestToken, Saturate};
 pub use self::config_check::ConfigCheck;
 use self::{auto_creations::AutoCreations, replies::Replies, state_machines::StateMachines};
 use crate::{
-    admission::{Access, Admission, Caller, ConnectionFacts, Rights},
+    admission::{Access, Admission, Caller, ConnectionFacts, Quotas, Rights},
     context::NodeContext,
     coordinators::{AllCoordinators, groups::GroupEvent, producer_ids::ProducerIds},
     fetch_session::FetchSessions,
@@ -65,6 +65,7 @@ pub struct Node {
     active_controller: AtomicI32,
     is_response_memory_low: AtomicBool,
     admission: OnceLock<Arc<dyn Admission>>,
+    quotas: Quotas,
     config_check: OnceLock<Arc<dyn ConfigCheck>>,
 }
 
@@ -79,6 +80,7 @@ impl Node {
         seed: u64,
     ) -> Self {
         let slots: usize = config.network.fetch_session_slots.saturate();
+        let quotas = Quotas::new(&config, seed);
         let context = Arc::new(NodeContext::new(config));
         let machines = Arc::new(StateMachines::new(&context, seed));
         let observer = Arc::<StateMachines>::clone(&machines);
@@ -98,6 +100,7 @@ impl Node {
             active_controller: AtomicI32::new(-1),
             is_response_memory_low: AtomicBool::new(false),
             admission: OnceLock::new(),
+            quotas,
             config_check: OnceLock::new(),
         }
     }
@@ -128,6 +131,10 @@ impl Node {
     /// Only the first call has an effect.
     pub fn set_admission(&self, admission: Arc<dyn Admission>) {
         self.admission.get_or_init(|| admission);
+    }
+
+    pub(crate) const fn quotas(&self) -> &Quotas {
+        &self.quotas
     }
 
     pub(crate) fn shared_admission(&self) -> Option<Arc<dyn Admission>> {

@@ -72,6 +72,11 @@ impl Node {
             .partitions()
             .host_finished(now, &image, partitions, out);
         self.apply_configs(&old, &image, &changed_configs, out);
+        let (before, quotas) = (old.client_quotas(), image.client_quotas());
+        // Images share their unchanged parts.
+        if !std::ptr::eq(before, quotas) {
+            self.quotas().follow(quotas);
+        }
         let version = image.features().level("transaction.version");
         self.coordinators()
             .transactions

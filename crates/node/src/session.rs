@@ -2,6 +2,7 @@
 
 mod accounts;
 mod login;
+mod quotas;
 
 use std::sync::Arc;
 
@@ -11,7 +12,7 @@ use ottla_types::{Now, RequestToken};
 
 use self::login::{Login, Turn};
 use crate::{
-    admission::{Caller, ConnectionFacts},
+    admission::{Caller, ConnectionFacts, Throttle},
     node::Node,
 };
 
@@ -22,6 +23,7 @@ pub struct Session {
     certificate: Option<Identity>,
     /// Set on SASL listeners.
     login: Option<Box<Login>>,
+    throttle: Throttle,
 }
 
 impl Session {
@@ -32,6 +34,7 @@ impl Session {
             facts,
             certificate: None,
             login: None,
+            throttle: Throttle::new(),
         }
     }
 
@@ -70,9 +73,13 @@ impl Session {
             Some(login) => login.identity(),
             None => self.certificate.as_ref(),
         };
-        match identity {
+        let caller = match identity {
             Some(identity) => Caller::new(&self.facts, identity),
             None => Caller::anonymous(&self.facts),
+        };
+        Caller {
+            throttle: Some(&self.throttle),
+            ..caller
         }
     }
 }

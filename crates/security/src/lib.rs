@@ -8,6 +8,7 @@ pub mod jaas;
 pub mod kerberos;
 mod mapping;
 mod principal;
+pub mod quota;
 pub mod sasl;
 mod secret;
 

@@ -1,7 +1,7 @@
 //! SASL on the listeners of real processes.
 
 mod cluster;
-mod peer;
+pub(crate) mod peer;
 
 use std::fs;
 

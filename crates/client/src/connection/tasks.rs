@@ -17,7 +17,7 @@ use ottla_wire::{Chunk, Frame};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
     sync::{mpsc, oneshot},
-    time::{Instant, timeout},
+    time::{Instant, sleep_until, timeout},
 };
 
 use super::{
@@ -71,6 +71,8 @@ pub(super) struct Shared {
     has_ended: AtomicBool,
     /// The reason for the end, unless it is a disconnect.
     failure: OnceLock<ClientError>,
+    /// The end of the last throttle time.
+    throttled_until: Mutex<Option<Instant>>,
 }
 
 impl Shared {
@@ -93,12 +95,30 @@ impl Shared {
             .unwrap_or(ClientError::Disconnected)
     }
 
+    /// Sends no request for `time`.
+    pub(super) fn throttle(&self, time: Duration) {
+        let mut until = self
+            .throttled_until
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        *until = (*until).max(Some(Instant::now() + time));
+    }
+
+    /// The end of the last throttle time plus `extra`, if that is in the future.
+    pub(super) fn throttled_until(&self, extra: Duration) -> Option<Instant> {
+        let until = *self
+            .throttled_until
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        until?.checked_add(extra).filter(|it| *it > Instant::now())
+    }
+
     /// Whether the oldest request has timed out.
     pub(super) fn is_overdue(&self) -> bool {
         let waiters = self.waiters();
-        waiters
-            .front()
-            .is_some_and(|waiter| waiter.since.elapsed() >= waiter.limit)
+        waiters.front().is_some_and(|waiter| {
+            waiter.since.elapsed() >= waiter.limit && self.throttled_until(waiter.limit).is_none()
+        })
     }
 
     fn fail(&self, error: ClientError) {
@@ -154,6 +174,9 @@ pub(super) async fn write_requests(
     };
     let mut login = None;
     while let Some(first) = queue.recv().await {
+        while let Some(until) = writer.shared.throttled_until(Duration::ZERO) {
+            sleep_until(until).await;
+        }
         let mut next = Some(first);
         while let Some(mut outgoing) = next {
             // The entry is dropped only after the failure is recorded, so that its caller finds the reason.

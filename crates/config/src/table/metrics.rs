@@ -33,6 +33,6 @@ rows! {
         "Length of each sample for throttling moves between log directories.";
     Int "controller.quota.window.size.seconds" = "1", AtLeast(1), Low ReadOnly,
         "Length of each sample for the controller mutation quota.";
-    Class "client.quota.callback.class" = null, Unchecked, Low ReadOnly, lacks "client quotas",
+    Class "client.quota.callback.class" = null, Unchecked, Low ReadOnly, lacks "quotas that a plugin decides",
         "Plugin that decides client quotas.";
 }

@@ -23,8 +23,8 @@ rows! {
         "Per-host overrides of `max.connections.per.ip`, `host:count`.";
     Int "max.connections" = "2147483647", AtLeast(0), Medium ClusterWide,
         "Maximum connections on all broker listeners together, and separately on the controller listeners. A dedicated inter-broker listener may exceed the limit; the least recently used client connection is then closed.";
-    Int "max.connection.creation.rate" = "2147483647", AtLeast(0), Medium ClusterWide, lacks "a limit of new connections",
-        "Maximum new connections per second; a listener prefix limits one listener.";
+    Int "max.connection.creation.rate" = "2147483647", AtLeast(0), Medium ClusterWide,
+        "Maximum new connections per second on all client listeners together; further ones wait. A listener prefix limits one listener.";
     Long "connections.max.idle.ms" = "600000", Unchecked, Medium ReadOnly,
         "A connection without traffic for this long is closed.";
     Int "connection.failed.authentication.delay.ms" = "100", AtLeast(0), Low ReadOnly,

@@ -1,10 +1,11 @@
 //! [`Caller`]: the connection and the identity behind a request.
 
-use std::{ops::Deref, sync::LazyLock};
+use std::{ops::Deref, sync::LazyLock, time::Duration};
 
-use ottla_security::Identity;
+use ottla_security::{Identity, quota::Client};
+use ottla_types::Mono;
 
-use super::ConnectionFacts;
+use super::{ConnectionFacts, Throttle};
 
 static ANONYMOUS: LazyLock<Identity> = LazyLock::new(Identity::anonymous);
 
@@ -16,19 +17,41 @@ pub struct Caller<'a> {
     pub facts: &'a ConnectionFacts,
     /// The principal, and how it was authenticated.
     pub identity: &'a Identity,
+    /// Set if the connection can be muted: it has a [`Session`](crate::Session), and the request is not forwarded.
+    pub(crate) throttle: Option<&'a Throttle>,
 }
 
 impl<'a> Caller<'a> {
     /// A caller whose identity is established.
     #[must_use]
     pub const fn new(facts: &'a ConnectionFacts, identity: &'a Identity) -> Self {
-        Self { facts, identity }
+        Self {
+            facts,
+            identity,
+            throttle: None,
+        }
     }
 
     /// A caller that has not authenticated.
     #[must_use]
     pub fn anonymous(facts: &'a ConnectionFacts) -> Self {
         Self::new(facts, &ANONYMOUS)
+    }
+
+    /// The client whose quotas apply to a request with this client id.
+    pub(crate) fn as_client(self, client_id: &'a str) -> Client<'a> {
+        Client::new(self.identity.principal.name(), client_id)
+    }
+
+    pub(crate) fn mute(self, now: Mono, time: Duration) {
+        if let Some(throttle) = self.throttle {
+            throttle.mute(now, time);
+        }
+    }
+
+    pub(crate) fn is_muted(self, now: Mono) -> bool {
+        self.throttle
+            .is_some_and(|it| it.muted_until(now).is_some())
     }
 }
 

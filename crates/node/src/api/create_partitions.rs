@@ -10,14 +10,28 @@ use ottla_protocol::messages::{
     create_partitions_response::CreatePartitionsTopicResult,
 };
 use ottla_quorum::{MetadataCommand, MetadataReply};
-use ottla_types::{BrokerId, ErrorCode};
+use ottla_types::{BrokerId, ErrorCode, Saturate};
 
-use crate::request::{Call, Outcome, Reply, code_and_message};
+use crate::request::{Call, Mutations, Outcome, Reply, code_and_message};
+
+/// First version that knows `THROTTLING_QUOTA_EXCEEDED`.
+const STRICT_QUOTA: i16 = 3;
 
 pub(crate) fn handle(call: &mut Call<'_>, request: CreatePartitionsRequest<'_>) -> Reply {
     let mut request = request.into_owned();
     let topics = std::mem::take(&mut request.topics);
     let (admitted, refused) = call.access().topics(topics, |topic| &topic.name);
+    let is_strict = call.version() >= STRICT_QUOTA;
+    let (mutations, admitted, throttled) =
+        Mutations::charge(call, is_strict, admitted, |image, topic| {
+            let present: i32 = image
+                .topics()
+                .by_name(&topic.name)?
+                .partitions
+                .len()
+                .saturate();
+            Some((topic.name.to_string(), topic.count.saturating_sub(present)))
+        });
     let topics = admitted
         .iter()
         .map(|topic| MorePartitions {
@@ -55,12 +69,18 @@ pub(crate) fn handle(call: &mut Call<'_>, request: CreatePartitionsRequest<'_>) 
             }
             Outcome::Decided(_) => return Reply::Close,
         };
-        let refusal = || Err(Refusal::bare(ErrorCode::TOPIC_AUTHORIZATION_FAILED));
-        let refused = refused
-            .into_iter()
-            .map(|topic| (topic.name.into_owned(), refusal()));
-        response.results.extend(refused.map(result));
-        call.respond(response)
+        let results = response.results.iter().map(|it| (&*it.name, it.error_code));
+        let throttle = mutations.settle(call, response.throttle_time_ms, results);
+        for (topics, code) in [
+            (throttled, ErrorCode::THROTTLING_QUOTA_EXCEEDED),
+            (refused, ErrorCode::TOPIC_AUTHORIZATION_FAILED),
+        ] {
+            let outcomes = topics
+                .into_iter()
+                .map(|topic| (topic.name.into_owned(), Err(Refusal::bare(code))));
+            response.results.extend(outcomes.map(result));
+        }
+        call.respond_throttled(response, throttle)
     })
 }
 

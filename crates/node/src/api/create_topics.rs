@@ -11,14 +11,17 @@ use ottla_protocol::messages::{
     create_topics_response::{CreatableTopicConfigs, CreatableTopicResult},
 };
 use ottla_quorum::{MetadataCommand, MetadataReply};
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, Saturate};
 
 use crate::{
     admission::{Operation, Resource, TopicKey},
     node::Node,
-    request::{Call, Outcome, Reply},
+    request::{Call, Mutations, Outcome, Reply},
     topics::new_topic,
 };
+
+/// First version that knows `THROTTLING_QUOTA_EXCEEDED`.
+const STRICT_QUOTA: i16 = 6;
 
 const METADATA_TOPIC: &str = "__cluster_metadata";
 
@@ -29,6 +32,17 @@ pub(crate) fn handle(call: &mut Call<'_>, request: CreateTopicsRequest<'_>) -> R
     let (admitted, refused) = access.select(std::mem::take(&mut request.topics), |topic| {
         topic.name == METADATA_TOPIC || access.topic(TopicKey::Name(&topic.name)).is_ok()
     });
+    let is_strict = call.version() >= STRICT_QUOTA;
+    let (mutations, admitted, throttled) =
+        Mutations::charge(call, is_strict, admitted, |image, topic| {
+            let partitions = match (topic.assignments.len(), topic.num_partitions) {
+                (0, -1) => call.node.config().topics.num_partitions,
+                (0, partitions) => partitions,
+                (assigned, _) => assigned.saturate(),
+            };
+            let is_new = image.topics().by_name(&topic.name).is_none();
+            is_new.then(|| (topic.name.to_string(), partitions))
+        });
     let command = MetadataCommand::CreateTopics(CreateTopics {
         topics: admitted.iter().map(new_topic).collect(),
         validate_only: request.validate_only,
@@ -43,6 +57,15 @@ pub(crate) fn handle(call: &mut Call<'_>, request: CreateTopicsRequest<'_>) -> R
             },
             Outcome::Decided(_) => return Reply::Close,
         };
+        let results = response.topics.iter().map(|it| (&*it.name, it.error_code));
+        let throttle = mutations.settle(call, response.throttle_time_ms, results);
+        response.topics.extend(throttled.into_iter().map(|topic| {
+            let (name, outcome) = (
+                topic.name.into_owned(),
+                Err(Refusal::bare(ErrorCode::THROTTLING_QUOTA_EXCEEDED)),
+            );
+            result(call, TopicOutcome { name, outcome })
+        }));
         response
             .topics
             .iter_mut()
@@ -61,7 +84,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: CreateTopicsRequest<'_>) -> R
                 },
             )
         }));
-        call.respond(response)
+        call.respond_throttled(response, throttle)
     })
 }
 

@@ -11,15 +11,17 @@ use ottla_protocol::messages::{
     delete_topics_response::DeletableTopicResult,
 };
 use ottla_quorum::{MetadataCommand, MetadataReply};
-use ottla_types::{ErrorCode, Uuid};
+use ottla_types::{ErrorCode, Saturate, Uuid};
 
 use crate::{
     admission::{Admitted, Operation, Resource, TopicKey},
-    request::{Call, Outcome, Reply, code_and_message},
+    request::{Call, Mutations, Outcome, Reply, code_and_message},
 };
 
 /// First version with topic ids.
 const WITH_IDS: i16 = 6;
+/// First version that knows `THROTTLING_QUOTA_EXCEEDED`.
+const STRICT_QUOTA: i16 = 5;
 
 pub(crate) fn handle(call: &mut Call<'_>, request: DeleteTopicsRequest<'_>) -> Reply {
     let topics: Vec<TopicSelector> = if call.version() >= WITH_IDS {
@@ -54,6 +56,13 @@ pub(crate) fn handle(call: &mut Call<'_>, request: DeleteTopicsRequest<'_>) -> R
         }
     }
     let (admitted, timeout_ms) = (Admitted::all(admitted), request.timeout_ms);
+    let is_strict = call.version() >= STRICT_QUOTA;
+    let (mutations, admitted, throttled) = Mutations::charge(call, is_strict, admitted, cost);
+    refused.extend(throttled.into_iter().map(|topic| DeletedTopic {
+        name: topic.name,
+        id: topic.id,
+        outcome: Err(Refusal::bare(ErrorCode::THROTTLING_QUOTA_EXCEEDED)),
+    }));
     let command = MetadataCommand::DeleteTopics(DeleteTopics {
         topics: admitted.to_vec(),
     });
@@ -67,9 +76,23 @@ pub(crate) fn handle(call: &mut Call<'_>, request: DeleteTopicsRequest<'_>) -> R
             },
             Outcome::Decided(_) => return Reply::Close,
         };
+        let results = response
+            .responses
+            .iter()
+            .filter_map(|it| Some((it.name.as_deref()?, it.error_code)));
+        let throttle = mutations.settle(call, response.throttle_time_ms, results);
         response.responses.extend(refused.into_iter().map(result));
-        call.respond(response)
+        call.respond_throttled(response, throttle)
     })
+}
+
+/// The name of a topic that exists, and the number of its partitions.
+fn cost(image: &Image, topic: &TopicSelector) -> Option<(String, i32)> {
+    let topic = match &topic.name {
+        Some(name) => image.topics().by_name(name),
+        None => image.topics().by_id(topic.id),
+    }?;
+    Some((topic.name.to_string(), topic.partitions.len().saturate()))
 }
 
 /// Checks the rights for one topic. The right on the cluster suffices; otherwise the client needs that to delete the

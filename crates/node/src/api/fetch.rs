@@ -86,11 +86,12 @@ struct PartitionResult {
 }
 
 pub(crate) fn handle(call: &mut Call<'_>, request: FetchRequest<'_>) -> Reply {
+    let replica_id = replica_id(&request, call.version());
+    call.meter_fetch(replica_id >= 0 || call.is_controller_listener());
     if call.is_controller_listener() {
         return raft::fetch(call, request);
     }
     let by_id = call.version() >= 13;
-    let replica_id = replica_id(&request, call.version());
     let asked = requested_partitions(&request, by_id);
     let forgotten = forgotten_partitions(&request, by_id);
     let session = SessionRequest {
@@ -116,7 +117,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: FetchRequest<'_>) -> Reply {
             return call.respond(response);
         }
     };
-    let limit = call.node.config().topics.fetch_max_bytes;
+    let limit = call.fetch_limit();
     let state = FetchState {
         plan,
         bound: match (replica_id >= 0, request.isolation_level) {
@@ -399,7 +400,13 @@ fn read_one(
 /// First version with the current leader in errors.
 const WITH_LEADERS: i16 = 16;
 
-fn respond(call: &Call<'_>, state: &FetchState, parts: Vec<PartitionResult>) -> Reply {
+fn respond(call: &mut Call<'_>, state: &FetchState, mut parts: Vec<PartitionResult>) -> Reply {
+    let reads = parts.iter().filter_map(|part| part.read.as_ref());
+    if call.withholds_records(|| reads.map(|read| read.size).sum()) {
+        for read in parts.iter_mut().filter_map(|part| part.read.as_mut()) {
+            (read.size, read.records, read.aborted) = Default::default();
+        }
+    }
     let answers: Vec<PartitionAnswer> = parts.iter().map(answer_of).collect();
     let selected = state.plan.select(&answers);
     let mut response = FetchResponse {

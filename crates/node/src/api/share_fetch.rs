@@ -148,7 +148,7 @@ fn begin(
         .into_iter()
         .map(|place| PartitionState::find(call, &session, place))
         .collect();
-    let limit = call.node.config().topics.fetch_max_bytes;
+    let limit = call.fetch_limit();
     let max_bytes: usize = request.max_bytes.clamp(0, limit).saturate();
     Ok(ShareFetchState {
         max_bytes: (max_bytes / partitions.len().max(1)).min(READ_SIZE),

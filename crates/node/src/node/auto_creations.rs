@@ -39,6 +39,10 @@ impl AutoCreations {
         pending.len() < MAX_PENDING && pending.insert(name.to_owned())
     }
 
+    pub(crate) fn is_pending(&self, name: &str) -> bool {
+        self.pending.lock().contains(name)
+    }
+
     /// Processes the controller's decision.
     pub(crate) fn decided(&self, now: Mono, name: &str, refusal: Option<&Refusal>) {
         let was_pending = self.pending.lock().remove(name);
@@ -67,6 +71,9 @@ impl AutoCreations {
         let remedy = match refusal.code {
             ErrorCode::INVALID_REPLICATION_FACTOR => {
                 format!("Start more brokers, or lower {setting}")
+            }
+            ErrorCode::THROTTLING_QUOTA_EXCEEDED => {
+                "Wait, or raise the client's controller_mutation_rate".to_owned()
             }
             _ => "Check the log of the active controller".to_owned(),
         };

@@ -3,7 +3,7 @@
 use ottla_protocol::{ApiKey, messages::RequestHeader};
 use ottla_types::Now;
 
-use super::{api_row::Api, call::RequestContext};
+use super::{api_row::Api, call::RequestContext, metering::Metering};
 use crate::{admission::Caller, node::Node};
 
 /// Why a request is not passed to its handler.
@@ -41,6 +41,7 @@ pub(crate) fn admit(
         request_bytes,
         received_at: now.mono,
         envelope: None,
+        metering: Metering::default(),
     };
     if api.versions.contains(&context.version) {
         Ok(context)

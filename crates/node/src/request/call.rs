@@ -1,6 +1,6 @@
 //! [`Call`]: one request, and how its handler answers or parks it.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use ottla_protocol::{ApiKey, Response, encode_response};
 use ottla_types::{Mono, Now, RequestToken};
@@ -8,6 +8,7 @@ use ottla_types::{Mono, Now, RequestToken};
 use super::{
     api_row::Api,
     envelope::{self, EnvelopeHeader},
+    metering::Metering,
     parked::WaitingRequest,
     reply::{Parked, Reply},
     slow::{SLOW_REQUEST, log_slow, waits_by_design},
@@ -32,6 +33,7 @@ pub(crate) struct RequestContext {
     pub(crate) received_at: Mono,
     /// Set if a broker has forwarded the request in an Envelope request.
     pub(crate) envelope: Option<EnvelopeHeader>,
+    pub(crate) metering: Metering,
 }
 
 /// A request that is being handled.
@@ -95,7 +97,16 @@ impl Call<'_> {
     ///
     /// If the response cannot be encoded at the version of the request, which is a bug of the handler, the
     /// connection is closed.
-    pub(crate) fn respond<R: Response>(&self, mut response: R) -> Reply {
+    pub(crate) fn respond<R: Response>(&self, response: R) -> Reply {
+        self.respond_throttled(response, Duration::ZERO)
+    }
+
+    /// Like [`Self::respond`], and throttles the client for at least `throttle`.
+    pub(crate) fn respond_throttled<R: Response>(
+        &self,
+        mut response: R,
+        throttle: Duration,
+    ) -> Reply {
         let RequestContext {
             version,
             correlation_id,
@@ -112,7 +123,9 @@ impl Call<'_> {
         let Ok(mut frame) = encode(&response) else {
             return Reply::Close;
         };
-        let throttle_time_ms = self.count(frame.len());
+        let throttle_time_ms = self
+            .count(frame.len())
+            .max(self.close_metering(frame.len(), throttle));
         if throttle_time_ms != 0 {
             response.set_throttle_time_ms(throttle_time_ms);
             let Ok(throttled) = encode(&response) else {
@@ -132,7 +145,7 @@ impl Call<'_> {
         Reply::NoReply
     }
 
-    /// Reports the request to the quotas, and logs it if it was slow. Returns the throttle time in
+    /// Reports the request to the [`Admission`](crate::Admission), and logs it if it was slow. Returns the throttle time in
     /// milliseconds.
     fn count(&self, response_bytes: usize) -> i32 {
         let took = self.now.mono.since(self.context.received_at);
@@ -170,6 +183,7 @@ impl Call<'_> {
                     self.connection.identity.clone(),
                 ))
             }),
+            client_id: self.context.metering.is_open.then(|| self.client_id.into()),
             holds_others: waiting.holds_others(),
             waiting,
         })
@@ -178,6 +192,9 @@ impl Call<'_> {
     /// Asks the controller to create a topic that a client has named, unless it is being created. Does not
     /// wait.
     pub(crate) fn auto_create_topic(&mut self, name: Admitted<&str>) {
+        if !self.may_auto_create(*name) {
+            return;
+        }
         let client = self.forwarded_client();
         self.node
             .auto_create_topic(name.into_inner(), Some(client), self.out);

@@ -63,11 +63,12 @@ impl Node {
             deadline,
             context,
             forwarded,
+            client_id,
             waiting,
             ..
         } = parked;
         let forwarded = forwarded.as_deref();
-        let client_id = forwarded.and_then(|(facts, _)| facts.client_id.get());
+        let client_id = forwarded.map_or(client_id.as_ref(), |(facts, _)| facts.client_id.get());
         let connection =
             forwarded.map_or(connection, |(facts, identity)| Caller::new(facts, identity));
         let mut call = Call {

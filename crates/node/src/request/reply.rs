@@ -39,6 +39,8 @@ pub struct Parked {
     pub(crate) context: RequestContext,
     /// The client of a request that came in an Envelope. The connection is that of a broker then.
     pub(crate) forwarded: Option<Box<(ConnectionFacts, Identity)>>,
+    /// Kept only if a quota may be charged when the request is resumed.
+    pub(crate) client_id: Option<Box<str>>,
     pub(crate) waiting: Box<dyn WaitingRequest>,
     /// A copy of [`WaitingRequest::holds_others`], since a `const fn` cannot call it.
     pub(crate) holds_others: bool,

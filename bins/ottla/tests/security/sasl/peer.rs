@@ -18,7 +18,7 @@ use ottla_protocol::{
 use serde_json::Value;
 
 /// One connection. Its methods return `None` if the server closes it instead of answering.
-pub(super) struct Peer(TcpStream);
+pub(crate) struct Peer(TcpStream);
 
 /// The OAUTHBEARER message with a token.
 pub(super) fn bearer(token: &str) -> Vec<u8> {
@@ -26,7 +26,7 @@ pub(super) fn bearer(token: &str) -> Vec<u8> {
 }
 
 impl Peer {
-    pub(super) fn open(address: &str) -> Self {
+    pub(crate) fn open(address: &str) -> Self {
         let stream = TcpStream::connect(address).unwrap();
         stream
             .set_read_timeout(Some(Duration::from_secs(60)))
@@ -50,7 +50,7 @@ impl Peer {
         self.send_bytes(&[&length, frame].concat());
     }
 
-    pub(super) fn send(&mut self, version: i16, request: &impl Request) {
+    pub(crate) fn send(&mut self, version: i16, request: &impl Request) {
         let frame = encode_request(version, &RequestHeader::default(), request).unwrap();
         self.send_bytes(&frame.to_vec().unwrap());
     }
@@ -63,7 +63,7 @@ impl Peer {
         self.send(2, &request);
     }
 
-    pub(super) fn receive(&mut self) -> Option<Vec<u8>> {
+    pub(crate) fn receive(&mut self) -> Option<Vec<u8>> {
         let mut length = [0; 4];
         if let Err(error) = self.0.read_exact(&mut length) {
             assert_ne!(

@@ -24,6 +24,7 @@ macro_rules! ask {
 mod credentials;
 mod envelopes;
 mod groups;
+mod quotas;
 
 const SETTINGS: [(&str, &str); 3] = [
     (

@@ -175,7 +175,7 @@ fn scram_credentials_are_checked_and_stored_as_keys() {
 }
 
 /// Sets one quota, or removes it. Returns the error message.
-fn alter_quota(
+pub(super) fn alter_quota(
     node: &mut TestNode,
     entity: &str,
     key: &str,

@@ -12,7 +12,7 @@ use ottla_types::RequestToken;
 use super::{SETTINGS, alice_with, codes, creation_of, exists, log_in, start};
 
 /// Forwards a request for Alice. Returns the inner response, or the error of the Envelope.
-fn forward(
+pub(super) fn forward(
     node: &mut TestNode,
     host: &[u8],
     with_token: bool,

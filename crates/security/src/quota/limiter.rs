@@ -1,0 +1,85 @@
+//! [`Limiter`]: the quotas of one kind, and the usage of the clients that have one.
+
+use std::{
+    collections::BTreeMap,
+    hash::{DefaultHasher, Hash, Hasher},
+};
+
+use ottla_types::Mono;
+
+use super::{Client, Limits, Window, limits::Sharers};
+
+/// Number of buckets from which the new client ids of a user share one.
+pub(super) const MAX_BUCKETS: usize = 100_000;
+
+/// A measure of what a client has used.
+pub trait Usage: Default {
+    /// Whether past usage no longer counts, so that the value can be dropped.
+    fn is_idle(&self, now: Mono, window: Window) -> bool;
+}
+
+/// The quotas of one kind, with a bucket of usage for each group of clients that share one.
+///
+/// Clients choose their ids, so a bucket is found by a seeded hash instead of the names, idle buckets are dropped, and
+/// their number is limited.
+#[derive(Debug)]
+pub struct Limiter<U> {
+    window: Window,
+    seed: u64,
+    limits: Limits,
+    buckets: BTreeMap<u64, U>,
+    next_sweep: Mono,
+}
+
+impl<U: Usage> Limiter<U> {
+    /// A limiter without quotas. Clients must not be able to guess `seed`.
+    #[must_use]
+    pub fn new(window: Window, seed: u64) -> Self {
+        Self {
+            window,
+            seed,
+            limits: Limits::default(),
+            buckets: BTreeMap::new(),
+            next_sweep: Mono(0),
+        }
+    }
+
+    /// The window in which usage is measured.
+    #[must_use]
+    pub const fn window(&self) -> Window {
+        self.window
+    }
+
+    /// Replaces the quotas. Past usage counts against the new ones.
+    pub fn set_limits(&mut self, limits: Limits) {
+        if limits.is_empty() {
+            self.buckets.clear();
+        }
+        self.limits = limits;
+    }
+
+    /// The quota of a client and its usage. `None` if it has no quota.
+    pub fn bucket(&mut self, now: Mono, client: Client<'_>) -> Option<(f64, &mut U)> {
+        if now >= self.next_sweep {
+            self.next_sweep = now + self.window.length();
+            self.buckets.retain(|_, it| !it.is_idle(now, self.window));
+        }
+        let (quota, sharers) = self.limits.find(client)?;
+        let mut key = self.key(sharers);
+        if self.buckets.len() >= MAX_BUCKETS && !self.buckets.contains_key(&key) {
+            key = self.key((Some(client.user), None));
+        }
+        Some((quota, self.buckets.entry(key).or_default()))
+    }
+
+    fn key(&self, sharers: Sharers<'_>) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        (self.seed, sharers).hash(&mut hasher);
+        hasher.finish()
+    }
+
+    #[cfg(test)]
+    pub(super) fn bucket_count(&self) -> usize {
+        self.buckets.len()
+    }
+}
