@@ -5,7 +5,7 @@ use std::{ffi::OsString, fmt::Write as _};
 use clap::{Arg, ArgAction, Command, CommandFactory as _, ValueHint, builder::styling::Style};
 use ottla_cli::TOOLS;
 
-use crate::{links, manual, stop};
+use crate::{cluster, links, manual, stop};
 
 const ABOUT: &str = "A Kafka server and its tools in one binary";
 
@@ -83,9 +83,10 @@ fn server_start() -> Command {
 /// Adds the sub-commands that run a cluster on this machine to those of `kafka-cluster`.
 fn with_local_cluster(apache: Command) -> Command {
     let about = "Run a cluster on this machine; show a cluster's id and nodes";
-    apache
-        .about(about)
-        .subcommands(["up", "status", "kill", "restart", "down"].map(Command::new))
+    let local = cluster::Options::command();
+    let options = || local.get_arguments().cloned();
+    let commands = local.get_subcommands().map(|it| it.clone().args(options()));
+    apache.about(about).subcommands(commands)
 }
 
 /// Whether `ottla cluster` with `arguments` is about a cluster on this machine. Otherwise it is `kafka-cluster`.
@@ -93,8 +94,5 @@ pub(crate) fn is_local_cluster(arguments: &[OsString], is_interactive: bool) -> 
     let Some(first) = arguments.first().and_then(|it| it.to_str()) else {
         return is_interactive;
     };
-    [
-        "up", "status", "kill", "restart", "down", "help", "--help", "-h",
-    ]
-    .contains(&first)
+    ["help", "--help", "-h"].contains(&first) || cluster::Options::has_command(first)
 }

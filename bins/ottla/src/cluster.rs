@@ -4,6 +4,7 @@
 //! node is a process of `ottla server-start` with that configuration.
 
 mod create;
+mod options;
 mod secure;
 
 use std::{
@@ -16,73 +17,39 @@ use std::{
     time::Duration,
 };
 
+use clap::Parser as _;
 use ottla_cli::{Io, Probe};
 use ottla_config::Properties;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 
-use crate::{
-    daemon::{Started, launch, wait_for_start},
-    environment::Environment,
-};
+use crate::daemon::{Started, launch, wait_for_start};
+pub(crate) use options::Options;
+use options::{Command, MAX_NODES};
 
-const USAGE: &str = "\
-usage: ottla cluster up [--nodes 3] [--port 9092] [--dir DIR]    start a cluster, or the one that is in DIR
-       ottla cluster up --secure [...]                           the same, with TLS, an admin user and ACLs
-       ottla cluster status [--dir DIR]                          show which nodes run and serve
-       ottla cluster kill N [--dir DIR]                          end a node at once, as a crash does
-       ottla cluster restart N [--dir DIR]                       start a node again
-       ottla cluster down [--dir DIR]                            stop all nodes; their data stays
-       ottla cluster cluster-id --bootstrap-server HOST:PORT     print the id of any Kafka cluster
-       ottla cluster unregister --bootstrap-server ... --id N    unregister one of its brokers
-       ottla cluster list-endpoints --bootstrap-server ...       list its brokers or controllers
-A cluster has 1 to 9 nodes. Without --port, a new one takes the first free ports from 9092 on.
-";
-
-/// Most nodes of a cluster.
-const MAX_NODES: u16 = 9;
 /// Interval between checks whether a process has ended, and the number of checks: half a minute in all.
 const PAUSE: Duration = Duration::from_millis(20);
 const MAX_PAUSES: u32 = 1500;
 /// Timeout of each request of `status`.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The parsed command line.
-struct Options {
-    command: String,
-    node: Option<u16>,
-    nodes: Option<u16>,
-    port: Option<u16>,
-    is_secure: bool,
-    directory: PathBuf,
-}
-
 /// Runs the command.
 pub(crate) fn run(arguments: &[OsString], io: &Io) -> ExitCode {
-    let words: Vec<String> = arguments
-        .iter()
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
-    if matches!(
-        words.first().map(String::as_str),
-        Some("--help" | "-h" | "help")
-    ) {
-        io.out.text(USAGE);
-        return ExitCode::SUCCESS;
-    }
-    let Some(options) = parse(&words, &Environment::read()) else {
-        io.err.text(USAGE);
-        return ExitCode::FAILURE;
-    };
-    let outcome = match (options.command.as_str(), options.node) {
-        ("up", None) => up(&options, io),
-        ("status", None) => status(&options, io),
-        ("down", None) => down(&options, io),
-        ("kill", Some(node)) => kill(&options, node, io),
-        ("restart", Some(node)) => restart(&options, node, io),
-        _ => {
-            io.err.text(USAGE);
+    let line = std::iter::once("ottla".into()).chain(arguments.iter().cloned());
+    let options = match Options::try_parse_from(line) {
+        Ok(options) => options,
+        // The exit code of a mistake is 1 here, where clap's own is 2.
+        Err(error) if error.use_stderr() => {
+            io.err.text(error.render());
             return ExitCode::FAILURE;
         }
+        Err(help) => help.exit(),
+    };
+    let outcome = match options.command {
+        Command::Up { .. } => up(&options, io),
+        Command::Status => status(&options, io),
+        Command::Down => down(&options, io),
+        Command::Kill { node } => kill(&options, node, io),
+        Command::Restart { node } => restart(&options, node, io),
     };
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
@@ -91,39 +58,6 @@ pub(crate) fn run(arguments: &[OsString], io: &Io) -> ExitCode {
             ExitCode::FAILURE
         }
     }
-}
-
-fn parse(words: &[String], environment: &Environment) -> Option<Options> {
-    let mut words = words.iter();
-    let mut options = Options {
-        command: words.next()?.clone(),
-        node: None,
-        nodes: None,
-        port: None,
-        is_secure: false,
-        directory: default_directory(environment),
-    };
-    while let Some(word) = words.next() {
-        match word.as_str() {
-            "--nodes" => {
-                let nodes = words.next()?.parse().ok();
-                options.nodes = Some(nodes.filter(|it| (1..=MAX_NODES).contains(it))?);
-            }
-            "--port" => options.port = Some(words.next()?.parse().ok()?),
-            "--secure" if options.command == "up" => options.is_secure = true,
-            "--dir" => options.directory = words.next()?.into(),
-            number if options.node.is_none() => options.node = Some(number.parse().ok()?),
-            _ => return None,
-        }
-    }
-    Some(options)
-}
-
-/// The default directory, beside the data of a server that was started without a configuration.
-fn default_directory(environment: &Environment) -> PathBuf {
-    let home = || Path::new(environment.get("HOME").unwrap_or_default()).join(".local/share");
-    let data = environment.get("XDG_DATA_HOME").map(PathBuf::from);
-    data.unwrap_or_else(home).join("ottla/cluster")
 }
 
 /// A node of the cluster. Its files have the name of its configuration file, with other extensions.
@@ -235,7 +169,7 @@ fn up(options: &Options, io: &Io) -> Result<(), String> {
     }
     let nodes = existing_nodes(options)?;
     let client_properties = secure::client_properties(&options.directory);
-    if options.is_secure && client_properties.is_none() {
+    if options.is_secure() && client_properties.is_none() {
         return Err(format!(
             "The cluster in {} was not created with --secure. For a secure cluster use another --dir, or stop this \
              one and delete its directory.",

@@ -63,7 +63,7 @@ fn stop(arguments: &Arguments, io: &Io) -> Result<bool, String> {
     let mut results = Vec::new();
     for server in processes.filter_map(|entry| Server::of(&entry.ok()?.path())) {
         let pid = server.pid;
-        match server.is_selected(arguments) {
+        match server.matches(arguments) {
             Ok(false) => {}
             Ok(true) => {
                 let sent = kill_process(pid, signal);
@@ -117,7 +117,7 @@ impl Server {
         })
     }
 
-    fn is_selected(self, arguments: &Arguments) -> Result<bool, String> {
+    fn matches(self, arguments: &Arguments) -> Result<bool, String> {
         if arguments.node_id.is_none() && arguments.process_role.is_none() {
             return Ok(true);
         }

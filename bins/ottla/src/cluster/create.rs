@@ -38,7 +38,7 @@ pub(super) fn create(options: &Options) -> Result<(), String> {
     let ports =
         ports.map_err(|reason| format!("{reason}. No node was started; choose another --port."))?;
     let directory = &options.directory;
-    write_nodes(directory, &ports, options.is_secure).map_err(|error| {
+    write_nodes(directory, &ports, options.is_secure()).map_err(|error| {
         let mut reason = format!("{}: {error}", directory.display());
         for node in super::nodes(directory) {
             if let Err(error) = fs::remove_file(&node.config) {

@@ -1,0 +1,70 @@
+//! The command line of `ottla cluster`.
+
+use std::path::{Path, PathBuf};
+
+use clap::{Parser, Subcommand, value_parser};
+
+use crate::environment::Environment;
+
+/// Most nodes of a cluster.
+pub(super) const MAX_NODES: u16 = 9;
+
+const OF_APACHE: &str = "\
+Commands for any Kafka cluster, as in kafka-cluster.sh:
+  cluster-id      Print the cluster's id
+  list-endpoints  List its brokers or controllers
+  unregister      Unregister a broker";
+
+/// Run a cluster on this machine, to try things out
+#[derive(Debug, Parser)]
+#[command(name = "cluster", bin_name = "ottla cluster", after_help = OF_APACHE, args_override_self = true)]
+pub(crate) struct Options {
+    #[command(subcommand)]
+    pub(super) command: Command,
+    /// The directory with all files of the cluster
+    #[arg(long = "dir", value_name = "DIR", global = true, default_value_os_t = default_directory(), hide_default_value = true)]
+    pub(super) directory: PathBuf,
+    // The other commands have always accepted `--nodes` and `--port`.
+    /// For up: the number of nodes of a new cluster, from 1 to 9 [default: 3]
+    #[arg(long, global = true, value_parser = value_parser!(u16).range(1..=i64::from(MAX_NODES)))]
+    pub(super) nodes: Option<u16>,
+    /// For up: the port of the first node of a new cluster [default: the first free one from 9092 on]
+    #[arg(long, global = true)]
+    pub(super) port: Option<u16>,
+}
+
+#[derive(Clone, Copy, Debug, Subcommand)]
+pub(super) enum Command {
+    /// Start a new cluster, or the one in DIR (by default ~/.local/share/ottla/cluster)
+    Up {
+        /// Create a CA, certificates, an admin user, ACL enforcement and a client properties file
+        #[arg(long)]
+        secure: bool,
+    },
+    /// Show which nodes run and serve
+    Status,
+    /// End a node at once, as a crash does
+    Kill { node: u16 },
+    /// Start a node again
+    Restart { node: u16 },
+    /// Stop all nodes; their data stays
+    Down,
+}
+
+impl Options {
+    pub(crate) fn has_command(name: &str) -> bool {
+        Command::has_subcommand(name)
+    }
+
+    pub(super) const fn is_secure(&self) -> bool {
+        matches!(self.command, Command::Up { secure: true })
+    }
+}
+
+/// The default directory, beside the data of a server that was started without a configuration.
+fn default_directory() -> PathBuf {
+    let environment = Environment::read();
+    let home = || Path::new(environment.get("HOME").unwrap_or_default()).join(".local/share");
+    let data = environment.get("XDG_DATA_HOME").map(PathBuf::from);
+    data.unwrap_or_else(home).join("ottla/cluster")
+}
