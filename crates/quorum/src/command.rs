@@ -26,7 +26,7 @@ pub struct MetadataRequest {
     /// Whether the command may be forwarded to another node's controller. False for requests that other nodes
     /// sent to this controller: they find the active controller themselves.
     ///
-    /// Commands that only clients send are forwarded [in an envelope](MetadataCommand::in_envelope) or not at all.
+    /// A [generic](MetadataCommand::generic) command is forwarded only [in an envelope](MetadataCommand::in_envelope).
     pub may_forward: bool,
 }
 

@@ -1,6 +1,8 @@
 //! Converts the node's own commands to Kafka's requests for a controller on another node, and its responses to
 //! replies. The requests of clients are forwarded in an [`Envelope`](crate::Envelope) instead.
 
+mod admin;
+
 use std::{borrow::Cow, collections::BTreeMap};
 
 use ottla_links::OutgoingRequest;
@@ -36,7 +38,7 @@ const TOPIC_CONFIG: i8 = 1;
 /// Time limit of the commands that are forwarded.
 pub(crate) const TIMEOUT_MS: i32 = 30_000;
 
-/// Encodes a command for another node's controller. `None` if it is for this node only, or needs an envelope.
+/// Encodes a command for another node's controller. `None` if it is for this node only, or is a generic one.
 pub(crate) fn encode(command: &MetadataCommand) -> Option<OutgoingRequest> {
     Some(match command {
         MetadataCommand::CreateTopics(command) => {
@@ -93,7 +95,7 @@ pub(crate) fn encode(command: &MetadataCommand) -> Option<OutgoingRequest> {
             })
         }
         MetadataCommand::ChangeVoters(change) => encode_voter_change(change),
-        _ => return None,
+        _ => return admin::encode(command),
     })
 }
 
@@ -365,6 +367,6 @@ pub(crate) fn decode(
             };
             MetadataReply::Done(outcome)
         }
-        _ => return None,
+        _ => return admin::decode(command, body, version),
     })
 }
