@@ -7,6 +7,7 @@ use std::fmt;
 
 use crate::{
     BrokerConfig, CleanupPolicy, ConfigError, ConfigMap, Scope, TopicConfig, find,
+    protection::check_dynamic,
     topic::{Resolved, inherited},
     validate::{base_name, group_bound},
     values::number,
@@ -194,7 +195,8 @@ pub fn resolve_group_lenient(
 }
 
 /// The entries of `next` that a change from `current` must validate. Invalid entries that it does not touch are
-/// left out, so that they neither block other changes nor have to be repaired all at once.
+/// left out, so that they neither block other changes nor have to be repaired all at once. So are those that this
+/// version would not have stored, such as SASL settings.
 #[must_use]
 pub fn entries_to_validate(
     node: &BrokerConfig,
@@ -207,7 +209,14 @@ pub fn entries_to_validate(
         _ => invalid_keys(scope, current),
     };
     skipped.retain(|it| current.get(&it.key) == next.get(&it.key));
-    without(next, &skipped)
+    let mut entries = without(next, &skipped);
+    if scope == Scope::Broker {
+        entries.retain(|key, text| {
+            current.get(key) != Some(&*text)
+                || check_dynamic(&[(key.clone(), text.clone())].into()).is_ok()
+        });
+    }
+    entries
 }
 
 #[cfg(test)]
@@ -287,6 +296,22 @@ mod tests {
             let described = describe_group(&node(), &map(&format!("{key}={stored}")), Some(&[key]));
             assert_eq!(described[0].value.as_deref(), Some(expected));
         }
+    }
+
+    #[test]
+    fn stored_sasl_settings_do_not_block_a_new_key_store() {
+        let stored = "listener.name.a.plain.sasl.jaas.config=old;listeners=A://:1";
+        let change = |next: &str| {
+            let entries = entries_to_validate(&node(), Scope::Broker, &map(stored), &map(next));
+            validate_dynamic_broker(&node(), true, &entries)
+        };
+        assert_eq!(
+            change(&format!(
+                "{stored};listener.name.a.ssl.keystore.location=/new"
+            )),
+            Ok(())
+        );
+        assert!(change(&stored.replace("old", "new")).is_err());
     }
 
     #[test]
