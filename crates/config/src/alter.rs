@@ -37,7 +37,7 @@ impl fmt::Display for AlterOp {
 }
 
 /// A change of one key.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct Alteration {
     /// The key.
     pub key: String,
@@ -45,6 +45,16 @@ pub struct Alteration {
     pub op: AlterOp,
     /// The new value, or the list items to add or remove.
     pub value: Option<String>,
+}
+
+/// Leaves out the value, which may be a password.
+impl fmt::Debug for Alteration {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Alteration")
+            .field("key", &self.key)
+            .field("op", &self.op)
+            .finish_non_exhaustive()
+    }
 }
 
 /// The configuration after the changes. Its values are not checked here, but by

@@ -1,5 +1,7 @@
 //! From file, environment and command line to the configuration of a node.
 
+use std::fmt;
+
 use crate::{
     ConfigMap,
     broker::BrokerConfig,
@@ -18,7 +20,7 @@ pub use environment::credential_files;
 pub use warning::Warning;
 
 /// The sources of a node's configuration, as the caller has read them.
-#[derive(Debug, Clone, Default)]
+#[derive(Clone, Default)]
 pub struct Sources {
     /// The configuration file. Without one the node forms a cluster of its own, which listens on the loopback
     /// interface.
@@ -30,6 +32,20 @@ pub struct Sources {
     pub overrides: Vec<(String, String)>,
     /// Log directory when there is no file and nothing else names one.
     pub default_log_dir: String,
+}
+
+/// Leaves out the values, which may be passwords.
+impl fmt::Debug for Sources {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let names =
+            |pairs: &[(String, String)]| Vec::from_iter(pairs.iter().map(|it| it.0.clone()));
+        f.debug_struct("Sources")
+            .field("file", &self.file)
+            .field("environment", &names(&self.environment))
+            .field("overrides", &names(&self.overrides))
+            .field("default_log_dir", &self.default_log_dir)
+            .finish_non_exhaustive()
+    }
 }
 
 /// A configuration, and the warnings about it.

@@ -1,13 +1,16 @@
 //! The `.properties` format of Java.
 
-use std::{collections::BTreeMap, fmt::Write as _};
+use std::{
+    collections::BTreeMap,
+    fmt::{self, Write as _},
+};
 
 use crate::{ConfigMap, error::ConfigError, providers::Providers};
 
 mod encoding;
 
 /// Keys and values of a `.properties` file, in file order.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Clone, Default, PartialEq, Eq)]
 pub struct Properties {
     entries: Vec<Entry>,
     /// The position of each key in `entries`.
@@ -20,7 +23,16 @@ pub struct Properties {
     pub(crate) is_latin_1: bool,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// Leaves out the values, which may be passwords.
+impl fmt::Debug for Properties {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Properties")
+            .field("keys", &self.positions.keys())
+            .finish_non_exhaustive()
+    }
+}
+
+#[derive(Clone, PartialEq, Eq)]
 struct Entry {
     key: String,
     value: String,

@@ -3,6 +3,7 @@
 mod cluster;
 mod limits;
 mod rotation;
+mod secrets;
 
 use std::{fs, ops::ControlFlow, path::PathBuf, time::Duration};
 

@@ -1,6 +1,6 @@
 //! Reading and changing the configurations of topics, brokers and groups.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, fmt, sync::Arc};
 
 use futures_util::future::join_all;
 use ottla_protocol::messages::{
@@ -130,7 +130,7 @@ impl ConfigEntry {
 }
 
 /// A change to one key of a configuration.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct AlterConfig {
     /// The key, such as `retention.ms`.
     pub name: String,
@@ -139,6 +139,16 @@ pub struct AlterConfig {
     /// The new value, or the elements to add or remove, separated by commas; `None` for
     /// [`AlterConfigKind::Delete`].
     pub value: Option<String>,
+}
+
+/// Leaves out the value, which may be a password.
+impl fmt::Debug for AlterConfig {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("AlterConfig")
+            .field("name", &self.name)
+            .field("kind", &self.kind)
+            .finish_non_exhaustive()
+    }
 }
 
 /// The kind of a change to a configuration.

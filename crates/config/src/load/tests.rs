@@ -547,3 +547,31 @@ fn the_metadata_directory_is_recognized_in_another_spelling() {
         assert_eq!(loaded.unwrap().config.metadata_log.dir, expected);
     }
 }
+
+#[test]
+fn debug_output_has_keys_but_no_values() {
+    let pair = |key: &str| vec![(key.to_owned(), "hunter2".to_owned())];
+    let sources = Sources {
+        file: Some(Properties::parse(b"ssl.key.password=hunter2").unwrap()),
+        environment: pair("KAFKA_SSL_KEYSTORE_PASSWORD"),
+        overrides: pair("delegation.token.secret.key"),
+        ..Sources::default()
+    };
+    let alteration = crate::Alteration {
+        key: "ssl.key.password".to_owned(),
+        op: crate::AlterOp::Set,
+        value: Some("hunter2".to_owned()),
+    };
+    let standalone = Sources {
+        file: None,
+        ..sources.clone()
+    };
+    let text = format!(
+        "{sources:?} {:?} {alteration:?}",
+        standalone.load().unwrap()
+    );
+    assert!(
+        text.contains("ssl.key.password") && !text.contains("hunter2"),
+        "{text}"
+    );
+}

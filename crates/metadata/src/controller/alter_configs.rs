@@ -2,7 +2,7 @@
 //!
 //! Spec: KIP-133 (AlterConfigs), KIP-339 (IncrementalAlterConfigs), KIP-966 (min.insync.replicas).
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, fmt};
 
 use ottla_config::{AlterOp, Alteration, Scope, apply_alterations, entries_to_validate};
 use ottla_protocol::metadata::{ClearElrRecord, MetadataRecord, PartitionChangeRecord};
@@ -29,7 +29,7 @@ pub struct IncrementalAlterConfigs {
 }
 
 /// A change of one key.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct ConfigChange {
     /// The key.
     pub name: String,
@@ -37,6 +37,16 @@ pub struct ConfigChange {
     pub operation: ConfigOperation,
     /// The new value, or the list items to add or remove.
     pub value: Option<String>,
+}
+
+/// Leaves out the value, which may be a password.
+impl fmt::Debug for ConfigChange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ConfigChange")
+            .field("name", &self.name)
+            .field("operation", &self.operation)
+            .finish_non_exhaustive()
+    }
 }
 
 /// The operation on a key.
@@ -70,7 +80,7 @@ impl ConfigOperation {
 pub type ConfigEntries = Vec<(String, Option<String>)>;
 
 /// Replaces all keys of resources: those not named go back to their defaults.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct AlterConfigs {
     /// The new configuration of each resource.
     pub resources: Vec<(ConfigResource, ConfigEntries)>,
@@ -78,6 +88,21 @@ pub struct AlterConfigs {
     pub refused: Vec<(ConfigResource, Refusal)>,
     /// Checks the changes without applying them.
     pub validate_only: bool,
+}
+
+/// Leaves out the values, which may be passwords.
+impl fmt::Debug for AlterConfigs {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let keys = self
+            .resources
+            .iter()
+            .map(|(resource, entries)| (resource, Vec::from_iter(entries.iter().map(|it| &it.0))));
+        f.debug_struct("AlterConfigs")
+            .field("resources", &Vec::from_iter(keys))
+            .field("refused", &self.refused)
+            .field("validate_only", &self.validate_only)
+            .finish_non_exhaustive()
+    }
 }
 
 impl Command for IncrementalAlterConfigs {

@@ -78,9 +78,24 @@ impl ConfigResource {
 pub type ConfigMap = BTreeMap<String, String>;
 
 /// All dynamic configurations. A resource without keys is not in it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Default, PartialEq, Eq)]
 pub struct Configs {
     kinds: BTreeMap<ConfigKind, SharedMap<Arc<str>, Arc<ConfigMap>>>,
+}
+
+/// Leaves out the values of brokers, which may be passwords.
+impl fmt::Debug for Configs {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut resources = f.debug_map();
+        for (kind, name, map) in self.iter() {
+            resources.key(&format_args!("{kind} {name:?}"));
+            match kind {
+                ConfigKind::BROKER => resources.value(&map.keys()),
+                _ => resources.value(map),
+            };
+        }
+        resources.finish()
+    }
 }
 
 impl Configs {
@@ -218,4 +233,35 @@ pub(crate) fn config_record(
         ..ConfigRecord::default()
     };
     VersionedRecord::new(MetadataRecord::ConfigRecord(record), 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{AlterConfigs, ConfigChange, ConfigOperation};
+
+    #[test]
+    fn debug_output_has_no_password_of_a_broker() {
+        let (key, value) = ("listener.name.a.ssl.key.password", "hunter2");
+        let mut configs = Configs::default();
+        configs.set(ConfigKind::BROKER, "1", key, value);
+        let change = ConfigChange {
+            name: key.to_owned(),
+            operation: ConfigOperation::Set,
+            value: Some(value.to_owned()),
+        };
+        let entries = vec![(key.to_owned(), Some(value.to_owned()))];
+        let replacement = AlterConfigs {
+            resources: vec![(ConfigResource::broker(BrokerId(1)), entries)],
+            refused: Vec::new(),
+            validate_only: false,
+        };
+        for text in [
+            format!("{configs:?}"),
+            format!("{change:?}"),
+            format!("{replacement:?}"),
+        ] {
+            assert!(text.contains(key) && !text.contains(value), "{text}");
+        }
+    }
 }
