@@ -1,6 +1,6 @@
 //! Keys that are accepted for compatibility but have no effect.
 
-use crate::{Key, Scope, find, validate::base_name};
+use crate::{Key, Scope, find, sasl::is_sasl_key, validate::base_name};
 
 impl Key {
     /// The reason why this key has no effect; `None` if it has one.
@@ -18,16 +18,16 @@ impl Key {
 }
 
 /// The keys, apart from those of TLS and SASL, that may have a listener prefix.
-const PER_LISTENER: &[&str] = &[
-    "max.connections",
-    "connections.max.reauth.ms",
-    "ottla.unauthenticated.request.max.bytes",
-];
+const PER_LISTENER: &[&str] = &["max.connections", "ottla.unauthenticated.request.max.bytes"];
 
 /// The reason why a known key has no effect. A broker key may have a listener prefix.
 pub(crate) fn no_effect(scope: Scope, name: &str) -> Option<&'static str> {
     let key = find(scope, base_name(name))?;
+    if is_sasl_key(key.name) && name.contains(char::is_uppercase) {
+        return Some("the names of the listener and the mechanism must be in lower case");
+    }
     let is_misplaced = key.name != name
+        && !is_sasl_key(key.name)
         && key.missing_protection.is_none()
         && !PER_LISTENER.contains(&key.name)
         && !key.name.starts_with("ssl.");
@@ -40,6 +40,9 @@ pub(crate) fn no_effect(scope: Scope, name: &str) -> Option<&'static str> {
 pub fn no_dynamic_effect(scope: Scope, name: &str) -> Option<&'static str> {
     no_effect(scope, name).or_else(|| match find(scope, base_name(name)) {
         None => (scope == Scope::Broker).then_some("it is not a known configuration"),
+        Some(key) if is_sasl_key(key.name) => {
+            Some("SASL settings are read only from the static configuration")
+        }
         Some(key) if key.name.starts_with("ssl.") && key.is_dynamic() => None,
         Some(key) if key.missing_protection.is_some() || key.name != name => {
             Some("it is not supported yet")

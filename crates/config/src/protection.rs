@@ -9,6 +9,7 @@ use crate::{
     BrokerConfig, ConfigMap,
     authorization::STANDARD_AUTHORIZER,
     key::{Key, Scope},
+    sasl::is_sasl_key,
     table::find,
     validate::base_name,
 };
@@ -60,12 +61,11 @@ pub(crate) fn check_dynamic(configs: &ConfigMap) -> Result<(), MissingProtection
                 protection: "listeners that change while the node runs",
             }),
             "max.connections" if name == key.name => None,
-            sasl if sasl.starts_with("sasl.") => missing(
-                name,
-                key,
-                text,
-                "SASL settings that change while the node runs",
-            ),
+            // Even the default would replace a static value.
+            sasl if is_sasl_key(sasl) => Some(MissingProtection {
+                key: name.clone(),
+                protection: "SASL settings that change while the node runs",
+            }),
             _ => of_listener(key).and_then(|protection| missing(name, key, text, protection)),
         };
         if let Some(missing) = missing {
@@ -163,6 +163,16 @@ mod tests {
             (
                 "sasl.enabled.mechanisms",
                 "PLAIN",
+                "SASL settings that change while the node runs",
+            ),
+            (
+                "listener.name.a.sasl.enabled.mechanisms",
+                "GSSAPI",
+                "SASL settings that change while the node runs",
+            ),
+            (
+                "listener.name.a.plain.connections.max.reauth.ms",
+                "1000",
                 "SASL settings that change while the node runs",
             ),
             (

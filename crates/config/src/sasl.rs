@@ -23,6 +23,11 @@ impl fmt::Debug for SaslSettings {
     }
 }
 
+/// Whether a key without its prefixes is a setting of SASL.
+pub(crate) fn is_sasl_key(name: &str) -> bool {
+    name.starts_with("sasl.") || name == "connections.max.reauth.ms"
+}
+
 impl BrokerConfig {
     /// The SASL settings of file, environment and command line. Dynamic configuration does not change them.
     #[must_use]

@@ -575,3 +575,32 @@ fn debug_output_has_keys_but_no_values() {
         "{text}"
     );
 }
+
+#[test]
+fn ignored_sasl_settings_are_named_beside_a_secure_listener() {
+    let used = "listener.name.controller.plain.sasl.jaas.config";
+    let ignored = [
+        "listener.name.CONTROLLER.sasl.enabled.mechanisms",
+        "sasl.kerberos.kinit.cmd",
+    ];
+    let text = format!(
+        "process.roles=broker\nnode.id=1\nlisteners=PLAINTEXT://:9092\ncontroller.listener.names=CONTROLLER\n\
+         controller.quorum.voters=2@controller:9093\n\
+         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n{used}=x\n{}=x",
+        ignored.join("=x\n")
+    );
+    let sources = Sources {
+        file: Some(Properties::parse(text.as_bytes()).unwrap()),
+        ..Sources::default()
+    };
+    let warnings = sources.load().unwrap().warnings;
+    let named = warnings.iter().map(|warning| match warning {
+        Warning::NoEffect { key, .. } => key.as_str(),
+        other => panic!("{other}"),
+    });
+    assert_eq!(Vec::from_iter(named), ignored);
+    for key in [used, "sasl.enabled.mechanisms"] {
+        let reason = crate::no_dynamic_effect(crate::Scope::Broker, key);
+        assert!(reason.unwrap().contains("static configuration"), "{key}");
+    }
+}

@@ -6,7 +6,7 @@ use ottla_types::BrokerId;
 
 use super::removed::is_removed;
 use crate::{
-    BrokerConfig, ConfigMap, Scope, effect::no_effect, error::MULTI_NODE_ADVICE,
+    BrokerConfig, ConfigMap, Scope, SecurityProtocol, effect::no_effect, error::MULTI_NODE_ADVICE,
     validate::base_name,
 };
 
@@ -126,19 +126,27 @@ impl Warning {
                 .iter()
                 .any(|it| base_name(name).starts_with(it))
         };
-        // The keys of TLS and SASL share one warning.
-        for name in config.layers().fixed.keys().filter(|name| !is_secure(name)) {
+        // A broker connects to the first controller listener, even if it does not serve it.
+        let listeners = &config.listeners;
+        let own = listeners.listeners.iter().map(|it| &it.listener);
+        let mut protocols = own
+            .chain(listeners.controller_names.first())
+            .filter_map(|name| listeners.protocol_of(name));
+        let has_secure_listener = protocols.any(SecurityProtocol::is_secure);
+        // Without one, the keys of TLS and SASL share one warning.
+        for name in config
+            .layers()
+            .fixed
+            .keys()
+            .filter(|name| has_secure_listener || !is_secure(name))
+        {
             let warning = |reason| Self::NoEffect {
                 key: given_as(name),
                 reason,
             };
             warnings.extend(no_effect(Scope::Broker, name).map(warning));
         }
-        let listeners = &config.listeners.listeners;
-        if !listeners
-            .iter()
-            .any(|endpoint| endpoint.protocol.is_secure())
-        {
+        if !has_secure_listener {
             let given = config.layers().fixed.keys().filter(is_secure);
             let keys: Vec<String> = given.map(|key| given_as(key)).collect();
             if !keys.is_empty() {
