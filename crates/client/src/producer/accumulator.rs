@@ -1,25 +1,28 @@
 //! The batches that wait to be sent, by topic and partition.
 
+mod queues;
+#[cfg(test)]
+mod tests;
 mod transaction;
 
 use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use bytes::Bytes;
 use ottla_records::RecordDraft;
-use ottla_types::{ErrorCode, Saturate, TopicPartition, Uuid};
+use ottla_types::{ErrorCode, TopicPartition, Uuid};
 use tokio::time::{Duration, Instant};
 
 use super::{
     Delivery, ProducerConfig,
-    batch::{Identity, PendingBatch, advance, is_compressed, upper_bound},
-    delivery::Outcome,
+    batch::{Identity, PendingBatch, upper_bound},
     ledger::{Ledger, Phase},
-    partitioner::{Sticky, partition_for_key},
+    partitioner::Sticky,
 };
 use crate::{ClientError, ClusterMetadata, TopicMetadata};
+use queues::{Partition, Topic};
 
 /// The result of adding a record.
 pub(super) enum Append {
@@ -80,32 +83,6 @@ struct State {
     is_transactional: bool,
     /// Stays uninitialized unless the producer is transactional.
     ledger: Ledger,
-}
-
-struct Topic {
-    id: Uuid,
-    partitions: Vec<Partition>,
-    available: Vec<usize>,
-    sticky: Sticky,
-}
-
-#[derive(Default)]
-struct Partition {
-    leader: Option<i32>,
-    queue: VecDeque<PendingBatch>,
-    in_flight: usize,
-    /// The producer id that the sequence numbers belong to. It changes only after a gap.
-    identity: Option<Identity>,
-    /// Whether a batch has failed, so that its sequence numbers may be missing from the log.
-    has_gap: bool,
-    next_sequence: i32,
-    /// After an error, the time of the next attempt. Until a batch is written, only one is sent at
-    /// a time.
-    retry_at: Option<Instant>,
-    /// Whether the leader may have changed, so that metadata have to be requested first.
-    stale: bool,
-    /// Whether the coordinator has added the partition to the transaction (version 1).
-    is_in_transaction: bool,
 }
 
 impl Accumulator {
@@ -473,198 +450,5 @@ impl State {
             .filter(|(_, partition)| partition.leader.is_some())
             .map(|(index, _)| index)
             .collect();
-    }
-}
-
-impl Topic {
-    fn choose(
-        &mut self,
-        partition: Option<i32>,
-        key: Option<&[u8]>,
-        config: &ProducerConfig,
-    ) -> usize {
-        if let Some(index) = partition {
-            return index.saturate();
-        }
-        match key {
-            Some(key) if !config.ignore_keys => partition_for_key(key, self.partitions.len()),
-            _ => self
-                .sticky
-                .choose(&self.available, self.partitions.len(), config.batch_size),
-        }
-    }
-}
-
-impl Partition {
-    /// Adds a record to the last batch, or to a new one if that is full. Also returns the number of
-    /// bytes that were added, and whether to wake the sender.
-    fn append(
-        &mut self,
-        config: &ProducerConfig,
-        topic: &Arc<str>,
-        index: usize,
-        draft: &RecordDraft<'_>,
-        size: usize,
-    ) -> (Delivery, usize, bool) {
-        if let Some(batch) = self.queue.back_mut()
-            && batch.is_open()
-            && batch.size().saturating_add(size) <= config.batch_size
-            && batch.attempts == 0
-        {
-            let before = batch.size();
-            if let Some(delivery) = batch.append(draft) {
-                let added = batch.size().saturating_sub(before);
-                batch.memory = batch.memory.saturating_add(added);
-                return (delivery, added, false);
-            }
-        }
-        let partition: i32 = index.saturate();
-        let outcome = Arc::new(Outcome::new(Arc::clone(topic), partition));
-        let mut batch = PendingBatch::open(config, outcome, Instant::now());
-        // A new batch accepts its first record, so the alternative is never used.
-        let delivery = batch.append(draft).unwrap_or_else(|| Delivery {
-            outcome: Arc::new(Outcome::new(Arc::clone(topic), partition)),
-            index: 0,
-        });
-        batch.memory = batch.size();
-        let added = batch.memory;
-        self.queue.push_back(batch);
-        // There is a new batch: either the one before it is full, or the sender has to wait for its
-        // linger time.
-        (delivery, added, true)
-    }
-
-    /// When the first batch may be sent; `None` if there is none, or another has to be written
-    /// first.
-    fn ready_at(&self, config: &ProducerConfig, hurry: bool, now: Instant) -> Option<Instant> {
-        let first = self.queue.front()?;
-        if (self.retry_at.is_some() || self.has_gap) && self.in_flight > 0 {
-            return None;
-        }
-        if let Some(at) = self.retry_at
-            && at > now
-        {
-            return Some(at);
-        }
-        let full = self.queue.len() > 1
-            || first.attempts > 0
-            || !first.is_open()
-            || (first.size() >= config.batch_size && !is_compressed(config));
-        if full || hurry {
-            return Some(now);
-        }
-        Some(first.created + config.linger)
-    }
-
-    /// Restarts the sequence numbers under `identity` if that is necessary and safe.
-    ///
-    /// A batch whose response was lost may be in the log. It keeps its producer id and sequence
-    /// number until the broker accepts or refuses it, or else it could be written twice.
-    fn update_identity(&mut self, identity: Option<Identity>) {
-        let is_unwritten = |batch: &PendingBatch| batch.sequence.is_none() || batch.out_of_sequence;
-        let restarts = self.has_gap && self.queue.front().is_some_and(is_unwritten);
-        if self.identity.is_none() || restarts {
-            self.identity = identity;
-            self.has_gap = false;
-            self.next_sequence = 0;
-            for batch in &mut self.queue {
-                batch.sequence = None;
-            }
-        }
-    }
-
-    fn take(
-        &mut self,
-        config: &ProducerConfig,
-        identity: Option<Identity>,
-    ) -> Option<PendingBatch> {
-        if config.idempotent {
-            self.update_identity(identity);
-        }
-        let mut batch = self.queue.pop_front()?;
-        if config.idempotent && batch.sequence.is_none() {
-            batch.sequence = Some(self.next_sequence);
-            let count: i32 = batch.count().saturate();
-            self.next_sequence = advance(self.next_sequence, count);
-        }
-        batch.attempts = batch.attempts.saturating_add(1);
-        batch.was_first = self.in_flight == 0;
-        Some(batch)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use ottla_records::BatchView;
-    use ottla_types::{ProducerEpoch, ProducerId};
-
-    use super::*;
-    use crate::PartitionMetadata;
-
-    fn next(accumulator: &Accumulator) -> Drained {
-        let batches = accumulator.drain(Instant::now()).by_leader;
-        accumulator.landed(0);
-        batches.into_values().flatten().next().expect("a batch")
-    }
-
-    fn send(accumulator: &Accumulator, partition: i32) -> Drained {
-        accumulator
-            .append("t", Some(partition), &RecordDraft::default())
-            .expect("fits");
-        next(accumulator)
-    }
-
-    fn retry(accumulator: &Accumulator, sent: Drained) {
-        accumulator.requeue("t", sent.partition, [sent.batch], Duration::ZERO, false);
-    }
-
-    fn id_and_sequence(sent: &Drained) -> (i64, i32) {
-        let (batch, _) = BatchView::parse(&sent.bytes).expect("valid");
-        (batch.producer_id().0, batch.base_sequence())
-    }
-
-    /// A batch of partition 0 has failed, and the response to a later one of `partition` was lost.
-    fn after_failure(partition: i32) -> Accumulator {
-        let accumulator = Accumulator::new(&ProducerConfig::default());
-        let metadata = |index| PartitionMetadata {
-            index,
-            error: ErrorCode::NONE,
-            leader: 0,
-            leader_epoch: 0,
-            replicas: vec![0],
-            isr: vec![0],
-        };
-        let topic = TopicMetadata {
-            error: ErrorCode::NONE,
-            id: Uuid::ZERO,
-            is_internal: false,
-            partitions: vec![metadata(0), metadata(1)],
-        };
-        accumulator.learn("t", &topic);
-        accumulator.set_flushing(true);
-        accumulator.set_identity((ProducerId(1), ProducerEpoch(0)));
-        let (failed, lost) = (send(&accumulator, 0), send(&accumulator, partition));
-        accumulator.release("t", 0, &failed.batch, true);
-        retry(&accumulator, lost);
-        assert!(accumulator.drain(Instant::now()).needs_identity);
-        accumulator.set_identity((ProducerId(2), ProducerEpoch(0)));
-        accumulator
-    }
-
-    #[test]
-    fn a_failure_does_not_renumber_other_partitions() {
-        let accumulator = after_failure(1);
-        assert_eq!(id_and_sequence(&next(&accumulator)), (1, 0));
-        assert_eq!(id_and_sequence(&send(&accumulator, 0)), (2, 0));
-    }
-
-    #[test]
-    fn a_batch_after_a_gap_is_renumbered_only_when_the_broker_refuses_it() {
-        let accumulator = after_failure(0);
-        let mut sent = next(&accumulator);
-        assert_eq!(id_and_sequence(&sent), (1, 1));
-        sent.batch.out_of_sequence = true;
-        retry(&accumulator, sent);
-        assert_eq!(id_and_sequence(&next(&accumulator)), (2, 0));
     }
 }
