@@ -1,15 +1,13 @@
 //! `ottla top`: a live view of brokers, topics, throughput and group lag.
 
 mod screen;
+mod snapshot;
 mod tables;
 
 use std::{ffi::OsString, time::Duration};
 
 use clap::{CommandFactory as _, Parser};
-use ottla_client::{
-    Admin, Notices,
-    admin::overview::{Load, Overview},
-};
+use ottla_client::{Admin, Notices, admin::overview::Load};
 use serde_json::{Value, json};
 
 use crate::{
@@ -19,6 +17,7 @@ use crate::{
     report, runtime,
     syntax::Syntax,
 };
+use snapshot::Snapshot;
 
 /// The time limit of each call, so that a broker that is down does not freeze the view.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -71,18 +70,19 @@ async fn watch(arguments: &Arguments, io: &Io) -> Result<i32, Exception> {
     config.notices = Notices::default();
     let admin = Admin::new(connector);
     let interval = Duration::from_millis(arguments.interval_ms);
-    let first = admin.overview(None).await?;
+    let first = Snapshot::take(&admin, None).await?;
     if io.interactive && !arguments.once && arguments.output == Format::Text {
         let shown = screen::show(&admin, first, interval).await;
         return shown.map_err(|error| Exception::of_file("the terminal", &error));
     }
     tokio::time::sleep(interval).await;
-    let overview = admin.overview(Some(&first)).await?;
+    let snapshot = Snapshot::take(&admin, Some(&first)).await?;
+    let overview = &snapshot.overview;
     match arguments.output {
-        Format::Json => output::json(&io.out, &document(&overview)),
+        Format::Json => output::json(&io.out, &document(&snapshot)),
         Format::Text => {
-            io.out.line(tables::summary(&overview));
-            for table in tables::all(&overview, tables::Order::Busiest) {
+            io.out.line(tables::summary(overview, usize::MAX));
+            for table in tables::all(&snapshot, tables::Order::Busiest) {
                 io.out.text(format_args!("\n{}", table.to_text()));
             }
             for error in &overview.errors {
@@ -94,7 +94,7 @@ async fn watch(arguments: &Arguments, io: &Io) -> Result<i32, Exception> {
     Ok(0)
 }
 
-fn document(overview: &Overview) -> Value {
+fn document(Snapshot { overview, down }: &Snapshot) -> Value {
     let load = |load: &Load| {
         json!({
             "partitions": load.partitions,
@@ -134,6 +134,7 @@ fn document(overview: &Overview) -> Value {
         "clusterId": overview.cluster_id,
         "load": load(&overview.load),
         "brokers": brokers.collect::<Value>(),
+        "fencedBrokers": down.iter().map(|it| it.id).collect::<Value>(),
         "topics": topics.collect::<Value>(),
         "groups": groups.collect::<Value>(),
         "errors": overview.errors,

@@ -3,19 +3,21 @@
 use std::{collections::VecDeque, io, pin::pin, time::Duration};
 
 use futures_util::{StreamExt as _, stream};
-use ottla_client::{Admin, admin::overview::Overview};
-
+use ottla_client::Admin;
 use ratatui::{
     Frame,
     crossterm::event::{self, Event, KeyCode, KeyEvent, KeyModifiers},
-    layout::{Alignment, Constraint, Layout, Rect},
+    layout::{Constraint, Layout, Rect},
     style::{Style, Stylize as _},
     text::Line,
     widgets::{self, Block, BorderType, RenderDirection, Sparkline, TableState},
 };
 use tokio::sync::mpsc;
 
-use super::tables::{self, Order, Table};
+use super::{
+    snapshot::Snapshot,
+    tables::{self, Order, Table},
+};
 use crate::{report::printable, runtime::INTERRUPTED};
 
 /// The number of updates that the chart remembers.
@@ -23,7 +25,7 @@ const HISTORY: usize = 500;
 const KEYS: &str = "q quit   Tab next table   ↑ ↓ PgUp PgDn scroll   s sort by name or load";
 
 struct View {
-    overview: Overview,
+    snapshot: Snapshot,
     tables: [Table; 3],
     states: [TableState; 3],
     /// Index of the table that the arrow keys scroll.
@@ -45,14 +47,14 @@ impl Drop for Restore {
 }
 
 /// Shows the view until the user leaves it. The result is the exit code.
-pub(super) async fn show(admin: &Admin, first: Overview, interval: Duration) -> io::Result<i32> {
+pub(super) async fn show(admin: &Admin, first: Snapshot, interval: Duration) -> io::Result<i32> {
     let _restore = Restore;
     let mut terminal = ratatui::try_init()?;
     let (sender, mut events) = mpsc::channel(64);
     std::thread::spawn(move || while sender.blocking_send(event::read()).is_ok() {});
     let mut updates = pin!(stream::unfold(first.clone(), |earlier| async move {
         tokio::time::sleep(interval).await;
-        let update = admin.overview(Some(&earlier)).await;
+        let update = Snapshot::take(admin, Some(&earlier)).await;
         Some((update.clone(), update.unwrap_or(earlier)))
     }));
     let mut view = View::new(first);
@@ -60,7 +62,7 @@ pub(super) async fn show(admin: &Admin, first: Overview, interval: Duration) -> 
         terminal.draw(|frame| view.draw(frame))?;
         tokio::select! {
             Some(update) = updates.next() => match update {
-                Ok(overview) => view.update(overview),
+                Ok(snapshot) => view.update(snapshot),
                 Err(error) => view.failure = Some(format!("The view is out of date: {error}")),
             },
             Some(event) = events.recv() => {
@@ -75,10 +77,10 @@ pub(super) async fn show(admin: &Admin, first: Overview, interval: Duration) -> 
 }
 
 impl View {
-    fn new(overview: Overview) -> Self {
+    fn new(snapshot: Snapshot) -> Self {
         Self {
-            tables: tables::all(&overview, Order::Busiest),
-            overview,
+            tables: tables::all(&snapshot, Order::Busiest),
+            snapshot,
             states: Default::default(),
             focus: 1,
             order: Order::Busiest,
@@ -87,12 +89,12 @@ impl View {
         }
     }
 
-    fn update(&mut self, overview: Overview) {
-        let rate = tables::whole(overview.load.records_per_second);
+    fn update(&mut self, snapshot: Snapshot) {
+        let rate = tables::whole(snapshot.overview.load.records_per_second);
         self.history.push_front(rate.unwrap_or(0).unsigned_abs());
         self.history.truncate(HISTORY);
-        self.tables = tables::all(&overview, self.order);
-        (self.overview, self.failure) = (overview, None);
+        self.tables = tables::all(&snapshot, self.order);
+        (self.snapshot, self.failure) = (snapshot, None);
     }
 
     /// Returns the exit code if the key ends the view.
@@ -116,7 +118,7 @@ impl View {
                     Order::Busiest => Order::Name,
                     Order::Name => Order::Busiest,
                 };
-                self.tables = tables::all(&self.overview, self.order);
+                self.tables = tables::all(&self.snapshot, self.order);
             }
             _ => {}
         }
@@ -136,8 +138,18 @@ impl View {
             Constraint::Length(1),
         ])
         .areas::<6>(frame.area());
-        frame.render_widget(Line::from(tables::summary(&self.overview)).bold(), summary);
-        let title = format!("Throughput: {}", tables::throughput(&self.overview.load));
+        frame.render_widget(
+            Line::from(tables::summary(
+                &self.snapshot.overview,
+                summary.width.into(),
+            ))
+            .bold(),
+            summary,
+        );
+        let title = format!(
+            "Throughput: {}",
+            tables::throughput(&self.snapshot.overview.load)
+        );
         let sparkline = Sparkline::default()
             .data(self.history.iter().copied())
             .direction(RenderDirection::RightToLeft);
@@ -159,7 +171,7 @@ impl View {
         let line = match self
             .failure
             .as_ref()
-            .or_else(|| self.overview.errors.first())
+            .or_else(|| self.snapshot.overview.errors.first())
         {
             Some(error) => Line::from(printable(error)).red(),
             None => Line::from(KEYS).dim(),
@@ -188,29 +200,22 @@ fn draw_table(
     state: &mut TableState,
     has_focus: bool,
 ) {
+    let columns = table.fit(area.width.saturating_sub(2).into());
     let row = |cells: Vec<&str>| {
-        widgets::Row::new(cells.into_iter().enumerate().map(|(column, cell)| {
-            let is_text = column < table.text_columns;
-            Line::from(cell.to_owned()).alignment(if is_text {
-                Alignment::Left
+        widgets::Row::new(columns.iter().map(|&(column, width)| {
+            let line = Line::from(shortened(cells[column], width));
+            if column < table.text_columns {
+                line
             } else {
-                Alignment::Right
-            })
+                line.right_aligned()
+            }
         }))
     };
     let rows = table.rows.iter().map(|it| {
         let row = row(it.cells.iter().map(String::as_str).collect());
         if it.is_unhealthy { row.red() } else { row }
     });
-    // The first column takes the space that is left, and gives way on a narrow screen.
-    let widths = table
-        .widths()
-        .into_iter()
-        .enumerate()
-        .map(|(column, width)| match column {
-            0 => Constraint::Fill(1),
-            _ => Constraint::Length(cells(width)),
-        });
+    let widths = columns.iter().map(|(_, width)| cells(*width));
     let selected = if has_focus {
         Style::new().reversed()
     } else {
@@ -218,13 +223,24 @@ fn draw_table(
     };
     let widget = widgets::Table::new(rows, widths)
         .header(row(table.headings.to_vec()).bold())
-        .column_spacing(2)
+        .column_spacing(cells(tables::GAP))
         .row_highlight_style(selected)
         .block(block(
             &format!("{} ({})", table.title, table.rows.len()),
             has_focus,
         ));
     frame.render_stateful_widget(widget, area, state);
+}
+
+/// `text`, with an ellipsis in place of what exceeds `width`.
+fn shortened(text: &str, width: usize) -> String {
+    if text.chars().count() <= width {
+        return text.to_owned();
+    }
+    text.chars()
+        .take(width.saturating_sub(1))
+        .chain(['…'])
+        .collect()
 }
 
 /// A length on the screen.

@@ -3,9 +3,18 @@
 use std::cmp::Reverse;
 
 use indicatif::{HumanBytes, HumanCount};
-use ottla_client::admin::overview::{Load, Overview};
+use ottla_client::{
+    BrokerNode,
+    admin::overview::{Load, Overview},
+};
 
+use super::snapshot::Snapshot;
 use crate::report::printable;
+
+/// The space between two columns.
+pub(super) const GAP: usize = 2;
+/// The width of names for which a narrow screen gives up other columns.
+const NAME_WIDTH: usize = 20;
 
 /// The order of topics and groups.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,18 +30,20 @@ pub(super) struct Table {
     pub(super) headings: &'static [&'static str],
     /// The number of leading columns that hold text. The others hold numbers.
     pub(super) text_columns: usize,
+    /// The columns that a narrow screen leaves out, in that order.
+    optional: &'static [usize],
     pub(super) rows: Vec<Row>,
 }
 
 #[derive(Debug)]
 pub(super) struct Row {
     pub(super) cells: Vec<String>,
-    /// Whether the row shows partitions that are offline or under-replicated.
+    /// Whether the row shows a broker that is down, or partitions that are offline or under-replicated.
     pub(super) is_unhealthy: bool,
 }
 
 impl Table {
-    pub(super) fn widths(&self) -> Vec<usize> {
+    fn widths(&self) -> Vec<usize> {
         let width = |(column, heading): (usize, &&str)| {
             let cells = self
                 .rows
@@ -41,6 +52,27 @@ impl Table {
             cells.fold(heading.len(), usize::max)
         };
         self.headings.iter().enumerate().map(width).collect()
+    }
+
+    /// The index and the width of each column that is shown in `space` cells.
+    pub(super) fn fit(&self, space: usize) -> Vec<(usize, usize)> {
+        let mut columns: Vec<_> = self.widths().into_iter().enumerate().collect();
+        let left_for_names = |columns: &[(usize, usize)]| {
+            space.saturating_sub(columns[1..].iter().map(|(_, width)| width + GAP).sum())
+        };
+        for optional in self.optional {
+            if left_for_names(&columns) < columns[0].1.min(NAME_WIDTH) {
+                columns.retain(|(index, _)| index != optional);
+            }
+        }
+        let left = left_for_names(&columns);
+        let spare = left.saturating_sub(columns[0].1);
+        columns[0].1 = left - spare;
+        // Spare cells separate the text from the numbers.
+        if let Some((_, width)) = columns.iter_mut().rfind(|(it, _)| *it < self.text_columns) {
+            *width += spare;
+        }
+        columns
     }
 
     pub(super) fn to_text(&self) -> String {
@@ -69,20 +101,22 @@ impl Table {
     }
 }
 
-/// One line about the whole cluster.
-pub(super) fn summary(overview: &Overview) -> String {
+/// One line about the whole cluster. It starts with the cluster id if that fits into `space` cells.
+pub(super) fn summary(overview: &Overview, space: usize) -> String {
     let Load {
         partitions,
         under_replicated,
         offline,
         ..
     } = overview.load;
-    format!(
-        "Cluster {}   brokers: {}   topics: {}   partitions: {partitions}   under-replicated: {under_replicated}   offline: {offline}",
-        name(overview.cluster_id.as_deref().unwrap_or("-")),
+    let counts = format!(
+        "brokers: {}   topics: {}   partitions: {partitions}   under-replicated: {under_replicated}   offline: {offline}",
         overview.brokers.len(),
         overview.topics.len(),
-    )
+    );
+    let id = name(overview.cluster_id.as_deref().unwrap_or("-"));
+    let line = format!("Cluster {id}   {counts}");
+    if line.len() <= space { line } else { counts }
 }
 
 pub(super) fn throughput(load: &Load) -> String {
@@ -93,20 +127,30 @@ pub(super) fn throughput(load: &Load) -> String {
     )
 }
 
-pub(super) fn all(overview: &Overview, order: Order) -> [Table; 3] {
+pub(super) fn all(Snapshot { overview, down }: &Snapshot, order: Order) -> [Table; 3] {
     [
-        brokers(overview),
+        brokers(overview, down),
         topics(overview, order),
         groups(overview, order),
     ]
 }
 
-fn brokers(overview: &Overview) -> Table {
+fn brokers(overview: &Overview, down: &[BrokerNode]) -> Table {
+    let address = |node: &BrokerNode| name(&format!("{}:{}", node.host, node.port));
+    let rack = |node: &BrokerNode| name(node.rack.as_deref().unwrap_or("-"));
+    let down = down.iter().map(|node| {
+        let mut cells = vec![format!("{} down", node.id), address(node), rack(node)];
+        cells.extend(["-"; 5].map(str::to_owned));
+        Row {
+            cells,
+            is_unhealthy: true,
+        }
+    });
     let rows = overview.brokers.iter().map(|it| Row {
         cells: vec![
             it.node.id.to_string(),
-            name(&format!("{}:{}", it.node.host, it.node.port)),
-            name(it.node.rack.as_deref().unwrap_or("-")),
+            address(&it.node),
+            rack(&it.node),
             it.load.partitions.to_string(),
             it.replicas.to_string(),
             bytes(it.bytes),
@@ -128,7 +172,8 @@ fn brokers(overview: &Overview) -> Table {
             "BYTES/S",
         ],
         text_columns: 3,
-        rows: rows.collect(),
+        optional: &[2, 5, 1],
+        rows: down.chain(rows).collect(),
     }
 }
 
@@ -161,6 +206,7 @@ fn topics(overview: &Overview, order: Order) -> Table {
             "BYTES/S",
         ],
         text_columns: 1,
+        optional: &[4, 6, 1],
         rows: rows.collect(),
     }
 }
@@ -191,6 +237,7 @@ fn groups(overview: &Overview, order: Order) -> Table {
         title: "Groups",
         headings: &["GROUP", "TYPE", "STATE", "MEMBERS", "LAG", "LAG/S"],
         text_columns: 3,
+        optional: &[1, 3],
         rows: rows.collect(),
     }
 }
@@ -223,4 +270,27 @@ fn rate(number: Option<f64>) -> String {
 
 fn byte_rate(number: Option<f64>) -> String {
     bytes(whole(number))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_narrow_screen_drops_optional_columns_before_it_cuts_names() {
+        let table = Table {
+            title: "Topics",
+            headings: &["TOPIC", "SIZE", "RATE"],
+            text_columns: 1,
+            optional: &[1],
+            rows: vec![Row {
+                cells: ["ten-letter", "1", "2"].map(str::to_owned).into(),
+                is_unhealthy: false,
+            }],
+        };
+        assert_eq!(table.fit(30), [(0, 18), (1, 4), (2, 4)]);
+        assert_eq!(table.fit(21), [(0, 15), (2, 4)]);
+        assert_eq!(table.fit(10), [(0, 4), (2, 4)]);
+        assert_eq!(table.fit(0), [(0, 0), (2, 4)]);
+    }
 }
