@@ -3,14 +3,20 @@
 use std::{collections::BTreeMap, path::Path};
 
 use ottla_storage::directory::meta_properties::{META_PROPERTIES, MetaProperties};
+use serde_json::json;
 
 use super::{Failure, configuration, directories};
-use crate::{Sink, argparse::Matches};
+use crate::{
+    Sink,
+    argparse::Matches,
+    output::{self, Format},
+};
 
 pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
     let config = configuration(matches.value("--config").unwrap_or_default())?;
     let listed = directories::of(&config);
-    if listed.is_empty() {
+    let format = Format::parse(matches.value("--output"))?;
+    if listed.is_empty() && format == Format::Text {
         out.line("No directories specified.");
         return Ok(0);
     }
@@ -36,7 +42,9 @@ pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
                 Some(first) => problems.extend(mismatch(first, &properties)),
             },
             Err(exception) => {
-                out.line(&exception);
+                if format == Format::Text {
+                    out.line(&exception);
+                }
                 let path = path.join(META_PROPERTIES);
                 problems.push(format!(
                     "Error loading {}: {}",
@@ -45,6 +53,16 @@ pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
                 ));
             }
         }
+    }
+    if format == Format::Json {
+        let document = json!({
+            "logDirs": found,
+            "clusterId": first.as_ref().map(|it| &it.cluster_id),
+            "nodeId": first.as_ref().and_then(|it| Some(it.node_id?.0)),
+            "problems": problems,
+        });
+        output::json(out, &document);
+        return Ok(i32::from(!problems.is_empty()));
     }
     if !found.is_empty() {
         print_list(

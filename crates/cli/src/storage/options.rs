@@ -1,9 +1,9 @@
 //! The sub-commands of `kafka-storage` and their options.
 
-use crate::argparse::{Argument, Command, Group, Program, flag, list, option};
+use crate::argparse::{Argument, Command, Group, OUTPUT, Program, flag, list, option};
 
 pub(super) const PROGRAM: Program = Program::new("kafka-storage", "The Kafka storage tool.").commands(&[
-        Command::new("info", "Get information about the Kafka log directories on this node.", &[CONFIG]),
+        Command::new("info", "Get information about the Kafka log directories on this node.", &[CONFIG, OUTPUT]),
         Command::new("format", "Format the Kafka log directories on this node.", FORMAT),
         Command::new("version-mapping", "Look up the corresponding features for a given metadata version. Using the command with no --release-version argument will return the mapping for the latest stable metadata version", &[option("--release-version", "The release version to use for the corresponding feature mapping. The minimum is 3.3-IV3; the default is 4.3-IV0").short("-r")]),
         Command::new("feature-dependencies", "Look up dependencies for a given feature version. If the feature is not known or the version not yet defined, an error is thrown. Multiple features can be specified.", &[list("--feature", "The features and their versions to look up dependencies for, in feature=version format. For example: `metadata.version=5`.").short("-f").required()]),
