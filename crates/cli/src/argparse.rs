@@ -30,7 +30,7 @@ pub(crate) use definition::{
 pub(crate) use matches::Matches;
 pub(crate) use parse::{Mistake, Stop};
 
-use crate::{KAFKA_VERSION, Sink};
+use crate::{KAFKA_VERSION, Sink, report};
 
 /// The commit of Apache Kafka that [`KAFKA_VERSION`] was built from.
 pub(crate) const KAFKA_COMMIT: &str = "26b251a451ce941d";
@@ -66,13 +66,32 @@ impl Program {
         self.report(&Mistake::new(None, message.into()), err)
     }
 
+    /// The advice for a person who misplaced or mistyped a name.
+    fn remedy(&self, mistake: &Mistake) -> Option<String> {
+        let unknown = mistake.message.strip_prefix("unrecognized arguments: '");
+        let unknown = unknown.and_then(|it| it.split(['\'', '=']).next());
+        if let Some(command) = mistake.command
+            && let Some(misplaced) = self.arguments.iter().find(|it| Some(it.name) == unknown)
+        {
+            return Some(format!("Put {} before `{}`.", misplaced.name, command.name));
+        }
+        let names = mistake.suggestions.join(" or ");
+        (!names.is_empty()).then(|| format!("Did you mean {names}?"))
+    }
+
     fn report(&self, mistake: &Mistake, err: &Sink) -> i32 {
         let message = &mistake.message;
+        if err.is_terminal() {
+            match self.remedy(mistake) {
+                Some(remedy) => report::on_terminal(err, message, Some(&remedy)),
+                None => report::mistake(err, message),
+            }
+            return 1;
+        }
         if self.has_terse_errors {
             // Apache Kafka prints no line end here.
-            let end = if err.is_terminal() { "\n" } else { "" };
             err.text(format_args!(
-                "Command line error: {message}. Type --help for help.{end}"
+                "Command line error: {message}. Type --help for help."
             ));
             return 1;
         }

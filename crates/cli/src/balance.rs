@@ -11,7 +11,7 @@ use crate::{
 
 pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
 
-/// Evens out replicas and leaders among the brokers
+/// Even out replicas and leaders among the brokers
 ///
 /// Shows a plan that spreads the replicas of each partition over the racks, gives all brokers the same number of
 /// replicas and leaders as far as possible, and copies as few bytes as it can. Nothing changes without --execute.

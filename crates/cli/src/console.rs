@@ -10,13 +10,10 @@ use tokio::signal::unix::{SignalKind, signal};
 use crate::{
     Io,
     exception::Exception,
-    log::{Level, log},
+    log::log_exception,
     report,
+    runtime::{INTERRUPTED, TERMINATED},
 };
-
-/// Exit codes of a process that a signal ended.
-const INTERRUPTED: i32 = 130;
-const TERMINATED: i32 = 143;
 
 /// The reason why a tool stops consuming.
 #[derive(Debug)]
@@ -51,8 +48,7 @@ pub(crate) async fn until_signal(work: impl Future<Output = Ended>) -> Ended {
 pub(crate) fn unknown_error(io: &Io, logger: &str, exception: &Exception) -> i32 {
     report::failure(io, exception, || {
         let text = "Unknown error when running consumer: ";
-        log(&io.err, Level::Error, text, logger);
-        io.err.line(exception);
+        log_exception(&io.err, text, exception, logger);
         1
     })
 }

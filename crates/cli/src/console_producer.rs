@@ -14,9 +14,10 @@ use crate::{
     Io, Sink,
     exception::Exception,
     io::lossy,
-    log::{Level, log},
+    log::log_exception,
     options::{ParseError, Parsed},
-    report, runtime,
+    report,
+    runtime::{self, INTERRUPTED, TERMINATED},
     syntax::Syntax,
 };
 use lines::Lines;
@@ -25,9 +26,6 @@ use reader::LineReader;
 use settings::Settings;
 
 const CALLBACK_LOGGER: &str = "org.apache.kafka.clients.producer.internals.ErrorLoggingCallback";
-
-/// Exit code of a process that Ctrl-C ended.
-const INTERRUPTED: i32 = 130;
 
 pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
 
@@ -114,7 +112,7 @@ fn produce(settings: Settings, reader: LineReader, mut io: Io) -> i32 {
             (Ok(mut interrupt), Ok(mut terminate)) => tokio::select! {
                 code = sending.all(lines, reader) => code,
                 _ = interrupt.recv() => INTERRUPTED,
-                _ = terminate.recv() => 143,
+                _ = terminate.recv() => TERMINATED,
             },
             _ => sending.all(lines, reader).await,
         };
@@ -163,10 +161,10 @@ impl Sending<'_> {
         match (self.producer.send(record).await, self.sync) {
             (Ok(delivery), true) => match delivery.wait().await {
                 Ok(_) => Ok(()),
-                Err(error) => Err(execution(&error)),
+                Err(error) => Err(Exception::of_call(error)),
             },
             (Ok(_), false) => Ok(()),
-            (Err(error), true) => Err(execution(&error)),
+            (Err(error), true) => Err(Exception::of_call(error)),
             (Err(error), false) => {
                 let length = |bytes: Option<&[u8]>| bytes.map(<[u8]>::len);
                 let (key, value) = (length(record.key), length(record.value));
@@ -175,13 +173,6 @@ impl Sending<'_> {
             }
         }
     }
-}
-
-fn execution(error: &ClientError) -> Exception {
-    Exception::new(
-        "java.util.concurrent.ExecutionException",
-        Exception::from(error.clone()).to_string(),
-    )
 }
 
 /// Logs a record that could not be sent.
@@ -195,6 +186,5 @@ fn report(err: &Sink, topic: &str, key: Option<usize>, value: Option<usize>, err
         size(key),
         size(value)
     );
-    log(err, Level::Error, text, CALLBACK_LOGGER);
-    err.line(Exception::from(error.clone()));
+    log_exception(err, &text, &error.clone().into(), CALLBACK_LOGGER);
 }

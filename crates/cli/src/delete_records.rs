@@ -8,12 +8,11 @@ use crate::{
     Io, connect,
     exception::Exception,
     hash_order::joined,
-    io::lossy,
     json_input::{Document, OnInvalid, repeated},
-    options::{HELP, Usage, VERSION, text},
-    runtime,
+    options::{HELP, Parsed, Usage, VERSION, text},
+    report,
     syntax::Syntax,
-    tool_error::ToolError,
+    tool_error::{self, ToolError},
 };
 
 pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
@@ -43,21 +42,17 @@ const USAGE: Usage = Usage {
 
 /// Runs the tool; the result is the exit code.
 pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
-    runtime::run(&io, async {
-        let result = execute(&lossy(arguments), &io).await;
-        result.unwrap_or_else(|error| error.report(&io, &io.err, ""))
-    })
+    tool_error::run(
+        &USAGE,
+        &["bootstrap-server", "offset-json-file"],
+        arguments,
+        &io,
+        execute,
+    )
 }
 
-async fn execute(arguments: &[String], io: &Io) -> Result<i32, ToolError> {
-    let parsed = USAGE.parse(arguments)?;
-    if let Some(code) = USAGE.answer(&parsed, &io.out, &io.err) {
-        return Ok(code);
-    }
-    if let Err(code) = USAGE.require(&parsed, &["bootstrap-server", "offset-json-file"], &io.err) {
-        return Ok(code);
-    }
-    let admin = connect::admin_of(&parsed, &io.err)?;
+async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
+    let admin = connect::admin_of(parsed, &io.err)?;
     let offsets = read_offsets(parsed.value("offset-json-file")?.unwrap_or_default())?;
     io.out.line("Executing records delete operation");
     let results = admin.delete_records(&offsets).await;
@@ -65,7 +60,7 @@ async fn execute(arguments: &[String], io: &Io) -> Result<i32, ToolError> {
         Ok(offset) => format!("partition: {partition}\tlow_watermark: {offset}\n"),
         Err(error) => format!(
             "partition: {partition}\terror: {}\n",
-            Exception::from(error)
+            report::cause(&io.out, &Exception::from(error))
         ),
     });
     io.out.line("Records delete operation completed:");

@@ -11,7 +11,7 @@ use crate::{
 
 pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
 
-/// Moves all replicas off a broker
+/// Move all replicas off a broker
 ///
 /// Shows a plan that moves the broker's replicas, and no others, to the brokers with the fewest replicas, in as many
 /// racks as possible. The broker may be down. Nothing changes without --execute.

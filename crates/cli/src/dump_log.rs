@@ -14,15 +14,12 @@ use std::{
     path::{Path, PathBuf, absolute},
 };
 
-use crate::{
-    Io, Sink,
-    exception::Exception,
-    io::lossy,
-    options::{ParseError, Parsed},
-    syntax::Syntax,
-};
+use crate::{Io, Sink, exception::Exception, io::lossy, options::Parsed, syntax::Syntax};
 use options::{Settings, USAGE};
 use problems::Problems;
+
+/// The exception of [`base_offset`].
+const NUMBER_FORMAT: &str = "java.lang.NumberFormatException";
 
 pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
 
@@ -31,7 +28,7 @@ pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
 pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
     let parsed = match USAGE.parse(&lossy(arguments)) {
         Ok(parsed) => parsed,
-        Err(error) => return uncaught(&io, &of_option(&error)),
+        Err(error) => return uncaught(&io, &error.into()),
     };
     if let Some(code) = USAGE.answer(&parsed, &io.out, &io.err) {
         return code;
@@ -41,12 +38,12 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
     }
     match dump_all(&parsed, &io) {
         Ok(()) => 0,
+        Err(exception) if exception.class == NUMBER_FORMAT && io.err.is_terminal() => {
+            let message = "The name of a log or index file must be its first offset, such as 00000000000000000000.log.";
+            uncaught(&io, &Exception::illegal_argument(message))
+        }
         Err(exception) => uncaught(&io, &exception),
     }
-}
-
-fn of_option(error: &ParseError) -> Exception {
-    Exception::new(error.class(), error.to_string())
 }
 
 /// Prints an exception as Java does when nothing catches it, and returns the exit code.
@@ -104,10 +101,7 @@ fn read(path: &Path, shown: &Path) -> Result<Vec<u8>, Exception> {
 fn base_offset(path: &Path) -> Result<i64, Exception> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let digits = name.split('.').next().unwrap_or_default();
-    digits.parse().map_err(|_| {
-        Exception::new(
-            "java.lang.NumberFormatException",
-            format!("For input string: \"{digits}\""),
-        )
-    })
+    digits
+        .parse()
+        .map_err(|_| Exception::new(NUMBER_FORMAT, format!("For input string: \"{digits}\"")))
 }

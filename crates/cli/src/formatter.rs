@@ -309,7 +309,9 @@ fn deserializer(class: &str, err: &Sink) -> Option<Deserializer> {
         let logger = format!("{PACKAGE}DefaultMessageFormatter");
         let text = format!("Unable to instantiate a deserializer from {class}");
         log(err, Level::Error, text, &logger);
-        err.line(Exception::new("java.lang.ClassNotFoundException", class));
+        if !err.is_terminal() {
+            err.line(Exception::new("java.lang.ClassNotFoundException", class));
+        }
     }
     known
 }

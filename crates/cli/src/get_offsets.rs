@@ -17,7 +17,7 @@ use crate::{
     lists,
     options::{HELP, OUTPUT, Parsed, Usage, VERSION, flag, text},
     output::{self, Format},
-    runtime,
+    report, runtime,
     syntax::Syntax,
     tool_error::ToolError,
 };
@@ -154,7 +154,7 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
 fn print_text(mut found: Vec<Found>, io: &Io) -> i32 {
     for (partition, result) in &found {
         if let Err(error) = result {
-            let error = Exception::from(error.clone());
+            let error = report::cause(&io.err, &Exception::from(error.clone()));
             io.err.line(format_args!(
                 "Skip getting offsets for topic-partition {partition} due to error: {error}"
             ));

@@ -13,12 +13,10 @@ use crate::{
     connect::{self, Bootstrap},
     exception::Exception,
     hash_order::{hash_set, joined},
-    io::lossy,
     json_input::{Document, Node, OnInvalid, repeated},
     options::{HELP, Kind, ParseError, Parsed, Usage, VERSION, flag, text},
-    runtime,
     syntax::Syntax,
-    tool_error::ToolError,
+    tool_error::{self, ToolError},
 };
 
 pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
@@ -78,22 +76,15 @@ const DEFAULT_TIMEOUTS: [(&str, &str); 2] = [
 
 /// Runs the tool; the result is the exit code.
 pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
-    runtime::run(&io, async {
-        let result = execute(&lossy(arguments), &io).await;
-        result.unwrap_or_else(|error| error.report(&io, &io.err, ""))
-    })
+    tool_error::run(&USAGE, &[], arguments, &io, execute)
 }
 
-async fn execute(arguments: &[String], io: &Io) -> Result<i32, ToolError> {
-    let parsed = USAGE.parse(arguments)?;
-    if let Some(code) = USAGE.answer(&parsed, &io.out, &io.err) {
+async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
+    require(parsed, &["bootstrap-server", "election-type"])?;
+    if let Err(code) = USAGE.exclude(parsed, "admin.config", &["command-config"], &io.err) {
         return Ok(code);
     }
-    require(&parsed, &["bootstrap-server", "election-type"])?;
-    if let Err(code) = USAGE.exclude(&parsed, "admin.config", &["command-config"], &io.err) {
-        return Ok(code);
-    }
-    check_selection(&parsed)?;
+    check_selection(parsed)?;
     let kind = election_type(parsed.value("election-type")?.unwrap_or_default())?;
     let partitions = match (parsed.value("path-to-json-file")?, parsed.value("topic")?) {
         (Some(path), _) => Some(read_partitions(path)?),

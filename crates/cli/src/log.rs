@@ -9,7 +9,11 @@ use std::{
 
 use ottla_client::{Notice, Notices};
 
-use crate::{Sink, report::printable};
+use crate::{
+    Sink,
+    exception::Exception,
+    report::{self, printable},
+};
 
 /// The level of a line.
 #[derive(Clone, Copy, Debug)]
@@ -41,6 +45,19 @@ pub(crate) fn log(err: &Sink, level: Level, text: impl fmt::Display, logger: &st
         "[{}] {level} {text} ({logger})",
         Timestamp::now()
     ));
+}
+
+/// Logs an error with its exception: on one line for a terminal, otherwise on two.
+pub(crate) fn log_exception(err: &Sink, text: &str, exception: &Exception, logger: &str) {
+    if err.is_terminal() {
+        let (text, cause) = (
+            text.trim_end_matches([':', ' ']),
+            report::cause(err, exception),
+        );
+        return log(err, Level::Error, format_args!("{text}: {cause}"), logger);
+    }
+    log(err, Level::Error, text, logger);
+    err.line(exception);
 }
 
 /// Logs the notices of the client library. A terminal does not get the repetitions that retries cause.

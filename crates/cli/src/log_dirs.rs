@@ -13,14 +13,12 @@ use crate::{
     Io,
     connect::{self, Bootstrap},
     hash_order::{JavaHash, hash_set, joined},
-    io::lossy,
     java_map::JavaMap,
     lists,
     options::{HELP, OUTPUT, Parsed, Usage, VERSION, flag, text},
     output::{self, Format},
-    runtime,
     syntax::Syntax,
-    tool_error::ToolError,
+    tool_error::{self, ToolError},
 };
 
 pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
@@ -65,20 +63,16 @@ type Brokers = BTreeMap<i32, Vec<LogDir>>;
 
 /// Runs the tool; the result is the exit code.
 pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
-    runtime::run(&io, async {
-        let result = execute(&lossy(arguments), &io).await;
-        result.unwrap_or_else(|error| error.report(&io, &io.err, ""))
-    })
+    tool_error::run(
+        &USAGE,
+        &["bootstrap-server", "describe"],
+        arguments,
+        &io,
+        execute,
+    )
 }
 
-async fn execute(arguments: &[String], io: &Io) -> Result<i32, ToolError> {
-    let parsed = USAGE.parse(arguments)?;
-    if let Some(code) = USAGE.answer(&parsed, &io.out, &io.err) {
-        return Ok(code);
-    }
-    if let Err(code) = USAGE.require(&parsed, &["bootstrap-server", "describe"], &io.err) {
-        return Ok(code);
-    }
+async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
     let format = Format::parse(parsed.value("output")?)?;
     let mut properties = connect::properties_of(parsed.value("command-config")?)?;
     if properties.get("client.id").is_none() {
@@ -86,9 +80,9 @@ async fn execute(arguments: &[String], io: &Io) -> Result<i32, ToolError> {
     }
     let bootstrap = parsed.value("bootstrap-server")?.unwrap_or_default();
     let admin = connect::admin(Bootstrap::Brokers(bootstrap), &properties, &io.err)?;
-    let topics = BTreeSet::from_iter(list(&parsed, "topic-list")?);
+    let topics = BTreeSet::from_iter(list(parsed, "topic-list")?);
     let running = hash_set(admin.brokers().await?.iter().map(|broker| broker.id));
-    let ids = select(&list(&parsed, "broker-list")?, running)?;
+    let ids = select(&list(parsed, "broker-list")?, running)?;
     if format == Format::Text {
         io.out
             .line("Querying brokers for log directories information");

@@ -153,11 +153,20 @@ impl Usage {
     /// Reports a mistake, followed by the table unless a person reads it. Returns the exit code.
     pub(crate) fn refuse(&self, err: &Sink, message: impl std::fmt::Display) -> i32 {
         if err.is_terminal() {
-            report::mistake(err, &message.to_string());
+            report::mistake(err, &self.with_dashes(message.to_string()));
         } else {
             err.text(format_args!("{message}\n{}", self.table()));
         }
         1
+    }
+
+    /// `message` with `--topic` in place of jopt-simple's `[topic]`.
+    fn with_dashes(&self, message: String) -> String {
+        self.options.iter().fold(message, |message, opt| {
+            let (name, typed) = (opt.name, format!("--{}", opt.name));
+            let unquoted = message.replace(&format!("\"[{name}]\""), &typed);
+            unquoted.replace(&format!("[{name}]"), &typed)
+        })
     }
 
     /// Answers `--help`, `--version` and a command line with no options at all.

@@ -14,13 +14,11 @@ use crate::{
     Io, Sink,
     connect::{self, Bootstrap},
     exception::Exception,
-    io::lossy,
     lists,
     log::{Level, log},
     options::{HELP, Kind, Parsed, Usage, VERSION, text},
-    runtime,
     syntax::Syntax,
-    tool_error::ToolError,
+    tool_error::{self, ToolError},
 };
 
 pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
@@ -76,25 +74,15 @@ const USAGE: Usage = Usage {
 pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
     let notice = "This tool is deprecated and may be removed in a future major release.";
     log(&io.err, Level::Warn, notice, LOGGER);
-    runtime::run(&io, async {
-        let result = execute(&lossy(arguments), &io).await;
-        result.unwrap_or_else(|error| error.report(&io, &io.err, ""))
-    })
+    tool_error::run(&USAGE, &["broker-list"], arguments, &io, execute)
 }
 
-async fn execute(arguments: &[String], io: &Io) -> Result<i32, ToolError> {
-    let parsed = USAGE.parse(arguments)?;
-    if let Some(code) = USAGE.answer(&parsed, &io.out, &io.err) {
-        return Ok(code);
-    }
-    if let Err(code) = USAGE.require(&parsed, &["broker-list"], &io.err) {
-        return Ok(code);
-    }
+async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
     let bootstrap = parsed.value("broker-list")?.unwrap_or_default();
     if let Err(message) = lists::check_addresses(bootstrap) {
         return Ok(USAGE.refuse(&io.err, message));
     }
-    let pattern = pattern_of(&parsed)?;
+    let pattern = pattern_of(parsed)?;
     let number = |name| parsed.number(name).map(Option::unwrap_or_default);
     let millis = |name| number(name).map(|it| Duration::from_millis(it.saturate()));
     let (time, interval) = (number("time")?, millis("report-interval-ms")?);

@@ -121,6 +121,14 @@ fn explain(exception: &Exception) -> (String, Option<&'static str>) {
             Some(remedy),
         );
     }
+    if let Some((step, _)) = message.split_once("Call(callName=")
+        && class.ends_with(".TimeoutException")
+    {
+        return (format!("{step}The request timed out."), Some(UNREACHABLE));
+    }
+    if message.starts_with("Invalid url in bootstrap.servers") {
+        return (message.to_owned(), Some(NAME_BROKERS));
+    }
     if class.ends_with(".NoSuchFileException") {
         return (format!("The file {message} does not exist."), None);
     }
@@ -129,7 +137,7 @@ fn explain(exception: &Exception) -> (String, Option<&'static str>) {
     }
     let known = REMEDIES.iter().find(|(end, _)| class.ends_with(end));
     (
-        message.to_owned(),
+        message.trim_start_matches("ERROR: ").to_owned(),
         known
             .map(|(_, remedy)| *remedy)
             .or_else(|| option_remedy(class, message)),
@@ -137,7 +145,8 @@ fn explain(exception: &Exception) -> (String, Option<&'static str>) {
 }
 
 fn option_remedy(class: &str, message: &str) -> Option<&'static str> {
-    if message.contains("bootstrap-server") && !message.contains("Unexpected") {
+    let demands = ["must be specified", "must specify", "required"];
+    if message.contains("bootstrap-server") && demands.iter().any(|it| message.contains(it)) {
         Some(NAME_BROKERS)
     } else if message.contains("does not exist as expected") {
         Some("`ottla topics --list` shows the topics.")
@@ -152,6 +161,15 @@ const NAME_BROKERS: &str =
 /// Prints a mistake on the command line for a person.
 pub(crate) fn mistake(err: &Sink, message: &str) {
     on_terminal(err, message, option_remedy("joptsimple.", message));
+}
+
+/// An error after which the tool goes on: plain words for a terminal, otherwise the exception.
+pub(crate) fn cause(sink: &Sink, exception: &Exception) -> String {
+    if sink.is_terminal() {
+        printable(&explain(exception).0)
+    } else {
+        exception.to_string()
+    }
 }
 
 /// [`failure`] for tools that print the message, the exception and an empty line on standard error.
@@ -190,6 +208,21 @@ mod tests {
         io.err = io.err.with_terminal(is_terminal);
         assert_eq!(trace(&io, exception), 1);
         captured.err()
+    }
+
+    #[test]
+    fn only_a_missing_address_is_answered_with_how_to_give_one() {
+        let reported = |message| reported(&Exception::illegal_argument(message), true);
+        assert!(reported("--bootstrap-server must be specified").contains(NAME_BROKERS));
+        assert!(reported("Invalid entity type with a --bootstrap-server").contains(SEE_HELP));
+    }
+
+    #[test]
+    fn an_unsupported_api_has_the_name_of_its_java_constant() {
+        let error = ClientError::UnsupportedApi(ottla_protocol::ApiKey::LIST_OFFSETS);
+        assert!(
+            reported(&error.into(), false).starts_with("The node does not support LIST_OFFSETS\n")
+        );
     }
 
     #[test]

@@ -11,7 +11,7 @@ use crate::{Io, exception::Exception, report};
 
 /// Exit codes of a process that a signal ended, as shells and the JVM report them.
 pub(crate) const INTERRUPTED: i32 = 130;
-const TERMINATED: i32 = 143;
+pub(crate) const TERMINATED: i32 = 143;
 
 /// Ctrl-C and SIGTERM. Once this exists, they no longer end the process.
 #[derive(Debug)]

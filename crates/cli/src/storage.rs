@@ -16,7 +16,7 @@ use std::{error::Error, ffi::OsString, fs::File, io::Read as _, iter::successors
 use ottla_config::{BrokerConfig, ConfigError, MULTI_NODE_ADVICE, Properties, Sources};
 use ottla_types::Uuid;
 
-use crate::{Io, Sink, exception::Exception, io::lossy, properties::load, syntax::Syntax};
+use crate::{Io, Sink, exception::Exception, io::lossy, properties::load, report, syntax::Syntax};
 use options::PROGRAM;
 
 /// Why a sub-command fails.
@@ -60,11 +60,11 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
 
 fn fail(failure: &Failure, io: &Io) -> i32 {
     match failure {
-        Failure::Terse(text) => {
+        Failure::Terse(text) => report::failure(io, &Exception::kafka(text), || {
             io.err.line(text);
             1
-        }
-        Failure::Exception(exception) => crate::report::uncaught(io, exception),
+        }),
+        Failure::Exception(exception) => report::uncaught(io, exception),
     }
 }
 

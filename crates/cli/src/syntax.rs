@@ -72,13 +72,12 @@ impl Syntax {
             }
             Self::Argparse(program) => {
                 let commands = program.commands.iter().map(|command| {
-                    let arguments = command.arguments.iter().map(of_argparse);
                     Command::new(command.name)
                         .about(command.help)
-                        .args(arguments)
+                        .args(by_heading(command.arguments))
                 });
                 described()
-                    .args(program.arguments.iter().map(of_argparse))
+                    .args(by_heading(program.arguments))
                     .subcommands(commands)
             }
         }
@@ -96,6 +95,12 @@ const HEADINGS: [&str; 4] = ["Actions", "Connection", "Options", "Deprecated"];
 
 fn heading_rank(heading: &str) -> Option<usize> {
     HEADINGS.iter().position(|it| *it == heading)
+}
+
+fn by_heading(arguments: &[Argument]) -> Vec<Arg> {
+    let mut arguments: Vec<_> = arguments.iter().map(of_argparse).collect();
+    arguments.sort_by_key(|it| it.get_help_heading().map(heading_rank));
+    arguments
 }
 
 fn heading(name: &str, help: &str, has_value: bool) -> &'static str {

@@ -1,12 +1,42 @@
 //! The final errors of the tools for partitions and replicas: an exception with its cause, or a bare message.
 
-use std::fmt::Display;
+use std::{ffi::OsString, fmt::Display};
 
 use ottla_client::ClientError;
 
-use crate::{Io, Sink, exception::Exception, options::ParseError, report};
+use crate::{
+    Io, Sink,
+    exception::Exception,
+    io::lossy,
+    options::{ParseError, Parsed, Usage},
+    report, runtime,
+};
 
 const TERSE: &str = "org.apache.kafka.tools.TerseException";
+
+/// Runs `execute` unless the command line asks for the help or lacks a `required` option. Returns the exit code.
+pub(crate) fn run(
+    usage: &Usage,
+    required: &[&str],
+    arguments: Vec<OsString>,
+    io: &Io,
+    execute: impl AsyncFnOnce(&Parsed, &Io) -> Result<i32, ToolError>,
+) -> i32 {
+    let fail = |error: ToolError| error.report(io, &io.err, "");
+    let parsed = match usage.parse(&lossy(arguments)) {
+        Ok(parsed) => parsed,
+        Err(error) => return fail(error.into()),
+    };
+    if let Some(code) = usage.answer(&parsed, &io.out, &io.err) {
+        return code;
+    }
+    if let Err(code) = usage.require(&parsed, required, &io.err) {
+        return code;
+    }
+    runtime::run(io, async {
+        execute(&parsed, io).await.unwrap_or_else(fail)
+    })
+}
 
 /// The error with which a tool ends.
 #[derive(Clone, Debug)]

@@ -33,7 +33,7 @@ pub enum ClientError {
     #[error("The connection was closed before a response was received.")]
     Disconnected,
     /// The broker does not support the API, or none of the versions that this client supports.
-    #[error("The node does not support {}", .0.name())]
+    #[error("The node does not support {}", constant_name(*.0))]
     UnsupportedApi(ApiKey),
     /// The request cannot be expressed at a version that the broker supports.
     #[error(transparent)]
@@ -57,6 +57,18 @@ pub enum ClientError {
     /// The TLS handshake has failed: a certificate was refused by either side, or the protocols do not match.
     #[error("{0}")]
     Tls(Arc<str>),
+}
+
+/// `LIST_OFFSETS` for `ListOffsets`, as Apache Kafka's clients name an API in their errors.
+fn constant_name(api: ApiKey) -> String {
+    let mut name = String::new();
+    for letter in api.name().chars() {
+        if letter.is_ascii_uppercase() && !name.is_empty() {
+            name.push('_');
+        }
+        name.push(letter.to_ascii_uppercase());
+    }
+    name
 }
 
 impl ClientError {

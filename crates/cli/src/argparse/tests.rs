@@ -94,3 +94,21 @@ fn sub_commands_follow_the_options_of_the_program() -> Result<(), Stop> {
     );
     Ok(())
 }
+
+#[test]
+fn a_terminal_gets_one_error_and_a_remedy() {
+    const PROGRAM: Program = Program::new("tool", "A tool.")
+        .arguments(&[option("--server", "The server.")])
+        .commands(&[Command::new("describe", "Describe.", &[])]);
+    for (line, remedy) in [
+        ("descibe", "Did you mean describe?"),
+        ("describe --server a", "Put --server before `describe`."),
+        ("describe more", report::SEE_HELP),
+    ] {
+        let (io, captured) = crate::Io::captured(b"");
+        let words: Vec<_> = line.split(' ').map(str::to_owned).collect();
+        let parsed = PROGRAM.parse(&words, &io.out, &io.err.with_terminal(true));
+        assert_eq!(parsed.err(), Some(1));
+        assert_eq!(captured.err().lines().skip(1).collect::<Vec<_>>(), [remedy]);
+    }
+}

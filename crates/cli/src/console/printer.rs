@@ -7,12 +7,7 @@ use tokio::time::Instant;
 
 use super::{Ended, unknown_error};
 use crate::{
-    Io,
-    exception::Exception,
-    formatter::Formatter,
-    log::{Level, log},
-    options::Parsed,
-    report,
+    Io, exception::Exception, formatter::Formatter, log::log_exception, options::Parsed, report,
 };
 
 /// Output is buffered up to this number of bytes.
@@ -104,9 +99,8 @@ impl<'a> Printer<'a> {
 
     /// Logs an error in processing a record, with the tool's `reaction` to it.
     pub(crate) fn log_error(&self, reaction: &str, exception: &Exception) {
-        let text = format_args!("Error processing message, {reaction}: ");
-        log(&self.io.err, Level::Error, text, self.logger);
-        self.io.err.line(exception);
+        let text = format!("Error processing message, {reaction}: ");
+        log_exception(&self.io.err, &text, exception, self.logger);
     }
 
     /// Reports the end of a run, after the consumer was closed. Returns the exit code.

@@ -2,7 +2,7 @@
 
 use ottla_types::Saturate;
 
-use super::{of_option, payload::Decoder};
+use super::payload::Decoder;
 use crate::{
     exception::Exception,
     options::{HELP, Kind, Opt, Parsed, Usage, VERSION, flag, text},
@@ -101,10 +101,7 @@ pub(super) struct Settings<'a> {
 
 impl<'a> Settings<'a> {
     pub(super) fn of(parsed: &'a Parsed) -> Result<Self, Exception> {
-        let files = parsed
-            .value("files")
-            .map_err(|error| of_option(&error))?
-            .unwrap_or_default();
+        let files = parsed.value("files")?.unwrap_or_default();
         let is_one = !files.contains(',');
         let mut files: Vec<_> = files.split(',').map(str::to_owned).collect();
         // As in Java's `split`, empty strings at the end are dropped.
@@ -132,8 +129,7 @@ impl<'a> Settings<'a> {
     }
 
     fn number(&self, name: &str) -> Result<i64, Exception> {
-        let number = self.parsed.number(name);
-        let number = number.map_err(|error| of_option(&error))?;
+        let number = self.parsed.number(name)?;
         Ok(number.unwrap_or_default())
     }
 

@@ -11,7 +11,7 @@ use ottla_protocol::{
 use ottla_records::RecordView;
 use ottla_wire::{DecodeError, DecodeErrorKind};
 
-use super::{frame::Frame, of_option};
+use super::frame::Frame;
 use crate::{exception::Exception, options::Parsed};
 
 /// How the keys and values of a log are decoded.
@@ -95,10 +95,7 @@ impl Decoder {
 
 impl Class {
     fn of(parsed: &Parsed, option: &str) -> Result<Self, Exception> {
-        let class = parsed
-            .value(option)
-            .map_err(|error| of_option(&error))?
-            .unwrap_or_default();
+        let class = parsed.value(option)?.unwrap_or_default();
         match class.strip_prefix(PACKAGE) {
             Some("StringDecoder" | "DefaultDecoder") => Ok(Self::String),
             Some("IntegerDecoder") => Ok(Self::Integer),

@@ -16,6 +16,7 @@ use super::{
 use crate::{
     exception::Exception,
     java_map::{name_order, partition_order},
+    report,
 };
 
 /// The results of `--delete`.
@@ -95,6 +96,7 @@ impl Deletion {
         session.error(format_args!("Deletion of some {noun} groups failed:"));
         for id in name_order(self.failed.keys()) {
             if let Some(error) = self.failed.get(id) {
+                let error = report::cause(&session.io.out, error);
                 session.say(format_args!(
                     "* Group '{id}' could not be deleted due to: {error}"
                 ));
@@ -154,7 +156,10 @@ pub(crate) async fn offsets(session: &Session<'_>, group: &str, named: Named) {
     rows.sort_by_cached_key(|(topic, index, _)| format!("{topic}{index}"));
     let rows = rows.into_iter().map(|(topic, index, error)| {
         let status = match error {
-            Some(error) => format!("Error: {}", Exception::from(error.clone())),
+            Some(error) => format!(
+                "Error: {}",
+                report::cause(&session.io.out, &error.clone().into())
+            ),
             None => "Successful".to_owned(),
         };
         [

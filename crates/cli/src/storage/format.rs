@@ -27,12 +27,7 @@ use super::{
     new_id, scram,
     voters::{self, Voter},
 };
-use crate::{
-    Io,
-    argparse::Matches,
-    exception::Exception,
-    log::{Level, log},
-};
+use crate::{Io, argparse::Matches, exception::Exception, log::log_exception};
 
 const FLAGS: &str = "--standalone, --initial-controllers, or --no-initial-controllers";
 
@@ -311,8 +306,7 @@ impl Plan<'_> {
                         path.display()
                     );
                     let logger = "org.apache.kafka.metadata.properties.MetaPropertiesEnsemble";
-                    log(&io.err, Level::Error, text, logger);
-                    io.err.line(exception);
+                    log_exception(&io.err, &text, &exception, logger);
                     broken.push(directory);
                 }
             }

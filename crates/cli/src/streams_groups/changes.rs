@@ -200,5 +200,7 @@ async fn delete_topics(session: &Session<'_>, topics: &[String]) -> Vec<(String,
 /// Prints an exception after which the command goes on.
 fn report(session: &Session<'_>, what: &str, exception: &Exception) {
     session.error(format_args!("{what} due to {}", exception.text()));
-    session.io.err.line(exception);
+    if !session.io.err.is_terminal() {
+        session.io.err.line(exception);
+    }
 }

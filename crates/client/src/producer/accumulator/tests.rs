@@ -1,4 +1,3 @@
-
 use ottla_records::BatchView;
 use ottla_types::{ProducerEpoch, ProducerId};
 
