@@ -99,6 +99,10 @@ impl Context {
             let text = "Cannot add SSL truststore to an existing listener for which no truststore was configured.";
             return Err(ConfigError::new(TRUSTSTORE_LOCATION, text));
         }
+        if self.trust.is_some() && new.trust.is_none() {
+            let text = "Cannot remove the SSL truststore from a running listener, which would then trust the system's authorities.";
+            return Err(ConfigError::new(TRUSTSTORE_LOCATION, text));
+        }
         if rules.is_between_nodes {
             // A certificate that has expired must still be replaceable.
             let old = if handshake(self, self).is_ok() {

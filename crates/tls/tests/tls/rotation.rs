@@ -46,3 +46,13 @@ fn a_replacement_keeps_its_names_and_its_trust() {
     }
     expired.check_replacement(&old, rules).unwrap();
 }
+
+#[test]
+fn a_trust_store_is_neither_added_nor_removed() {
+    let properties = crate::pem("one-all.pem");
+    let [with, without] = [&properties[..], &properties[..2]].map(|it| load(it).unwrap());
+    for (old, new) in [(&with, &without), (&without, &with)] {
+        let refused = old.check_replacement(new, RotationRules::default());
+        assert!(refused.unwrap_err().summary.contains("SSL truststore"));
+    }
+}
