@@ -2,7 +2,7 @@
 
 use ottla_security::acl::Authorizer;
 
-use crate::{BrokerConfig, ConfigError, Type, Value};
+use crate::{BrokerConfig, ConfigError, Reason, Type, Value};
 
 /// The only value of `authorizer.class.name` that this version supports.
 pub(crate) const STANDARD_AUTHORIZER: &str =
@@ -44,6 +44,15 @@ impl BrokerConfig {
     pub(crate) fn check_authorizer(&self) -> Result<(), ConfigError> {
         if self.has_authorizer() {
             self.allows_without_acls()?;
+            let super_users = self.text("super.users").unwrap_or_default();
+            let mut entries = super_users.split(';').map(str::trim);
+            if let Some(entry) = entries.find(|it| !it.is_empty() && !it.contains(':')) {
+                return Err(ConfigError::invalid(
+                    "super.users",
+                    entry,
+                    Reason::NotAPrincipal,
+                ));
+            }
         }
         Ok(())
     }

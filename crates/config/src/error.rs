@@ -398,6 +398,9 @@ pub enum Reason {
         /// The limit.
         limit: i64,
     },
+    /// An entry is not of the form `User:name`.
+    #[error("expected a string in format principalType:principalName, such as User:admin")]
+    NotAPrincipal,
 }
 
 const fn unknown_key(scope: Scope) -> &'static str {

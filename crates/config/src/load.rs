@@ -7,7 +7,7 @@ use crate::{
     broker::BrokerConfig,
     error::ConfigError,
     properties::Properties,
-    providers::{Providers, next_reference, redact},
+    providers::{Providers, is_secret, next_reference, redact},
 };
 
 mod environment;
@@ -115,6 +115,7 @@ impl Sources {
             warnings.push(Warning::BeforeKRaft { node_id });
         }
         warnings.extend(Warning::of(&config, &variables));
+        Warning::hide_stray_lines(&mut warnings, file);
         Ok(Loaded {
             config,
             warnings,
@@ -133,7 +134,10 @@ pub fn parse_override(text: &str) -> Result<(String, String), ConfigError> {
             Ok((key.trim().to_owned(), value.to_owned()))
         }
         _ => Err(ConfigError::NotAnOverride {
-            text: text.to_owned(),
+            text: match text.split_once([':', ' ']) {
+                Some((key, _)) if is_secret(key) => format!("{key} [hidden]"),
+                _ => text.to_owned(),
+            },
         }),
     }
 }

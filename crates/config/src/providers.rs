@@ -145,7 +145,8 @@ fn names(given: &ConfigMap) -> Vec<String> {
     names
 }
 
-fn is_secret(key: &str) -> bool {
+/// Whether the value of a key may be a secret, judged by its name, so that unknown keys are covered too.
+pub(crate) fn is_secret(key: &str) -> bool {
     ["password", "secret", "jaas", ".key"]
         .iter()
         .any(|word| key.contains(word))

@@ -33,12 +33,18 @@ pub(super) fn parse(argument: &str) -> Result<MetadataRecord<'static>, Failure> 
 
 /// `key=value` pairs; a value may stand in quotes.
 fn split(settings: &str) -> Result<BTreeMap<String, String>, Failure> {
-    let mut pairs = BTreeMap::new();
+    let mut pairs = BTreeMap::<String, String>::new();
     let mut rest = settings.trim();
     while !rest.is_empty() {
         let (key, after) = rest.split_once('=').ok_or_else(|| {
+            // After a password, the text is probably the rest of it, cut at a comma.
+            let shown = if pairs.contains_key("password") {
+                "[hidden]"
+            } else {
+                rest
+            };
             Failure::Terse(format!(
-                "Failed to find equals sign in SCRAM argument '{rest}'"
+                "Failed to find equals sign in SCRAM argument '{shown}'"
             ))
         })?;
         let (value, after) = match after.strip_prefix('"') {

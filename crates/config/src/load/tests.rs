@@ -604,3 +604,55 @@ fn ignored_sasl_settings_are_named_beside_a_secure_listener() {
         assert!(reason.unwrap().contains("static configuration"), "{key}");
     }
 }
+
+#[test]
+fn super_users_must_be_principals_separated_by_semicolons() {
+    let with = |users| {
+        let class = crate::authorization::STANDARD_AUTHORIZER;
+        with_overrides(&[("authorizer.class.name", class), ("super.users", users)])
+    };
+    assert_eq!(with("User:CN=a,O=b; User:c;").unwrap().warnings, []);
+    let entry = "User:a,User:b".to_owned();
+    assert_eq!(
+        with("User:a,User:b").unwrap().warnings,
+        [Warning::JoinedSuperUsers { entry }]
+    );
+    let error = with("User:a;admin").unwrap_err().to_string();
+    assert!(
+        error.starts_with("Invalid value admin for configuration super.users"),
+        "{error}"
+    );
+}
+
+#[test]
+fn client_auth_without_a_prefix_is_reported_for_sasl_listeners() {
+    let warnings = |key| {
+        let protocols = "PLAINTEXT:SASL_SSL,CONTROLLER:SSL";
+        let settings = [
+            ("listener.security.protocol.map", protocols),
+            ("inter.broker.listener.name", "PLAINTEXT"),
+            (key, "required"),
+        ];
+        with_overrides(&settings).unwrap().warnings
+    };
+    let listener = "PLAINTEXT".to_owned();
+    assert_eq!(
+        warnings("ssl.client.auth"),
+        [Warning::NoClientAuth { listener }]
+    );
+    assert_eq!(warnings("listener.name.plaintext.ssl.client.auth"), []);
+}
+
+#[test]
+fn the_lines_of_a_pasted_key_are_not_named() {
+    let text = "typo=1\nssl.keystore.key=-----BEGIN KEY-----\nAAAA\nBB==\n-----END KEY-----\nnum.partitons=1";
+    let warnings = from_file(text).unwrap().warnings;
+    let named: Vec<&str> = warnings
+        .iter()
+        .filter_map(|warning| match warning {
+            Warning::UnknownKey { key } | Warning::StrayLines { key } => Some(key.as_str()),
+            _ => None,
+        })
+        .collect();
+    assert_eq!(named, ["num.partitons", "typo", "ssl.keystore.key"]);
+}

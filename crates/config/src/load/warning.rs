@@ -6,8 +6,8 @@ use ottla_types::BrokerId;
 
 use super::removed::is_removed;
 use crate::{
-    BrokerConfig, ConfigMap, Scope, SecurityProtocol, effect::no_effect, error::MULTI_NODE_ADVICE,
-    validate::base_name,
+    BrokerConfig, ConfigMap, Key, Properties, Scope, SecurityProtocol, effect::no_effect,
+    error::MULTI_NODE_ADVICE, find, validate::base_name,
 };
 
 /// A warning about a configuration that is accepted. Keys that came as environment variables are
@@ -87,6 +87,21 @@ pub enum Warning {
         /// The key.
         key: String,
     },
+    /// Lines after a secret look like the rest of its value, but were read as keys.
+    StrayLines {
+        /// The key of the secret.
+        key: String,
+    },
+    /// An entry of `super.users` looks like several principals.
+    JoinedSuperUsers {
+        /// The entry.
+        entry: String,
+    },
+    /// `ssl.client.auth` is set, but does not apply to a SASL_SSL listener.
+    NoClientAuth {
+        /// The listener.
+        listener: String,
+    },
 }
 
 impl Warning {
@@ -103,6 +118,66 @@ impl Warning {
         let replacing = variables.iter().filter(|(key, _)| is_replaced(key));
         let variables: Vec<String> = replacing.map(|(_, name)| name.clone()).collect();
         (!variables.is_empty()).then_some(Self::OverriddenFile { variables })
+    }
+
+    /// Replaces the warnings that would print the rest of a secret, such as the lines of a pasted PEM key.
+    pub(super) fn hide_stray_lines(warnings: &mut Vec<Self>, file: &Properties) {
+        let mut secret: Option<&str> = None;
+        let mut keys: Vec<&str> = file.iter().map(|(key, _)| key).collect();
+        keys.sort_by_key(|key| file.line_of(key));
+        for key in keys {
+            let is_unknown =
+                |it: &Self| matches!(it, Self::UnknownKey { key: name } if name == key);
+            // Neither Base64 nor the name of a JAAS option has a dot, while real keys do.
+            match (secret, warnings.iter().position(is_unknown)) {
+                (Some(secret), Some(index)) if !key.contains('.') => {
+                    warnings.remove(index);
+                    let stray = Self::StrayLines {
+                        key: secret.to_owned(),
+                    };
+                    if !warnings.contains(&stray) {
+                        warnings.push(stray);
+                    }
+                }
+                _ => {
+                    let is_secret =
+                        find(Scope::Broker, base_name(key)).is_some_and(Key::is_sensitive);
+                    secret = is_secret.then_some(key);
+                }
+            }
+        }
+    }
+
+    /// The warnings about security settings that do less than they seem to.
+    fn of_security(config: &BrokerConfig) -> Vec<Self> {
+        let super_users = config.text("super.users").unwrap_or_default();
+        let joined = super_users
+            .split(';')
+            .map(str::trim)
+            .filter(|entry| entry.matches("User:").count() > 1);
+        let mut warnings: Vec<Self> = joined
+            .map(|entry| Self::JoinedSuperUsers {
+                entry: entry.to_owned(),
+            })
+            .collect();
+        if config
+            .text("ssl.client.auth")
+            .is_some_and(|it| it != "none")
+        {
+            for endpoint in &config.listeners.listeners {
+                let listener = &endpoint.listener;
+                if endpoint.protocol == SecurityProtocol::SaslSsl
+                    && !config
+                        .tls_properties(listener)
+                        .contains_key("ssl.client.auth")
+                {
+                    warnings.push(Self::NoClientAuth {
+                        listener: listener.clone(),
+                    });
+                }
+            }
+        }
+        warnings
     }
 
     /// The warnings about `config`. `variables` has the variable of each key that came from one.
@@ -153,6 +228,7 @@ impl Warning {
                 warnings.push(Self::NoSecureListener { keys });
             }
         }
+        warnings.extend(Self::of_security(config));
         let identity = &config.identity;
         if identity.heartbeat_interval_ms.saturating_mul(2) > identity.session_timeout_ms {
             warnings.push(Self::SlowHeartbeat {
@@ -186,6 +262,20 @@ impl fmt::Display for Warning {
             Self::NoProvider { key } => write!(
                 f,
                 "{key} is used as written: it refers to a provider that config.providers does not list"
+            ),
+            Self::StrayLines { key } => write!(
+                f,
+                "The lines after {key} are ignored. If they are part of its value, end each but the last with a backslash"
+            ),
+            Self::JoinedSuperUsers { entry } => write!(
+                f,
+                "super.users has {entry:?} as one principal. Separate principals with semicolons"
+            ),
+            Self::NoClientAuth { listener } => write!(
+                f,
+                "ssl.client.auth does not apply to the SASL_SSL listener {listener}. To ask for client certificates \
+                 there, set listener.name.{}.ssl.client.auth",
+                listener.to_lowercase()
             ),
             Self::UnknownKey { key } => write!(f, "{key} is not a known configuration"),
             Self::RemovedKey { key } => {

@@ -8,7 +8,7 @@ rows! {
     List "advertised.listeners" = null, SomeItems, High ReadOnly,
         "Addresses that clients and other nodes connect to; by default the value of `listeners`.";
     String "listener.security.protocol.map" = "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT", Unchecked, Low PerBroker,
-        "Security protocol of each listener name, `NAME:PROTOCOL`. Ottla supports only PLAINTEXT listeners, and refuses dynamic changes.";
+        "Security protocol of each listener name, `NAME:PROTOCOL`. Ottla refuses dynamic changes.";
     Int "socket.send.buffer.bytes" = "102400", Unchecked, High ReadOnly,
         "Socket send buffer of accepted connections. With -1, the operating system sizes it. The default value is treated as 212992.";
     Int "socket.receive.buffer.bytes" = "102400", Unchecked, High ReadOnly,
