@@ -339,7 +339,8 @@ impl Producer {
                         return Err(ClientError::api_with(known.error, Some(&text)));
                     }
                     Some(known) if known.error == ErrorCode::TOPIC_AUTHORIZATION_FAILED => {
-                        return Err(ClientError::api(known.error));
+                        let text = format!("Not authorized to access topics: [{topic}]");
+                        return Err(ClientError::api_with(known.error, Some(&text)));
                     }
                     Some(known) if known.error.is_none() && !known.partitions.is_empty() => {
                         self.shared.accumulator.learn(topic, known);

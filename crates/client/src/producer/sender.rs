@@ -179,7 +179,10 @@ async fn refresh_metadata(shared: &Shared) -> bool {
             shared.accumulator.refresh(metadata);
             let denial = |topic: &str| {
                 let code = metadata.topics.get(topic)?.error;
-                (code == ErrorCode::TOPIC_AUTHORIZATION_FAILED).then(|| ClientError::api(code))
+                (code == ErrorCode::TOPIC_AUTHORIZATION_FAILED).then(|| {
+                    let text = format!("Not authorized to access topics: [{topic}]");
+                    ClientError::api_with(code, Some(&text))
+                })
             };
             give_up(shared, shared.accumulator.refused(denial));
         }
