@@ -42,11 +42,20 @@ impl Server {
     }
 
     /// Runs a server's command, whose standard error must be piped, and returns when the server listens.
-    pub(crate) fn spawn(mut command: Command, directory: TempDir) -> Self {
+    pub(crate) fn spawn(command: Command, directory: TempDir) -> Self {
+        Self::spawn_with_listener("PLAINTEXT", command, directory)
+    }
+
+    /// Like [`Self::spawn`], for a server whose clients use the listener `name`.
+    pub(crate) fn spawn_with_listener(
+        name: &str,
+        mut command: Command,
+        directory: TempDir,
+    ) -> Self {
         let mut process = command.spawn().unwrap();
         let mut lines = BufReader::new(process.stderr.take().unwrap()).lines();
         let (say, said) = channel();
-        let address = listening(&mut lines, &say);
+        let address = listening(name, &mut lines, &say);
         let rest = thread::spawn(move || {
             lines.for_each(|line| say.send(line.unwrap_or_default()).unwrap_or_default());
         });
@@ -111,6 +120,13 @@ impl Server {
         self.directory.take().unwrap()
     }
 
+    /// Stops the server, and returns the lines of its log that [`Self::wait_for`] has not read.
+    pub(crate) fn into_log(mut self) -> String {
+        let said = std::mem::replace(&mut self.said, channel().1);
+        self.stop();
+        said.iter().map(|line| line + "\n").collect()
+    }
+
     /// Asks it to end and checks that it does so in good order; its directory stays.
     pub(crate) fn stop(mut self) -> TempDir {
         let process = self.process.id().to_string();
@@ -157,12 +173,16 @@ pub(crate) fn command(directory: &Path, listener: &str) -> Command {
 }
 
 /// The address that the server says it listens on.
-fn listening(lines: &mut Lines<BufReader<ChildStderr>>, say: &Sender<String>) -> String {
+fn listening(
+    name: &str,
+    lines: &mut Lines<BufReader<ChildStderr>>,
+    say: &Sender<String>,
+) -> String {
     let mut said = Vec::new();
     for line in lines {
         let line = line.unwrap();
         say.send(line.clone()).unwrap();
-        if let Some((_, rest)) = line.split_once("Listening on PLAINTEXT://") {
+        if let Some((_, rest)) = line.split_once(&format!("Listening on {name}://")) {
             return rest.split(' ').next().unwrap().to_owned();
         }
         said.push(line);

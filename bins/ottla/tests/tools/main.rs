@@ -9,6 +9,8 @@ mod data;
 mod groups;
 mod harness;
 mod manual;
+#[path = "../page/mod.rs"]
+mod page;
 mod replicas;
 #[path = "../server/mod.rs"]
 mod server;

@@ -1,0 +1,49 @@
+//! Commands as a user types them.
+
+use std::{
+    fs,
+    net::TcpListener,
+    path::Path,
+    process::{Command, Stdio},
+};
+
+/// A command that runs `script` in `directory`, with the tested binary in its `PATH`.
+pub(crate) fn shell(directory: &Path, script: &str) -> Command {
+    let binaries = Path::new(env!("CARGO_BIN_EXE_ottla")).parent().unwrap();
+    let mut command = Command::new("bash");
+    command
+        .args(["-ec", &format!("PATH=$0:$PATH\n{script}")])
+        .arg(binaries)
+        .current_dir(directory)
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped());
+    command
+}
+
+/// Runs `script`, and returns whether it has succeeded, with its standard output and error.
+pub(crate) fn run(directory: &Path, script: &str) -> (bool, String) {
+    let mut command = shell(directory, &format!("exec 2>&1\n{script}"));
+    let output = command.stdout(Stdio::piped()).output().unwrap();
+    (
+        output.status.success(),
+        String::from_utf8(output.stdout).unwrap(),
+    )
+}
+
+/// The output of a script that must succeed.
+pub(crate) fn succeed(directory: &Path, script: &str) -> String {
+    let (is_success, output) = run(directory, script);
+    assert!(is_success, "$ {script}\n{output}");
+    output
+}
+
+pub(crate) fn write(directory: &Path, name: &str, text: &str) {
+    fs::write(directory.join(name), text).unwrap();
+}
+
+/// Distinct loopback ports that are free now.
+pub(crate) fn free_ports<const N: usize>() -> [u16; N] {
+    let listeners = [(); N].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+    listeners.map(|listener| listener.local_addr().unwrap().port())
+}
