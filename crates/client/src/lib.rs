@@ -126,7 +126,25 @@
 //! # TLS and SASL
 //!
 //! Pass a [`Connector`] in place of the `ClientConfig`. It takes typed settings, or the `security.protocol`, `ssl.*` and
-//! `sasl.*` properties of Apache's clients. A refused certificate or password ends a call at once.
+//! `sasl.*` properties of Apache's clients. A refused certificate or password ends a call at once; see
+//! [`ClientError::is_authentication_failure`].
+//!
+//! ```no_run
+//! # async fn example(password: &str) -> Result<(), ottla_client::ClientError> {
+//! use ottla_client::{Admin, ClientConfig, Connector, admin::credentials::ScramMechanism, sasl::Mechanism, tls};
+//!
+//! let mut settings = tls::Settings::default();
+//! settings.trust_store = Some(tls::TrustStore::PemFile("ca.pem".into()));
+//! let connector = Connector::from(ClientConfig::new("node1.example.com:9092")?)
+//!     .with_tls(&settings)?
+//!     .with_password(Mechanism::Scram(ScramMechanism::Sha512), "alice", password)?;
+//! let topics = Admin::new(connector).list_topics().await?;
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! [`Admin`] also manages [ACLs](admin::acls), [SCRAM users](admin::credentials), [quotas](admin::quotas) and
+//! [delegation tokens](admin::tokens).
 //!
 //! # Configuration and errors
 //!
