@@ -646,7 +646,8 @@ fn client_auth_without_a_prefix_is_reported_for_sasl_listeners() {
 #[test]
 fn the_lines_of_a_pasted_key_are_not_named() {
     let text = "typo=1\nssl.keystore.key=-----BEGIN KEY-----\nAAAA\nBB==\n-----END KEY-----\nnum.partitons=1";
-    let warnings = from_file(text).unwrap().warnings;
+    let sample = include_str!("../../../../config/server.properties");
+    let warnings = from_file(&format!("{sample}{text}")).unwrap().warnings;
     let named: Vec<&str> = warnings
         .iter()
         .filter_map(|warning| match warning {
