@@ -1,10 +1,6 @@
 //! Runs the configurations and commands of `docs/security.md`, on loopback.
 
-use std::{
-    path::Path,
-    thread,
-    time::{Duration, Instant},
-};
+use std::{path::Path, thread};
 
 use tempfile::TempDir;
 
@@ -89,9 +85,9 @@ impl Reader {
         Server::spawn_with_listener("CLIENT", command, directory)
     }
 
-    /// Runs the commands under `headings`, and compares their output with the page. A command is repeated for
-    /// up to `patience`, since a new user or ACL reaches the nodes of a cluster one by one.
-    fn follow(&self, headings: &[&str], patience: Duration) {
+    /// Runs the commands under `headings`, and compares their output with the page. A command gets
+    /// several `attempts`, since a new user or ACL reaches the nodes of a cluster one by one.
+    fn follow(&self, headings: &[&str], attempts: u32) {
         let mut exports = String::new();
         for heading in headings {
             let text = self.localize(section(heading));
@@ -102,13 +98,12 @@ impl Reader {
                     exports = format!("{exports}{line}\n");
                     continue;
                 }
-                let start = Instant::now();
-                loop {
+                for attempt in 1.. {
                     let output = run(self.path(), &format!("{exports}{line}")).1;
                     if matches(&shown, &output) {
                         break;
                     }
-                    assert!(start.elapsed() < patience, "$ {line}\n{output}");
+                    assert!(attempt < attempts, "$ {line}\n{output}");
                 }
             }
         }
@@ -142,7 +137,7 @@ fn the_node_of_the_manual_serves_only_allowed_clients() {
         "Delegation tokens",
         "Quotas",
     ];
-    reader.follow(&headings, Duration::ZERO);
+    reader.follow(&headings, 1);
     reader.assert_only_nodes_use_internal_listeners();
     let log = node.into_log();
     assert!(
@@ -165,6 +160,6 @@ fn the_three_nodes_of_the_manual_serve_only_allowed_clients() {
         });
         starts.map(|start| start.join().unwrap())
     });
-    reader.follow(&["Users and their rights"], Duration::from_secs(60));
+    reader.follow(&["Users and their rights"], 20);
     reader.assert_only_nodes_use_internal_listeners();
 }
