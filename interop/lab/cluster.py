@@ -1,6 +1,7 @@
 """A cluster of several nodes, of either server."""
 
 import base64
+import tempfile
 import threading
 import uuid
 
@@ -188,7 +189,9 @@ class Producer:
         args = ["--topic", topic, "--bootstrap-server", ",".join(cluster.brokers), *options]
         argv = cluster.apache.tool("kafka-console-producer", *args)
         pipe, null = process.subprocess.PIPE, process.subprocess.DEVNULL
-        self._process = process.start(argv, stdin=pipe, stdout=null, stderr=pipe)
+        # A pipe would fill up with warnings while nodes are down, and block the producer.
+        self._log = tempfile.TemporaryFile()
+        self._process = process.start(argv, stdin=pipe, stdout=null, stderr=self._log)
         self._given, self.sent, self._ended = lines, [], threading.Event()
         self._thread = threading.Thread(target=self._send)
 
@@ -209,10 +212,13 @@ class Producer:
     def __exit__(self, error, *_):
         self._ended.set()
         self._thread.join()
-        if error is not None:
-            process.end(self._process, process.signal.SIGKILL)
-            return
-        _, err = self._process.communicate(timeout=150)
-        process.end(self._process)
+        with self._log:
+            if error is not None:
+                process.end(self._process, process.signal.SIGKILL)
+                return
+            self._process.communicate(timeout=150)
+            process.end(self._process)
+            self._log.seek(0)
+            err = self._log.read()
         if b"] ERROR " in err:
             raise Failure(f"the producer complains{process.last_lines(err)}")
