@@ -1,6 +1,9 @@
 //! Connects [`Node`] with `ottla-net`: passes the requests of connections to the node, with the time.
 
-use std::sync::{Arc, OnceLock};
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use crate::{clock::Clock, dispatch::Dispatch};
 use ottla_net::{
@@ -10,6 +13,10 @@ use ottla_net::{
 use ottla_node::{ConnectionFacts, Early, LoginReply, Node, Parked, Reply, SLOW_REQUEST, Session};
 use ottla_protocol::Frame;
 use ottla_types::{Mono, RequestToken};
+
+/// How long a client has to read the answer to a failed login before the connection is closed. Without this pause,
+/// kafka-python reports a disconnect instead of the error.
+const FAILED_LOGIN_LINGER: Duration = Duration::from_millis(200);
 
 /// Handles the requests of all connections.
 #[derive(Debug)]
@@ -67,6 +74,9 @@ impl NodeService {
                 let sasl = &self.dispatch.sasl;
                 let answer_at = self.clock.mono() + sasl.failure_delay;
                 connection.set_close_at(Some(answer_at + sasl.timeout));
+                if frame.is_some() {
+                    connection.set_linger(FAILED_LOGIN_LINGER);
+                }
                 NetReply::Parked {
                     parked: Waiting::FailedLogin(frame),
                     deadline: Some(answer_at),

@@ -137,7 +137,10 @@ impl<S: Service> Connection<S> {
 
     /// Serves the connection until it ends.
     pub(crate) async fn run(mut self) {
-        let ended = poll_fn(|cx| self.poll(cx)).await;
+        let mut ended = poll_fn(|cx| self.poll(cx)).await;
+        if matches!(ended, Ok(End::Complete)) {
+            ended = self.linger().await.and(ended);
+        }
         let peer = self.context.peer();
         match ended {
             Ok(End::TooSlow) => tracing::info!(
@@ -159,6 +162,17 @@ impl<S: Service> Connection<S> {
                 tracing::debug!("The connection from {} has failed: {error}.", peer.peer);
             }
         }
+    }
+
+    /// Waits for the peer as [`ConnectionContext::set_linger`] describes.
+    async fn linger(&mut self) -> io::Result<()> {
+        let Some(time) = self.context.linger().filter(|_| !self.stop_noticed) else {
+            return Ok(());
+        };
+        let read = poll_fn(|cx| self.stream.poll_read(cx, &mut [0u8].as_mut_slice()));
+        tokio::time::timeout(time, read)
+            .await
+            .map_or(Ok(()), |read| read.map(drop))
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<End>> {

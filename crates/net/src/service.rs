@@ -173,6 +173,7 @@ pub struct ConnectionContext<S> {
     request_max_bytes: Option<usize>,
     close_at: Option<Mono>,
     muted_until: Option<Mono>,
+    linger: Option<Duration>,
 }
 
 impl<S> ConnectionContext<S> {
@@ -185,6 +186,7 @@ impl<S> ConnectionContext<S> {
             request_max_bytes: None,
             close_at: None,
             muted_until: None,
+            linger: None,
         }
     }
 
@@ -220,6 +222,16 @@ impl<S> ConnectionContext<S> {
     /// call can extend this period, but cannot shorten it.
     pub fn mute_until(&mut self, time: Mono) {
         self.muted_until = self.muted_until.max(Some(time));
+    }
+
+    /// Keeps the connection open for up to `time` after its last answer, until the peer closes it or sends more. Some
+    /// clients discard an answer that arrives together with the end of the stream.
+    pub fn set_linger(&mut self, time: Duration) {
+        self.linger = Some(time);
+    }
+
+    pub(crate) fn linger(&self) -> Option<Duration> {
+        self.linger
     }
 
     pub(crate) fn request_max_bytes(&self) -> Option<usize> {

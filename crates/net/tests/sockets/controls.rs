@@ -52,3 +52,31 @@ fn a_muted_connection_answers_but_starts_no_request() {
     client.expect_end();
     bench.expect(Event::Closed(0));
 }
+
+#[test]
+fn a_lingering_connection_stays_open_until_the_peer_closes_it_or_sends_more() {
+    let bench = Bench::new();
+    for sends_more in [false, true] {
+        let mut client = bench.connect();
+        client.send(OTHER, Verb::Linger, "3600000");
+        client.expect_answer("3600000");
+        bench.expect_handled("3600000");
+
+        // The first connection outlives a second one, whose time runs out.
+        let mut other = bench.connect();
+        other.send(OTHER, Verb::Linger, "5");
+        other.expect_answer("5");
+        other.expect_end();
+        bench.expect_handled("5");
+        bench.expect(Event::Closed(0));
+        assert_eq!(bench.event_so_far(), None);
+
+        if sends_more {
+            client.send(OTHER, Verb::Echo, "never");
+        } else {
+            client.end_requests();
+        }
+        client.expect_end();
+        bench.expect(Event::Closed(0));
+    }
+}

@@ -28,6 +28,8 @@ pub(crate) enum Verb {
     CloseAfter,
     /// Mutes the connection for the text's number of milliseconds.
     Mute,
+    /// As `Last`, and lingers for the text's number of milliseconds.
+    Linger,
     /// Parks, and answers when woken. Stopping is answered with "stopping".
     Park,
     /// As `Park`, but parks again when stopping.
@@ -44,7 +46,7 @@ pub(crate) enum Verb {
     HoldOthers,
 }
 
-const VERBS: [Verb; 17] = [
+const VERBS: [Verb; 18] = [
     Verb::Echo,
     Verb::NoReply,
     Verb::Last,
@@ -55,6 +57,7 @@ const VERBS: [Verb; 17] = [
     Verb::LimitFrames,
     Verb::CloseAfter,
     Verb::Mute,
+    Verb::Linger,
     Verb::Park,
     Verb::ParkOn,
     Verb::ParkTwice,
@@ -147,6 +150,10 @@ impl Service for Script {
                     _ => connection.mute_until(time),
                 }
                 Reply::Ready(answer(text.as_bytes()))
+            }
+            Verb::Linger => {
+                connection.set_linger(Duration::from_millis(text.parse().expect("a number")));
+                Reply::Last(answer(text.as_bytes()))
             }
             Verb::WokenEarly => {
                 self.wakers.wake(token);
