@@ -1,3 +1,4 @@
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -11,6 +12,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.apache.kafka.common.utils.Utils;
 
 /** The official clients, set up as this suite uses them. */
 final class Clients {
@@ -33,6 +35,26 @@ final class Clients {
         all.put("enable.auto.commit", false);
         all.putIfAbsent("auto.offset.reset", "earliest");
         return new KafkaConsumer<>(all, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+    }
+
+    /** The settings in a properties file, which include {@code bootstrap.servers}, and further ones. */
+    static Map<String, Object> settings(String file, Map<String, Object> further) throws IOException {
+        Map<String, Object> all = new HashMap<>(Utils.propsToMap(Utils.loadProps(file)));
+        all.putAll(further);
+        return all;
+    }
+
+    static KafkaProducer<byte[], byte[]> producer(Map<String, Object> settings) {
+        return producer((String) settings.get("bootstrap.servers"), settings);
+    }
+
+    static KafkaConsumer<byte[], byte[]> consumer(Map<String, Object> settings) {
+        return consumer((String) settings.get("bootstrap.servers"), settings);
+    }
+
+    /** The class and message of an exception and of all its causes, in one line. */
+    static String causes(Throwable error) {
+        return error.toString().replace('\n', ' ') + (error.getCause() == null ? "" : " < " + causes(error.getCause()));
     }
 
     static void createTopic(Admin admin, String topic, int partitions, Map<String, String> settings) throws Exception {

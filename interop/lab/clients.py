@@ -55,8 +55,7 @@ def all_clients(apache, cache):
         Program("confluent-kafka-consumer-protocol",
                 lambda: ["env", "GROUP_PROTOCOL=consumer"] + librdkafka(cache) + [python / "confluent_kafka_client.py"]),
         Kcat(cache),
-        Program("kafka-python", lambda: _pip(cache, ["kafka-python[crc32c,lz4,snappy,zstd]==3.0.12"])
-                + [python / "kafka_python_client.py"], null_headers=False),
+        Program("kafka-python", lambda: kafka_python(cache) + [python / "kafka_python_client.py"], null_headers=False),
         Program("rdkafka", lambda: _cargo(cache)),
     ]
 
@@ -64,6 +63,11 @@ def all_clients(apache, cache):
 def librdkafka(cache):
     """A Python that has librdkafka's package."""
     return _pip(cache, ["confluent-kafka==2.16.1"])
+
+
+def kafka_python(cache):
+    """A Python that has kafka-python."""
+    return _pip(cache, ["kafka-python[crc32c,lz4,snappy,zstd]==3.0.12"])
 
 
 def _pip(cache, wanted):

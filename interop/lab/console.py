@@ -8,8 +8,8 @@ import shutil
 import signal
 import time
 
-from . import process, records
-from .process import Failure, Skipped
+from . import debian, process, records
+from .process import Failure
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 FIRST = 3
@@ -164,23 +164,8 @@ class Kcat(Console):
         self.argv = [found] if found else self._fetch()
 
     def _fetch(self):
-        """Debian's package and what it needs, unpacked into the cache: nothing is installed."""
-        home = self.cache / "kcat"
-        if not (home / "complete").exists():
-            for tool in ("apt-get", "dpkg"):
-                if shutil.which(tool) is None:
-                    raise Skipped(f"no kcat and no {tool} on the PATH")
-            home.mkdir(parents=True, exist_ok=True)
-            try:
-                planned = process.run(["apt-get", "--simulate", "install", "--no-install-recommends", "kcat"], 120)
-                process.run(["apt-get", "download", *re.findall(r"^Inst (\S+)", planned, re.MULTILINE)], 300, cwd=home)
-                for package in home.glob("*.deb"):
-                    process.run(["dpkg", "-x", package, home], 60)
-            except Failure as failure:
-                raise Skipped(f"kcat could not be fetched: {failure}") from None
-            (home / "complete").touch()
-        libraries = ":".join(str(folder) for folder in (home / "usr" / "lib").iterdir())
-        return ["env", f"LD_LIBRARY_PATH={libraries}", home / "usr" / "bin" / "kcat"]
+        home = debian.unpack(self.cache / "kcat", "kcat")
+        return ["env", f"LD_LIBRARY_PATH={debian.libraries(home)}", home / "usr" / "bin" / "kcat"]
 
     def create_topic(self, place):
         def made():

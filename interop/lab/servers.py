@@ -1,6 +1,7 @@
 """The broker under test: Ottla, Apache Kafka, or one that somebody else started."""
 
 import base64
+import os
 import signal
 import socket
 import struct
@@ -31,11 +32,15 @@ group.initial.rebalance.delay.ms=0
 class Node:
     """One combined node on loopback whose files lie in one folder; both servers read the same node-1.properties."""
 
+    name: str
+
     def __init__(self, home, settings=()):
         self.home = home
         self.data = home / "data-1"
         self.properties = home / "node-1.properties"
         self.log = home / "node-1.log"
+        # Additional environment variables, and the ssl.SSLContext of a client if the first listener has TLS.
+        self.environment, self.tls = {}, None
         self._process = None
         home.mkdir(parents=True, exist_ok=True)
         if not self.properties.exists():
@@ -57,7 +62,8 @@ class Node:
         if not (self.data / "meta.properties").exists():
             self.format()
         with self.log.open("ab") as log:
-            self._process = process.start(self.argv(), stdin=process.subprocess.DEVNULL, stdout=log, stderr=log)
+            env = os.environ | self.environment
+            self._process = process.start(self.argv(), stdin=process.subprocess.DEVNULL, stdout=log, stderr=log, env=env)
         process.wait_until(self._answers, timeout_s, f"{self.name} answers on {self.bootstrap}")
 
     def stop(self, timeout_s=60):
@@ -80,7 +86,7 @@ class Node:
     def _answers(self):
         if self._process.poll() is not None:
             raise Failure(f"{self.name} ended with code {self._process.returncode}{self._complaint()}")
-        return answers(self.bootstrap)
+        return answers(self.bootstrap, self.tls)
 
     def _complaint(self):
         return process.last_lines(self.log.read_bytes())
@@ -144,12 +150,13 @@ class Elsewhere:
         """Not ours to stop."""
 
 
-def answers(bootstrap):
+def answers(bootstrap, tls=None):
     """Whether a broker answers ApiVersions (key 18, version 0) at HOST:PORT."""
     host, port = bootstrap.rsplit(":", 1)
     request = struct.pack(">hhih", 18, 0, 1, -1)
     try:
-        with socket.create_connection((host, int(port)), timeout=2) as connection:
+        plain = socket.create_connection((host, int(port)), timeout=2)
+        with tls.wrap_socket(plain, server_hostname=host) if tls else plain as connection:
             connection.sendall(struct.pack(">i", len(request)) + request)
             return len(connection.recv(4)) == 4
     except OSError:
