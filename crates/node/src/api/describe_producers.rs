@@ -1,4 +1,4 @@
-//! DescribeProducers (key 61), version 0: the active producers of a partition, answered by its leader.
+//! DescribeProducers (key 61), version 0: the active producers of a partition, answered by any of its replicas.
 //!
 //! KIPs: 664. Each partition is described once, even if the request names it several times.
 
@@ -86,7 +86,10 @@ fn describe(
     topic: Admitted<TopicKey<'_>>,
     index: i32,
 ) -> PartitionResponse<'static> {
-    let partition = match call.node.partitions().leader(topic, index) {
+    let partition = match call.node.partitions().replica(topic, index) {
+        Ok(partition) if partition.log().fault().is_some() => {
+            return refuse(index, ErrorCode::KAFKA_STORAGE_ERROR, None);
+        }
         Ok(partition) => partition,
         Err(error) => return refuse(index, error.error_code, None),
     };
