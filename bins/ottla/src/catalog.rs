@@ -3,7 +3,7 @@
 use std::{ffi::OsString, fmt::Write as _};
 
 use clap::{Arg, ArgAction, Command, CommandFactory as _, ValueHint, builder::styling::Style};
-use ottla_cli::TOOLS;
+use ottla_cli::{TOOLS, closest};
 
 use crate::{cluster, links, manual, stop};
 
@@ -94,5 +94,9 @@ pub(crate) fn is_local_cluster(arguments: &[OsString], is_interactive: bool) -> 
     let Some(first) = arguments.first().and_then(|it| it.to_str()) else {
         return is_interactive;
     };
-    ["help", "--help", "-h"].contains(&first) || cluster::Options::has_command(first)
+    // A person who mistypes one of our commands gets a suggestion.
+    let local = cluster::Options::command();
+    let near = closest(first, local.get_subcommands().map(Command::get_name));
+    ["help", "--help", "-h"].contains(&first)
+        || near.is_some_and(|it| it == first || is_interactive)
 }

@@ -52,10 +52,6 @@ pub(super) enum Command {
 }
 
 impl Options {
-    pub(crate) fn has_command(name: &str) -> bool {
-        Command::has_subcommand(name)
-    }
-
     pub(super) const fn is_secure(&self) -> bool {
         matches!(self.command, Command::Up { secure: true })
     }
