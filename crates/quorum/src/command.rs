@@ -26,7 +26,8 @@ pub struct MetadataRequest {
     /// Whether the command may be forwarded to another node's controller. False for requests that other nodes
     /// sent to this controller: they find the active controller themselves.
     ///
-    /// A [generic](MetadataCommand::generic) command is forwarded only [in an envelope](MetadataCommand::in_envelope).
+    /// That controller authorizes the client of a command [in an envelope](MetadataCommand::in_envelope), and this
+    /// node's own principal for any other command.
     pub may_forward: bool,
 }
 

@@ -133,6 +133,18 @@ impl MetadataCommand {
         Self::Raft(Box::new(RaftCall(OpaqueCall::Enveloped(self, envelope))))
     }
 
+    /// The command of a client's request, if this is the result of [`Self::in_envelope`].
+    #[must_use]
+    pub fn enveloped(&self) -> Option<&Self> {
+        match self {
+            Self::Raft(call) => match &call.0 {
+                OpaqueCall::Enveloped(command, _) => Some(command),
+                OpaqueCall::Member(_) | OpaqueCall::Generic(_) => None,
+            },
+            _ => None,
+        }
+    }
+
     /// Undoes [`Self::in_envelope`].
     pub(crate) fn unpack(self) -> (Self, Option<Envelope>) {
         match self {

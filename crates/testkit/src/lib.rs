@@ -25,6 +25,8 @@ mod client;
 mod compat;
 pub mod crash;
 pub mod history;
+#[cfg(test)]
+mod quorum_tests;
 mod test_node;
 mod volumes;
 pub mod world;

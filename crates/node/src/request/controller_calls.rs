@@ -38,10 +38,14 @@ impl Call<'_> {
             timed_out: command.refuse(ErrorCode::REQUEST_TIMED_OUT),
             respond,
         });
+        // Without an envelope, another node's controller would authorize this broker instead of the client. Only a
+        // block of producer ids is requested in the broker's name.
+        let may_leave = command.enveloped().is_some()
+            || matches!(command, MetadataCommand::AllocateProducerIds(_));
         self.out.push(Output::Metadata(MetadataRequest {
             token: Some(self.token),
             command,
-            may_forward: !self.is_controller_listener(),
+            may_forward: may_leave && !self.is_controller_listener(),
         }));
         self.park(Some(deadline), waiting)
     }

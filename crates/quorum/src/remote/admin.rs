@@ -1,12 +1,16 @@
-//! Administrative commands without an envelope. Only embedding programs submit these, and the controller authorizes
-//! them as this node's own.
+//! Converts administrative commands that an embedding program has built itself, such as `DeleteTopics`, to requests
+//! for a controller on another node, and its responses to replies.
+//!
+//! The controller authorizes these requests for this node's own principal. No request of a client comes here: the
+//! node forwards those in an [`Envelope`](crate::Envelope) or not at all.
 
 use std::borrow::Cow;
 
 use ottla_links::OutgoingRequest;
 use ottla_metadata::{
-    ConfigKind, ConfigOperation, ConfigResource, DeletedTopic, ElectionKind, FeatureUpdateKind,
-    Refusal,
+    AlterConfigs, ConfigKind, ConfigOperation, ConfigResource, CreatePartitions, DeleteTopics,
+    DeletedTopic, ElectLeaders, ElectionKind, FeatureUpdateKind, IncrementalAlterConfigs,
+    ReassignPartitions, Refusal, TopicSelector, UpdateFeatures,
 };
 use ottla_protocol::{
     Reader,
@@ -34,144 +38,16 @@ use crate::{
 /// First version of DeleteTopics with topic ids.
 const WITH_TOPIC_IDS: i16 = 6;
 
-/// The request for a command; `None` if it is not an administrative one.
-#[expect(
-    clippy::too_many_lines,
-    reason = "one arm for each command, and nothing shared between them"
-)]
+/// Encodes an administrative command. `None` for any other.
 pub(super) fn encode(command: &MetadataCommand) -> Option<OutgoingRequest> {
     Some(match command {
-        MetadataCommand::DeleteTopics(command) => {
-            let topics = command.topics.clone();
-            OutgoingRequest::by_version(move |version| {
-                let mut request = DeleteTopicsRequest {
-                    timeout_ms: TIMEOUT_MS,
-                    ..DeleteTopicsRequest::default()
-                };
-                if version < WITH_TOPIC_IDS {
-                    let names = topics.iter().filter_map(|topic| topic.name.clone());
-                    request.topic_names = names.map(Cow::Owned).collect();
-                } else {
-                    let topic = |it: &ottla_metadata::TopicSelector| {
-                        delete_topics_request::DeleteTopicState {
-                            name: it.name.clone().map(Cow::Owned),
-                            topic_id: it.id,
-                            ..delete_topics_request::DeleteTopicState::default()
-                        }
-                    };
-                    request.topics = topics.iter().map(topic).collect();
-                }
-                request
-            })
-        }
-        MetadataCommand::CreatePartitions(command) => {
-            let topics = command.topics.iter().map(|topic| {
-                let assignment = |brokers: &Vec<BrokerId>| {
-                    create_partitions_request::CreatePartitionsAssignment {
-                        broker_ids: brokers.iter().map(|id| id.0).collect(),
-                        ..create_partitions_request::CreatePartitionsAssignment::default()
-                    }
-                };
-                let assignments = topic.assignments.as_ref();
-                create_partitions_request::CreatePartitionsTopic {
-                    name: Cow::Owned(topic.name.clone()),
-                    count: topic.count,
-                    assignments: assignments.map(|all| all.iter().map(assignment).collect()),
-                    ..create_partitions_request::CreatePartitionsTopic::default()
-                }
-            });
-            OutgoingRequest::new(CreatePartitionsRequest {
-                topics: topics.collect(),
-                timeout_ms: TIMEOUT_MS,
-                validate_only: command.validate_only,
-                ..CreatePartitionsRequest::default()
-            })
-        }
-        MetadataCommand::IncrementalAlterConfigs(command) => {
-            let resources = command.resources.iter().map(|(resource, changes)| {
-                let changes = changes.iter().map(|change| {
-                    incremental_alter_configs_request::AlterableConfig {
-                        name: Cow::Owned(change.name.clone()),
-                        config_operation: operation_code(change.operation),
-                        value: change.value.clone().map(Cow::Owned),
-                        ..incremental_alter_configs_request::AlterableConfig::default()
-                    }
-                });
-                incremental_alter_configs_request::AlterConfigsResource {
-                    resource_type: resource.kind.0,
-                    resource_name: Cow::Owned(resource.name.clone()),
-                    configs: changes.collect(),
-                    ..incremental_alter_configs_request::AlterConfigsResource::default()
-                }
-            });
-            OutgoingRequest::new(IncrementalAlterConfigsRequest {
-                resources: resources.collect(),
-                validate_only: command.validate_only,
-                ..IncrementalAlterConfigsRequest::default()
-            })
-        }
-        MetadataCommand::AlterConfigs(command) => {
-            let resources = command.resources.iter().map(|(resource, entries)| {
-                let entries =
-                    entries
-                        .iter()
-                        .map(|(name, value)| alter_configs_request::AlterableConfig {
-                            name: Cow::Owned(name.clone()),
-                            value: value.clone().map(Cow::Owned),
-                            ..alter_configs_request::AlterableConfig::default()
-                        });
-                alter_configs_request::AlterConfigsResource {
-                    resource_type: resource.kind.0,
-                    resource_name: Cow::Owned(resource.name.clone()),
-                    configs: entries.collect(),
-                    ..alter_configs_request::AlterConfigsResource::default()
-                }
-            });
-            OutgoingRequest::new(AlterConfigsRequest {
-                resources: resources.collect(),
-                validate_only: command.validate_only,
-                ..AlterConfigsRequest::default()
-            })
-        }
-        MetadataCommand::ElectLeaders(command) => {
-            let topic = |(name, partitions): &(String, Vec<PartitionIndex>)| {
-                elect_leaders_request::TopicPartitions {
-                    topic: Cow::Owned(name.clone()),
-                    partitions: partitions.iter().map(|index| index.0).collect(),
-                    ..elect_leaders_request::TopicPartitions::default()
-                }
-            };
-            let topics = command.topics.as_ref();
-            OutgoingRequest::new(ElectLeadersRequest {
-                election_type: i8::from(command.kind == ElectionKind::Unclean),
-                topic_partitions: topics.map(|topics| topics.iter().map(topic).collect()),
-                timeout_ms: TIMEOUT_MS,
-                ..ElectLeadersRequest::default()
-            })
-        }
-        MetadataCommand::ReassignPartitions(command) => {
-            let topics = command.topics.iter().map(|(name, partitions)| {
-                let partitions = partitions.iter().map(|(index, target)| {
-                    let target = target.as_ref();
-                    alter_partition_reassignments_request::ReassignablePartition {
-                        partition_index: index.0,
-                        replicas: target.map(|ids| ids.iter().map(|id| id.0).collect()),
-                        ..alter_partition_reassignments_request::ReassignablePartition::default()
-                    }
-                });
-                alter_partition_reassignments_request::ReassignableTopic {
-                    name: Cow::Owned(name.clone()),
-                    partitions: partitions.collect(),
-                    ..alter_partition_reassignments_request::ReassignableTopic::default()
-                }
-            });
-            OutgoingRequest::new(AlterPartitionReassignmentsRequest {
-                timeout_ms: TIMEOUT_MS,
-                allow_replication_factor_change: command.allows_other_factor,
-                topics: topics.collect(),
-                ..AlterPartitionReassignmentsRequest::default()
-            })
-        }
+        MetadataCommand::DeleteTopics(command) => delete_topics(command),
+        MetadataCommand::CreatePartitions(command) => create_partitions(command),
+        MetadataCommand::IncrementalAlterConfigs(command) => incremental_alter_configs(command),
+        MetadataCommand::AlterConfigs(command) => alter_configs(command),
+        MetadataCommand::ElectLeaders(command) => elect_leaders(command),
+        MetadataCommand::ReassignPartitions(command) => reassign_partitions(command),
+        MetadataCommand::UpdateFeatures(command) => update_features(command),
         MetadataCommand::DescribeQuorum => OutgoingRequest::new(DescribeQuorumRequest {
             topics: vec![describe_quorum_request::TopicData {
                 topic_name: Cow::Borrowed(TOPIC),
@@ -180,26 +56,6 @@ pub(super) fn encode(command: &MetadataCommand) -> Option<OutgoingRequest> {
             }],
             ..DescribeQuorumRequest::default()
         }),
-        MetadataCommand::UpdateFeatures(command) => {
-            let updates = command.updates.iter();
-            let updates = updates.map(|update| update_features_request::FeatureUpdateKey {
-                feature: Cow::Owned(update.name.clone()),
-                max_version_level: update.level,
-                upgrade_type: match update.kind {
-                    FeatureUpdateKind::Unknown => 0,
-                    FeatureUpdateKind::Upgrade => 1,
-                    FeatureUpdateKind::SafeDowngrade => 2,
-                    FeatureUpdateKind::UnsafeDowngrade => 3,
-                },
-                ..update_features_request::FeatureUpdateKey::default()
-            });
-            OutgoingRequest::new(UpdateFeaturesRequest {
-                timeout_ms: TIMEOUT_MS,
-                feature_updates: updates.collect(),
-                validate_only: command.validate_only,
-                ..UpdateFeaturesRequest::default()
-            })
-        }
         MetadataCommand::UnregisterBroker(command) => {
             OutgoingRequest::new(UnregisterBrokerRequest {
                 broker_id: command.broker.0,
@@ -207,6 +63,161 @@ pub(super) fn encode(command: &MetadataCommand) -> Option<OutgoingRequest> {
             })
         }
         _ => return None,
+    })
+}
+
+fn delete_topics(command: &DeleteTopics) -> OutgoingRequest {
+    let topics = command.topics.clone();
+    OutgoingRequest::by_version(move |version| {
+        let mut request = DeleteTopicsRequest {
+            timeout_ms: TIMEOUT_MS,
+            ..DeleteTopicsRequest::default()
+        };
+        if version < WITH_TOPIC_IDS {
+            let names = topics.iter().filter_map(|topic| topic.name.clone());
+            request.topic_names = names.map(Cow::Owned).collect();
+        } else {
+            let topic = |it: &TopicSelector| delete_topics_request::DeleteTopicState {
+                name: it.name.clone().map(Cow::Owned),
+                topic_id: it.id,
+                ..delete_topics_request::DeleteTopicState::default()
+            };
+            request.topics = topics.iter().map(topic).collect();
+        }
+        request
+    })
+}
+
+fn create_partitions(command: &CreatePartitions) -> OutgoingRequest {
+    let topics = command.topics.iter().map(|topic| {
+        let assignment =
+            |brokers: &Vec<BrokerId>| create_partitions_request::CreatePartitionsAssignment {
+                broker_ids: brokers.iter().map(|id| id.0).collect(),
+                ..create_partitions_request::CreatePartitionsAssignment::default()
+            };
+        let assignments = topic.assignments.as_ref();
+        create_partitions_request::CreatePartitionsTopic {
+            name: Cow::Owned(topic.name.clone()),
+            count: topic.count,
+            assignments: assignments.map(|all| all.iter().map(assignment).collect()),
+            ..create_partitions_request::CreatePartitionsTopic::default()
+        }
+    });
+    OutgoingRequest::new(CreatePartitionsRequest {
+        topics: topics.collect(),
+        timeout_ms: TIMEOUT_MS,
+        validate_only: command.validate_only,
+        ..CreatePartitionsRequest::default()
+    })
+}
+
+fn incremental_alter_configs(command: &IncrementalAlterConfigs) -> OutgoingRequest {
+    let resources = command.resources.iter().map(|(resource, changes)| {
+        let changes =
+            changes.iter().map(
+                |change| incremental_alter_configs_request::AlterableConfig {
+                    name: Cow::Owned(change.name.clone()),
+                    config_operation: operation_code(change.operation),
+                    value: change.value.clone().map(Cow::Owned),
+                    ..incremental_alter_configs_request::AlterableConfig::default()
+                },
+            );
+        incremental_alter_configs_request::AlterConfigsResource {
+            resource_type: resource.kind.0,
+            resource_name: Cow::Owned(resource.name.clone()),
+            configs: changes.collect(),
+            ..incremental_alter_configs_request::AlterConfigsResource::default()
+        }
+    });
+    OutgoingRequest::new(IncrementalAlterConfigsRequest {
+        resources: resources.collect(),
+        validate_only: command.validate_only,
+        ..IncrementalAlterConfigsRequest::default()
+    })
+}
+
+fn alter_configs(command: &AlterConfigs) -> OutgoingRequest {
+    let resources = command.resources.iter().map(|(resource, entries)| {
+        let entries = entries
+            .iter()
+            .map(|(name, value)| alter_configs_request::AlterableConfig {
+                name: Cow::Owned(name.clone()),
+                value: value.clone().map(Cow::Owned),
+                ..alter_configs_request::AlterableConfig::default()
+            });
+        alter_configs_request::AlterConfigsResource {
+            resource_type: resource.kind.0,
+            resource_name: Cow::Owned(resource.name.clone()),
+            configs: entries.collect(),
+            ..alter_configs_request::AlterConfigsResource::default()
+        }
+    });
+    OutgoingRequest::new(AlterConfigsRequest {
+        resources: resources.collect(),
+        validate_only: command.validate_only,
+        ..AlterConfigsRequest::default()
+    })
+}
+
+fn elect_leaders(command: &ElectLeaders) -> OutgoingRequest {
+    let topic = |(name, partitions): &(String, Vec<PartitionIndex>)| {
+        elect_leaders_request::TopicPartitions {
+            topic: Cow::Owned(name.clone()),
+            partitions: partitions.iter().map(|index| index.0).collect(),
+            ..elect_leaders_request::TopicPartitions::default()
+        }
+    };
+    let topics = command.topics.as_ref();
+    OutgoingRequest::new(ElectLeadersRequest {
+        election_type: i8::from(command.kind == ElectionKind::Unclean),
+        topic_partitions: topics.map(|topics| topics.iter().map(topic).collect()),
+        timeout_ms: TIMEOUT_MS,
+        ..ElectLeadersRequest::default()
+    })
+}
+
+fn reassign_partitions(command: &ReassignPartitions) -> OutgoingRequest {
+    let topics = command.topics.iter().map(|(name, partitions)| {
+        let partitions = partitions.iter().map(|(index, target)| {
+            let target = target.as_ref();
+            alter_partition_reassignments_request::ReassignablePartition {
+                partition_index: index.0,
+                replicas: target.map(|ids| ids.iter().map(|id| id.0).collect()),
+                ..alter_partition_reassignments_request::ReassignablePartition::default()
+            }
+        });
+        alter_partition_reassignments_request::ReassignableTopic {
+            name: Cow::Owned(name.clone()),
+            partitions: partitions.collect(),
+            ..alter_partition_reassignments_request::ReassignableTopic::default()
+        }
+    });
+    OutgoingRequest::new(AlterPartitionReassignmentsRequest {
+        timeout_ms: TIMEOUT_MS,
+        allow_replication_factor_change: command.allows_other_factor,
+        topics: topics.collect(),
+        ..AlterPartitionReassignmentsRequest::default()
+    })
+}
+
+fn update_features(command: &UpdateFeatures) -> OutgoingRequest {
+    let updates = command.updates.iter();
+    let updates = updates.map(|update| update_features_request::FeatureUpdateKey {
+        feature: Cow::Owned(update.name.clone()),
+        max_version_level: update.level,
+        upgrade_type: match update.kind {
+            FeatureUpdateKind::Unknown => 0,
+            FeatureUpdateKind::Upgrade => 1,
+            FeatureUpdateKind::SafeDowngrade => 2,
+            FeatureUpdateKind::UnsafeDowngrade => 3,
+        },
+        ..update_features_request::FeatureUpdateKey::default()
+    });
+    OutgoingRequest::new(UpdateFeaturesRequest {
+        timeout_ms: TIMEOUT_MS,
+        feature_updates: updates.collect(),
+        validate_only: command.validate_only,
+        ..UpdateFeaturesRequest::default()
     })
 }
 
@@ -219,7 +230,7 @@ const fn operation_code(operation: ConfigOperation) -> i8 {
     }
 }
 
-/// The reply in the response to a request of [`encode`]; `None` if it is malformed.
+/// Decodes the response to an administrative command. `None` if it is malformed, or for any other command.
 pub(super) fn decode(
     command: &MetadataCommand,
     body: &mut Reader<'_>,
@@ -281,14 +292,14 @@ pub(super) fn decode(
             });
             MetadataReply::ElectedLeaders(topics.collect(), response.error_code)
         }
-        MetadataCommand::DescribeQuorum => {
-            let response = DescribeQuorumResponse::decode(body, version).ok()?;
-            MetadataReply::Quorum(status(&response))
-        }
         MetadataCommand::UpdateFeatures(_) => {
             let response = UpdateFeaturesResponse::decode(body, version).ok()?;
             let outcome = outcome(response.error_code, response.error_message.as_deref());
             MetadataReply::Done(outcome)
+        }
+        MetadataCommand::DescribeQuorum => {
+            let response = DescribeQuorumResponse::decode(body, version).ok()?;
+            MetadataReply::Quorum(status(&response))
         }
         MetadataCommand::UnregisterBroker(_) => {
             let response = UnregisterBrokerResponse::decode(body, version).ok()?;
@@ -306,7 +317,7 @@ fn resource(kind: i8, name: &str) -> ConfigResource {
     }
 }
 
-/// The outcome of every resource, with those that this node has refused itself.
+/// The outcome of every resource, with those that the command lists as refused.
 fn altered(
     decided: impl Iterator<Item = (ConfigResource, Result<(), Refusal>)>,
     refused: &[(ConfigResource, Refusal)],
@@ -340,41 +351,4 @@ fn status(response: &DescribeQuorumResponse<'_>) -> Result<QuorumStatus, Refusal
         high_watermark: Offset(partition.high_watermark),
         replicas: voters.chain(observers).collect(),
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use ottla_metadata::{DeleteTopics, TopicSelector};
-    use ottla_protocol::{Writer, messages::delete_topics_response::DeletableTopicResult};
-    use ottla_types::{ErrorCode, Uuid};
-
-    use super::*;
-    use crate::remote;
-
-    #[test]
-    fn a_command_without_an_envelope_reaches_another_node() {
-        let topic = TopicSelector {
-            name: Some("old".to_owned()),
-            id: Uuid::ZERO,
-        };
-        let command = MetadataCommand::DeleteTopics(DeleteTopics {
-            topics: vec![topic],
-        });
-        assert!(remote::encode(&command).is_some());
-        assert!(remote::encode(&MetadataCommand::DescribeQuorum).is_some());
-
-        let response = DeleteTopicsResponse {
-            responses: vec![DeletableTopicResult {
-                name: Some("old".into()),
-                error_code: ErrorCode::NOT_CONTROLLER,
-                ..DeletableTopicResult::default()
-            }],
-            ..DeleteTopicsResponse::default()
-        };
-        let mut writer = Writer::new();
-        response.encode(&mut writer, WITH_TOPIC_IDS).unwrap();
-        let bytes = writer.into_vec();
-        let reply = remote::decode(&command, &mut Reader::new(&bytes), WITH_TOPIC_IDS);
-        assert!(reply.unwrap().is_not_controller());
-    }
 }
