@@ -22,6 +22,7 @@
 //! K1  every request completes exactly once, with or without a response
 //! K2  no other request is sent on a connection before its ApiVersions request is answered
 
+mod greeting;
 pub mod sasl;
 
 use std::{

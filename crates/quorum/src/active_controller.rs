@@ -3,8 +3,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use ottla_config::{BrokerConfig, SecurityProtocol};
-use ottla_links::{Address, RequestResult, api_versions_request};
+use ottla_config::SecurityProtocol;
+use ottla_links::{Address, OutgoingRequest, RequestResult};
 use ottla_metadata::{
     Activate, Broker, Command, Controller, Decision, Endpoint, LostContact, Moment, Position,
     RegisterBroker,
@@ -314,22 +314,43 @@ impl Quorum {
         let brokers = self.committed.cluster().brokers();
         let unfenced = brokers.filter(|broker| !broker.fenced && broker.id != own);
         for broker in unfenced.filter(|broker| which(broker)) {
-            // Controllers can always reach each other, whereas a firewall may block the listeners of a broker.
-            let is_voter = self.voters().any(|id| id == broker.id);
-            let of_voter = self.members.address_of(broker.id).filter(|_| is_voter);
-            let of_broker = probe_address(&self.controller_config.broker, &broker.listeners);
-            let Some(address) = of_voter.cloned().or(of_broker) else {
+            let Some(address) = self.probe_address(broker) else {
                 continue;
             };
             let probe = RequestContext::Probe(Probe {
                 broker: (broker.id, broker.epoch),
+                address: address.clone(),
                 since,
                 timeout_at: now.mono + PROBE_TIMEOUT,
             });
-            let to = (Purpose::Probe, &address);
-            self.links
-                .send(now.mono, to, api_versions_request(), probe, PROBE_TIMEOUT);
+            // Any further request would need a login, and this node's credentials are for controllers only.
+            let (to, request) = ((Purpose::Probe, &address), OutgoingRequest::greeting_only());
+            self.links.send(now.mono, to, request, probe, PROBE_TIMEOUT);
         }
+    }
+
+    /// A listener of a broker that answers a probe as long as the broker runs, if there is one.
+    fn probe_address(&self, broker: &Broker) -> Option<Address> {
+        // Controllers can always reach each other, whereas a firewall may block the listeners of a broker.
+        let is_voter = self.voters().any(|id| id == broker.id);
+        if let Some(address) = self.members.address_of(broker.id).filter(|_| is_voter) {
+            return Some(address.clone());
+        }
+        // All connections of the quorum use the TLS settings of the controller listener. They need not suit a listener
+        // of a broker, and a failed handshake looks like the end of its process.
+        let listeners = &self.controller_config.broker.listeners;
+        let own = listeners.protocol_of(self.members.listener());
+        if own.is_some_and(SecurityProtocol::uses_tls) {
+            return None;
+        }
+        let without_tls = [SecurityProtocol::Plaintext, SecurityProtocol::SaslPlaintext]
+            .map(SecurityProtocol::id);
+        let mut listeners = broker.listeners.iter();
+        let listener = listeners.find(|it| without_tls.contains(&it.security_protocol))?;
+        Some(Address {
+            host: listener.host.clone(),
+            port: listener.port,
+        })
     }
 
     /// Processes the result of a probe. Only a refused or closed connection means that the broker has ended; a
@@ -338,9 +359,13 @@ impl Quorum {
     pub(crate) fn on_probed(
         &mut self,
         now: Now,
-        probe: Probe,
+        probe: &Probe,
         result: &RequestResult,
     ) -> Result<(), MetadataLogError> {
+        // The next probe needs a new connection, since it sends nothing on an open one.
+        if !self.links.is_busy(Purpose::Probe, &probe.address) {
+            self.links.close(Purpose::Probe, &probe.address);
+        }
         let has_ended = matches!(result, RequestResult::Failed) && now.mono < probe.timeout_at;
         if has_ended && self.leading.is_some() {
             return self.expire_session_soon(now, probe.broker, probe.since, UNREACHABLE_DIVISOR);

@@ -2,8 +2,8 @@
 //!
 //! If this node is the active controller, it decides the command itself. Otherwise the command goes to the leader
 //! of the quorum, and waits while there is none. A client's command is sent again if its response is lost.
-//! It travels in an [`Envelope`], so that the controller authorizes the client; the node's own commands are plain
-//! requests.
+//! It travels in an [`Envelope`], so that the controller authorizes the client; the commands of the node itself, or
+//! of a program that embeds it, are plain requests.
 
 use std::time::Duration;
 
@@ -45,9 +45,10 @@ pub(crate) enum RequestContext {
 }
 
 /// A request by which the active controller finds out whether a broker is still there.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(crate) struct Probe {
     pub(crate) broker: (BrokerId, BrokerEpoch),
+    pub(crate) address: Address,
     /// Since when there was no contact to the broker.
     pub(crate) since: Mono,
     /// Time limit of the response.
@@ -273,7 +274,7 @@ impl Quorum {
             RequestContext::NewVoter(change, requester) => {
                 return self.add_voter(now, &change, requester, &result);
             }
-            RequestContext::Probe(probe) => return self.on_probed(now, probe, &result),
+            RequestContext::Probe(probe) => return self.on_probed(now, &probe, &result),
         }
         Ok(())
     }

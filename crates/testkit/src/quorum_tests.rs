@@ -1,6 +1,7 @@
 //! Tests of a [`Quorum`] that is driven through its public API, as by an embedding program.
 
 mod forwarding;
+mod probes;
 
 use std::{path::Path, sync::Arc};
 
