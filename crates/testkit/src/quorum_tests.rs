@@ -1,5 +1,6 @@
 //! Tests of a [`Quorum`] that is driven through its public API, as by an embedding program.
 
+mod deposed;
 mod forwarding;
 mod probes;
 
