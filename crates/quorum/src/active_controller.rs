@@ -6,8 +6,7 @@ use std::{collections::BTreeMap, time::Duration};
 use ottla_config::SecurityProtocol;
 use ottla_links::{Address, OutgoingRequest, RequestResult};
 use ottla_metadata::{
-    Activate, Broker, Command, Controller, Decision, Endpoint, LostContact, Moment, Position,
-    RegisterBroker,
+    Activate, Broker, Command, Controller, Decision, LostContact, Moment, Position, RegisterBroker,
 };
 use ottla_raft::Input;
 use ottla_types::{
@@ -450,60 +449,5 @@ impl Quorum {
                 leading.controller.excuse(late);
             }
         }
-    }
-}
-
-/// The address at which a broker that is not a voter can be probed, if there is one.
-///
-/// Probes connect with the settings of the controller listener. With TLS on either side, a live broker may refuse the
-/// handshake, which looks like the end of its process.
-fn probe_address(own: &BrokerConfig, listeners: &[Endpoint]) -> Option<Address> {
-    let protocol = own
-        .listeners
-        .protocol_of(own.listeners.controller_names.first()?)?;
-    let without_tls =
-        [SecurityProtocol::Plaintext, SecurityProtocol::SaslPlaintext].map(SecurityProtocol::id);
-    let mut usable = listeners
-        .iter()
-        .filter(|it| without_tls.contains(&it.security_protocol));
-    usable
-        .next()
-        .filter(|_| !protocol.uses_tls())
-        .map(|listener| Address {
-            host: listener.host.clone(),
-            port: listener.port,
-        })
-}
-
-#[cfg(test)]
-mod tests {
-    use ottla_config::Sources;
-
-    use super::*;
-
-    /// The number of the listener that a controller with the protocol `own` probes.
-    fn probed(own: &str, protocols: &[SecurityProtocol]) -> Option<u16> {
-        let map = format!("PLAINTEXT:PLAINTEXT,CONTROLLER:{own}");
-        let sources = Sources {
-            overrides: vec![("listener.security.protocol.map".to_owned(), map)],
-            ..Sources::default()
-        };
-        let listeners = protocols.iter().zip(0..).map(|(protocol, port)| Endpoint {
-            name: protocol.name().to_owned(),
-            host: "broker".to_owned(),
-            port,
-            security_protocol: protocol.id(),
-        });
-        let address = probe_address(&sources.load().unwrap().config, &Vec::from_iter(listeners));
-        address.map(|it| it.port)
-    }
-
-    #[test]
-    fn a_broker_is_not_probed_where_a_handshake_could_fail() {
-        use SecurityProtocol::{Plaintext, SaslPlaintext, SaslSsl, Ssl};
-        assert_eq!(probed("PLAINTEXT", &[Plaintext, SaslPlaintext]), Some(0));
-        assert_eq!(probed("PLAINTEXT", &[SaslSsl, SaslPlaintext]), Some(1));
-        assert_eq!(probed("PLAINTEXT", &[Ssl]), None);
-        assert_eq!(probed("SSL", &[Plaintext, Ssl]), None);
     }
 }

@@ -38,7 +38,7 @@ const TOPIC_CONFIG: i8 = 1;
 /// Time limit of the commands that are forwarded.
 pub(crate) const TIMEOUT_MS: i32 = 30_000;
 
-/// Encodes a command for another node's controller. `None` if it is for this node only, or is a generic one.
+/// Encodes a command for another node's controller. `None` if it is for this node only, or needs an envelope.
 pub(crate) fn encode(command: &MetadataCommand) -> Option<OutgoingRequest> {
     Some(match command {
         MetadataCommand::CreateTopics(command) => {
