@@ -55,7 +55,7 @@ def compare_tls(ottla: Path, work: Path, rounds: int) -> None:
 
 
 def add_acls(ottla: Path, node: servers.Node) -> None:
-    """Adds 10,000 ACLs of other users, a hundred of them on the topic of the load, and one that allows the load."""
+    """Adds 10,000 ACLs of other users, 200 of them on the topic of the load, and one that allows the load."""
     topics = " ".join(f"--topic load{number or ''}" for number in range(50))
     users = " ".join(f"--allow-principal User:u{number}" for number in range(100))
     server_cpu(ottla, node, "acls --add --cluster --topic load --allow-principal User:ANONYMOUS")
