@@ -1,0 +1,1 @@
+//! A web console for Ottla and Apache Kafka clusters.

@@ -1,0 +1,1 @@
+//! An HTTP server with limits and TLS, for the admin listener and the console.

@@ -1,0 +1,1 @@
+//! Metrics under Apache Kafka's names, in the Prometheus text format.
