@@ -32,6 +32,7 @@ use crate::{
     housekeeping::{TimerInbox, Timers},
     listeners::{Servers, advertised, runtime},
     metadata::{MetadataInbox, MetadataMessage, MetadataThread},
+    metrics::NodeMetrics,
     movers, peer_clients,
     publisher::log_faults,
     sasl::Sasl,
@@ -111,6 +112,7 @@ impl Broker {
     ) -> Result<Self, StartError> {
         let config = &options.config;
         check_protections(config)?;
+        let metrics = NodeMetrics::default();
         let sasl = Arc::new(Sasl::load(config)?);
         let clock = Clock::start();
         let tls = Arc::new(Tls::load(config, clock)?);
@@ -125,6 +127,7 @@ impl Broker {
             .collect();
         let loading_since = clock.mono();
         let (node, quorum) = open_node(&options, opened, fs, clock, &addresses)?;
+        metrics.attach(&node);
         let mut guard = StartGuard(Some(Arc::clone(&node)));
         let (metadata, messages) = unbounded();
         let (deadlines, deadline_receiver) = unbounded();
@@ -147,6 +150,7 @@ impl Broker {
             index_writes,
             sasl,
             tls,
+            metrics,
             connections: ConnectionQuota::new(quota_limits(&config.network)),
             failed: watch::channel(false).0,
         };
@@ -225,6 +229,12 @@ impl Broker {
             // The sender lives as long as the broker.
             drop(failed.wait_for(|failed| *failed).await);
         }
+    }
+
+    /// A handle to the metrics of the node.
+    #[must_use]
+    pub fn metrics(&self) -> NodeMetrics {
+        self.dispatch.metrics.clone()
     }
 
     /// The runtime that serves the connections.

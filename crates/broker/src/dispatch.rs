@@ -41,6 +41,7 @@ pub(crate) struct Dispatch {
     pub(crate) connections: ConnectionQuota,
     pub(crate) sasl: Arc<crate::sasl::Sasl>,
     pub(crate) tls: Arc<crate::tls::Tls>,
+    pub(crate) metrics: crate::metrics::NodeMetrics,
     /// Set when the process has to end.
     pub(crate) failed: watch::Sender<bool>,
 }

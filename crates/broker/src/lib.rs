@@ -40,6 +40,7 @@ mod housekeeping;
 mod listeners;
 mod memory;
 mod metadata;
+mod metrics;
 mod movers;
 mod new_logs;
 mod peer_clients;
@@ -55,4 +56,5 @@ mod worker_pool;
 
 pub use broker::{Broker, Options, Stopped};
 pub use error::StartError;
+pub use metrics::NodeMetrics;
 pub use ottla_node::{LogLevel, Loggers};

@@ -1,1 +1,25 @@
 //! Metrics under Apache Kafka's names, in the Prometheus text format.
+//!
+//! Each [`Metric`] is declared once in the [`catalog`], with its help text, type, labels and its
+//! name in each naming [`Style`]. A [`Scrape`] takes the values and writes them under all selected
+//! names. The crate does no I/O and reads no clock.
+//!
+//! ```
+//! use ottla_metrics::{Scrape, Selection, catalog::replicas};
+//!
+//! let mut scrape = Scrape::new("jmx".parse::<Selection>()?);
+//! scrape.set(&replicas::PARTITION_COUNT, 12);
+//! assert!(scrape.finish().ends_with("kafka_server_replicamanager_partitioncount 12\n"));
+//! # Ok::<(), ottla_metrics::UnknownStyle>(())
+//! ```
+
+pub mod catalog;
+mod documentation;
+mod metric;
+mod scrape;
+mod style;
+
+pub use documentation::documentation;
+pub use metric::{Kind, Metric, Name, Section};
+pub use scrape::{CONTENT_TYPE, Scrape, Series, Value};
+pub use style::{Selection, Style, UnknownStyle};
