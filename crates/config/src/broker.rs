@@ -10,8 +10,8 @@ use crate::{
     providers::is_provider_key,
     rules,
     sections::{
-        Groups, Identity, Logs, MetadataLog, Network, Offsets, Quorum, Quotas, Replication, Shares,
-        Topics, Transactions,
+        Admin, Groups, Identity, Logs, MetadataLog, Network, Offsets, Quorum, Quotas, Replication,
+        Shares, Topics, Transactions,
     },
     table::{find, is_dynamic_only},
     validate::base_name,
@@ -51,6 +51,8 @@ pub struct BrokerConfig {
     pub shares: Shares,
     /// The windows of client quotas.
     pub quotas: Quotas,
+    /// The admin listener, its console and its metrics.
+    pub admin: Admin,
     values: Arc<Values>,
     layers: Layers,
 }
@@ -143,6 +145,7 @@ impl BrokerConfig {
             groups: Groups::of(&values),
             transactions: Transactions::of(&values),
             shares: Shares::of(&values),
+            admin: Admin::of(&values),
             values,
             layers,
         };

@@ -76,8 +76,8 @@ pub use quorum::{QuorumError, Voter};
 pub use rules::Requirement;
 pub use sasl::SaslSettings;
 pub use sections::{
-    Groups, Identity, Logs, MetadataLog, Network, Offsets, Quorum, Quotas, Replication, Roles,
-    Shares, Topics, Transactions,
+    Admin, Groups, Identity, Logs, MetadataLog, Network, Offsets, Quorum, Quotas, Replication,
+    Roles, Shares, Topics, Transactions,
 };
 pub use stored::{SkippedKey, entries_to_validate, invalid_keys, resolve_group_lenient};
 pub use table::{find, keys};

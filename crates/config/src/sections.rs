@@ -36,6 +36,19 @@ macro_rules! sections {
 }
 
 sections! {
+    /// The admin listener, its console and its metrics.
+    Admin {
+        listener: Option<String> = "ottla.admin.listener",
+        tls: bool = "ottla.admin.tls",
+        console_mode: String = "ottla.console.mode",
+        console_hosts: Vec<String> = "ottla.console.allowed.hosts",
+        console_listener: Option<String> = "ottla.console.listener.name",
+        metrics_access: String = "ottla.metrics.access",
+        metrics_styles: Vec<String> = "ottla.metrics.styles",
+        metrics_partitions: bool = "ottla.metrics.partitions",
+        metrics_jvm_names: bool = "ottla.metrics.jvm.names",
+    }
+
     /// Node id, roles and registration.
     Identity {
         roles: Roles = "process.roles" via roles,

@@ -2,6 +2,9 @@
 
 use crate::{BrokerConfig, ConfigMap, Scope, SecurityProtocol, find};
 
+/// The admin listener's name in keys with a listener prefix.
+const ADMIN_LISTENER: &str = "admin";
+
 impl BrokerConfig {
     /// The `ssl.*` settings that are given for a listener, by their names without a prefix. Includes secrets.
     ///
@@ -9,11 +12,22 @@ impl BrokerConfig {
     /// static. On a SASL_SSL listener, `ssl.client.auth` counts only with the prefix (KIP-684).
     #[must_use]
     pub fn tls_properties(&self, listener: &str) -> ConfigMap {
-        let own = format!("listener.name.{}.", listener.to_lowercase());
         let uses_sasl = self
             .listeners
             .protocol_of(listener)
             .is_some_and(SecurityProtocol::uses_sasl);
+        self.ssl_keys(listener, !uses_sasl)
+    }
+
+    /// Like [`Self::tls_properties`], for the admin listener. Its prefix is `listener.name.admin.`, and
+    /// `ssl.client.auth` counts only with it.
+    #[must_use]
+    pub fn admin_tls_properties(&self) -> ConfigMap {
+        self.ssl_keys(ADMIN_LISTENER, false)
+    }
+
+    fn ssl_keys(&self, listener: &str, inherits_client_auth: bool) -> ConfigMap {
+        let own = format!("listener.name.{}.", listener.to_lowercase());
         let layers = self.layers();
         let mut properties = ConfigMap::new();
         for prefix in ["", &own] {
@@ -28,7 +42,9 @@ impl BrokerConfig {
                         .filter(|it| it.starts_with("ssl."));
                     if let Some(key) = name.and_then(|name| find(Scope::Broker, name))
                         && (is_static || key.is_dynamic())
-                        && !(uses_sasl && prefix.is_empty() && key.name == "ssl.client.auth")
+                        && (inherits_client_auth
+                            || !prefix.is_empty()
+                            || key.name != "ssl.client.auth")
                     {
                         properties.insert(key.name.to_owned(), text.clone());
                     }
@@ -47,8 +63,9 @@ impl BrokerConfig {
                 .and_then(|it| it.split_once(".ssl."));
             parts.is_some_and(|(listener, _)| {
                 let protocol = self.listeners.protocol_of(&listener.to_uppercase());
+                let is_admin = self.admin.tls && listener == ADMIN_LISTENER;
                 listener != listener.to_lowercase()
-                    || !protocol.is_some_and(SecurityProtocol::uses_tls)
+                    || !(is_admin || protocol.is_some_and(SecurityProtocol::uses_tls))
             })
         };
         let names = self.layers().fixed.keys().chain(self.layers().own.keys());

@@ -17,6 +17,26 @@ rows! {
         "Memory for unsent responses. Above it, requests that can have large responses wait, and clients that do not read are disconnected. 0 or less: 256 MiB, or an eighth of the cgroup memory limit if that is less.";
     Long "ottla.journal.bytes" = "-1", AtLeast(-1), Medium ReadOnly hidden,
         "Size of each log directory's journal, which makes writes to all its partitions durable with one sync. 0 disables the journal; -1 means 64 KiB per partition, at least 64 and at most 256 MiB.";
+    String "ottla.admin.listener" = null, Unchecked, High ReadOnly hidden,
+        "`HOST:PORT` of the HTTP listener for metrics, health checks and the console. Empty turns it off. If it is not set, the `ottla` program uses `127.0.0.1:9644`, and an embedded broker opens none.";
+    Boolean "ottla.admin.tls" = "false", Unchecked, Medium ReadOnly hidden,
+        "Whether the admin listener uses HTTPS, with the `ssl.*` settings. Those with the prefix `listener.name.admin.` take precedence, and `ssl.client.auth` counts only with that prefix.";
+    String "ottla.console.mode" = "on", OneOf(&["on", "read-only", "off"]), Medium ReadOnly hidden,
+        "Whether the admin listener serves the console, and whether the console can change anything.";
+    List "ottla.console.allowed.hosts" = "", Items, Medium ReadOnly hidden,
+        "Further host names under which browsers may open the console. `localhost`, IP addresses and the node's advertised hosts are always allowed.";
+    String "ottla.console.listener.name" = null, NonEmpty, Low ReadOnly hidden,
+        "The Kafka listener to which the console connects. By default it is a client listener with a login, or else one without authentication if no client listener has any.";
+    String "ottla.metrics.access" = "auto", OneOf(&["auto", "any", "none"]), Medium ReadOnly hidden,
+        "Who may read the metrics on the admin listener, which name topics, groups and users. `auto` means anyone, but on a node with authentication or ACLs only local clients and those with a trusted certificate.";
+    List "ottla.metrics.styles" = "jmx,confluent,reporter,bitnami,legacy,extra", AnyOf(&["jmx", "confluent", "reporter", "bitnami", "legacy", "extra"]), Low ReadOnly hidden,
+        "The naming styles that `/metrics` serves in addition to the names that all styles share.";
+    Boolean "ottla.metrics.partitions" = "true", Unchecked, Low ReadOnly hidden,
+        "Whether the metrics include series for single partitions.";
+    Boolean "ottla.metrics.jvm.names" = "true", Unchecked, Low ReadOnly hidden,
+        "Whether `/metrics` also serves the figures of the process under the `jvm_*` and `java_lang_*` names.";
+    String "ottla.log.format" = "text", OneOf(&["text", "json"]), Medium ReadOnly hidden,
+        "The format of the server's log: Apache Kafka's text lines, or one JSON object per line.";
 }
 
 rows! { TOPIC;
