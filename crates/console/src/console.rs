@@ -1,0 +1,118 @@
+//! The builder of the console's router.
+
+use std::{sync::Arc, time::Duration};
+
+use axum::{Router, extract::DefaultBodyLimit, middleware};
+use ottla_client::{Connector, sasl::Mechanism};
+
+use crate::{
+    assets,
+    error::Error,
+    guard::{self, Gate},
+    pages,
+    settings::Settings,
+};
+
+/// The longest wait for one response of a broker.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// The longest time for which a call to the cluster is repeated.
+const API_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A web console for one cluster.
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct Console {
+    settings: Settings,
+}
+
+impl Console {
+    /// A console for the cluster at the bootstrap addresses of `connector`.
+    ///
+    /// Without [`login`](Self::login), every visitor uses `connector` as it is, including any SASL credentials or
+    /// client certificate in it. Its timeouts are cut to 10 seconds.
+    pub fn new(connector: impl Into<Connector>) -> Self {
+        let mut connector = connector.into();
+        let config = &mut connector.config;
+        config.request_timeout = config.request_timeout.min(REQUEST_TIMEOUT);
+        config.api_timeout = config.api_timeout.min(API_TIMEOUT);
+        if config.client_id.is_empty() {
+            config.client_id = "ottla-console".into();
+        }
+        Self {
+            settings: Settings {
+                connector,
+                mechanisms: None,
+                read_only: false,
+                allowed_hosts: Vec::new(),
+                https: false,
+                needs_command_config: false,
+            },
+        }
+    }
+
+    /// Whether people can log in to a console with `mechanism`: PLAIN, SCRAM and OAUTHBEARER.
+    #[must_use]
+    pub const fn supports(mechanism: Mechanism) -> bool {
+        matches!(
+            mechanism,
+            Mechanism::Plain | Mechanism::Scram(_) | Mechanism::OAuthBearer
+        )
+    }
+
+    /// Requires a login with one of `mechanisms`, of which the first is preselected. Each person's credentials replace
+    /// the SASL settings of the connector.
+    ///
+    /// If the console [supports](Self::supports) none of them, nobody can log in, and the login page says so.
+    pub fn login(mut self, mechanisms: impl IntoIterator<Item = Mechanism>) -> Self {
+        let supported = mechanisms.into_iter().filter(|it| Self::supports(*it));
+        self.settings.mechanisms = Some(supported.collect());
+        self.settings.needs_command_config = true;
+        self
+    }
+
+    /// Refuses all changes, and hides their buttons. Default: `false`.
+    pub const fn read_only(mut self, read_only: bool) -> Self {
+        self.settings.read_only = read_only;
+        self
+    }
+
+    /// Adds host names, without ports, under which browsers may reach the console.
+    ///
+    /// `localhost` and IP addresses are always allowed. Other names are refused, which defeats DNS rebinding.
+    pub fn allowed_hosts(mut self, hosts: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        let hosts = hosts.into_iter().map(Into::into);
+        self.settings.allowed_hosts.extend(hosts);
+        self
+    }
+
+    /// Declares that the router is served with TLS: cookies are `Secure`, and `http:` origins are refused. Default:
+    /// `false`.
+    pub const fn https(mut self, https: bool) -> Self {
+        self.settings.https = https;
+        self
+    }
+
+    /// Adds `--command-config client.properties` to the command lines that the console shows, as a listener with TLS
+    /// needs. [`login`](Self::login) implies it.
+    pub const fn show_command_config(mut self) -> Self {
+        self.settings.needs_command_config = true;
+        self
+    }
+
+    /// The console's routes, with a fallback for unknown paths. They must be served at the root of the site.
+    ///
+    /// Failed logins are counted per client address if requests carry a
+    /// [`ConnectInfo<SocketAddr>`](axum::extract::ConnectInfo).
+    pub fn router(self) -> Router {
+        let gate = Arc::new(Gate::new(self.settings));
+        pages::routes()
+            .fallback(async || Error::not_found("This page does not exist."))
+            .layer(DefaultBodyLimit::max(guard::MAX_BODY_BYTES))
+            .layer(middleware::from_fn_with_state(
+                Arc::clone(&gate),
+                guard::admit,
+            ))
+            .merge(assets::routes())
+            .layer(middleware::from_fn_with_state(gate, guard::protect))
+    }
+}

@@ -1,0 +1,28 @@
+//! The pages, one module for each area.
+//!
+//! # Adding a page
+//!
+//! 1. Give the area's module a `pub(super) fn routes() -> Router`, and merge it in [`routes`].
+//! 2. A handler takes a [`Visit`](crate::visit::Visit), a [`Name`](crate::links::Name) if the path has one, and
+//!    [`Fields`](crate::form::Fields) for a posted form. It talks to the cluster only through `visit.admin()` or
+//!    `visit.connector()`, and returns `Result<Response>`; `?` turns a `ClientError` into the error page.
+//! 3. Its template extends `layout.html`, fills the block `content` (and `head`, for a script or stylesheet that is
+//!    listed in `assets.rs`), and has the field `frame: visit.frame(section, title)`. `ui::render` makes the response.
+//!    A tab of a topic begins with a [`TopicHeader`](crate::ui::TopicHeader).
+//! 4. A part that may fail on its own is a `Result` in the template: `{% when Err(error) %}{{ error.notice("ACLs") }}`.
+//! 5. A change is a POST with `{{ frame.csrf_field() }}`, inside `{% if !frame.read_only %}`, whose handler uses
+//!    [`Change`](crate::change::Change). A script sends the header `x-csrf-token`, from `<meta name="csrf">`.
+//!
+//! The guard has checked the host, the origin, the session, the CSRF token and read-only mode before a handler runs.
+//! It refuses every POST in read-only mode, so anything that only reads is a GET. A handler has 60 seconds to return;
+//! a streamed body may go on, until `visit.ended()`.
+//!
+//! Tables use [`Listing`](crate::ui::Listing), charts [`Chart`](crate::ui::Chart) with `visit.history()`, links
+//! [`links`](crate::links), and numbers [`format`](crate::format). `assets/components.css` shows the markup of each
+//! component. An element with an id and `data-live` is reloaded every five seconds.
+
+use axum::Router;
+
+pub(crate) fn routes() -> Router {
+    Router::new()
+}

@@ -1,0 +1,80 @@
+//! The state that belongs to one person, or to all visitors of a console without login.
+
+use std::collections::VecDeque;
+
+use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use ottla_client::{Admin, Connector};
+use parking_lot::Mutex;
+use tokio::sync::watch;
+
+use crate::{
+    command::CommandLine,
+    error::{Error, Result},
+    history::History,
+};
+
+/// The most results of changes that a session remembers.
+const MAX_RECEIPTS: usize = 16;
+
+/// The result of a change, which the next page shows.
+#[derive(Clone, Debug)]
+pub(crate) struct Receipt {
+    pub(crate) message: String,
+    pub(crate) commands: Vec<CommandLine>,
+}
+
+pub(crate) struct Session {
+    /// The name with which the person logged in.
+    pub(crate) user: Option<String>,
+    pub(crate) admin: Admin,
+    pub(crate) csrf: String,
+    pub(crate) history: History,
+    receipts: Mutex<VecDeque<(String, Receipt)>>,
+    has_ended: watch::Sender<bool>,
+}
+
+impl Session {
+    pub(crate) fn new(connector: Connector, user: Option<String>) -> Result<Self> {
+        Ok(Self {
+            user,
+            admin: Admin::new(connector),
+            csrf: random_token()?,
+            history: History::default(),
+            receipts: Mutex::default(),
+            has_ended: watch::Sender::new(false),
+        })
+    }
+
+    /// Stores `receipt`, and returns its id.
+    pub(crate) fn keep(&self, receipt: Receipt) -> Result<String> {
+        let id = random_token()?[..12].to_owned();
+        let mut receipts = self.receipts.lock();
+        receipts.truncate(MAX_RECEIPTS - 1);
+        receipts.push_front((id.clone(), receipt));
+        Ok(id)
+    }
+
+    pub(crate) fn receipt(&self, id: &str) -> Option<Receipt> {
+        let receipts = self.receipts.lock();
+        let found = receipts.iter().find(|(it, _)| it == id);
+        found.map(|(_, receipt)| receipt.clone())
+    }
+
+    pub(crate) fn end(&self) {
+        self.has_ended.send_replace(true);
+    }
+
+    /// Completes when the session ends.
+    pub(crate) fn ended(&self) -> impl Future<Output = ()> + Send + use<> {
+        let mut has_ended = self.has_ended.subscribe();
+        // An error means that the session was dropped, which ends it too.
+        async move { drop(has_ended.wait_for(|it| *it).await) }
+    }
+}
+
+/// 256 random bits, in characters that are safe in URLs and cookies.
+pub(crate) fn random_token() -> Result<String> {
+    let mut bytes = [0; 32];
+    getrandom::fill(&mut bytes).map_err(Error::internal)?;
+    Ok(URL_SAFE_NO_PAD.encode(bytes))
+}

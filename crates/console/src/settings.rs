@@ -1,0 +1,24 @@
+//! The settings of a console.
+
+use ottla_client::{Connector, sasl::Mechanism};
+
+/// The values that [`Console`](crate::Console) collects.
+#[derive(Clone, Debug)]
+pub(crate) struct Settings {
+    pub(crate) connector: Connector,
+    /// The mechanisms of the login page. `None` if there is no login.
+    pub(crate) mechanisms: Option<Vec<Mechanism>>,
+    pub(crate) read_only: bool,
+    pub(crate) allowed_hosts: Vec<String>,
+    pub(crate) https: bool,
+    pub(crate) needs_command_config: bool,
+}
+
+impl Settings {
+    /// The bootstrap addresses in the form of `--bootstrap-server`.
+    pub(crate) fn bootstrap_servers(&self) -> String {
+        let addresses = self.connector.config.bootstrap.iter();
+        let addresses = addresses.map(|(host, port)| crate::format::address(host, *port));
+        addresses.collect::<Vec<_>>().join(",")
+    }
+}

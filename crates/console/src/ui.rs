@@ -1,0 +1,21 @@
+//! The parts that pages are made of. Each renders itself in a template: `{{ chart }}`.
+
+mod chart;
+mod frame;
+mod listing;
+mod topic_header;
+
+use askama::Template;
+use axum::response::{Html, IntoResponse, Response};
+
+pub(crate) use chart::{Chart, Unit};
+pub(crate) use frame::{Frame, Section};
+pub(crate) use listing::{Listing, SortKey};
+pub(crate) use topic_header::{TopicHeader, TopicTab};
+
+use crate::error::Result;
+
+/// The response with a page.
+pub(crate) fn render(page: &impl Template) -> Result<Response> {
+    Ok(Html(page.render()?).into_response())
+}

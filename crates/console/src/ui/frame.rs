@@ -1,0 +1,119 @@
+//! The data of the layout that surrounds every page.
+
+use askama::Template;
+
+use crate::session::Receipt;
+
+/// An entry of the navigation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Section {
+    Overview,
+    Brokers,
+    Topics,
+    Groups,
+    Reassignments,
+    Transactions,
+    Security,
+}
+
+/// The link to a [`Section`].
+pub(crate) struct Entry {
+    pub(crate) section: Section,
+    pub(crate) label: &'static str,
+    pub(crate) path: &'static str,
+    /// The key that follows `g`.
+    pub(crate) key: char,
+    /// An SVG path in a square of 20.
+    pub(crate) icon: &'static str,
+}
+
+const NAVIGATION: &[Entry] = &[
+    Entry {
+        section: Section::Overview,
+        label: "Overview",
+        path: "/",
+        key: 'o',
+        icon: "M2 10h3.5l2.5-6 4 12 2.5-6H18",
+    },
+    Entry {
+        section: Section::Brokers,
+        label: "Brokers",
+        path: "/brokers",
+        key: 'b',
+        icon: "M3 3.5h14v5H3zM3 11.5h14v5H3zM6 6h.1M6 14h.1",
+    },
+    Entry {
+        section: Section::Topics,
+        label: "Topics",
+        path: "/topics",
+        key: 't',
+        icon: "M3 5h14M3 10h9M3 15h12",
+    },
+    Entry {
+        section: Section::Groups,
+        label: "Groups",
+        path: "/groups",
+        key: 'g',
+        icon: "M7.5 9a2.75 2.75 0 1 0 0-5.5A2.75 2.75 0 0 0 7.5 9zM2 16.5a5.5 4.5 0 0 1 11 0M13.5 4a2.5 2.5 0 0 1 0 4.7M15.5 12.5a5 4.5 0 0 1 2.5 4",
+    },
+    Entry {
+        section: Section::Reassignments,
+        label: "Reassignments",
+        path: "/reassignments",
+        key: 'r',
+        icon: "M3 6.5h13l-3-3M17 13.5H4l3 3",
+    },
+    Entry {
+        section: Section::Transactions,
+        label: "Transactions",
+        path: "/transactions",
+        key: 'x',
+        icon: "M6 3.5H3v13h3M14 3.5h3v13h-3M7 10l2.2 2.2L13 8",
+    },
+    Entry {
+        section: Section::Security,
+        label: "Security",
+        path: "/security",
+        key: 's',
+        icon: "M10 2.5l6.5 2.3v5c0 3.7-2.7 6.3-6.5 7.7-3.8-1.4-6.5-4-6.5-7.7v-5z",
+    },
+];
+
+/// The field `frame` of each template that extends `layout.html`.
+pub(crate) struct Frame {
+    pub(crate) title: String,
+    pub(crate) section: Option<Section>,
+    /// The bootstrap addresses.
+    pub(crate) cluster: String,
+    pub(crate) user: Option<String>,
+    pub(crate) csrf: String,
+    /// Whether buttons that change something must be hidden.
+    pub(crate) read_only: bool,
+    pub(crate) receipt: Option<Receipt>,
+}
+
+/// See [`Frame::csrf_field`].
+#[derive(Template)]
+#[template(
+    source = r#"<input type="hidden" name="csrf" value="{{ token }}">"#,
+    ext = "html"
+)]
+pub(crate) struct CsrfField<'a> {
+    token: &'a str,
+}
+
+impl askama::filters::HtmlSafe for CsrfField<'_> {}
+
+impl Frame {
+    /// The hidden field that each form with `method="post"` needs.
+    pub(crate) fn csrf_field(&self) -> CsrfField<'_> {
+        CsrfField { token: &self.csrf }
+    }
+
+    /// The entries of the navigation, and whether each is the current one.
+    pub(crate) fn navigation(&self) -> impl Iterator<Item = (&'static Entry, bool)> {
+        NAVIGATION
+            .iter()
+            .map(|it| (it, Some(it.section) == self.section))
+    }
+}

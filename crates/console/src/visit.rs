@@ -1,0 +1,89 @@
+//! The context of one request.
+
+use std::sync::Arc;
+
+use axum::{extract::FromRequestParts, http::request::Parts};
+use ottla_client::{Admin, Connector};
+
+use crate::{
+    command::CommandLine,
+    error::{Error, Result},
+    form::Fields,
+    history::History,
+    session::Session,
+    settings::Settings,
+    ui::{Frame, Listing, Section},
+};
+
+/// The visitor and the URL of a request that has passed the guard. Every handler extracts one.
+#[derive(Clone)]
+pub(crate) struct Visit {
+    pub(crate) settings: Arc<Settings>,
+    pub(crate) session: Arc<Session>,
+    /// The path, still percent-encoded.
+    pub(crate) path: String,
+    /// The fields of the query string.
+    pub(crate) query: Fields,
+}
+
+impl Visit {
+    /// The visitor's own connections.
+    pub(crate) fn admin(&self) -> &Admin {
+        &self.session.admin
+    }
+
+    /// The visitor's credentials, for producers and consumers.
+    pub(crate) fn connector(&self) -> &Connector {
+        self.admin().cluster().connector()
+    }
+
+    /// The visitor's own history.
+    pub(crate) fn history(&self) -> &History {
+        &self.session.history
+    }
+
+    /// Completes at logout, at expiry, or when the credentials are revoked. A streamed response must stop then.
+    pub(crate) fn ended(&self) -> impl Future<Output = ()> + Send + use<> {
+        self.session.ended()
+    }
+
+    /// The data of `layout.html`.
+    pub(crate) fn frame(&self, section: Section, title: impl Into<String>) -> Frame {
+        Frame {
+            title: title.into(),
+            section: Some(section),
+            cluster: self.settings.bootstrap_servers(),
+            user: self.session.user.clone(),
+            csrf: self.session.csrf.clone(),
+            read_only: self.settings.read_only,
+            receipt: self
+                .query
+                .get("done")
+                .and_then(|id| self.session.receipt(id)),
+        }
+    }
+
+    /// The search, order and page that the URL asks for. `default_order` is a column, with `-` before it to descend.
+    pub(crate) fn listing(&self, default_order: &str) -> Listing {
+        Listing::new(&self.path, &self.query, default_order)
+    }
+
+    /// `ottla TOOL --bootstrap-server ...`, for this cluster.
+    pub(crate) fn command(&self, tool: &str) -> CommandLine {
+        let line = CommandLine::verbatim(format!("ottla {tool}"))
+            .option("--bootstrap-server", self.settings.bootstrap_servers());
+        if self.settings.needs_command_config {
+            return line.option("--command-config", "client.properties");
+        }
+        line
+    }
+}
+
+impl<S: Send + Sync> FromRequestParts<S> for Visit {
+    type Rejection = Error;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self> {
+        let visit = parts.extensions.get().cloned();
+        visit.ok_or_else(|| Error::internal("the route is not behind the guard"))
+    }
+}
