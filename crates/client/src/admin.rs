@@ -13,6 +13,7 @@ pub mod quotas;
 pub mod tokens;
 mod topics;
 pub mod transactions;
+pub mod why;
 
 use std::sync::Arc;
 

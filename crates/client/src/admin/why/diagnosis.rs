@@ -1,0 +1,230 @@
+//! The result of a diagnosis, and its text.
+
+use std::fmt;
+
+use super::text::shell_word;
+use crate::{Admin, ClientError};
+
+/// The state that was examined, and its causes. `Display` gives the text that `ottla why` prints.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Diagnosis {
+    /// The state, in a sentence or two.
+    pub summary: String,
+    /// The causes, the most serious first. The list is empty if nothing is wrong.
+    pub findings: Vec<Finding>,
+    /// The checks that were skipped, and other limits of the diagnosis.
+    pub notes: Vec<String>,
+    /// The options with which each command connects: at first, `--bootstrap-server` with the client's addresses.
+    pub connection: Vec<String>,
+}
+
+/// One cause, with its remedies.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Finding {
+    /// The kind of cause.
+    pub cause: Cause,
+    /// The explanation. Names in it are quoted, with control characters escaped.
+    pub text: String,
+    /// The commands to run next.
+    pub steps: Vec<Step>,
+}
+
+/// A command that examines or removes a cause. [`Diagnosis::command_line`] gives its text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Step {
+    /// The purpose of the command.
+    pub purpose: String,
+    arguments: Vec<String>,
+    /// The index in `arguments` at which the connection's options belong.
+    connection_at: usize,
+}
+
+macro_rules! causes {
+    ($($(#[$doc:meta])* $variant:ident = $name:literal,)*) => {
+        /// A kind of cause. Within one diagnosis, the more serious ones come first.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        #[non_exhaustive]
+        pub enum Cause {
+            $($(#[$doc])* $variant,)*
+        }
+
+        impl Cause {
+            /// A stable name for scripts, such as `no-members`.
+            #[must_use]
+            pub const fn name(self) -> &'static str {
+                match self {
+                    $(Self::$variant => $name,)*
+                }
+            }
+        }
+    };
+}
+
+causes! {
+    /// A partition has no leader.
+    NoLeader = "no-leader",
+    /// The group has no members.
+    NoMembers = "no-members",
+    /// The group is rebalancing.
+    Rebalancing = "rebalancing",
+    /// A committed offset is outside the log.
+    OffsetOutOfRange = "offset-out-of-range",
+    /// An open transaction blocks `read_committed` consumers.
+    OpenTransaction = "open-transaction",
+    /// No member reads a partition in which the group has an offset.
+    Unassigned = "unassigned",
+    /// A committed offset does not advance.
+    Stalled = "stalled",
+    /// A member has not committed any offset for its partition.
+    NoCommits = "no-commits",
+    /// Records arrive at least as fast as the group consumes them.
+    TooSlow = "too-slow",
+    /// A fetch quota applies to members of the group.
+    Quota = "quota",
+    /// The only offset that remains is a transaction marker.
+    TransactionMarker = "transaction-marker",
+    /// A broker is fenced or unregistered.
+    BrokerDown = "broker-down",
+    /// A broker that is not fenced does not answer.
+    BrokerUnreachable = "broker-unreachable",
+    /// A log directory is offline.
+    LogDirOffline = "log-dir-offline",
+    /// A volume is full.
+    DiskFull = "disk-full",
+    /// A follower's log does not grow.
+    NotFetching = "not-fetching",
+    /// A replication throttle slows a follower.
+    Throttled = "throttled",
+    /// A reassignment is adding replicas.
+    Reassignment = "reassignment",
+    /// A group or a follower is behind, and catching up.
+    CatchingUp = "catching-up",
+    /// The group's lag consists of records that have just arrived.
+    KeepingUp = "keeping-up",
+    /// A group or a follower is behind, and its progress is not known.
+    Behind = "behind",
+    /// A DENY ACL matches.
+    DenyAcl = "deny-acl",
+    /// The ACL that would allow the request is for another host.
+    OtherHost = "other-host",
+    /// The ACL that would allow the request spells the principal differently.
+    OtherSpelling = "other-spelling",
+    /// A literal ACL has a name that was meant as a prefix.
+    LiteralPattern = "literal-pattern",
+    /// The principal has only other operations on the resource.
+    OtherOperation = "other-operation",
+    /// No ACL allows the request.
+    NoAcl = "no-acl",
+    /// The request is allowed, but clients need another permission with it.
+    RelatedPermission = "related-permission",
+}
+
+impl Diagnosis {
+    /// The command of `step`, quoted for a POSIX shell.
+    #[must_use]
+    pub fn command_line(&self, step: &Step) -> String {
+        let (head, tail) = step.arguments.split_at(step.connection_at);
+        let words = head.iter().chain(&self.connection).chain(tail);
+        words.fold("ottla".to_owned(), |line, word| {
+            line + " " + &shell_word(word)
+        })
+    }
+
+    pub(super) fn new(summary: String, mut findings: Vec<Finding>) -> Self {
+        findings.sort_by_key(|finding| finding.cause);
+        Self {
+            summary,
+            findings,
+            ..Self::default()
+        }
+    }
+
+    /// Adds the addresses of `admin`, and the checks that failed.
+    pub(super) fn completed(mut self, admin: &Admin, skipped: Skipped) -> Self {
+        let address = |(host, port): &(String, u16)| match host.contains(':') {
+            true => format!("[{host}]:{port}"),
+            false => format!("{host}:{port}"),
+        };
+        let addresses = Vec::from_iter(admin.cluster().config().bootstrap.iter().map(address));
+        self.connection = vec!["--bootstrap-server".to_owned(), addresses.join(",")];
+        self.notes.extend(skipped.0);
+        self
+    }
+}
+
+impl fmt::Display for Diagnosis {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.summary)?;
+        for finding in &self.findings {
+            write!(f, "\n\n{}", finding.text)?;
+            for step in &finding.steps {
+                write!(f, "\n  {}:\n    {}", step.purpose, self.command_line(step))?;
+            }
+        }
+        if !self.notes.is_empty() {
+            f.write_str("\n")?;
+        }
+        let mut notes = self.notes.iter();
+        notes.try_for_each(|note| write!(f, "\nNote: {note}"))
+    }
+}
+
+impl Finding {
+    pub(super) const fn new(cause: Cause, text: String) -> Self {
+        Self {
+            cause,
+            text,
+            steps: Vec::new(),
+        }
+    }
+
+    /// Adds a step. `template` has the arguments, separated by spaces; each `{}` is the next of `values`.
+    /// The connection's options replace `{connection}`, or else come last.
+    pub(super) fn step(mut self, purpose: &str, template: &str, values: &[&str]) -> Self {
+        let (mut arguments, mut values) = (Vec::<String>::new(), values.iter());
+        let mut connection_at = None;
+        for word in template.split(' ') {
+            if word == "{connection}" {
+                connection_at = Some(arguments.len());
+                continue;
+            }
+            let value = (word == "{}").then(|| values.next()).flatten();
+            match (value, arguments.last_mut()) {
+                // On its own, such a value would be taken for an option.
+                (Some(value), Some(option))
+                    if value.starts_with('-') && option.len() > 2 && option.starts_with("--") =>
+                {
+                    option.extend(["=", value]);
+                }
+                (value, _) => arguments.push(value.map_or(word, |it| it).to_owned()),
+            }
+        }
+        self.steps.push(Step {
+            purpose: purpose.to_owned(),
+            connection_at: connection_at.unwrap_or(arguments.len()),
+            arguments,
+        });
+        self
+    }
+}
+
+/// Notes about the checks that failed, one for each kind of check.
+#[derive(Debug, Default)]
+pub(super) struct Skipped(Vec<String>);
+
+impl Skipped {
+    /// The value of `result`. An error becomes a note about `subject`, a plural such as "Quotas".
+    pub(super) fn note<T>(&mut self, subject: &str, result: Result<T, ClientError>) -> Option<T> {
+        let note = |error: ClientError| {
+            let start = format!("{subject} were not checked: ");
+            if !self.0.iter().any(|note| note.starts_with(&start)) {
+                self.0
+                    .push(start + &error.to_string().replace(char::is_control, " "));
+            }
+        };
+        result.map_err(note).ok()
+    }
+}

@@ -1,0 +1,157 @@
+//! The facts for the diagnosis of a group's lag.
+
+mod explain;
+#[cfg(test)]
+mod tests;
+
+use std::{collections::BTreeMap, time::Duration};
+
+use ottla_types::{ErrorCode, TopicPartition};
+use tokio::time::{Instant, sleep};
+
+use super::diagnosis::{Diagnosis, Skipped};
+use crate::{
+    Admin, ClientError, Isolation,
+    admin::{
+        OffsetQuery,
+        groups::{GroupKind, GroupLag},
+        quotas::Quotas,
+        transactions::{ProducerState, TransactionFilter},
+    },
+};
+
+/// A time to watch a group for. It is longer than the default `auto.commit.interval.ms`.
+pub const LAG_INTERVAL: Duration = Duration::from_secs(6);
+
+/// The state of a group and of its partitions.
+#[derive(Debug)]
+struct Facts {
+    now: GroupLag,
+    /// An earlier state, and the time since then.
+    earlier: Option<(GroupLag, Duration)>,
+    log_starts: BTreeMap<TopicPartition, i64>,
+    producers: BTreeMap<TopicPartition, Vec<ProducerState>>,
+    /// The transactional ids of the producers with open transactions, if they could be listed.
+    transactional_ids: Option<BTreeMap<i64, String>>,
+    quotas: Vec<Quotas>,
+}
+
+/// Explains why `group` is behind.
+///
+/// A group that has both members and lag is watched for `interval`, to tell a stalled consumer from a slow one.
+/// With a zero interval the call does not wait, and names only the causes that show at once.
+///
+/// # Errors
+/// [`ClientError::Api`] with `GROUP_ID_NOT_FOUND` if there is no such group, and the errors of
+/// [`Admin::describe_groups`]. Other failures are listed in [`Diagnosis::notes`].
+pub async fn lag(admin: &Admin, group: &str, interval: Duration) -> Result<Diagnosis, ClientError> {
+    let (mut now, mut earlier) = (find(admin, group).await?, None);
+    let is_behind = now.partitions.values().any(|it| it.lag != Some(0));
+    if is_behind && !now.group.members.is_empty() && !interval.is_zero() {
+        let start = Instant::now();
+        sleep(interval).await;
+        let later = sample(admin, now.group.kind, group).await?;
+        earlier = Some((std::mem::replace(&mut now, later), start.elapsed()));
+    }
+    let mut skipped = Skipped::default();
+    let facts = gather(admin, now, earlier, &mut skipped).await;
+    Ok(explain::explain(&facts).completed(admin, skipped))
+}
+
+/// The lag of a group of any kind. Listing the groups instead would need every broker to answer.
+async fn find(admin: &Admin, group: &str) -> Result<GroupLag, ClientError> {
+    for kind in [
+        GroupKind::Consumer,
+        GroupKind::Share,
+        GroupKind::Streams,
+        GroupKind::Classic,
+    ] {
+        match sample(admin, kind, group).await {
+            Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => {}
+            Err(ClientError::UnsupportedApi(_)) => {}
+            result => return result,
+        }
+    }
+    Err(ClientError::Api {
+        code: ErrorCode::GROUP_ID_NOT_FOUND,
+        message: Some(format!("Group {group:?} does not exist.").into()),
+    })
+}
+
+async fn sample(admin: &Admin, kind: GroupKind, group: &str) -> Result<GroupLag, ClientError> {
+    let mut lags = admin.group_lags_of(kind, &[group.to_owned()]).await;
+    let missing = || Err(ClientError::api(ErrorCode::GROUP_ID_NOT_FOUND));
+    lags.remove(group).unwrap_or_else(missing)
+}
+
+async fn gather(
+    admin: &Admin,
+    now: GroupLag,
+    earlier: Option<(GroupLag, Duration)>,
+    skipped: &mut Skipped,
+) -> Facts {
+    let mut facts = Facts::new(now, earlier);
+    let behind = facts.now.partitions.iter();
+    let behind = behind.filter(|(_, it)| it.error.is_none() && it.lag != Some(0));
+    let behind = Vec::from_iter(behind.map(|(partition, _)| partition.clone()));
+    for error in facts
+        .now
+        .partitions
+        .values()
+        .filter_map(|it| it.error.clone())
+    {
+        if error.code() != Some(ErrorCode::LEADER_NOT_AVAILABLE) {
+            skipped.note::<()>("Some partitions", Err(error));
+        }
+    }
+    if behind.is_empty() {
+        return facts;
+    }
+    let queries = Vec::from_iter(behind.iter().map(|it| (it.clone(), OffsetQuery::Earliest)));
+    for (partition, start) in admin
+        .partition_offsets(&queries, Isolation::ReadUncommitted)
+        .await
+    {
+        let start = skipped.note("Log start offsets", start).flatten();
+        facts
+            .log_starts
+            .extend(start.map(|it| (partition, it.offset)));
+    }
+    if facts.now.group.members.is_empty() {
+        return facts;
+    }
+    for (partition, producers) in admin.describe_producers(&behind, None).await {
+        let producers = skipped.note("Open transactions", producers);
+        facts.producers.extend(producers.map(|it| (partition, it)));
+    }
+    let open = facts.producers.values().flatten();
+    let open = open.filter(|it| it.transaction_start_offset.is_some());
+    let filter = TransactionFilter {
+        producer_ids: open.map(|it| it.producer_id).collect(),
+        ..TransactionFilter::default()
+    };
+    if !filter.producer_ids.is_empty() {
+        let listed = skipped.note("Transactional ids", admin.list_transactions(&filter).await);
+        facts.transactional_ids = listed.map(|all| {
+            all.into_iter()
+                .map(|it| (it.producer_id, it.transactional_id))
+                .collect()
+        });
+    }
+    let quotas = skipped.note("Quotas", admin.describe_quotas(&[]).await);
+    facts.quotas = quotas.unwrap_or_default();
+    facts
+}
+
+impl Facts {
+    const fn new(now: GroupLag, earlier: Option<(GroupLag, Duration)>) -> Self {
+        Self {
+            now,
+            earlier,
+            log_starts: BTreeMap::new(),
+            producers: BTreeMap::new(),
+            transactional_ids: None,
+            quotas: Vec::new(),
+        }
+    }
+}

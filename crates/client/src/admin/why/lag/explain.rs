@@ -1,0 +1,449 @@
+//! The causes of a group's lag, given the facts.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_types::{ErrorCode, TopicPartition};
+
+use super::Facts;
+use crate::admin::{
+    groups::{GroupKind, GroupMember, GroupState, PartitionLag},
+    quotas::{EntityType, Quotas},
+    transactions::ProducerState,
+    why::{
+        Cause, Diagnosis, Finding,
+        text::{counted, listed, roughly},
+    },
+};
+
+/// A partition in which the group is behind.
+struct Behind<'a> {
+    id: &'a TopicPartition,
+    position: &'a PartitionLag,
+    member: Option<&'a GroupMember>,
+}
+
+pub(super) fn explain(facts: &Facts) -> Diagnosis {
+    let group = &facts.now.group;
+    let members = group.members.iter();
+    let owners = members.flat_map(|member| member.assignment.iter().map(move |id| (id, member)));
+    let owners = BTreeMap::from_iter(owners);
+    let mut causes: BTreeMap<Cause, Vec<Behind<'_>>> = BTreeMap::new();
+    for (id, position) in &facts.now.partitions {
+        let member = owners.get(id).copied();
+        let partition = Behind {
+            id,
+            position,
+            member,
+        };
+        if let Some(cause) = facts.cause_of(&partition) {
+            causes.entry(cause).or_default().push(partition);
+        }
+    }
+    let mut findings = Vec::new();
+    for (cause, partitions) in &mut causes {
+        partitions.sort_by_key(|it| std::cmp::Reverse(it.position.lag));
+        if let Some(worst) = partitions.first() {
+            findings.push(facts.finding(*cause, worst, partitions));
+        }
+    }
+    let slow = [Cause::Stalled, Cause::Behind].into_iter();
+    let slow = slow.filter_map(|cause| causes.get(&cause)).flatten();
+    findings.extend(facts.quota(&slow.filter_map(|it| Some(&*it.member?.client_id)).collect()));
+    Diagnosis::new(facts.summary(), findings)
+}
+
+impl Facts {
+    fn summary(&self) -> String {
+        let group = &self.now.group;
+        let lagging = self.now.partitions.values().filter(|it| it.lag > Some(0));
+        let lag = match self.now.total() {
+            None => "has no known lag".to_owned(),
+            Some(0) => "has no lag".to_owned(),
+            Some(total) => format!(
+                "is {} behind, in {} of {}",
+                counted(total, "record"),
+                lagging.count(),
+                counted(self.now.partitions.len(), "partition")
+            ),
+        };
+        let members = counted(group.members.len(), "member");
+        format!(
+            "Group {:?} {lag}. It is {}, with {members}.",
+            group.id, group.state
+        )
+    }
+
+    /// The cause of the lag in one partition. [`Cause::Behind`] stands for every cause that depends on rates.
+    fn cause_of(&self, partition: &Behind<'_>) -> Option<Cause> {
+        let (group, position) = (&self.now.group, partition.position);
+        if let Some(error) = &position.error {
+            return (error.code() == Some(ErrorCode::LEADER_NOT_AVAILABLE))
+                .then_some(Cause::NoLeader);
+        }
+        let start = self.log_starts.get(partition.id).copied();
+        let committed = position
+            .committed
+            .filter(|_| group.kind != GroupKind::Share);
+        let unread = position.end.zip(start).map(|(end, start)| end - start);
+        let before = self.before(partition.id);
+        Some(if position.lag.or(unread).is_none_or(|lag| lag == 0) {
+            return None;
+        } else if committed.is_some() && (committed < start || committed > position.end) {
+            Cause::OffsetOutOfRange
+        } else if group.members.is_empty() {
+            Cause::NoMembers
+        } else if is_rebalancing(group.state) {
+            Cause::Rebalancing
+        } else if partition.member.is_none() {
+            Cause::Unassigned
+        } else if self.blocker(partition).is_some() {
+            Cause::OpenTransaction
+        } else if position.committed.is_none() {
+            Cause::NoCommits
+        } else if position.lag == Some(1) && self.ends_with_marker(partition.id) {
+            Cause::TransactionMarker
+        } else if before.is_some_and(|it| it.committed == position.committed && it.lag > Some(0)) {
+            Cause::Stalled
+        } else {
+            Cause::Behind
+        })
+    }
+
+    fn before(&self, partition: &TopicPartition) -> Option<&PartitionLag> {
+        self.earlier.as_ref()?.0.partitions.get(partition)
+    }
+
+    /// The producer whose open transaction begins where the group stands.
+    fn blocker(&self, partition: &Behind<'_>) -> Option<&ProducerState> {
+        let producers = self.producers.get(partition.id)?.iter();
+        let open = producers.filter_map(|it| Some((it.transaction_start_offset?, it)));
+        let (offset, producer) = open.min_by_key(|(offset, _)| *offset)?;
+        let start = self.log_starts.get(partition.id).copied();
+        let next = partition.position.committed.or(start)?;
+        let has_moved = self
+            .before(partition.id)
+            .is_some_and(|it| it.committed != partition.position.committed);
+        // The group may stand before the marker of the previous transaction.
+        ((offset - 1..=offset).contains(&next) && !has_moved).then_some(producer)
+    }
+
+    /// Whether the last producer that wrote to the partition has ended a transaction there.
+    fn ends_with_marker(&self, partition: &TopicPartition) -> bool {
+        let producers = self.producers.get(partition).into_iter().flatten();
+        let last = producers.max_by_key(|it| it.last_timestamp_ms);
+        last.is_some_and(|it| {
+            it.coordinator_epoch.is_some() && it.transaction_start_offset.is_none()
+        })
+    }
+
+    /// The start of a command for the group's tool.
+    fn command(&self, rest: &str) -> String {
+        let tool = match self.now.group.kind {
+            GroupKind::Share => "share-groups",
+            GroupKind::Streams => "streams-groups",
+            _ => "consumer-groups",
+        };
+        format!("{tool} --group {{}} {rest}")
+    }
+
+    fn finding(&self, cause: Cause, worst: &Behind<'_>, all: &[Behind<'_>]) -> Finding {
+        let (group, names) = (&*self.now.group.id, listed(all.iter().map(|it| it.id)));
+        let (topic, scope) = (
+            &*worst.id.topic,
+            format!("{}:{}", worst.id.topic, worst.id.partition),
+        );
+        let about = |text: String| Finding::new(cause, text);
+        let show = |finding: Finding, purpose, options| {
+            finding.step(purpose, &self.command(options), &[group])
+        };
+        let reset = |target: &str| match self.now.group.kind {
+            GroupKind::Streams => self.command(&format!(
+                "--reset-offsets --input-topic {{}} {target} --dry-run"
+            )),
+            _ => self.command(&format!("--reset-offsets --topic {{}} {target} --dry-run")),
+        };
+        match cause {
+            Cause::NoLeader => about(format!("No consumer can read {names}, for lack of a leader."))
+                .step("Find the cause", "why under-replicated", &[]),
+            Cause::NoMembers => show(
+                about(format!(
+                    "The group has no members, so nothing reads {names}. Start its consumers. If they are running, \
+                     check their group.id and their logs."
+                )),
+                "See whether they have joined",
+                "--describe",
+            ),
+            Cause::Rebalancing => show(about(self.rebalance()), "List the members", "--describe --members"),
+            Cause::OffsetOutOfRange => about(self.out_of_range(worst, &names)).step(
+                "Preview a reset, once the consumers are stopped",
+                &reset("--to-earliest"),
+                &[group, &scope],
+            ),
+            Cause::Unassigned => about(format!(
+                "No member is assigned {names}. The group has offsets there, but no longer subscribes."
+            ))
+            .step(
+                "Remove the offsets, if that is intended",
+                &self.command(match self.now.group.kind {
+                    GroupKind::Streams => "--delete-offsets --input-topic {}",
+                    _ => "--delete-offsets --topic {}",
+                }),
+                &[group, topic],
+            ),
+            Cause::OpenTransaction => self.open_transaction(worst, &names),
+            Cause::NoCommits => show(
+                about(format!(
+                    "The group has not committed an offset for {names}, so its progress there is unknown. Check \
+                     enable.auto.commit, or the commits of {}.",
+                    who(worst)
+                )),
+                "Watch the offsets",
+                "--describe",
+            ),
+            Cause::TransactionMarker => about(format!(
+                "The one offset that remains in {names} is probably a transaction marker, which consumers never \
+                 receive. No action is needed."
+            )),
+            Cause::Stalled => {
+                let offset = worst.position.committed.unwrap_or_default().to_string();
+                let finding = about(format!(
+                    "The offset has not advanced for {} in {names}. Partition {} stands at offset {offset}, and \
+                     belongs to {}. That consumer is blocked, fails on a record, or commits less often than this.",
+                    roughly(self.seconds()),
+                    worst.id,
+                    who(worst)
+                ))
+                .step(
+                    "Read the next record",
+                    "console-consumer --topic {} --partition {} --offset {} --max-messages 1",
+                    &[topic, &worst.id.partition.to_string(), &offset],
+                );
+                match self.now.group.kind {
+                    GroupKind::Share => finding,
+                    _ => finding.step(
+                        "Preview skipping it, once the consumers are stopped",
+                        &reset("--shift-by 1"),
+                        &[group, &scope],
+                    ),
+                }
+            }
+            _ => self.pace(worst, all, &names),
+        }
+    }
+
+    fn seconds(&self) -> f64 {
+        let elapsed = self
+            .earlier
+            .as_ref()
+            .map(|(_, elapsed)| elapsed.as_secs_f64());
+        elapsed.unwrap_or_default()
+    }
+
+    fn rebalance(&self) -> String {
+        let was = self
+            .earlier
+            .as_ref()
+            .is_some_and(|(it, _)| is_rebalancing(it.group.state));
+        let since = match was {
+            true => format!(", as it was {} ago", roughly(self.seconds())),
+            false => String::new(),
+        };
+        format!(
+            "The group is rebalancing{since}. A rebalance waits for the slowest member to poll, for up to \
+             max.poll.interval.ms. Look for members that restart, or that process one batch for a long time."
+        )
+    }
+
+    fn out_of_range(&self, worst: &Behind<'_>, names: &str) -> String {
+        let committed = worst.position.committed.unwrap_or_default();
+        let detail = match self
+            .log_starts
+            .get(worst.id)
+            .filter(|start| **start > committed)
+        {
+            Some(start) => format!(
+                "In {}, {} had been deleted before the group committed them",
+                worst.id,
+                counted(start - committed, "record")
+            ),
+            None => format!(
+                "Partition {} ends before offset {committed}: it was truncated or recreated",
+                worst.id
+            ),
+        };
+        format!(
+            "The committed offset is outside the log in {names}. {detail}. Consumers continue where \
+             auto.offset.reset says, or fail if it is none."
+        )
+    }
+
+    fn open_transaction(&self, worst: &Behind<'_>, names: &str) -> Finding {
+        let producer = self.blocker(worst).map_or(-1, |it| it.producer_id);
+        let id = self
+            .transactional_ids
+            .as_ref()
+            .and_then(|ids| ids.get(&producer));
+        let owner = id.map_or_else(
+            || format!("producer {producer}"),
+            |id| format!("transactional id {id:?}"),
+        );
+        let mut finding = Finding::new(
+            Cause::OpenTransaction,
+            format!(
+                "The group stands at the start of an open transaction in {names}. Consumers with \
+                 isolation.level=read_committed wait until it ends. In {} it belongs to {owner}.",
+                worst.id
+            ),
+        );
+        // The options of this tool come before its subcommand.
+        if let Some(id) = id {
+            finding = finding.step(
+                "Show the transaction",
+                "transactions {connection} describe --transactional-id {}",
+                &[id],
+            );
+        }
+        finding.step(
+            "Check whether it hangs",
+            "transactions {connection} find-hanging --topic {}",
+            &[&worst.id.topic],
+        )
+    }
+
+    /// Compares the rates of consumption and production in the partitions that advance.
+    fn pace(&self, worst: &Behind<'_>, all: &[Behind<'_>], names: &str) -> Finding {
+        let group = &self.now.group;
+        let describe = self.command("--describe");
+        let pairs = || {
+            all.iter()
+                .filter_map(|it| Some((self.before(it.id)?, it.position)))
+        };
+        if pairs().next().is_none() {
+            let text = format!(
+                "The group is behind in {names}. The largest lag is in {}, which belongs to {}.",
+                worst.id,
+                who(worst)
+            );
+            return Finding::new(Cause::Behind, text).step(
+                "Measure its progress",
+                "why lag {connection} -- {}",
+                &[&group.id],
+            );
+        }
+        let growth = |field: fn(&PartitionLag) -> Option<i64>| {
+            let changes = pairs().filter_map(|(before, now)| Some(field(now)? - field(before)?));
+            changes.sum::<i64>() as f64 / self.seconds()
+        };
+        let (produced, gained) = (growth(|it| it.end), -growth(|it| it.lag));
+        let rates = format!(
+            "In {names}, the group consumes {:.1} records/s, and {produced:.1} records/s arrive.",
+            (produced + gained).max(0.0)
+        );
+        let lag = all.iter().filter_map(|it| it.position.lag).sum::<i64>() as f64;
+        if gained > 0.0 {
+            let text = format!(
+                "{rates} At this pace it catches up in about {}.",
+                roughly(lag / gained)
+            );
+            return Finding::new(Cause::CatchingUp, text).step(
+                "Watch the lag",
+                &describe,
+                &[&group.id],
+            );
+        }
+        // The commits of a consumer that keeps up trail by one commit interval.
+        if pairs().all(|(before, now)| now.committed >= before.end) {
+            let text = format!(
+                "{rates} It keeps up: the lag consists of records that arrived in the last {}.",
+                roughly(self.seconds())
+            );
+            return Finding::new(Cause::KeepingUp, text);
+        }
+        let owned = worst.member.map_or(0, |it| it.assignment.len());
+        let advice = if group.kind == GroupKind::Share || owned > 1 {
+            format!(
+                "Add consumers: {} reads {}.",
+                who(worst),
+                counted(owned, "partition")
+            )
+        } else {
+            format!(
+                "Partition {} has a consumer of its own, so more consumers do not help: speed up {}, spread the keys \
+                 more evenly, or add partitions.",
+                worst.id,
+                who(worst)
+            )
+        };
+        Finding::new(
+            Cause::TooSlow,
+            format!("{rates} It does not catch up. {advice}"),
+        )
+        .step("Show the lag of each partition", &describe, &[&group.id])
+    }
+
+    /// The fetch quotas that may apply to members with these client ids. Coordinators do not report principals.
+    fn quota(&self, client_ids: &BTreeSet<&str>) -> Option<Finding> {
+        let applying = |quotas: &Quotas| {
+            let (_, rate) = quotas
+                .values
+                .iter()
+                .find(|(key, _)| key == "consumer_byte_rate")?;
+            let client = quotas
+                .entity
+                .names
+                .get(&EntityType::ClientId)
+                .and_then(Option::as_deref);
+            let parts = quotas.entity.names.iter().map(|(kind, name)| match name {
+                Some(name) => format!("{} {name:?}", kind.name()),
+                None => format!("every {}", kind.name()),
+            });
+            let applies = !client_ids.is_empty() && client.is_none_or(|it| client_ids.contains(it));
+            applies.then(|| {
+                format!(
+                    "{rate} bytes/s for {}",
+                    Vec::from_iter(parts).join(" with ")
+                )
+            })
+        };
+        let quotas = Vec::from_iter(self.quotas.iter().filter_map(applying));
+        let text = format!(
+            "A fetch quota may slow the consumers. Each broker allows {}.",
+            listed(&quotas)
+        );
+        (!quotas.is_empty()).then(|| {
+            Finding::new(Cause::Quota, text)
+                .step(
+                    "Show the quotas of client ids",
+                    "configs --describe --entity-type clients",
+                    &[],
+                )
+                .step(
+                    "Show the quotas of users",
+                    "configs --describe --entity-type users",
+                    &[],
+                )
+        })
+    }
+}
+
+const fn is_rebalancing(state: GroupState) -> bool {
+    use GroupState::{Assigning, CompletingRebalance, PreparingRebalance, Reconciling};
+    matches!(
+        state,
+        PreparingRebalance | CompletingRebalance | Assigning | Reconciling
+    )
+}
+
+/// The consumer of a partition.
+fn who(partition: &Behind<'_>) -> String {
+    partition.member.map_or_else(
+        || "no member".to_owned(),
+        |it| {
+            format!(
+                "client {:?} at {}",
+                it.client_id,
+                it.host.trim_start_matches('/').escape_debug()
+            )
+        },
+    )
+}

@@ -1,0 +1,181 @@
+use super::{explain::explain, *};
+use crate::{
+    BrokerNode,
+    admin::{
+        groups::{GroupDescription, GroupMember, GroupState, PartitionLag},
+        quotas::{EntityType, QuotaEntity},
+        why::Cause,
+    },
+};
+
+fn id(index: i32) -> TopicPartition {
+    TopicPartition::new("t", index)
+}
+
+/// A stable group with one member, and the committed and end offset of each partition.
+fn group(positions: &[(i64, i64)]) -> GroupLag {
+    let position = |(committed, end): &(i64, i64)| PartitionLag {
+        committed: Some(*committed),
+        end: Some(*end),
+        lag: Some(end - committed),
+        ..PartitionLag::default()
+    };
+    let partitions = BTreeMap::from_iter((0..).map(id).zip(positions.iter().map(position)));
+    let member = GroupMember {
+        client_id: "app\x1b".into(),
+        host: "/10.0.0.7".into(),
+        assignment: partitions.keys().cloned().collect(),
+        ..GroupMember::default()
+    };
+    let group = GroupDescription {
+        id: "-g 1".into(),
+        kind: GroupKind::Consumer,
+        protocol_type: "consumer".into(),
+        state: GroupState::Stable,
+        coordinator: BrokerNode {
+            id: 1,
+            host: "h".into(),
+            port: 1,
+            rack: None,
+            is_fenced: false,
+        },
+        assignor: None,
+        epoch: None,
+        target_epoch: None,
+        members: vec![member],
+        topology: None,
+    };
+    GroupLag { group, partitions }
+}
+
+fn watched(before: &[(i64, i64)], now: &[(i64, i64)]) -> Facts {
+    Facts::new(group(now), Some((group(before), Duration::from_secs(10))))
+}
+
+#[track_caller]
+fn check(facts: &Facts, causes: &[Cause], words: &str) {
+    let diagnosis = explain(facts);
+    let text = diagnosis.to_string();
+    assert_eq!(
+        Vec::from_iter(diagnosis.findings.iter().map(|it| it.cause)),
+        causes,
+        "{text}"
+    );
+    assert!(text.contains(words) && !text.contains('\x1b'), "{text}");
+}
+
+#[test]
+fn rates_tell_a_slow_group_from_one_that_recovers() {
+    check(&watched(&[(5, 5)], &[(9, 9)]), &[], "has no lag");
+    check(
+        &watched(&[(0, 900)], &[(300, 1000)]),
+        &[Cause::CatchingUp],
+        "in about 35 s",
+    );
+    check(
+        &watched(&[(90, 100)], &[(180, 200)]),
+        &[Cause::KeepingUp],
+        "keeps up",
+    );
+    check(
+        &watched(&[(0, 900)], &[(10, 1000)]),
+        &[Cause::TooSlow],
+        "more consumers do not help",
+    );
+    let two = watched(&[(0, 900), (0, 900)], &[(10, 1000), (10, 1000)]);
+    check(
+        &two,
+        &[Cause::TooSlow],
+        "2.0 records/s, and 20.0 records/s arrive. It does not catch up. Add consumers",
+    );
+    let unwatched = Facts::new(group(&[(0, 9)]), None);
+    check(&unwatched, &[Cause::Behind], "ottla why lag -- '-g 1'");
+}
+
+#[test]
+fn one_stalled_partition_is_named_beside_those_that_advance() {
+    let facts = watched(&[(0, 900), (7, 50)], &[(500, 900), (7, 60)]);
+    check(
+        &facts,
+        &[Cause::Stalled, Cause::CatchingUp],
+        "'--group=-g 1' --reset-offsets --topic t:1 --shift-by 1",
+    );
+}
+
+#[test]
+fn the_state_of_the_group_and_its_partitions_comes_before_rates() {
+    let with = |change: fn(&mut GroupLag)| {
+        let mut facts = watched(&[(3, 9)], &[(3, 9)]);
+        facts.log_starts.insert(id(0), 0);
+        change(&mut facts.now);
+        facts
+    };
+    check(
+        &with(|it| it.group.state = GroupState::PreparingRebalance),
+        &[Cause::Rebalancing],
+        "--members",
+    );
+    check(
+        &with(|it| it.group.members[0].assignment.clear()),
+        &[Cause::Unassigned],
+        "--delete-offsets",
+    );
+    check(
+        &with(|it| *it = group(&[(12, 9)])),
+        &[Cause::OffsetOutOfRange],
+        "truncated or recreated",
+    );
+    let uncommitted = with(|it| {
+        it.partitions.insert(
+            id(0),
+            PartitionLag {
+                end: Some(9),
+                ..PartitionLag::default()
+            },
+        );
+    });
+    check(&uncommitted, &[Cause::NoCommits], "enable.auto.commit");
+    let offline = with(|it| {
+        let error = Some(ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE));
+        it.partitions.insert(
+            id(0),
+            PartitionLag {
+                error,
+                ..PartitionLag::default()
+            },
+        );
+    });
+    check(&offline, &[Cause::NoLeader], "ottla why under-replicated");
+}
+
+#[test]
+fn a_trailing_marker_is_no_stall() {
+    let mut facts = watched(&[(8, 9)], &[(8, 9)]);
+    let producer = ProducerState {
+        producer_id: 4,
+        producer_epoch: 0,
+        last_sequence: 7,
+        last_timestamp_ms: 0,
+        coordinator_epoch: Some(0),
+        transaction_start_offset: None,
+    };
+    facts.producers.insert(id(0), vec![producer]);
+    check(&facts, &[Cause::TransactionMarker], "No action");
+}
+
+#[test]
+fn only_the_quotas_of_the_slow_members_are_named() {
+    let mut facts = watched(&[(0, 900)], &[(10, 1000)]);
+    let quota = |client: &str| Quotas {
+        entity: QuotaEntity::named(EntityType::ClientId, client),
+        values: vec![("consumer_byte_rate".into(), 1024.0)],
+    };
+    facts.quotas.push(quota("other"));
+    check(&facts, &[Cause::TooSlow], "");
+    facts.quotas.push(quota("app\x1b"));
+    check(
+        &facts,
+        &[Cause::TooSlow, Cause::Quota],
+        "allows 1024 bytes/s for client-id \"app",
+    );
+}

@@ -1,0 +1,149 @@
+use ottla_types::ErrorCode;
+
+use super::{explain::explain, *};
+use crate::admin::{partitions::ReplicaLog, why::Cause};
+
+fn directory(size: i64) -> LogDir {
+    let partition = TopicPartition::new("t", 0);
+    LogDir {
+        path: "/data".into(),
+        error: None,
+        total_bytes: Some(1 << 40),
+        usable_bytes: Some(1 << 30),
+        is_cordoned: false,
+        replicas: vec![ReplicaLog {
+            partition,
+            size,
+            offset_lag: 0,
+            is_future: false,
+        }],
+    }
+}
+
+fn logs(follower: LogDir) -> Directories {
+    [(1, Some(vec![directory(4096)])), (2, Some(vec![follower]))].into()
+}
+
+/// One partition whose follower, broker 2, is running and out of sync.
+fn facts(follower: LogDir) -> Facts {
+    let partition = PartitionMetadata {
+        index: 0,
+        error: ErrorCode::NONE,
+        leader: 1,
+        leader_epoch: 0,
+        replicas: vec![1, 2],
+        isr: vec![1],
+    };
+    let node = |id| {
+        (
+            id,
+            BrokerNode {
+                id,
+                host: "h".into(),
+                port: 9092,
+                rack: None,
+                is_fenced: false,
+            },
+        )
+    };
+    Facts {
+        total: 3,
+        partitions: [(TopicPartition::new("t", 0), partition)].into(),
+        running: [1, 2].map(node).into(),
+        directories: logs(follower),
+        earlier: Some(logs(directory(1024))),
+        ..Facts::default()
+    }
+}
+
+#[track_caller]
+fn check(facts: &Facts, cause: Cause, words: &str) {
+    let diagnosis = explain(facts);
+    let text = diagnosis.to_string();
+    assert_eq!(
+        Vec::from_iter(diagnosis.findings.iter().map(|it| it.cause)),
+        [cause],
+        "{text}"
+    );
+    assert!(text.contains(words), "{text}");
+}
+
+#[test]
+fn growth_tells_a_follower_that_fetches_from_one_that_does_not() {
+    check(
+        &facts(directory(2048)),
+        Cause::CatchingUp,
+        "about 2.0 KiB left",
+    );
+    check(
+        &facts(directory(1024)),
+        Cause::NotFetching,
+        "listener of broker 1",
+    );
+    let unwatched = Facts {
+        earlier: None,
+        ..facts(directory(1024))
+    };
+    check(
+        &unwatched,
+        Cause::Behind,
+        "Of 3 partitions: 1 under-replicated, 0 offline.",
+    );
+}
+
+#[test]
+fn faults_of_the_follower_are_named() {
+    let full = LogDir {
+        usable_bytes: Some(0),
+        ..directory(1024)
+    };
+    check(&facts(full), Cause::DiskFull, "no space left in \"/data\"");
+    let error = Some(ClientError::api(ErrorCode::KAFKA_STORAGE_ERROR));
+    let failed = LogDir {
+        error,
+        replicas: Vec::new(),
+        ..directory(0)
+    };
+    check(
+        &facts(failed),
+        Cause::LogDirOffline,
+        "offline log directory, \"/data\"",
+    );
+    let mut silent = facts(directory(0));
+    silent.directories.insert(2, None);
+    check(
+        &silent,
+        Cause::BrokerUnreachable,
+        "does not answer at h:9092",
+    );
+}
+
+#[test]
+fn a_rate_throttles_only_the_listed_replicas() {
+    let mut facts = facts(directory(2048));
+    let mut set = |resource, key: &str, value: &str| {
+        facts
+            .settings
+            .entry(resource)
+            .or_default()
+            .insert(key.into(), value.into());
+        explain(&facts).findings[0].cause
+    };
+    let list = "leader.replication.throttled.replicas";
+    assert_eq!(
+        set(
+            ConfigResource::broker(1),
+            "leader.replication.throttled.rate",
+            "10"
+        ),
+        Cause::CatchingUp
+    );
+    assert_eq!(
+        set(ConfigResource::topic("t"), list, "0:2,10:1"),
+        Cause::CatchingUp
+    );
+    assert_eq!(
+        set(ConfigResource::topic("t"), list, "0:2, 0:1"),
+        Cause::Throttled
+    );
+}

@@ -1,0 +1,91 @@
+//! Names, numbers and lists in the text of a diagnosis.
+
+use std::fmt::{Display, Write as _};
+
+/// The most items that a list names.
+const LIST_LIMIT: usize = 5;
+
+/// `count` with `noun`, which has a regular plural.
+pub(super) fn counted<N: Display + PartialEq + From<u8>>(count: N, noun: &str) -> String {
+    let ending = if count == N::from(1) { "" } else { "s" };
+    format!("{count} {noun}{ending}")
+}
+
+/// The first of `items`, and the number of the others.
+pub(super) fn listed(items: impl IntoIterator<Item: Display>) -> String {
+    let mut items = items.into_iter();
+    let named = Vec::from_iter(items.by_ref().take(LIST_LIMIT).map(|it| it.to_string()));
+    match items.count() {
+        0 => named.join(", "),
+        more => format!("{} and {more} more", named.join(", ")),
+    }
+}
+
+/// A size, in binary units.
+pub(super) fn size(bytes: i64) -> String {
+    let mut value = bytes as f64;
+    let mut units = ["B", "KiB", "MiB", "GiB"].into_iter();
+    let unit = units.find(|_| {
+        let fits = value < 1024.0;
+        value /= if fits { 1.0 } else { 1024.0 };
+        fits
+    });
+    let decimals = usize::from(bytes >= 1024);
+    format!("{value:.decimals$} {}", unit.unwrap_or("TiB"))
+}
+
+/// A duration, rounded to a fitting unit.
+pub(super) fn roughly(seconds: f64) -> String {
+    match seconds {
+        ..120.0 => format!("{:.0} s", seconds.max(1.0)),
+        ..7200.0 => format!("{:.0} minutes", seconds / 60.0),
+        _ => format!("{:.0} hours", seconds / 3600.0),
+    }
+}
+
+/// `word` as one argument of a shell command. Control characters are escaped, so that the command is one line
+/// and cannot control a terminal.
+pub(super) fn shell_word(word: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./:,=@+".contains(c);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        return word.to_owned();
+    }
+    if !word.contains(char::is_control) {
+        return format!("'{}'", word.replace('\'', r"'\''"));
+    }
+    let escaped = word.bytes().fold(String::new(), |mut text, byte| {
+        match char::from(byte) {
+            plain if is_plain(plain) => text.push(plain),
+            _ => write!(text, r"\{byte:03o}").unwrap_or_default(),
+        }
+        text
+    });
+    format!("$'{escaped}'")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shell_word_is_one_argument_on_one_line() {
+        assert_eq!(shell_word("User:alice"), "User:alice");
+        assert_eq!(shell_word(""), "''");
+        assert_eq!(shell_word("it's $(x)"), r"'it'\''s $(x)'");
+        assert_eq!(shell_word("a\n'\x1b1"), r"$'a\012\047\0331'");
+    }
+
+    #[test]
+    fn numbers_and_lists_are_short() {
+        assert_eq!(
+            [counted(1, "record"), counted(2, "record")],
+            ["1 record", "2 records"]
+        );
+        assert_eq!(listed(1..=7), "1, 2, 3, 4, 5 and 2 more");
+        assert_eq!([5, 1536, 3 << 40].map(size), ["5 B", "1.5 KiB", "3.0 TiB"]);
+        assert_eq!(
+            [0.2, 600.0, 36e3].map(roughly),
+            ["1 s", "10 minutes", "10 hours"]
+        );
+    }
+}
