@@ -85,6 +85,7 @@ mod verifiable;
 mod verifiable_consumer;
 mod verifiable_producer;
 mod verifiable_share_consumer;
+mod why;
 
 pub use controller::{Probe, active_controller, is_serving};
 pub use io::{Captured, Io, Sink};

@@ -80,6 +80,7 @@ tools! {
     Groups "streams-application-reset" streams_application_reset "reset a Kafka Streams application to process its input again",
     Groups "transactions" transactions "list, describe and abort transactions",
     Cluster "top" top "show brokers, topics, throughput and group lag, live",
+    Cluster "why" why "name the cause of lag, of under-replicated partitions or of a denied request",
     Cluster "cluster" cluster "show the cluster id and the nodes, and unregister a broker",
     Cluster "balance" balance "even out replicas and leaders among the brokers",
     Cluster "drain" drain "move all replicas off a broker",

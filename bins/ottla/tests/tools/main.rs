@@ -14,3 +14,4 @@ mod page;
 mod replicas;
 #[path = "../server/mod.rs"]
 mod server;
+mod why;

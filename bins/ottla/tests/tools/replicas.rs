@@ -17,17 +17,17 @@ use crate::harness::{Cluster, command};
 const RATE: &str = "leader.replication.throttled.rate";
 const LIST: &str = "leader.replication.throttled.replicas";
 
-fn block_on<T>(future: impl Future<Output = T>) -> T {
+pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     runtime.enable_all().build().unwrap().block_on(future)
 }
 
 /// Runs a tool on `cluster`.
-fn tool(cluster: &Cluster, line: &str) -> crate::harness::Ran {
+pub(crate) fn tool(cluster: &Cluster, line: &str) -> crate::harness::Ran {
     cluster.run(&format!("{line} --bootstrap-server {{B}}"))
 }
 
-fn create(cluster: &Cluster, name: &str, replicas: &[&[i32]]) {
+pub(crate) fn create(cluster: &Cluster, name: &str, replicas: &[&[i32]]) {
     let assignments = (0..).zip(replicas.iter().map(|it| it.to_vec()));
     let topic = NewTopic::new(name).assignments(assignments.collect());
     let created = block_on(cluster.admin().create_topics(&[topic]));
@@ -36,7 +36,7 @@ fn create(cluster: &Cluster, name: &str, replicas: &[&[i32]]) {
 
 /// Sends a record of `size` bytes to each partition for as long as `goes_on` says, and returns how many rounds
 /// that were. Each send must succeed.
-fn produce(
+pub(crate) fn produce(
     bootstrap: &str,
     (topic, partitions): (&str, i32),
     size: usize,
@@ -103,7 +103,12 @@ fn start_run(cluster: &Cluster, line: &str) -> Child {
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut run = command.spawn().unwrap();
     let mut lines = BufReader::new(run.stdout.as_mut().unwrap()).lines();
-    assert!(lines.any(|line| line.unwrap().starts_with("Moved 0 of")));
+    let mut printed = Vec::new();
+    let has_started = lines.any(|line| {
+        printed.push(line.unwrap());
+        printed.last().unwrap().starts_with("Moved 0 of")
+    });
+    assert!(has_started, "{printed:#?}\n{:?}", run.wait_with_output());
     run
 }
 

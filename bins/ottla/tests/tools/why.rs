@@ -1,0 +1,257 @@
+//! `why`, in staged situations.
+
+use std::{
+    fs,
+    io::{BufRead as _, BufReader},
+    path::Path,
+    process::{Child, Command, Stdio},
+    time::{Duration, Instant},
+};
+
+use ottla_client::{ClientConfig, ProduceRecord, Producer, ProducerConfig, TransactionConfig};
+use serde_json::Value;
+
+use crate::{
+    harness::{Cluster, command, finish},
+    replicas::{block_on, create, produce, tool},
+};
+
+/// The answer to `question`, once its causes are `expected`. Metadata takes a moment to reach every broker.
+#[track_caller]
+fn diagnosed(cluster: &Cluster, question: &str, expected: &[&str]) -> Value {
+    let mut answer = Value::Null;
+    let start = Instant::now();
+    while start.elapsed() < Duration::from_mins(1) {
+        answer = tool(cluster, &format!("why {question} --output json")).json();
+        let findings = answer["findings"].as_array().unwrap().iter();
+        if Vec::from_iter(findings.map(|it| it["cause"].as_str().unwrap())) == expected {
+            return answer;
+        }
+    }
+    panic!("expected {expected:?}: {answer:#}");
+}
+
+/// Runs a suggested command in a shell, as a user would, and returns its output.
+#[track_caller]
+fn follow(answer: &Value, finding: usize, step: usize) -> String {
+    let line = answer["findings"][finding]["steps"][step]["command"]
+        .as_str()
+        .unwrap();
+    let directory = Path::new(env!("CARGO_BIN_EXE_ottla")).parent().unwrap();
+    let path = format!("{}:{}", directory.display(), std::env::var("PATH").unwrap());
+    finish(
+        Command::new("sh").args(["-c", line]).env("PATH", path),
+        "y\n",
+    )
+    .ok()
+}
+
+/// A member of a group that never commits. It is killed when dropped.
+struct Member(Child);
+
+impl Member {
+    /// Returns when the member has received a record.
+    fn join(cluster: &Cluster, group: &str, topic: &str) -> Self {
+        let line = format!(
+            "console-consumer --bootstrap-server {{B}} --group {group} --topic {topic} \
+             --command-property enable.auto.commit=false"
+        );
+        let mut member = Self(
+            command(cluster.bootstrap(), &line)
+                .stdout(Stdio::piped())
+                .spawn()
+                .unwrap(),
+        );
+        let mut lines = BufReader::new(member.0.stdout.as_mut().unwrap()).lines();
+        lines.next().unwrap().unwrap();
+        member
+    }
+}
+
+impl Drop for Member {
+    fn drop(&mut self) {
+        self.0.kill().unwrap();
+        self.0.wait().unwrap();
+    }
+}
+
+#[test]
+fn lag_is_explained() {
+    let cluster = Cluster::start(1);
+    create(&cluster, "orders", &[&[1]]);
+    cluster
+        .run_with_input(
+            "console-producer --bootstrap-server {B} --topic orders",
+            "a\npoison\nc\n",
+        )
+        .ok();
+    let set = |group: &str, offset: i64| {
+        let reset = format!("--reset-offsets --topic orders --to-offset {offset} --execute");
+        tool(
+            &cluster,
+            &format!("consumer-groups --group {group} {reset}"),
+        )
+        .ok();
+    };
+    let missing = tool(&cluster, "why lag nobody");
+    assert!(
+        missing.code == Some(1) && missing.err.contains("\"nobody\" does not exist"),
+        "{missing:?}"
+    );
+
+    set("it's", 3);
+    diagnosed(&cluster, "lag it's", &[]);
+    set("it's", 1);
+    let idle = diagnosed(&cluster, "lag it's", &["no-members"]);
+    assert!(follow(&idle, 0, 0).contains("orders"));
+    let text = tool(&cluster, "why lag it's");
+    assert_eq!(text.err, "");
+    assert!(
+        text.ok()
+            .starts_with("Group \"it's\" is 2 records behind, in 1 of 1 partition.")
+    );
+
+    set("stuck", 1);
+    let _member = Member::join(&cluster, "stuck", "orders");
+    let stalled = diagnosed(&cluster, "lag stuck --interval-ms 50", &["stalled"]);
+    assert_eq!(follow(&stalled, 0, 0), "poison\n");
+
+    block_on(async {
+        let config = ClientConfig::new(cluster.bootstrap()).unwrap();
+        let producer = Producer::transactional(
+            config,
+            ProducerConfig::default(),
+            TransactionConfig::new("billing"),
+        )
+        .unwrap();
+        producer.init_transactions().await.unwrap();
+        producer.begin_transaction().unwrap();
+        let record = ProduceRecord {
+            topic: "orders",
+            value: Some(b"open"),
+            ..ProduceRecord::default()
+        };
+        producer.send(&record).await.unwrap().wait().await.unwrap();
+    });
+    set("blocked", 3);
+    let _member = Member::join(&cluster, "blocked", "orders");
+    let blocked = diagnosed(
+        &cluster,
+        "lag blocked --interval-ms 50",
+        &["open-transaction"],
+    );
+    assert!(follow(&blocked, 0, 0).contains("Ongoing"));
+    follow(&blocked, 0, 1);
+
+    let offsets = r#"{"partitions": [{"topic": "orders", "partition": 0, "offset": 3}]}"#;
+    fs::write(cluster.directory().join("offsets.json"), offsets).unwrap();
+    tool(&cluster, "delete-records --offset-json-file offsets.json").ok();
+    let lost = diagnosed(&cluster, "lag it's", &["offset-out-of-range"]);
+    assert!(
+        lost.to_string().contains("2 records had been deleted"),
+        "{lost}"
+    );
+    assert!(follow(&lost, 0, 0).contains("NEW-OFFSET"));
+}
+
+#[test]
+fn under_replication_is_explained() {
+    const QUESTION: &str = "under-replicated --interval-ms 10";
+    let cluster = Cluster::start(3);
+    create(&cluster, "copied", &[&[1, 3]]);
+    create(&cluster, "single", &[&[3]]);
+    tool(
+        &cluster,
+        "configs --alter --topic copied --add-config min.insync.replicas=1",
+    )
+    .ok();
+    diagnosed(&cluster, QUESTION, &[]);
+
+    let pid = fs::read_to_string(cluster.directory().join("node-3.pid")).unwrap();
+    assert!(
+        Command::new("kill")
+            .arg(pid.trim())
+            .status()
+            .unwrap()
+            .success()
+    );
+    let down = diagnosed(&cluster, QUESTION, &["no-leader", "broker-down"]);
+    assert!(follow(&down, 0, 0).contains("single"));
+    assert!(follow(&down, 1, 0).contains("copied"));
+
+    // A throttle lets one fetch through every few seconds, so this takes minutes to copy.
+    produce(cluster.bootstrap(), ("copied", 1), 900_000, |round| {
+        round < 20
+    });
+    tool(
+        &cluster,
+        "configs --alter --topic copied --add-config leader.replication.throttled.replicas=*",
+    )
+    .ok();
+    tool(
+        &cluster,
+        "configs --alter --broker 1 --add-config leader.replication.throttled.rate=1",
+    )
+    .ok();
+    cluster.control("restart 3");
+    diagnosed(&cluster, QUESTION, &["throttled"]);
+
+    let plan = r#"{"partitions": [{"topic": "copied", "partition": 0, "replicas": [1, 3, 2]}]}"#;
+    fs::write(cluster.directory().join("plan.json"), plan).unwrap();
+    tool(
+        &cluster,
+        "reassign-partitions --reassignment-json-file plan.json --execute",
+    )
+    .ok();
+    let moving = diagnosed(&cluster, QUESTION, &["throttled", "reassignment"]);
+    assert!(follow(&moving, 1, 0).contains("copied-0"));
+    follow(&moving, 0, 0);
+    diagnosed(&cluster, QUESTION, &[]);
+}
+
+#[test]
+fn denials_are_explained_and_the_suggested_commands_end_them() {
+    let cluster = Cluster::start_with(1, |_| {
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
+         super.users=User:ANONYMOUS\n"
+            .to_owned()
+    });
+    for (acl, question, cause) in [
+        (None, "a describe-configs cluster", "no-acl"),
+        (None, "a create-tokens user:User:b", "no-acl"),
+        (
+            Some("--allow-principal User:b --operation write --group g"),
+            "b read group:g",
+            "other-operation",
+        ),
+        (
+            Some("--allow-principal User:c --allow-host 10.0.0.1 --topic t"),
+            "c write t --host 10.0.0.2",
+            "other-host",
+        ),
+        (
+            Some("--allow-principal User:D --transactional-id x"),
+            "d write transactional-id:x",
+            "other-spelling",
+        ),
+        (
+            Some(
+                "--allow-principal User:e --deny-principal User:* --topic pay --resource-pattern-type prefixed",
+            ),
+            "User:e write payments",
+            "deny-acl",
+        ),
+    ] {
+        acl.map(|acl| tool(&cluster, &format!("acls --add {acl}")).ok());
+        let question = format!("denied {question}");
+        follow(&diagnosed(&cluster, &question, &[cause]), 0, 0);
+        let answer = diagnosed(&cluster, &question, &[]);
+        assert!(
+            answer["summary"]
+                .as_str()
+                .unwrap()
+                .contains("is allowed to"),
+            "{answer}"
+        );
+    }
+}
