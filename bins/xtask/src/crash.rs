@@ -1,6 +1,6 @@
-//! `cargo xtask crash`: builds and runs the crash tests of `ottla-testkit`.
+//! `cargo xtask crash` and `cargo xtask simulate`: the long runs of `ottla-testkit`.
 //!
-//! A normal run uses the same build as the tests. For `--long`, the program is built with optimizations.
+//! Both use one optimized build, which takes less time than the runs would without it.
 #![expect(clippy::print_stderr, reason = "a development tool")]
 
 use std::{io, path::Path, process::Command};
@@ -12,36 +12,39 @@ pub enum CrashError {
     #[error("cargo: {0}")]
     Cargo(#[from] io::Error),
     /// The program has reported a failure.
-    #[error("the crash tests have failed")]
+    #[error("the tests have failed")]
     Failed,
 }
 
-/// Runs the program with the given arguments.
+/// Runs the crash tests with the given arguments.
 ///
 /// # Errors
-/// When it fails.
+/// When they fail.
 pub fn run(root: &Path, args: &[String]) -> Result<(), CrashError> {
-    let profile = match args.iter().any(|arg| arg == "--long") {
-        true => "crash",
-        false => "dev",
-    };
-    eprintln!("building ottla-testkit with profile {profile}");
+    cargo(root, "run --quiet --bin crash --", args)
+}
+
+/// Runs the simulations that `cargo test` ignores, with the given arguments for the test harness.
+///
+/// # Errors
+/// When they fail.
+pub fn simulate(root: &Path, args: &[String]) -> Result<(), CrashError> {
+    cargo(
+        root,
+        "test --test world --test power_cut -- --ignored",
+        args,
+    )
+}
+
+fn cargo(root: &Path, line: &str, args: &[String]) -> Result<(), CrashError> {
+    eprintln!("building ottla-testkit with profile crash");
+    let mut words = line.split(' ');
     let status = Command::new("cargo")
         .current_dir(root)
-        .args([
-            "run",
-            "--quiet",
-            "--package",
-            "ottla-testkit",
-            "--bin",
-            "crash",
-        ])
-        .args(["--profile", profile, "--"])
+        .args(words.next())
+        .args(["--package", "ottla-testkit", "--profile", "crash"])
+        .args(words)
         .args(args)
         .status()?;
-    if status.success() {
-        Ok(())
-    } else {
-        Err(CrashError::Failed)
-    }
+    status.success().then_some(()).ok_or(CrashError::Failed)
 }

@@ -11,6 +11,7 @@ usage: cargo xtask codegen           write crates/protocol/src/generated and doc
        cargo xtask interop [--help]  real Kafka clients and data directories against a live broker
        cargo xtask crash [--long] [--plant-bug NAME|all] [--scenario NAME [--state STATE]] [--seed N]
                                      tests 20,000 (or a million) states that a power cut can leave
+       cargo xtask simulate [FILTER] the simulations that are too slow for `cargo test`
        cargo xtask bad-input --server HOST:PORT
                                      sends malformed and unusual input to a broker";
 
@@ -28,6 +29,7 @@ fn main() -> ExitCode {
         Some(("compat", rest)) => exit(xtask::compat::run(&root, rest)),
         Some(("interop", rest)) => exit(xtask::interop::run(&root, rest)),
         Some(("crash", rest)) => exit(xtask::crash::run(&root, rest)),
+        Some(("simulate", rest)) => exit(xtask::crash::simulate(&root, rest)),
         Some(("bad-input", rest)) => exit(xtask::bad_input::run(&root, rest)),
         _ => {
             eprintln!("{USAGE}");

@@ -27,6 +27,7 @@ fn a_first_start_and_its_first_records() {
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn records_of_several_partitions_and_producers() {
     cut("node-records", NONE);
 }
@@ -37,41 +38,49 @@ fn committed_offsets() {
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn deleted_and_expired_records() {
     cut("node-deleted-records", NONE);
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn a_topic_that_takes_the_name_of_a_deleted_one() {
     cut("node-recreated-topic", NONE);
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn later_starts() {
     cut("node-later-starts", NONE);
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn a_metadata_log_that_is_cut_behind_its_snapshots() {
     cut("node-metadata-snapshots", NONE);
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn two_log_directories() {
     cut("node-two-directories", NONE);
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn a_partition_that_is_moved_to_another_directory() {
     cut("node-moved-partition", NONE);
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn partitions_that_share_journals() {
     cut("node-journals", NONE);
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn starts_that_are_cut_short_themselves() {
     cut("node-starts-cut-short", 20);
 }

@@ -6,6 +6,16 @@ use ottla_testkit::world::{BUGS, Cluster, DEFECTS, Defect, Report, Scenario, run
 
 #[test]
 fn no_invariant_is_violated() {
+    let report = run_with(1, &Scenario::default(), None);
+    assert!(
+        report.seen.elections > 0 && report.seen.decisions > 0,
+        "{report:?}"
+    );
+}
+
+#[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
+fn no_invariant_is_violated_by_any_kind_of_operation() {
     let mut total = Report::default();
     for seed in 1..=SEEDS {
         println!("seed {seed}");
@@ -46,6 +56,7 @@ fn a_run_is_determined_by_its_seed() {
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn injected_bugs_are_found() {
     for (name, bug) in BUGS {
         let scenario = Scenario {
@@ -57,6 +68,7 @@ fn injected_bugs_are_found() {
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn injected_defects_are_found() {
     for (name, defect) in DEFECTS {
         check_is_found(name, &Scenario::default(), Some(*defect));
@@ -70,7 +82,7 @@ fn check_is_found(name: &str, scenario: &Scenario, defect: Option<Defect>) {
     assert!(seeds.any(is_found), "{name} was not found");
 }
 
-const SEEDS: u64 = 10;
+const SEEDS: u64 = 20;
 
 /// Each injected bug must be found within so many seeds.
 const MOST_SEEDS: u64 = 200;
