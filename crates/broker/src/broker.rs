@@ -15,10 +15,7 @@ use ottla_storage::{
     journal::{Recovered, WrittenBack},
 };
 use ottla_types::{BrokerEpoch, BrokerId, Mono, Saturate, Uuid};
-use tokio::{
-    runtime::{Handle, Runtime},
-    sync::watch,
-};
+use tokio::runtime::{Handle, Runtime};
 use tracing::{error, info, warn};
 
 use crate::{
@@ -29,12 +26,14 @@ use crate::{
     dispatch::Dispatch,
     entropy,
     error::with_causes,
+    failure::Failure,
     housekeeping::{TimerInbox, Timers},
-    listeners::{Servers, advertised, runtime},
-    metadata::{MetadataInbox, MetadataMessage, MetadataThread},
+    listeners::{Servers, advertised},
+    metadata::{MetadataInbox, MetadataThread},
     metrics::NodeMetrics,
     movers, peer_clients,
-    publisher::log_faults,
+    running::{Ending, Running},
+    runtime::NodeRuntime,
     sasl::Sasl,
     sockets::{bind, quota_limits},
     threads::Threads,
@@ -59,24 +58,30 @@ const CANCEL_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 const CANCEL_GRACE: Duration = Duration::from_secs(5);
 
 /// A running node.
+///
+/// [`Self::builder`] starts one for a test, and [`Self::start`] one with a configuration of your own. Starting and
+/// stopping block the calling thread, and may be called from async code. Dropping a broker stops it like
+/// [`Self::stop`], and logs the error if there is one.
 #[derive(Debug)]
 pub struct Broker {
-    node: Arc<Node>,
-    clock: Clock,
-    runtime: Runtime,
-    servers: Servers,
     addresses: Vec<(String, SocketAddr)>,
-    dispatch: Dispatch,
-    metadata: MetadataThread,
-    timers: Timers,
-    /// The replica fetchers, and the messenger of the transactions.
-    peer_clients: [Threads; 2],
-    cleaners: Threads,
-    movers: Threads,
+    running: Running,
+}
+
+/// The receiving ends of the channels in [`Dispatch`], for the threads of a node.
+struct Inboxes {
+    timers: TimerInbox,
+    metadata: MetadataInbox,
+    fetchers: Receiver<()>,
+    messenger: Receiver<Message>,
+    movers: Receiver<()>,
 }
 
 impl Broker {
     /// Starts a node, and returns when it serves clients.
+    ///
+    /// The node expects to be the main user of the process: it raises the soft limit of open files to the hard limit,
+    /// starts threads for all processors, and asks glibc to release free memory. [`Self::builder`] does none of that.
     ///
     /// # Errors
     /// When a log directory, a listener or the metadata log cannot be used.
@@ -94,7 +99,7 @@ impl Broker {
         options: Options,
         is_stopped: impl Fn() -> bool,
     ) -> Result<Self, StartError> {
-        Self::start_with(Arc::new(OsFileSystem), options, is_stopped)
+        Self::start_with(Arc::new(OsFileSystem), options, true, is_stopped)
     }
 
     /// Like [`Self::start`], with the log directories on `fs` instead of the file system of the machine.
@@ -102,12 +107,14 @@ impl Broker {
     /// # Errors
     /// The errors of [`Self::start`].
     pub fn start_on(fs: Arc<dyn FileSystem>, options: Options) -> Result<Self, StartError> {
-        Self::start_with(fs, options, || false)
+        Self::start_with(fs, options, true, || false)
     }
 
-    fn start_with(
+    /// Without `owns_process`, the node changes no state of the process, and starts few threads.
+    pub(crate) fn start_with(
         fs: Arc<dyn FileSystem>,
         options: Options,
+        owns_process: bool,
         is_stopped: impl Fn() -> bool,
     ) -> Result<Self, StartError> {
         let config = &options.config;
@@ -116,8 +123,12 @@ impl Broker {
         let sasl = Arc::new(Sasl::load(config)?);
         let clock = Clock::start();
         let tls = Arc::new(Tls::load(config, clock)?);
-        descriptors::raise_limit();
-        fs.open_files().limit_to(descriptors::for_logs());
+        if owns_process {
+            descriptors::raise_limit();
+            fs.open_files().limit_to(descriptors::for_logs());
+        }
+        let runtime = NodeRuntime::start(owns_process)?;
+        let failed = Failure::default();
         let (now, seed) = (clock.now().wall, entropy::number()?);
         let opened = open_storage(&fs, config, options.cluster_id.as_deref(), now, seed)?;
         let listeners = bind(config)?;
@@ -152,61 +163,36 @@ impl Broker {
             tls,
             metrics,
             connections: ConnectionQuota::new(quota_limits(&config.network)),
-            failed: watch::channel(false).0,
+            failed,
+            owns_process,
         };
-        let inbox = TimerInbox {
-            deadlines: deadline_receiver,
-            index_writes: index_write_receiver,
+        let inboxes = Inboxes {
+            timers: TimerInbox {
+                deadlines: deadline_receiver,
+                index_writes: index_write_receiver,
+            },
+            metadata: MetadataInbox {
+                messages,
+                logs_created: log_creations,
+                runtime: runtime.get().handle().clone(),
+            },
+            fetchers: fetcher_wakeups,
+            messenger: messages_to_send,
+            movers: mover_wakeups,
         };
-        let timers = Timers::start(config, dispatch.clone(), inbox)?;
-        let (started, has_started) = bounded(1);
-        let runtime = runtime()?;
-        let inbox = MetadataInbox {
-            messages,
-            logs_created: log_creations,
-            runtime: runtime.handle().clone(),
-        };
-        let metadata =
-            MetadataThread::start(&node, quorum, clock, dispatch.clone(), inbox, started)?;
-        let messages = (&fetcher_wakeups, &messages_to_send);
-        let peer_clients = start_peer_clients(config, messages, &dispatch, runtime.handle())?;
-        // Without the listeners of the controllers there is no quorum, and no broker can register.
-        let is_controller = |listener: &Listener| config.listeners.is_controller(listener.name());
-        let (for_controllers, for_clients) = listeners.into_iter().partition(is_controller);
-        let mut servers = Servers::new(config, &node, clock, &dispatch);
-        servers.serve(for_controllers, &runtime, true);
-        if !wait_for_start(&has_started, &dispatch, is_stopped)? {
-            metadata.join()?;
-            return Err(StartError::MetadataStopped);
+        let servers = Servers::new(config, &node, clock, &dispatch);
+        let mut running = Running::new(dispatch, servers, runtime);
+        let parts = (quorum, inboxes, listeners);
+        if let Err(error) = run(&mut running, config, parts, loading_since, is_stopped) {
+            running.abandon(&error);
+            return Err(error);
         }
-        let count = node.all_partitions().len();
-        if count > 0 {
-            let took = clock.mono().since(loading_since).as_millis();
-            info!("Loaded {count} logs in {took}ms");
-        }
-        rename_strays(&node)?;
-        let cleaners = cleaner::start(&node, clock, &dispatch)?;
-        let movers = movers::start(&node, config, clock, &dispatch, &mover_wakeups)?;
-        servers.serve(for_clients, &runtime, false);
         guard.0 = None;
-        let broker = Self {
-            node,
-            clock,
-            runtime,
-            servers,
-            addresses,
-            dispatch,
-            metadata,
-            timers,
-            peer_clients,
-            cleaners,
-            movers,
-        };
         info!(
             "[KafkaRaftServer nodeId={}] Kafka Server started",
             config.identity.node_id.0
         );
-        Ok(broker)
+        Ok(Self { addresses, running })
     }
 
     /// Names and addresses of the listeners.
@@ -218,59 +204,103 @@ impl Broker {
     /// Id of the cluster.
     #[must_use]
     pub fn cluster_id(&self) -> &str {
-        self.node.cluster_id()
+        self.node().cluster_id()
     }
 
-    /// Completes when the metadata log or all log directories have failed. The process must then end without
-    /// [`Self::stop`].
+    /// Completes when the node has failed: its metadata log or all log directories cannot be used, or one of its threads
+    /// or tasks has panicked. Also completes once the broker is gone.
+    ///
+    /// A failed node halts as if its process had ended: it closes its listeners and connections, and leaves its files to
+    /// be recovered by the next start. [`Self::stop`] then returns the cause. With `panic = "abort"`, a panic ends the
+    /// process instead.
     pub fn failed(&self) -> impl Future<Output = ()> + use<> {
-        let mut failed = self.dispatch.failed.subscribe();
-        async move {
-            // The sender lives as long as the broker.
-            drop(failed.wait_for(|failed| *failed).await);
-        }
+        self.running.dispatch.failed.wait()
     }
 
     /// A handle to the metrics of the node.
     #[must_use]
     pub fn metrics(&self) -> NodeMetrics {
-        self.dispatch.metrics.clone()
+        self.running.dispatch.metrics.clone()
     }
 
     /// The runtime that serves the connections.
     #[must_use]
     pub const fn runtime(&self) -> &Runtime {
-        &self.runtime
+        self.running.runtime.get()
     }
 
     /// Stops the node after a controlled shutdown, and marks its log directories as clean.
     ///
     /// # Errors
-    /// When a log or a checkpoint could not be written. The next start then recovers the logs.
-    pub fn stop(mut self) -> Result<Stopped, StartError> {
-        drop(self.dispatch.metadata.send(MetadataMessage::ShutDown));
-        // During the controlled shutdown this broker still serves clients, until other brokers lead its partitions.
-        let metadata_outcome = self.metadata.join();
-        self.peer_clients.into_iter().for_each(Threads::stop);
-        self.servers.stop(&self.runtime, false);
-        self.servers.stop(&self.runtime, true);
-        self.movers.stop();
-        self.cleaners.stop();
-        self.timers.stop();
-        self.dispatch.disks.stop();
-        // A disk that hung may have created logs after the publisher thread had ended. They must be closed too.
-        log_faults(&self.node.host_created(self.clock.now(), &mut Vec::new()));
-        self.node.close()?;
-        metadata_outcome?;
-        info!(
-            "[KafkaRaftServer nodeId={}] shut down completed",
-            self.node.node_id().0
-        );
+    /// When the node has [failed](Self::failed), or a log or a checkpoint could not be written. The next start then
+    /// recovers the logs.
+    pub fn stop(self) -> Result<Stopped, StartError> {
+        self.end(Ending::Controlled)
+    }
+
+    pub(crate) fn end(mut self, ending: Ending) -> Result<Stopped, StartError> {
+        self.running.end(ending)?;
         Ok(Stopped {
-            _node: self.node,
-            _runtime: self.runtime,
+            _running: self.running,
         })
     }
+
+    pub(crate) fn node(&self) -> &Node {
+        &self.running.dispatch.node
+    }
+
+    pub(crate) const fn failure(&self) -> &Failure {
+        &self.running.dispatch.failed
+    }
+}
+
+/// Starts the threads of a node, waits until it is unfenced, and serves its listeners.
+fn run(
+    running: &mut Running,
+    config: &BrokerConfig,
+    (quorum, inboxes, listeners): (Quorum, Inboxes, Vec<Listener>),
+    loading_since: Mono,
+    is_stopped: impl Fn() -> bool,
+) -> Result<(), StartError> {
+    let (dispatch, runtime) = (&running.dispatch, running.runtime.get());
+    let (node, clock) = (&dispatch.node, dispatch.clock);
+    running.timers = Some(Timers::start(config, dispatch.clone(), inboxes.timers)?);
+    let (started, has_started) = bounded(1);
+    let inbox = inboxes.metadata;
+    let metadata = MetadataThread::start(node, quorum, clock, dispatch.clone(), inbox, started)?;
+    running.metadata = Some(metadata);
+    let messages = (&inboxes.fetchers, &inboxes.messenger);
+    running.peer_clients = start_peer_clients(config, messages, dispatch, runtime.handle())?.into();
+    // Without the listeners of the controllers there is no quorum, and no broker can register.
+    let is_controller = |listener: &Listener| config.listeners.is_controller(listener.name());
+    let (for_controllers, for_clients) = listeners.into_iter().partition(is_controller);
+    running.servers.serve(for_controllers, runtime, true);
+    if !wait_for_start(&has_started, dispatch, is_stopped)? || dispatch.failed.is_set() {
+        running
+            .metadata
+            .take()
+            .map_or(Ok(()), MetadataThread::join)?;
+        let failed = |cause: &str| StartError::Failed {
+            cause: cause.to_owned(),
+        };
+        return Err(dispatch
+            .failed
+            .cause()
+            .map_or(StartError::MetadataStopped, failed));
+    }
+    let count = node.all_partitions().len();
+    if count > 0 {
+        let took = clock.mono().since(loading_since).as_millis();
+        info!("Loaded {count} logs in {took}ms");
+    }
+    rename_strays(node)?;
+    let movers = movers::start(node, config, clock, dispatch, &inboxes.movers)?;
+    running.log_workers.push(movers);
+    running
+        .log_workers
+        .push(cleaner::start(node, clock, dispatch)?);
+    running.servers.serve(for_clients, runtime, false);
+    Ok(())
 }
 
 /// The node of a start that has not succeeded yet.
@@ -305,28 +335,25 @@ fn wait_for_start(
         _ => Mono(u64::MAX),
     };
     let mut cancel_at = None;
-    let error = loop {
+    loop {
         match has_started.recv_timeout(CANCEL_CHECK_INTERVAL) {
             Ok(()) => return Ok(true),
             Err(RecvTimeoutError::Disconnected) => return Ok(false),
             Err(RecvTimeoutError::Timeout) if is_stopped() => {
                 if dispatch.node.active_controller() == BrokerId::NONE {
-                    break StartError::Stopped;
+                    return Err(StartError::Stopped);
                 }
                 let now = dispatch.clock.mono();
                 if now >= *cancel_at.get_or_insert(now + CANCEL_GRACE) {
-                    break StartError::Cancelled;
+                    return Err(StartError::Cancelled);
                 }
             }
             Err(RecvTimeoutError::Timeout) if dispatch.clock.mono() >= deadline => {
-                break StartError::TimedOut;
+                return Err(StartError::TimedOut);
             }
             Err(RecvTimeoutError::Timeout) => {}
         }
-    };
-    // Fails only if the thread has ended already. Logs that are open stay as after a crash.
-    drop(dispatch.metadata.send(MetadataMessage::ShutDown));
-    Err(error)
+    }
 }
 
 /// Starts the replica fetchers, and the messenger of the transactions.
@@ -350,8 +377,7 @@ fn start_peer_clients(
 /// [`std::mem::forget`].
 #[derive(Debug)]
 pub struct Stopped {
-    _node: Arc<Node>,
-    _runtime: Runtime,
+    _running: Running,
 }
 
 /// Renames partition directories that belong to no partition of this node.

@@ -27,18 +27,23 @@ pub(crate) fn start(
     dispatch: &Dispatch,
 ) -> Result<Threads, StartError> {
     let is_enabled = node.config().logs.cleaner_enable;
-    Threads::start("log-cleaners", i32::from(is_enabled), |_, stopped| {
-        let pool = CleanerPool {
-            node: Arc::clone(node),
-            clock,
-            dispatch: dispatch.clone(),
-            rate: Arc::default(),
-            stopped,
-        };
-        let settings = CleanerSettings::of(&node.config());
-        let threads = pool.start(settings)?;
-        Ok(move || pool.run(settings, threads))
-    })
+    Threads::start(
+        "log-cleaners",
+        i32::from(is_enabled),
+        &dispatch.failed,
+        |_, stopped| {
+            let pool = CleanerPool {
+                node: Arc::clone(node),
+                clock,
+                dispatch: dispatch.clone(),
+                rate: Arc::default(),
+                stopped,
+            };
+            let settings = CleanerSettings::of(&node.config());
+            let threads = pool.start(settings)?;
+            Ok(move || pool.run(settings, threads))
+        },
+    )
 }
 
 /// The settings with which the threads are started.
@@ -74,20 +79,25 @@ struct CleanerPool {
 
 impl CleanerPool {
     fn start(&self, settings: CleanerSettings) -> Result<Threads, StartError> {
-        Threads::start("log-cleaner", settings.threads, |index, stopped| {
-            let seed = entropy::number()?;
-            let thread = CleanerThread {
-                index,
-                node: Arc::clone(&self.node),
-                clock: self.clock,
-                dispatch: self.dispatch.clone(),
-                stopped,
-                rate: Arc::clone(&self.rate),
-                // The map allocates its memory when it is used first.
-                map: OffsetMap::new(settings.map_bytes, settings.load_factor, seed),
-            };
-            Ok(move || thread.run())
-        })
+        Threads::start(
+            "log-cleaner",
+            settings.threads,
+            &self.dispatch.failed,
+            |index, stopped| {
+                let seed = entropy::number()?;
+                let thread = CleanerThread {
+                    index,
+                    node: Arc::clone(&self.node),
+                    clock: self.clock,
+                    dispatch: self.dispatch.clone(),
+                    stopped,
+                    rate: Arc::clone(&self.rate),
+                    // The map allocates its memory when it is used first.
+                    map: OffsetMap::new(settings.map_bytes, settings.load_factor, seed),
+                };
+                Ok(move || thread.run())
+            },
+        )
     }
 
     /// Restarts the threads whenever their settings have changed, until the log cleaner is stopped.

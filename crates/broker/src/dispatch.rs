@@ -6,13 +6,13 @@ use crossbeam_channel::Sender;
 use ottla_net::{ConnectionQuota, Wakers, let_others_run};
 use ottla_node::{FailedDirectory, Message, Node, Output, Partition};
 use ottla_types::{Mono, Uuid};
-use tokio::sync::watch;
 use tracing::{error, warn};
 
 use crate::{
     clock::Clock,
     disk_threads::{DirectoryThreads, DiskThreads},
     error::with_causes,
+    failure::Failure,
     housekeeping::HousekeepingTask,
     metadata::MetadataMessage,
 };
@@ -42,8 +42,16 @@ pub(crate) struct Dispatch {
     pub(crate) sasl: Arc<crate::sasl::Sasl>,
     pub(crate) tls: Arc<crate::tls::Tls>,
     pub(crate) metrics: crate::metrics::NodeMetrics,
-    /// Set when the process has to end.
-    pub(crate) failed: watch::Sender<bool>,
+    /// Set when the node has to halt.
+    pub(crate) failed: Failure,
+    /// Whether the node may change the state of the process, such as its limits and its allocator.
+    pub(crate) owns_process: bool,
+}
+
+impl AsRef<Failure> for Dispatch {
+    fn as_ref(&self) -> &Failure {
+        &self.failed
+    }
 }
 
 impl Dispatch {
@@ -166,7 +174,7 @@ impl Dispatch {
         );
         if let Some(reason) = &failed.fatal {
             error!("{reason}");
-            self.failed.send_replace(true);
+            self.failed.set(reason.to_string());
         }
         drop(
             self.metadata

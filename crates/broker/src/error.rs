@@ -85,6 +85,22 @@ pub enum StartError {
         /// The cause and its remedy.
         cause: String,
     },
+    /// The node has halted after a fatal fault or a panic. See [`Broker::failed`](crate::Broker::failed).
+    #[error("the node has failed: {cause}")]
+    #[non_exhaustive]
+    Failed {
+        /// The fault, or the thread and the message of the panic.
+        cause: String,
+    },
+    /// A setting of a [`Builder`](crate::Builder) is invalid.
+    #[error(transparent)]
+    Config(#[from] ottla_config::ConfigError),
+    /// An argument of a [`Builder`](crate::Builder) or an [`EmbeddedCluster`](crate::EmbeddedCluster) is invalid.
+    #[error("{0}")]
+    InvalidArgument(String),
+    /// The nodes of an [`EmbeddedCluster`](crate::EmbeddedCluster) refuse a request, or do not serve in time.
+    #[error("the cluster is not ready: {0}")]
+    NotReady(String),
 }
 
 impl StartError {

@@ -202,6 +202,7 @@ impl Timers {
         inbox: TimerInbox,
     ) -> Result<Self, StartError> {
         let (stop, stopped) = bounded(0);
+        let failure = dispatch.failed.clone();
         let timers = TimerThread {
             schedules: schedules(config, dispatch.clock.mono()),
             dispatch,
@@ -211,7 +212,7 @@ impl Timers {
         };
         let thread = std::thread::Builder::new()
             .name("timers".to_owned())
-            .spawn(move || timers.run(&inbox, &stopped))
+            .spawn(failure.catch_thread(move || timers.run(&inbox, &stopped)))
             .map_err(StartError::system("start the timer thread"))?;
         Ok(Self { thread, stop })
     }
@@ -273,6 +274,9 @@ impl TimerThread {
                     Err(_) => return,
                 },
                 default(clock.until(self.next(), MAX_SLEEP)) => {}
+            }
+            if self.dispatch.failed.is_set() {
+                return;
             }
             self.run_due_tasks(clock.mono());
         }

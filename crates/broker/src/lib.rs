@@ -11,6 +11,17 @@
 //! B2  a disk that is slow or hangs delays only its own partitions
 //! B3  a clean stop is a controlled shutdown; then connections are drained, logs are flushed and closed, and the
 //!     clean shutdown file is written last
+//! B4  after a fatal fault or a panic the whole node halts, and [`Broker::failed`] completes
+//!
+//! For a test, [`Broker::builder`] starts a broker or a cluster on free ports and a temporary directory:
+//!
+//! ```
+//! let kafka = ottla_broker::Broker::builder().topic("orders", 3).start()?;
+//! println!("bootstrap.servers={}", kafka.bootstrap_servers());
+//! # Ok::<(), ottla_broker::StartError>(())
+//! ```
+//!
+//! [`Broker::start`] runs a node with a complete configuration:
 //!
 //! ```no_run
 //! use ottla_broker::{Broker, Options};
@@ -28,6 +39,7 @@
 //! ```
 
 mod broker;
+mod builder;
 mod cleaner;
 mod clock;
 mod commit_queue;
@@ -36,6 +48,7 @@ mod disk_threads;
 mod dispatch;
 mod entropy;
 mod error;
+mod failure;
 mod housekeeping;
 mod listeners;
 mod memory;
@@ -47,6 +60,8 @@ mod peer_clients;
 mod peers;
 mod publisher;
 mod rate;
+mod running;
+mod runtime;
 mod sasl;
 mod service;
 mod sockets;
@@ -55,6 +70,8 @@ mod tls;
 mod worker_pool;
 
 pub use broker::{Broker, Options, Stopped};
+pub use builder::{Builder, EmbeddedCluster, Topic};
 pub use error::StartError;
 pub use metrics::NodeMetrics;
+pub use ottla_config::SecurityProtocol;
 pub use ottla_node::{LogLevel, Loggers};

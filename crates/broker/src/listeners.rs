@@ -10,10 +10,10 @@ use tokio::{runtime::Runtime, sync::watch, task::JoinSet};
 use tracing::warn;
 
 use crate::{
-    StartError,
     clock::Clock,
     descriptors,
     dispatch::Dispatch,
+    failure::Failure,
     memory::{self, MemoryBounds},
     service::NodeService,
     sockets::{limits, names::hostname},
@@ -22,13 +22,6 @@ use crate::{
 
 /// How long a stop waits for the tasks of the listeners, which finish the requests of their connections.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
-/// The minimum number of threads for connections. Threads beyond the number of processors are used
-/// only while others wait for a disk.
-const MIN_CONNECTION_THREADS: usize = 4;
-/// Further threads, which serve connections while other ones wait for a disk.
-const SPARE_CONNECTION_THREADS: usize = 8;
-/// How many threads may wait for disks at the same time, each for the request of one connection.
-const MAX_WAITING_THREADS: usize = 4096;
 
 /// The tasks that serve the listeners.
 #[derive(Debug)]
@@ -38,6 +31,8 @@ pub(crate) struct Servers {
     controller: Server<NodeService>,
     responses: ResponseMemory,
     tls: Arc<Tls>,
+    failure: Failure,
+    owns_process: bool,
     /// The tasks of the broker's listeners, then those of the controller's, each with the signal that stops them.
     running: [(JoinSet<()>, watch::Sender<bool>); 2],
 }
@@ -77,6 +72,8 @@ impl Servers {
             controller: server(),
             responses,
             tls: Arc::clone(&dispatch.tls),
+            failure: dispatch.failed.clone(),
+            owns_process: dispatch.owns_process,
             running: [none(), none()],
         }
     }
@@ -90,13 +87,20 @@ impl Servers {
         let server = if controllers {
             self.controller.clone()
         } else {
-            let (requests, responses) = (self.broker.buffers().clone(), self.responses.clone());
-            runtime.spawn(memory::give_back_after_peaks(requests, responses));
-            runtime.spawn(Arc::clone(&self.tls).watch_expiry());
+            if self.owns_process {
+                let (requests, responses) = (self.broker.buffers().clone(), self.responses.clone());
+                let give_back = memory::give_back_after_peaks(requests, responses);
+                runtime.spawn(self.failure.catch_task(give_back));
+            }
+            runtime.spawn(
+                self.failure
+                    .catch_task(Arc::clone(&self.tls).watch_expiry()),
+            );
             self.broker.clone()
         };
         for listener in listeners {
             let (server, tls) = (server.clone(), self.tls.server(listener.name()));
+            let failure = self.failure.clone();
             let (running, stop) = self.of(controllers);
             let mut stop = stop.subscribe();
             let task = async move {
@@ -111,7 +115,7 @@ impl Servers {
                     warn!("A listener has failed: {fault}");
                 }
             };
-            running.spawn_on(task, runtime.handle());
+            running.spawn_on(failure.catch_task(task), runtime.handle());
         }
     }
 
@@ -125,17 +129,6 @@ warn!("Stopping although requests are still being handled after {DRAIN_TIMEOUT:?
 }
         });
     }
-}
-
-pub(crate) fn runtime() -> Result<Runtime, StartError> {
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(cores.max(MIN_CONNECTION_THREADS) + SPARE_CONNECTION_THREADS)
-        .max_blocking_threads(MAX_WAITING_THREADS)
-        .thread_name("connections")
-        .enable_all()
-        .build()
-        .map_err(StartError::system("start the runtime"))
 }
 
 /// The endpoints as they are registered: port 0 and an empty host are replaced by the bound port and the host name.

@@ -32,6 +32,8 @@ pub(crate) enum MetadataMessage {
     Link(LinkId, LinkEvent),
     /// Do a controlled shutdown, then end the thread.
     ShutDown,
+    /// End the thread at once.
+    End,
 }
 
 /// The channels and the runtime that the metadata thread and the publisher thread get from the
@@ -48,7 +50,8 @@ pub(crate) struct MetadataInbox {
 /// The running metadata thread, and the publisher thread.
 #[derive(Debug)]
 pub(crate) struct MetadataThread {
-    thread: JoinHandle<Result<(), StartError>>,
+    /// Returns `None` after a panic.
+    thread: JoinHandle<Option<Result<(), StartError>>>,
     publisher: JoinHandle<()>,
 }
 
@@ -71,6 +74,8 @@ impl MetadataThread {
         } = inbox;
         let (publisher_handle, publisher) =
             Publisher::start(node, clock, dispatch.clone(), logs_created, started)?;
+        let (failure, end) = (dispatch.failed.clone(), dispatch.metadata.clone());
+        failure.on_set(move || drop(end.send(MetadataMessage::End)));
         let events = dispatch.metadata.clone();
         let send_event = move |link, event| drop(events.send(MetadataMessage::Link(link, event)));
         let identity = &node.config().identity;
@@ -80,6 +85,7 @@ impl MetadataThread {
             quorum,
             clock,
             peers: Peers::new(runtime, &node.config(), "metadata", send_event)
+                .with_failure(&failure)
                 .with_login(dispatch.sasl.to_controllers.clone())
                 .with_tls(
                     node.config()
@@ -92,12 +98,13 @@ impl MetadataThread {
             publisher: publisher_handle,
             has_started: false,
             is_shutting_down: false,
+            must_end: false,
             ends_at: None,
             register_by: identity.roles.broker.then(|| clock.mono() + timeout),
         };
         let thread = std::thread::Builder::new()
             .name("metadata".to_owned())
-            .spawn(move || quorum_thread.run(&messages))
+            .spawn(move || failure.catch(|| quorum_thread.run(&messages)))
             .map_err(StartError::system("start the metadata thread"))?;
         Ok(Self { thread, publisher })
     }
@@ -106,8 +113,8 @@ impl MetadataThread {
     /// Returns the error that has ended them before, if any.
     pub(crate) fn join(self) -> Result<(), StartError> {
         match (self.thread.join(), self.publisher.join()) {
-            (Ok(outcome), Ok(())) => outcome,
-            // The panic was printed when it happened.
+            // A panic is reported through the node's `Failure`.
+            (Ok(outcome), Ok(())) => outcome.unwrap_or(Ok(())),
             _ => Err(StartError::MetadataStopped),
         }
     }
@@ -122,6 +129,7 @@ struct QuorumThread {
     peers: Peers,
     has_started: bool,
     is_shutting_down: bool,
+    must_end: bool,
     /// Set after the controlled shutdown: when the thread must end even if voters have not received the resignation.
     ends_at: Option<Mono>,
     /// When the start fails, until the broker is registered.
@@ -139,7 +147,9 @@ impl QuorumThread {
             };
             // No decision may be based on a metadata log that fails. As with Apache Kafka, the process must end.
             error!("Encountered fatal fault: the metadata log has failed: {fault}{remedy}");
-            self.dispatch.failed.send_replace(true);
+            self.dispatch
+                .failed
+                .set(format!("the metadata log has failed: {fault}"));
         }
         outcome
     }
@@ -156,7 +166,7 @@ impl QuorumThread {
     }
 
     fn run_turns(&mut self, messages: &Receiver<MetadataMessage>) -> Result<(), StartError> {
-        loop {
+        while !self.must_end {
             self.turn()?;
             let now = self.clock.now();
             if self.register_by.is_some_and(|by| now.mono >= by) {
@@ -187,6 +197,7 @@ impl QuorumThread {
                 Err(RecvTimeoutError::Disconnected) => return Ok(()),
             }
         }
+        Ok(())
     }
 
     fn handle(&mut self, message: MetadataMessage) -> Result<(), MetadataLogError> {
@@ -208,6 +219,10 @@ impl QuorumThread {
             MetadataMessage::ShutDown => {
                 self.quorum.shut_down(self.clock.now());
                 self.is_shutting_down = true;
+                Ok(())
+            }
+            MetadataMessage::End => {
+                self.must_end = true;
                 Ok(())
             }
         }

@@ -43,7 +43,7 @@ pub(crate) fn start(
 ) -> Result<Threads, StartError> {
     let rate = Arc::new(Mutex::new(Rate::default()));
     let count = config.logs.move_threads.max(1);
-    Threads::start("log-mover", count, |_, stopped| {
+    Threads::start("log-mover", count, &dispatch.failed, |_, stopped| {
         let thread = MoverThread {
             node: Arc::clone(node),
             clock,

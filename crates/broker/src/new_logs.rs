@@ -49,7 +49,7 @@ impl NewLogs {
         }
         self.forget_recovered(dispatch);
         let mut finished = node.finished_creations();
-        while !pending.is_subset(&self.hanging) {
+        while !pending.is_subset(&self.hanging) && !dispatch.failed.is_set() {
             let was_notified = self.logs_created.recv_timeout(HANG_TIMEOUT).is_ok();
             let finished_before = mem::replace(&mut finished, node.finished_creations());
             pending = node.directories_with_creations();

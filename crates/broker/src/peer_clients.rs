@@ -34,7 +34,7 @@ pub(crate) fn start<C: PeerClient<Message: Send> + Send + 'static>(
     dispatch: &Dispatch,
     runtime: &Handle,
 ) -> Result<Threads, StartError> {
-    Threads::start(name, 1, |_, stopped| {
+    Threads::start(name, 1, &dispatch.failed, |_, stopped| {
         let (send_event, events) = unbounded();
         let send_event = move |link, event| drop(send_event.send((link, event)));
         let thread = ClientThread {
@@ -43,6 +43,7 @@ pub(crate) fn start<C: PeerClient<Message: Send> + Send + 'static>(
             dispatch: dispatch.clone(),
             client: make(),
             peers: Peers::new(runtime.clone(), &dispatch.node.config(), name, send_event)
+                .with_failure(&dispatch.failed)
                 .with_login(dispatch.sasl.to_brokers.clone())
                 .with_tls(
                     dispatch

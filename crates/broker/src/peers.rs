@@ -32,7 +32,10 @@ use self::{
     connect::{ConnectOptions, Lookups, first_to_connect},
     health::{Failure, Health},
 };
-use crate::sockets::{self, names};
+use crate::{
+    failure,
+    sockets::{self, names},
+};
 
 /// The largest response to ApiVersions, the first request. Later responses may have any size that the protocol allows,
 /// since a follower must be able to copy any batch.
@@ -56,6 +59,7 @@ pub(crate) struct Peers {
     open: BTreeMap<LinkId, OpenLink>,
     login: Option<Arc<PeerLogin>>,
     tls: Option<SharedContext>,
+    panics: failure::Failure,
 }
 
 struct OpenLink {
@@ -91,6 +95,15 @@ impl Peers {
             open: BTreeMap::new(),
             login: None,
             tls: None,
+            panics: failure::Failure::default(),
+        }
+    }
+
+    /// Reports panics of the tasks to `failure`, and ends the tasks when the node halts.
+    pub(crate) fn with_failure(self, failure: &failure::Failure) -> Self {
+        Self {
+            panics: failure.clone(),
+            ..self
         }
     }
 
@@ -112,9 +125,12 @@ impl Peers {
                 self.open.insert(link, OpenLink { frames, _close });
                 let on_event = Arc::clone(&self.on_event);
                 let (frames_to_send, on_event) = match &self.login {
-                    Some(login) => {
-                        login.interpose(&self.runtime, (link, &address), frames_to_send, on_event)
-                    }
+                    Some(login) => login.interpose(
+                        (&self.runtime, &self.panics),
+                        (link, &address),
+                        frames_to_send,
+                        on_event,
+                    ),
                     None => (frames_to_send, on_event),
                 };
                 let connection = Connection {
@@ -123,9 +139,11 @@ impl Peers {
                     options: self.options,
                     tls: self.tls.clone(),
                     on_event,
+                    panics: self.panics.clone(),
                     stage: Mutex::new(Stage::Resolving),
                 };
-                self.runtime.spawn(connection.run(frames_to_send, closed));
+                let task = connection.run(frames_to_send, closed);
+                self.runtime.spawn(self.panics.catch_task(task));
             }
             LinkOrder::Send { link, frame } => {
                 // If the task of the connection has ended, `LinkEvent::Closed` is about to be reported.
@@ -221,6 +239,7 @@ struct Connection {
     options: ConnectOptions,
     tls: Option<SharedContext>,
     on_event: Arc<EventHandler>,
+    panics: failure::Failure,
     stage: Mutex<Stage>,
 }
 
@@ -282,10 +301,11 @@ impl Connection {
         let mut addresses = match host.parse::<std::net::IpAddr>() {
             Ok(ip) => vec![(ip, port).into()],
             Err(_) => {
-                let lookup = self
-                    .peer
-                    .lookups
-                    .resolve(move || names::resolve(&host, port));
+                let panics = self.panics.clone();
+                let lookup = self.peer.lookups.resolve(move || {
+                    let found = panics.catch(|| names::resolve(&host, port));
+                    found.unwrap_or_else(|| Err(io::Error::other("the lookup has panicked")))
+                });
                 lookup.await.map_err(Failure::Unresolved)?
             }
         };

@@ -71,6 +71,7 @@ impl Publisher {
         tls::report_misplaced_keys(&node.config());
         let (messages, received) = unbounded();
         let published = Arc::new(AtomicI64::new(Offset::NONE.0));
+        let failure = dispatch.failed.clone();
         let publisher_thread = PublisherThread {
             node: Arc::clone(node),
             clock,
@@ -84,7 +85,7 @@ impl Publisher {
         };
         let thread = std::thread::Builder::new()
             .name("publisher".to_owned())
-            .spawn(move || publisher_thread.run(&received))
+            .spawn(failure.catch_thread(move || publisher_thread.run(&received)))
             .map_err(StartError::system("start the publisher thread"))?;
         Ok((
             Self {
@@ -138,7 +139,7 @@ impl PublisherThread {
     fn run(mut self, messages: &Receiver<PublisherMessage>) {
         // When the creation of logs on a full disk is tried again. Messages in the meantime do not postpone it.
         let mut retry_at: Option<Mono> = None;
-        loop {
+        while !self.dispatch.failed.is_set() {
             let mut out = Vec::new();
             let is_time = retry_at.map_or_else(never, |retry_at| {
                 after(self.clock.until(Some(retry_at), SPACE_RETRY_INTERVAL))
@@ -165,6 +166,9 @@ impl PublisherThread {
     fn publish(&mut self, image: Image, out: &mut Vec<Output>) {
         let publication = self.node.prepare(self.clock.now(), image, out);
         self.new_logs.create(&self.dispatch, self.started.is_some());
+        if self.dispatch.failed.is_set() {
+            return;
+        }
         log_faults(&self.node.publish(self.clock.now(), publication, out));
         for cut in self.node.directories().take_cuts() {
             warn!("{cut}");
@@ -249,7 +253,9 @@ impl PublisherThread {
                             "The broker has been unfenced. Transitioning from RECOVERY to RUNNING."
                         );
                     }
-                    memory::give_back();
+                    if self.dispatch.owns_process {
+                        memory::give_back();
+                    }
                     started.send(()).unwrap_or_default();
                 }
             }

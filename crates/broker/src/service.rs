@@ -1,6 +1,7 @@
 //! Connects [`Node`] with `ottla-net`: passes the requests of connections to the node, with the time.
 
 use std::{
+    any::Any,
     sync::{Arc, OnceLock},
     time::Duration,
 };
@@ -250,6 +251,10 @@ impl Service for NodeService {
 
     fn may_delay_parked(&self, parked: &Waiting) -> bool {
         matches!(parked, Waiting::Request(parked) if parked.may_delay())
+    }
+
+    fn panicked(&self, payload: &(dyn Any + Send)) {
+        self.dispatch.failed.panicked(payload);
     }
 
     fn closed(&self, connection: &mut ConnectionContext<Session>, parked: Vec<Waiting>) {

@@ -17,6 +17,8 @@ use std::{
 use parking_lot::{Condvar, Mutex};
 use tracing::error;
 
+use crate::failure::Failure;
+
 /// How long a thread without a job waits for one before it ends.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -47,7 +49,7 @@ struct State<J> {
     is_stopped: bool,
 }
 
-impl<C: Clone + Send + 'static, J: Send + 'static> WorkerPool<C, J> {
+impl<C: AsRef<Failure> + Clone + Send + 'static, J: Send + 'static> WorkerPool<C, J> {
     /// A pool of at most `max_threads` threads, without starting any.
     pub(crate) fn new(name: String, max_threads: usize, handler: Handler<C, J>) -> Self {
         let state = State {
@@ -127,10 +129,14 @@ impl<C: Clone + Send + 'static, J: Send + 'static> WorkerPool<C, J> {
     }
 }
 
-impl<C, J> Shared<C, J> {
+impl<C: AsRef<Failure>, J> Shared<C, J> {
     fn run(&self, context: &C) {
+        let failure = context.as_ref();
         while let Some(job) = self.next() {
-            (self.handler)(context, job);
+            // A node that has halted drops its jobs.
+            if !failure.is_set() {
+                failure.catch(|| (self.handler)(context, job));
+            }
         }
     }
 
@@ -177,8 +183,8 @@ mod tests {
         end.recv().unwrap_err();
     }
 
-    fn pool(max_threads: usize) -> WorkerPool<(), Job> {
-        WorkerPool::new("test".to_owned(), max_threads, |(), job| handler(job))
+    fn pool(max_threads: usize) -> WorkerPool<Failure, Job> {
+        WorkerPool::new("test".to_owned(), max_threads, |_, job| handler(job))
     }
 
     #[test]
@@ -186,12 +192,12 @@ mod tests {
         let pool = pool(2);
         let (begun, has_begun) = unbounded();
         let (release, hanging) = unbounded();
-        pool.submit(&(), (begun.clone(), hanging));
+        pool.submit(&Failure::default(), (begun.clone(), hanging));
         has_begun.recv().unwrap();
         for _ in 0..10 {
             let (ended, at_once) = unbounded();
             drop(ended);
-            pool.submit(&(), (begun.clone(), at_once));
+            pool.submit(&Failure::default(), (begun.clone(), at_once));
             has_begun.recv().unwrap();
         }
         drop(release);
@@ -205,12 +211,12 @@ mod tests {
         for _ in 0..100 {
             let (ended, at_once) = unbounded();
             drop(ended);
-            pool.submit(&(), (begun.clone(), at_once));
+            pool.submit(&Failure::default(), (begun.clone(), at_once));
         }
         pool.stop();
         assert_eq!(has_begun.len(), 100);
         let (_release, hanging) = unbounded();
-        pool.submit(&(), (begun, hanging));
+        pool.submit(&Failure::default(), (begun, hanging));
         assert_eq!(has_begun.len(), 100, "a job after the stop was done");
     }
 }

@@ -56,6 +56,19 @@ struct Shared<S> {
     workers: OnceLock<Workers>,
 }
 
+impl<S: Service> Shared<S> {
+    fn workers(&self) -> &Workers {
+        self.workers.get_or_init(|| {
+            let service = Arc::downgrade(&self.service);
+            Workers::of_runtime(move |payload| {
+                if let Some(service) = service.upgrade() {
+                    service.panicked(&*payload);
+                }
+            })
+        })
+    }
+}
+
 impl<S: Service> Server<S> {
     /// A server without listeners. `wakers` must be the registry through which the service wakes
     /// its parked requests.
@@ -148,7 +161,7 @@ impl<S: Service> Server<S> {
             tokio::select! {
                 biased;
                 () = &mut shutdown => break,
-                Some(ended) = tasks.join_next(), if !tasks.is_empty() => report(ended),
+                Some(ended) = tasks.join_next(), if !tasks.is_empty() => self.report(ended),
                 permit = self.permit(from, role, &pacing), if from.is_some() => {
                     if let (Some(permit), Some(accepted)) = (permit, accepted.take()) {
                         tasks.spawn(self.connection(accepted, permit, group, tls.clone()));
@@ -181,10 +194,19 @@ impl<S: Service> Server<S> {
         })
     }
 
+    fn report(&self, ended: Result<(), JoinError>) {
+        if let Err(error) = ended {
+            tracing::error!("The task of a connection has failed: {error}");
+            if let Ok(payload) = error.try_into_panic() {
+                self.shared.service.panicked(&*payload);
+            }
+        }
+    }
+
     async fn drain(&self, mut tasks: JoinSet<()>) {
         let all = async {
             while let Some(ended) = tasks.join_next().await {
-                report(ended);
+                self.report(ended);
             }
         };
         if tokio::time::timeout(self.shared.limits.drain, all)
@@ -244,7 +266,7 @@ impl<S: Service> Server<S> {
                 limits: Arc::clone(&shared.limits),
                 pool: shared.pool.clone(),
                 memory: shared.memory.clone(),
-                workers: shared.workers.get_or_init(Workers::of_runtime).clone(),
+                workers: shared.workers().clone(),
             };
             Connection::open(parts).run().await;
         }
@@ -294,12 +316,6 @@ async fn next_stream(acceptor: &Acceptor, outages: &Outages) -> TcpStream {
                 }
             },
         }
-    }
-}
-
-fn report(ended: Result<(), JoinError>) {
-    if let Err(error) = ended {
-        tracing::error!("The task of a connection has failed: {error}");
     }
 }
 

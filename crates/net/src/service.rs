@@ -103,6 +103,10 @@ pub trait Service: Send + Sync + 'static {
         drop(parked);
         let _ = connection;
     }
+
+    /// The task of a connection, or a thread of the server, has panicked with this payload. The server goes on. The
+    /// default does nothing.
+    fn panicked(&self, _payload: &(dyn std::any::Any + Send)) {}
 }
 
 /// The result of handling a request.

@@ -20,9 +20,11 @@ mod resting;
 mod waiting;
 
 use std::{
+    any::Any,
     cell::Cell,
     fmt,
     future::poll_fn,
+    panic::{AssertUnwindSafe, catch_unwind},
     sync::{
         Arc, OnceLock, Weak,
         atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst},
@@ -102,8 +104,8 @@ impl Drop for Call<'_> {
 }
 
 impl Workers {
-    /// The workers of the current runtime.
-    pub(crate) fn of_runtime() -> Self {
+    /// The workers of the current runtime. If this call starts the watcher, `on_panic` gets the payload of its panic.
+    pub(crate) fn of_runtime(on_panic: impl FnOnce(Box<dyn Any + Send>) + Send + 'static) -> Self {
         let runtime = Handle::current();
         if runtime.runtime_flavor() != RuntimeFlavor::MultiThread {
             return Self { calls: None };
@@ -119,7 +121,8 @@ impl Workers {
         known.push((runtime.id(), Weak::clone(&watched)));
         drop(known);
         let watcher = thread::Builder::new().name("disk-watcher".to_owned());
-        match watcher.spawn(move || watch(&watched, &runtime)) {
+        let run = AssertUnwindSafe(move || watch(&watched, &runtime));
+        match watcher.spawn(move || catch_unwind(run).unwrap_or_else(on_panic)) {
             Ok(thread) => drop(calls.watcher.set(thread.thread().clone())),
             Err(error) => tracing::error!(%error, "cannot watch for calls that hang"),
         }
@@ -379,7 +382,7 @@ mod tests {
             .build();
         let runtime = runtime.unwrap();
         let waited = runtime.block_on(async {
-            let workers = Workers::of_runtime();
+            let workers = Workers::of_runtime(drop);
             let task = tokio::spawn(async move {
                 let (ran, has_run) = std::sync::mpsc::channel();
                 let (sleeps, sleeper) = tokio::sync::oneshot::channel();
@@ -458,7 +461,7 @@ mod tests {
             .build()
             .unwrap();
         let _context = runtime.enter();
-        let Some(calls) = Workers::of_runtime().calls else {
+        let Some(calls) = Workers::of_runtime(drop).calls else {
             panic!("the runtime has several workers");
         };
         let (end, ended) = std::sync::mpsc::channel::<()>();

@@ -11,6 +11,8 @@ use tokio::{
     time::{sleep, timeout},
 };
 
+use crate::failure::pass_on_panic;
+
 /// How long an address may be silent before the next one is tried too (RFC 8305).
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 /// How long a lookup may take before the result of the previous one is used.
@@ -71,7 +73,7 @@ where
             attempts.spawn(async move { (address, attempt.await) });
         }
         tokio::select! {
-            ended = attempts.join_next() => match ended.transpose()? {
+            ended = attempts.join_next() => match ended.transpose().map_err(pass_on_panic)? {
                 Some((_, Ok(stream))) => return Ok(stream),
                 Some((address, Err(error))) => errors.push(format!("{error} at {}", address.ip())),
                 None => return Err(io::Error::other(errors.join(", "))),

@@ -24,6 +24,7 @@ use tokio::{
 use tracing::{debug, warn};
 
 use super::EventHandler;
+use crate::failure::pass_on_panic;
 
 /// The most threads that wait for a KDC or a token endpoint, however often connections time out and are opened again.
 const MAX_THREADS: usize = 4;
@@ -62,7 +63,7 @@ impl PeerLogin {
     /// connection has to use instead.
     pub(super) fn interpose(
         self: &Arc<Self>,
-        runtime: &Handle,
+        (runtime, panics): (&Handle, &crate::failure::Failure),
         (link, address): (LinkId, &Address),
         requests: UnboundedReceiver<Frame>,
         on_event: Arc<EventHandler>,
@@ -78,7 +79,7 @@ impl PeerLogin {
             events,
             in_flight: 0,
         };
-        runtime.spawn(relay.run(requests));
+        runtime.spawn(panics.catch_task(relay.run(requests)));
         // A send fails only after the task has reported the connection as closed.
         (
             frames,
@@ -200,7 +201,7 @@ impl Relay {
                 let _permit = permit;
                 exchange.step(&challenge).map(|token| (exchange, token))
             };
-            spawn_blocking(step).await.ok()
+            spawn_blocking(step).await.map_err(pass_on_panic).ok()
         };
         tokio::select! {
             stepped = stepped => Ok(stepped.ok_or(Failure::Ended)??),
@@ -243,8 +244,12 @@ mod tests {
                 host: "node".to_owned(),
                 port: 1,
             };
-            let (sent, receive) =
-                login.interpose(&Handle::current(), (LinkId(1), &address), queued, on_event);
+            let (sent, receive) = login.interpose(
+                (&Handle::current(), &Default::default()),
+                (LinkId(1), &address),
+                queued,
+                on_event,
+            );
             let mut ends = Self {
                 requests,
                 events,

@@ -1,0 +1,181 @@
+//! Starts a broker or a cluster inside the current process, on free ports and with defaults that suit tests.
+
+mod cluster;
+mod data;
+mod ports;
+mod probe;
+mod settings;
+mod unsynced;
+
+use std::{path::PathBuf, sync::Arc, time::Duration};
+
+use ottla_config::SecurityProtocol;
+use ottla_storage::fs::{FileSystem, OsFileSystem};
+
+pub use self::cluster::EmbeddedCluster;
+use self::settings::Settings;
+use crate::{Broker, StartError};
+
+/// The most nodes of a cluster. All of them are voters of the metadata quorum.
+const MAX_NODES: i32 = 9;
+
+/// Configures and starts an [`EmbeddedCluster`] of one or more nodes. Created by [`Broker::builder`].
+///
+/// ```
+/// use ottla_broker::{Broker, Topic};
+///
+/// let kafka = Broker::builder()
+///     .set("auto.create.topics.enable", false)
+///     .topic("orders", 3)
+///     .topic_with(Topic::new("customers", 1).set("cleanup.policy", "compact"))
+///     .start()?;
+/// assert!(kafka.bootstrap_servers().starts_with("127.0.0.1:"));
+/// # Ok::<(), ottla_broker::StartError>(())
+/// ```
+///
+/// The nodes install no signal handler or logger, and change no limit of the process. They log through `tracing`.
+#[derive(Clone, Debug)]
+#[must_use = "a builder does nothing until `start` is called"]
+pub struct Builder {
+    settings: Settings,
+    topics: Vec<Topic>,
+    directory: Option<PathBuf>,
+    file_system: Arc<dyn FileSystem>,
+    timeout: Duration,
+}
+
+impl Broker {
+    /// A builder for a broker or a cluster on free ports and a temporary directory.
+    pub fn builder() -> Builder {
+        Builder::default()
+    }
+}
+
+impl Default for Builder {
+    fn default() -> Self {
+        Self {
+            settings: Settings::default(),
+            topics: Vec::new(),
+            directory: None,
+            file_system: Arc::new(OsFileSystem),
+            timeout: Duration::from_secs(60),
+        }
+    }
+}
+
+impl Builder {
+    /// Sets the number of nodes, from 1 (the default) to 9. Their ids count from 1. Each is a broker and a controller.
+    pub const fn nodes(mut self, count: i32) -> Self {
+        self.settings.nodes = count;
+        self
+    }
+
+    /// Sets a broker setting on all nodes, as in `server.properties`.
+    ///
+    /// [`Self::start`] refuses unknown keys, and those that the builder manages: node ids, roles, listeners, voters and
+    /// directories.
+    pub fn set(mut self, key: impl Into<String>, value: impl ToString) -> Self {
+        self.settings.set(None, key.into(), value.to_string());
+        self
+    }
+
+    /// Sets a broker setting on one node, such as `broker.rack`. It takes precedence over [`Self::set`].
+    pub fn set_on(mut self, node: i32, key: impl Into<String>, value: impl ToString) -> Self {
+        self.settings.set(Some(node), key.into(), value.to_string());
+        self
+    }
+
+    /// Sets the protocol of the listener for clients, which is named after it. Give the `ssl.*` and `sasl.*` settings
+    /// with [`Self::set`].
+    ///
+    /// The nodes keep their plaintext listeners for each other, on which their principal is `User:ANONYMOUS`. With an
+    /// authorizer, that must be one of the `super.users`.
+    pub const fn security_protocol(mut self, protocol: SecurityProtocol) -> Self {
+        self.settings.protocol = protocol;
+        self
+    }
+
+    /// Creates a topic with the default replication factor, unless it exists.
+    pub fn topic(self, name: impl Into<String>, partitions: i32) -> Self {
+        self.topic_with(Topic::new(name, partitions))
+    }
+
+    /// Creates a topic, unless it exists.
+    pub fn topic_with(mut self, topic: Topic) -> Self {
+        self.topics.push(topic);
+        self
+    }
+
+    /// Keeps the data in `node-1`, `node-2` and so on under `path`, which is created if necessary and never removed. A
+    /// later start with the same path and number of nodes continues with the data.
+    ///
+    /// Writes are then synced to disk as on any server. In the default temporary directory they are not.
+    pub fn directory(mut self, path: impl Into<PathBuf>) -> Self {
+        self.directory = Some(path.into());
+        self
+    }
+
+    /// Makes the nodes use their files through `fs`, for example to inject faults of the disk.
+    pub fn file_system(mut self, fs: Arc<dyn FileSystem>) -> Self {
+        self.file_system = fs;
+        self
+    }
+
+    /// Sets how long a start may take, including later starts of single nodes. The default is 60 seconds.
+    pub const fn timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout;
+        self
+    }
+
+    /// Starts the nodes. Returns when each of them knows all others, the topics have leaders, and groups can commit.
+    ///
+    /// It blocks the calling thread, and may be called from async code.
+    ///
+    /// # Errors
+    /// When an argument or a setting is invalid, a node does not start, a topic cannot be created, or the
+    /// [timeout](Self::timeout) passes. Nodes that have started are stopped again.
+    pub fn start(self) -> Result<EmbeddedCluster, StartError> {
+        let count = self.settings.nodes;
+        if !(1..=MAX_NODES).contains(&count) {
+            return Err(StartError::InvalidArgument(format!(
+                "a cluster has 1 to {MAX_NODES} nodes, not {count}"
+            )));
+        }
+        self.settings.check()?;
+        EmbeddedCluster::start(self)
+    }
+}
+
+/// A topic for [`Builder::topic_with`].
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct Topic {
+    name: String,
+    partitions: i32,
+    replication_factor: Option<i16>,
+    configs: Vec<(String, String)>,
+}
+
+impl Topic {
+    /// A topic with the cluster's default replication factor and settings.
+    pub fn new(name: impl Into<String>, partitions: i32) -> Self {
+        Self {
+            name: name.into(),
+            partitions,
+            replication_factor: None,
+            configs: Vec::new(),
+        }
+    }
+
+    /// Sets the number of replicas of each partition.
+    pub const fn replication_factor(mut self, replicas: i16) -> Self {
+        self.replication_factor = Some(replicas);
+        self
+    }
+
+    /// Sets a topic setting, such as `cleanup.policy`.
+    pub fn set(mut self, key: impl Into<String>, value: impl ToString) -> Self {
+        self.configs.push((key.into(), value.to_string()));
+        self
+    }
+}

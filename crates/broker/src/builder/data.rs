@@ -1,0 +1,90 @@
+//! The directory that holds the log directories of an embedded cluster.
+
+use std::{
+    io,
+    path::{Path, PathBuf},
+};
+
+use ottla_storage::{directory::meta_properties::MetaProperties, fs::FileSystem};
+use tempfile::TempDir;
+
+use super::MAX_NODES;
+use crate::{StartError, entropy};
+
+/// The parent of `node-1`, `node-2` and so on.
+#[derive(Debug)]
+pub(super) struct Data {
+    path: String,
+    temporary: Option<TempDir>,
+}
+
+impl Data {
+    /// Uses `given`, or else creates a temporary directory.
+    pub(super) fn new(given: Option<PathBuf>) -> Result<Self, StartError> {
+        let (path, temporary) = match given {
+            Some(path) => (path, None),
+            None => {
+                let created = tempfile::Builder::new().prefix("ottla-").tempdir();
+                let created =
+                    created.map_err(StartError::system("create a temporary directory"))?;
+                (created.path().to_owned(), Some(created))
+            }
+        };
+        let path = std::path::absolute(path).map_err(StartError::system("find the directory"))?;
+        // `log.dirs` is a list, in which `${` starts a reference.
+        match path.to_str() {
+            Some(text) if !text.contains(',') && !text.contains("${") => Ok(Self {
+                path: text.to_owned(),
+                temporary,
+            }),
+            _ => Err(StartError::InvalidArgument(format!(
+                "the directory {path:?} must be UTF-8, without \",\" or \"${{\""
+            ))),
+        }
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        Path::new(&self.path)
+    }
+
+    pub(super) const fn is_temporary(&self) -> bool {
+        self.temporary.is_some()
+    }
+
+    pub(super) fn of_node(&self, id: i32) -> String {
+        format!("{}/node-{id}", self.path.trim_end_matches('/'))
+    }
+
+    /// The id of the cluster that is stored here, or a new one. Refuses a cluster with another number of nodes, since
+    /// different voters could elect a leader that lacks committed metadata.
+    pub(super) fn cluster_id(&self, fs: &dyn FileSystem, nodes: i32) -> Result<String, StartError> {
+        let mut stored = Vec::new();
+        for id in 1..=MAX_NODES {
+            let path = Path::new(&self.of_node(id)).join("meta.properties");
+            let bytes = match fs.read(&path) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+                read => read.map_err(StartError::system("read meta.properties"))?,
+            };
+            let properties = MetaProperties::parse(&bytes)
+                .map_err(|error| StartError::InvalidArgument(format!("{path:?}: {error}")))?;
+            stored.push((id, properties.cluster_id));
+        }
+        let ids: Vec<i32> = stored.iter().map(|(id, _)| *id).collect();
+        if !ids.is_empty() && !ids.iter().copied().eq(1..=nodes) {
+            return Err(StartError::InvalidArgument(format!(
+                "{:?} has the data of the nodes {ids:?}, and cannot be used for {nodes} node(s)",
+                self.path
+            )));
+        }
+        match stored.into_iter().find_map(|(_, cluster_id)| cluster_id) {
+            Some(cluster_id) => Ok(cluster_id),
+            None => Ok(entropy::uuid()?.to_string()),
+        }
+    }
+
+    /// Removes the directory if it is temporary.
+    pub(super) fn remove(&mut self) -> Result<(), StartError> {
+        let removed = self.temporary.take().map_or(Ok(()), TempDir::close);
+        removed.map_err(StartError::system("remove the temporary directory"))
+    }
+}

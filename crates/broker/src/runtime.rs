@@ -1,0 +1,72 @@
+//! The runtime of a node's connections. It may be stopped and dropped from async code.
+
+use std::{io, panic::resume_unwind, thread};
+
+use tokio::runtime::{Builder, Handle, Runtime};
+use tracing::warn;
+
+use crate::StartError;
+
+/// The minimum number of threads for connections. Threads beyond the number of processors are used
+/// only while others wait for a disk.
+const MIN_CONNECTION_THREADS: usize = 4;
+/// Further threads, which serve connections while other ones wait for a disk.
+const SPARE_CONNECTION_THREADS: usize = 8;
+/// The threads for connections of a node that shares its process. One call can then wait for a disk without being
+/// moved to another thread.
+const EMBEDDED_CONNECTION_THREADS: usize = 3;
+/// How many threads may wait for disks at the same time, each for the request of one connection.
+const MAX_WAITING_THREADS: usize = 4096;
+
+/// A runtime whose drop waits for its threads even in async code, where Tokio's own would panic.
+#[derive(Debug)]
+pub(crate) struct NodeRuntime(Option<Runtime>);
+
+impl NodeRuntime {
+    pub(crate) fn start(owns_process: bool) -> Result<Self, StartError> {
+        let threads = if owns_process {
+            let cores = thread::available_parallelism().map_or(1, usize::from);
+            cores.max(MIN_CONNECTION_THREADS) + SPARE_CONNECTION_THREADS
+        } else {
+            EMBEDDED_CONNECTION_THREADS
+        };
+        let runtime = Builder::new_multi_thread()
+            .worker_threads(threads)
+            .max_blocking_threads(MAX_WAITING_THREADS)
+            .thread_name("connections")
+            .enable_all()
+            .build()
+            .map_err(StartError::system("start the runtime"))?;
+        Ok(Self(Some(runtime)))
+    }
+
+    pub(crate) const fn get(&self) -> &Runtime {
+        // Only the drop takes the runtime out.
+        self.0.as_ref().expect("the runtime is not dropped")
+    }
+}
+
+impl Drop for NodeRuntime {
+    fn drop(&mut self) {
+        // A thread of this runtime cannot wait for its own end.
+        let is_inside = Handle::try_current().is_ok_and(|it| it.id() == self.get().handle().id());
+        if !is_inside && let Err(error) = outside_async(|| drop(self.0.take())) {
+            warn!("Cannot wait for the threads of the connections: {error}");
+        }
+        if let Some(runtime) = self.0.take() {
+            runtime.shutdown_background();
+        }
+    }
+}
+
+/// Runs `work` where it may block on a runtime, and waits for it. In async code, that takes another thread.
+pub(crate) fn outside_async<T: Send>(work: impl FnOnce() -> T + Send) -> io::Result<T> {
+    if Handle::try_current().is_err() {
+        return Ok(work());
+    }
+    thread::scope(|scope| {
+        let thread = thread::Builder::new().name("broker-stop".to_owned());
+        let outcome = thread.spawn_scoped(scope, work)?.join();
+        Ok(outcome.unwrap_or_else(|panic| resume_unwind(panic)))
+    })
+}
