@@ -85,6 +85,7 @@ mod limits;
 mod listener;
 mod outages;
 mod pacing;
+mod platform;
 mod pool;
 mod quota;
 mod request_queue;

@@ -8,6 +8,8 @@ use std::{
 use ottla_wire::FileRange;
 use tokio::net::TcpStream;
 
+use crate::platform;
+
 /// A byte stream to a peer.
 pub(crate) trait Socket {
     /// Writes as much of the parts as the system accepts in one call. With `more`, further bytes follow at
@@ -29,7 +31,6 @@ pub(crate) trait Socket {
     ) -> Poll<io::Result<Option<usize>>>;
 }
 
-#[cfg(target_os = "linux")]
 impl Socket for TcpStream {
     fn poll_write(
         &mut self,
@@ -37,15 +38,11 @@ impl Socket for TcpStream {
         parts: &[IoSlice<'_>],
         more: bool,
     ) -> Poll<io::Result<usize>> {
-        use rustix::net::{SendAncillaryBuffer, SendFlags, sendmsg};
-
-        if !more {
-            return gathered(self, cx, parts);
+        if more {
+            platform::poll_write_more(self, cx, parts)
+        } else {
+            gathered(self, cx, parts)
         }
-        when_writable(self, cx, |socket| {
-            let flags = SendFlags::MORE | SendFlags::NOSIGNAL;
-            sendmsg(socket, parts, &mut SendAncillaryBuffer::default(), flags)
-        })
     }
 
     fn poll_send(
@@ -53,36 +50,7 @@ impl Socket for TcpStream {
         cx: &mut Context<'_>,
         range: &FileRange,
     ) -> Poll<io::Result<Option<usize>>> {
-        use rustix::{fs::sendfile, io::Errno};
-
-        let Some(file) = range.descriptor()? else {
-            return Poll::Ready(Ok(None));
-        };
-        let length = range.len().min(SEND);
-        when_writable(self, cx, |socket| {
-            let mut position = range.position();
-            match sendfile(socket, file, Some(&mut position), length) {
-                // The file system does not support it.
-                Err(Errno::INVAL | Errno::NOSYS | Errno::OPNOTSUPP) => Ok(None),
-                sent => sent.map(Some),
-            }
-        })
-    }
-}
-
-#[cfg(not(target_os = "linux"))]
-impl Socket for TcpStream {
-    fn poll_write(
-        &mut self,
-        cx: &mut Context<'_>,
-        parts: &[IoSlice<'_>],
-        _: bool,
-    ) -> Poll<io::Result<usize>> {
-        gathered(self, cx, parts)
-    }
-
-    fn poll_send(&mut self, _: &mut Context<'_>, _: &FileRange) -> Poll<io::Result<Option<usize>>> {
-        Poll::Ready(Ok(None))
+        platform::poll_send_file(self, cx, range)
     }
 }
 
@@ -100,37 +68,3 @@ fn gathered(
         parts => Pin::new(stream).poll_write_vectored(cx, parts),
     }
 }
-
-/// Makes a system call that writes to the socket, as soon as the socket accepts bytes.
-#[cfg(target_os = "linux")]
-fn when_writable<T>(
-    stream: &TcpStream,
-    cx: &mut Context<'_>,
-    call: impl Fn(&TcpStream) -> rustix::io::Result<T>,
-) -> Poll<io::Result<T>> {
-    use std::task::ready;
-
-    use rustix::io::Errno;
-    use tokio::io::Interest;
-
-    loop {
-        ready!(stream.poll_write_ready(cx))?;
-        let result = stream.try_io(Interest::WRITABLE, || {
-            loop {
-                match call(stream) {
-                    Err(Errno::INTR) => {}
-                    result => return Ok(result?),
-                }
-            }
-        });
-        match result {
-            // The socket's buffer is full: `try_io` has cleared its readiness, so that the next round waits.
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-            result => return Poll::Ready(result),
-        }
-    }
-}
-
-/// Most bytes per call, since a call waits for the disk if the bytes are not in the page cache.
-#[cfg(target_os = "linux")]
-const SEND: usize = 1024 * 1024;

@@ -9,6 +9,7 @@
 mod memory;
 mod open_files;
 mod os;
+mod platform;
 mod stalling;
 
 use std::{
@@ -214,6 +215,9 @@ pub trait FileSystem: Debug + Send + Sync {
 
     /// Locks the file at `path`, which is created if it does not exist. The lock excludes other
     /// processes, Apache Kafka included, and other parts of this process.
+    ///
+    /// On systems other than Linux, [`OsFileSystem`] takes a POSIX lock, as Java does. The process loses such
+    /// a lock if it opens and closes the locked file by other means than this file system.
     ///
     /// # Errors
     /// `WouldBlock` if the file is locked.

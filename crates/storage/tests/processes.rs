@@ -8,10 +8,19 @@ use std::{
     process::{self, Command, ExitStatus},
 };
 
-use ottla_storage::{Log, LogConfig, Now, Offset, OpenError, RecordDraft};
+use ottla_storage::{
+    Log, LogConfig, Now, Offset, OpenError, RecordDraft,
+    fs::{FileSystem as _, OsFileSystem},
+};
+use parking_lot::Mutex;
+use rustix::fs::{FlockOperation, fcntl_lock};
 
 const DIRECTORY: &str = "OTTLA_TEST_LOG_DIRECTORY";
+const LOCK_FILE: &str = "OTTLA_TEST_LOCK_FILE";
 const REFUSED: i32 = 42;
+
+/// Held by tests that start processes. Until its `exec`, a child shares the locked descriptors of all threads.
+static CHILDREN: Mutex<()> = Mutex::new(());
 
 /// Appends a record to the log and dies, or exits with [`REFUSED`] if another has the directory.
 #[test]
@@ -35,8 +44,40 @@ fn run_the_other(dir: &Path) -> io::Result<ExitStatus> {
     Ok(other.env(DIRECTORY, dir).output()?.status)
 }
 
+/// Takes a POSIX lock on a file, as Java's `FileChannel::tryLock` does, or exits with [`REFUSED`].
+#[test]
+fn the_java_process() {
+    let Some(path) = env::var_os(LOCK_FILE) else {
+        return;
+    };
+    let file = fs::OpenOptions::new().write(true).open(path).unwrap();
+    if fcntl_lock(&file, FlockOperation::NonBlockingLockExclusive).is_err() {
+        process::exit(REFUSED);
+    }
+}
+
+#[test]
+fn a_lock_excludes_java_even_after_this_process_has_opened_the_file_again() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join(".lock");
+    let run_java = || {
+        let mut java = Command::new(env::current_exe().unwrap());
+        java.args(["--exact", "the_java_process"]);
+        java.env(LOCK_FILE, &path).output().unwrap().status.code()
+    };
+    let _no_other_child = CHILDREN.lock();
+    let lock = OsFileSystem.lock(&path).unwrap();
+    let refused = OsFileSystem.lock(&path).unwrap_err();
+    assert_eq!(refused.kind(), io::ErrorKind::WouldBlock);
+    OsFileSystem.read(&path).unwrap();
+    assert_eq!(run_java(), Some(REFUSED));
+    drop(lock);
+    assert_eq!(run_java(), Some(0));
+}
+
 #[test]
 fn two_processes_never_have_one_log_open() {
+    let _no_other_child = CHILDREN.lock();
     let dir = env::temp_dir().join(format!("ottla-processes-{}", process::id()));
     let (log, _) = Log::open_dir(&dir, LogConfig::default()).unwrap();
     assert_eq!(run_the_other(&dir).unwrap().code(), Some(REFUSED));

@@ -13,6 +13,8 @@ use std::{
 
 use parking_lot::Mutex;
 
+use crate::platform;
+
 /// The reason why a call takes long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum WaitsFor {
@@ -93,7 +95,7 @@ impl Callers {
 
     fn join(&self) -> Arc<Caller> {
         let caller = Arc::new(Caller {
-            thread: system::own_thread(),
+            thread: platform::own_thread(),
             began: AtomicUsize::new(0),
             hangs: AtomicUsize::new(0),
         });
@@ -119,68 +121,21 @@ impl Caller {
 fn reason(callers: &[Arc<Caller>]) -> Option<WaitsFor> {
     let mut reason = None;
     for caller in callers {
-        match system::state(&caller.thread) {
+        match platform::thread_state(&caller.thread) {
             // Calls that sleep may wait for a lock that this thread holds.
             Some('R') => return Some(WaitsFor::Processor),
             Some('S') => reason = Some(WaitsFor::Thread),
             _ => return Some(WaitsFor::Disk),
         }
     }
-    if reason == Some(WaitsFor::Thread) && system::has_free_processor() {
+    if reason == Some(WaitsFor::Thread) && platform::has_free_processor() {
         // A thread that wanted a processor would have one, so the lock's holder waits for a disk.
         return Some(WaitsFor::Disk);
     }
     reason
 }
 
-/// Thread states, as Linux gives them in `/proc`: R runs or wants a processor, S sleeps until another thread wakes
-/// it, D waits for a disk.
-#[cfg(target_os = "linux")]
-mod system {
-    use std::{fs, thread};
-
-    pub(super) fn own_thread() -> String {
-        let link = fs::read_link("/proc/thread-self").unwrap_or_default();
-        let name = link.file_name().unwrap_or_default();
-        name.to_string_lossy().into_owned()
-    }
-
-    pub(super) fn state(thread: &str) -> Option<char> {
-        let stat = fs::read_to_string(format!("/proc/self/task/{thread}/stat")).ok()?;
-        // The state is after the thread's name in parentheses, which may contain any character.
-        let (_, fields) = stat.rsplit_once(") ")?;
-        fields.chars().next()
-    }
-
-    pub(super) fn has_free_processor() -> bool {
-        let processors = thread::available_parallelism().map_or(1, usize::from);
-        let load = fs::read_to_string("/proc/loadavg").unwrap_or_default();
-        // Such as "0.20 0.18 0.12 3/480 11206": of 480 threads, 3 run or want to, this one included.
-        let running = load
-            .split([' ', '/'])
-            .nth(3)
-            .and_then(|count| count.parse().ok());
-        running.is_none_or(|running: usize| running <= processors)
-    }
-}
-
-/// On systems without this information, every call that takes long counts as waiting for a disk.
-#[cfg(not(target_os = "linux"))]
-mod system {
-    pub(super) fn own_thread() -> String {
-        String::new()
-    }
-
-    pub(super) fn state(_thread: &str) -> Option<char> {
-        None
-    }
-
-    pub(super) fn has_free_processor() -> bool {
-        true
-    }
-}
-
-#[cfg(all(test, target_os = "linux"))]
+#[cfg(all(test, target_os = "linux", not(feature = "portable")))]
 mod tests {
     use std::{sync::mpsc, thread};
 

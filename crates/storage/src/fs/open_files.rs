@@ -191,6 +191,11 @@ impl OpenFiles {
     }
 }
 
+/// [`OpenFiles::with_room`] for the files of this process.
+pub(super) fn with_room<T>(open: impl Fn() -> io::Result<T>) -> io::Result<T> {
+    OpenFiles::of_process().with_room(open)
+}
+
 /// The files that must not be closed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Protected {

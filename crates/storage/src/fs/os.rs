@@ -1,31 +1,28 @@
 //! The file system of the machine.
 //!
-//! All calls take a position, so that one open file serves a writer and any number of readers. On Linux
-//! these are `pwritev`, `pread`, `fdatasync`, `sync_file_range`, `fallocate` and locks of open file descriptions.
+//! All calls take a position, so that one open file serves a writer and any number of readers. Calls that
+//! differ between systems are in [`platform`].
 
 use std::{
-    collections::BTreeMap,
     fs::{self, OpenOptions},
     io::{self, IoSlice},
-    num::NonZeroU64,
     os::{
-        fd::{AsFd as _, AsRawFd as _, BorrowedFd},
-        unix::fs::{MetadataExt as _, OpenOptionsExt as _},
+        fd::{AsFd as _, BorrowedFd},
+        unix::fs::MetadataExt as _,
     },
     path::Path,
     sync::Arc,
     time::{Duration, UNIX_EPOCH},
 };
 
-use nix::fcntl::{FcntlArg, fcntl};
 use ottla_types::Saturate;
-use rustix::{
-    buffer::spare_capacity,
-    fs::{Advice, FallocateFlags, OFlags},
-    io::Errno,
-};
+use rustix::{buffer::spare_capacity, io::Errno};
 
-use super::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles};
+use super::{
+    Access, DirEntry, File, FileSystem, Lock, Metadata,
+    open_files::with_room,
+    platform::{self, Descriptor},
+};
 
 /// The file system of the machine.
 #[derive(Clone, Copy, Debug, Default)]
@@ -53,37 +50,19 @@ impl FileSystem for OsFileSystem {
                 options.write(true).create_new(true);
             }
         }
-        // Otherwise the first read after each write would change the file's access time, and so its inode.
-        options.custom_flags(OFlags::NOATIME.bits().cast_signed());
-        let opened = with_room(|| options.open(path));
-        let file = match opened {
-            // Only the owner of a file may ask for that.
-            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
-                options.custom_flags(0);
-                with_room(|| options.open(path))?
-            }
-            opened => opened?,
-        };
         Ok(Arc::new(OsFile {
-            file,
+            file: platform::open(path, options)?,
             is_durable: false,
         }))
     }
 
     fn open_durable(&self, path: &Path) -> io::Result<Arc<dyn File>> {
-        let flags = OFlags::DIRECT | OFlags::DSYNC;
-        let mut options = OpenOptions::new();
-        let options = options.write(true).custom_flags(flags.bits().cast_signed());
-        match with_room(|| options.open(path)) {
-            Ok(file) => Ok(Arc::new(OsFile {
+        match platform::open_write_through(path)? {
+            Some(file) => Ok(Arc::new(OsFile {
                 file,
                 is_durable: true,
             })),
-            // The file system does not support direct I/O.
-            Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
-                self.open(path, Access::Write)
-            }
-            Err(error) => Err(error),
+            None => self.open(path, Access::Write),
         }
     }
 
@@ -129,41 +108,24 @@ impl FileSystem for OsFileSystem {
         // The parent of a path without a directory is the working directory.
         let here = path.as_os_str().is_empty();
         let path = if here { Path::new(".") } else { path };
-        with_room(|| fs::File::open(path))?.sync_all()
+        platform::sync_directory(&with_room(|| fs::File::open(path))?)
     }
 
     fn sync_volumes(&self, paths: &[&Path]) -> io::Result<bool> {
-        let system = rustix::system::uname();
-        if !syncfs_reports_errors(&system.release().to_string_lossy()) {
-            return Ok(false);
-        }
-        let mut volumes = BTreeMap::new();
-        for path in paths {
-            volumes.insert(fs::metadata(path)?.dev(), *path);
-        }
-        for path in volumes.values() {
-            if !has_reliable_syncfs(path)? {
-                return Ok(false);
-            }
-        }
-        for path in volumes.into_values() {
-            rustix::fs::syncfs(with_room(|| fs::File::open(path))?)?;
-        }
-        Ok(true)
+        platform::sync_volumes(paths)
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Lock>> {
         loop {
             let mut options = OpenOptions::new();
             options.read(true).write(true).create(true).truncate(false);
-            let file = with_room(|| options.open(path))?;
-            try_lock(&file)?;
+            let lock = platform::FileLock::acquire(path, &options)?;
             // Apache Kafka removes its lock file when it stops. Then the locked file may be
             // unlinked, and another process may lock a new file at the path.
-            let locked = file.metadata()?;
+            let locked = lock.file().metadata()?;
             match fs::metadata(path) {
                 Ok(named) if (named.dev(), named.ino()) == (locked.dev(), locked.ino()) => {
-                    return Ok(Box::new(OsLock(file)));
+                    return Ok(Box::new(lock));
                 }
                 Ok(_) => {}
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
@@ -173,56 +135,11 @@ impl FileSystem for OsFileSystem {
     }
 }
 
-fn with_room<T>(open: impl Fn() -> io::Result<T>) -> io::Result<T> {
-    OpenFiles::of_process().with_room(open)
-}
-
-/// Whether the file system is known to make everything durable in `syncfs`. FUSE does not pass the call to its
-/// server, and OpenZFS has reported success on a suspended pool.
-fn has_reliable_syncfs(path: &Path) -> io::Result<bool> {
-    const EXT4: i128 = 0xef53;
-    const XFS: i128 = 0x5846_5342;
-    const BTRFS: i128 = 0x9123_683e;
-    // The width and sign of the field depend on the platform.
-    let magic = i128::from(rustix::fs::statfs(path)?.f_type) & 0xffff_ffff;
-    Ok(matches!(magic, EXT4 | XFS | BTRFS))
-}
-
-/// Whether `syncfs` reports all errors in this release of Linux. Before 5.17 it dropped those of the file
-/// system's own sync.
-fn syncfs_reports_errors(release: &str) -> bool {
-    let mut numbers = release.split(|c: char| !c.is_ascii_digit());
-    let mut number = || numbers.next().and_then(|digits| digits.parse().ok());
-    let version: Option<(u32, u32)> = number().zip(number());
-    version.is_some_and(|version| version >= (5, 17))
-}
-
-fn try_lock(file: &fs::File) -> io::Result<()> {
-    // Apache Kafka locks the whole file for its process. A lock of an open file description conflicts
-    // with that, and also with a second opener in this process.
-    let whole_file = nix::libc::flock {
-        l_type: i16::try_from(nix::libc::F_WRLCK).map_err(io::Error::other)?,
-        l_whence: i16::try_from(nix::libc::SEEK_SET).map_err(io::Error::other)?,
-        l_start: 0,
-        l_len: 0,
-        l_pid: 0,
-    };
-    match fcntl(file, FcntlArg::F_OFD_SETLK(&whole_file)) {
-        Ok(_) => Ok(()),
-        Err(nix::errno::Errno::EACCES) => Err(io::ErrorKind::WouldBlock.into()),
-        Err(error) => Err(error.into()),
-    }
-}
-
-/// The lock ends when the file is closed.
-#[derive(Debug)]
-struct OsLock(#[expect(dead_code, reason = "held open for the lock it carries")] fs::File);
-
-impl Lock for OsLock {}
+impl Lock for platform::FileLock {}
 
 #[derive(Debug)]
 struct OsFile {
-    file: fs::File,
+    file: Descriptor,
     /// Whether each write survives a power cut when it returns.
     is_durable: bool,
 }
@@ -278,13 +195,7 @@ impl File for OsFile {
         if len == 0 {
             return Ok(());
         }
-        loop {
-            match rustix::fs::fallocate(&self.file, FallocateFlags::KEEP_SIZE, offset, len) {
-                Err(Errno::INTR) => {}
-                Err(Errno::OPNOTSUPP | Errno::NOSYS) => return Ok(()),
-                result => return Ok(result?),
-            }
-        }
+        platform::allocate(&self.file, offset, len)
     }
 
     fn set_modified(&self, ms: i64) -> io::Result<()> {
@@ -293,23 +204,15 @@ impl File for OsFile {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.file.sync_data()
+        platform::sync_data(&self.file)
     }
 
     fn write_durably(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         let write = || self.write_at(&[IoSlice::new(bytes)], offset);
-        match write() {
-            // The alignment for O_DIRECT is checked at the write, and may exceed a block. O_DSYNC stays set.
-            Err(error) if self.is_durable && error.kind() == io::ErrorKind::InvalidInput => {
-                let flags = rustix::fs::fcntl_getfl(&self.file)?;
-                rustix::fs::fcntl_setfl(&self.file, flags - OFlags::DIRECT)?;
-                write()?;
-            }
-            written => written?,
-        }
         if self.is_durable {
-            return Ok(());
+            return platform::write_through(&self.file, write);
         }
+        write()?;
         self.sync_data()
     }
 
@@ -318,29 +221,11 @@ impl File for OsFile {
     }
 
     fn advise_unneeded(&self, offset: u64, len: u64) {
-        if let Some(len) = NonZeroU64::new(len) {
-            // Linux begins to write the unsynced part of the range before it drops the rest. The next
-            // sync reports an error of that.
-            rustix::fs::fadvise(&self.file, offset, Some(len), Advice::DontNeed).ok();
-        }
+        platform::advise_unneeded(&self.file, offset, len);
     }
 
     fn begin_writing(&self, offset: u64, len: u64) {
-        #[cfg(target_os = "linux")]
-        #[expect(
-            unsafe_code,
-            reason = "neither rustix nor nix has sync_file_range, and posix_fadvise drops what it has written from memory"
-        )]
-        // SAFETY: the call takes numbers only, and the descriptor is open as long as `self`.
-        unsafe {
-            // If the write fails, the next sync of the file reports it.
-            nix::libc::sync_file_range(
-                self.file.as_raw_fd(),
-                offset.saturate(),
-                len.saturate(),
-                nix::libc::SYNC_FILE_RANGE_WRITE,
-            );
-        }
+        platform::begin_writing(&self.file, offset, len);
     }
 
     fn descriptor(&self) -> Option<BorrowedFd<'_>> {
@@ -402,7 +287,7 @@ const fn widen(len: usize) -> u64 {
     len as u64
 }
 
-/// Linux takes at most this many parts in one call (`IOV_MAX`).
+/// Linux and macOS take at most this many parts in one call (`IOV_MAX`).
 const MAX_PARTS: usize = 1024;
 
 /// A read may fill this many bytes of spare capacity beyond the requested ones. If there is more to
@@ -411,8 +296,6 @@ const OVERREAD: usize = 4096;
 
 #[cfg(test)]
 mod tests {
-    use rustix::io::ReadWriteFlags;
-
     use super::*;
 
     fn file(directory: &tempfile::TempDir) -> Arc<dyn File> {
@@ -472,24 +355,6 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_written_ahead_of_a_sync_stay_in_memory() {
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("file");
-        let file = OsFileSystem.open(&path, Access::Create).unwrap();
-        file.write_at(&[IoSlice::new(&[1; 1 << 20])], 0).unwrap();
-        file.sync_data().unwrap();
-        file.begin_writing(0, 1 << 20);
-        let reader = fs::File::open(&path).unwrap();
-        let mut bytes = vec![0; 1 << 20];
-        let mut parts = [io::IoSliceMut::new(&mut bytes)];
-        // With NOWAIT, Linux reads only from the page cache.
-        match rustix::io::preadv2(&reader, &mut parts, 0, ReadWriteFlags::NOWAIT) {
-            Ok(count) => assert_eq!(count, 1 << 20),
-            Err(error) => assert_eq!(error, Errno::OPNOTSUPP, "this file system may refuse it"),
-        }
-    }
-
-    #[test]
     fn allocation_keeps_the_length() {
         let directory = tempfile::tempdir().unwrap();
         let file = file(&directory);
@@ -502,30 +367,13 @@ mod tests {
     }
 
     #[test]
-    fn syncfs_is_not_trusted_on_other_file_systems_or_old_kernels() {
-        let directory = tempfile::tempdir().unwrap();
-        file(&directory).set_len(1).unwrap();
-        let paths = [directory.path(), Path::new("/proc")];
-        let synced = OsFileSystem.sync_volumes(&paths).unwrap();
-        assert!(!synced);
-        let releases = ["", "5.8.0", "5.16.20-generic", "5.17.0", "6.1.0-13-amd64"];
-        assert_eq!(
-            releases.map(syncfs_reports_errors),
-            [false, false, false, true, true]
-        );
-    }
-
-    #[test]
-    fn a_write_that_is_not_aligned_for_direct_io_is_still_durable() {
+    fn a_durable_write_reaches_the_file() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("file");
         fs::write(&path, b"0123").unwrap();
         let file = OsFileSystem.open_durable(&path).unwrap();
-        let flags = || rustix::fs::fcntl_getfl(file.descriptor().unwrap()).unwrap();
-        let before = flags();
         file.write_durably(b"ab", 1).unwrap();
         assert_eq!(fs::read(&path).unwrap(), b"0ab3");
-        assert_eq!(flags() - OFlags::DIRECT, before - OFlags::DIRECT);
     }
 
     #[test]

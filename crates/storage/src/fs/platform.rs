@@ -1,0 +1,14 @@
+//! File operations that differ between operating systems.
+//!
+//! Both implementations have the same functions and give the same durability. The `portable` feature selects the
+//! portable one on Linux too, so that it can be tested there.
+
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
+mod linux;
+#[cfg(any(not(target_os = "linux"), feature = "portable"))]
+mod portable;
+
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
+pub(super) use linux::*;
+#[cfg(any(not(target_os = "linux"), feature = "portable"))]
+pub(super) use portable::*;

@@ -1,0 +1,240 @@
+//! Direct I/O, `syncfs`, `fallocate`, page cache hints and open file description locks.
+
+use std::{
+    collections::BTreeMap,
+    fs::{self, OpenOptions},
+    io,
+    num::NonZeroU64,
+    os::{
+        fd::AsRawFd as _,
+        unix::fs::{MetadataExt as _, OpenOptionsExt as _},
+    },
+    path::Path,
+};
+
+use nix::fcntl::{FcntlArg, fcntl};
+use ottla_types::Saturate;
+use rustix::{
+    fs::{Advice, FallocateFlags, OFlags},
+    io::Errno,
+};
+
+use crate::fs::open_files::with_room;
+
+/// An open file.
+pub(crate) type Descriptor = fs::File;
+
+/// Opens a file.
+pub(crate) fn open(path: &Path, mut options: OpenOptions) -> io::Result<Descriptor> {
+    // Otherwise the first read after each write would change the file's access time, and so its inode.
+    options.custom_flags(OFlags::NOATIME.bits().cast_signed());
+    match with_room(|| options.open(path)) {
+        // Only the owner of a file may ask for that.
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+            options.custom_flags(0);
+            with_room(|| options.open(path))
+        }
+        opened => opened,
+    }
+}
+
+/// Opens a file for [`write_through`]. Returns `None` if the file system does not support direct I/O.
+pub(crate) fn open_write_through(path: &Path) -> io::Result<Option<Descriptor>> {
+    let flags = OFlags::DIRECT | OFlags::DSYNC;
+    let mut options = OpenOptions::new();
+    let options = options.write(true).custom_flags(flags.bits().cast_signed());
+    match with_room(|| options.open(path)) {
+        Err(error) if error.kind() == io::ErrorKind::InvalidInput => Ok(None),
+        opened => opened.map(Some),
+    }
+}
+
+/// Runs `write` on a file from [`open_write_through`]. The bytes are durable when this returns.
+pub(crate) fn write_through(file: &fs::File, write: impl Fn() -> io::Result<()>) -> io::Result<()> {
+    match write() {
+        // The alignment for O_DIRECT is checked at the write, and may exceed a block. O_DSYNC stays set.
+        Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
+            let flags = rustix::fs::fcntl_getfl(file)?;
+            rustix::fs::fcntl_setfl(file, flags - OFlags::DIRECT)?;
+            write()
+        }
+        written => written,
+    }
+}
+
+/// Makes the contents of a file durable.
+pub(crate) fn sync_data(file: &fs::File) -> io::Result<()> {
+    file.sync_data()
+}
+
+/// Makes the entries of a directory durable.
+pub(crate) fn sync_directory(directory: &fs::File) -> io::Result<()> {
+    directory.sync_all()
+}
+
+/// Syncs the volumes of these paths. Returns `false`, without a sync, if `syncfs` is not reliable there.
+pub(crate) fn sync_volumes(paths: &[&Path]) -> io::Result<bool> {
+    let system = rustix::system::uname();
+    if !syncfs_reports_errors(&system.release().to_string_lossy()) {
+        return Ok(false);
+    }
+    let mut volumes = BTreeMap::new();
+    for path in paths {
+        volumes.insert(fs::metadata(path)?.dev(), *path);
+    }
+    for path in volumes.values() {
+        if !has_reliable_syncfs(path)? {
+            return Ok(false);
+        }
+    }
+    for path in volumes.into_values() {
+        rustix::fs::syncfs(with_room(|| fs::File::open(path))?)?;
+    }
+    Ok(true)
+}
+
+/// Whether the file system is known to make everything durable in `syncfs`. FUSE does not pass the call to its
+/// server, and OpenZFS has reported success on a suspended pool.
+fn has_reliable_syncfs(path: &Path) -> io::Result<bool> {
+    const EXT4: i128 = 0xef53;
+    const XFS: i128 = 0x5846_5342;
+    const BTRFS: i128 = 0x9123_683e;
+    // The width and sign of the field depend on the platform.
+    let magic = i128::from(rustix::fs::statfs(path)?.f_type) & 0xffff_ffff;
+    Ok(matches!(magic, EXT4 | XFS | BTRFS))
+}
+
+/// Whether `syncfs` reports all errors in this release of Linux. Before 5.17 it dropped those of the file
+/// system's own sync.
+fn syncfs_reports_errors(release: &str) -> bool {
+    let mut numbers = release.split(|c: char| !c.is_ascii_digit());
+    let mut number = || numbers.next().and_then(|digits| digits.parse().ok());
+    let version: Option<(u32, u32)> = number().zip(number());
+    version.is_some_and(|version| version >= (5, 17))
+}
+
+/// Reserves disk space without changing the length, if the file system can.
+pub(crate) fn allocate(file: &fs::File, offset: u64, len: u64) -> io::Result<()> {
+    loop {
+        match rustix::fs::fallocate(file, FallocateFlags::KEEP_SIZE, offset, len) {
+            Err(Errno::INTR) => {}
+            Err(Errno::OPNOTSUPP | Errno::NOSYS) => return Ok(()),
+            result => return Ok(result?),
+        }
+    }
+}
+
+/// Drops a range from the page cache.
+pub(crate) fn advise_unneeded(file: &fs::File, offset: u64, len: u64) {
+    if let Some(len) = NonZeroU64::new(len) {
+        // Linux begins to write the unsynced part of the range before it drops the rest. The next
+        // sync reports an error of that.
+        rustix::fs::fadvise(file, offset, Some(len), Advice::DontNeed).ok();
+    }
+}
+
+/// Starts writeback of a range.
+pub(crate) fn begin_writing(file: &fs::File, offset: u64, len: u64) {
+    #[expect(
+        unsafe_code,
+        reason = "neither rustix nor nix has sync_file_range, and posix_fadvise drops what it has written from memory"
+    )]
+    // SAFETY: the call takes numbers only, and the descriptor is open as long as `file`.
+    unsafe {
+        // If the write fails, the next sync of the file reports it.
+        nix::libc::sync_file_range(
+            file.as_raw_fd(),
+            offset.saturate(),
+            len.saturate(),
+            nix::libc::SYNC_FILE_RANGE_WRITE,
+        );
+    }
+}
+
+/// An exclusive lock on a whole file. It ends when the file is closed.
+#[derive(Debug)]
+pub(crate) struct FileLock(fs::File);
+
+impl FileLock {
+    /// Opens and locks a file. Fails with `WouldBlock` if it is locked.
+    pub(crate) fn acquire(path: &Path, options: &OpenOptions) -> io::Result<Self> {
+        let file = with_room(|| options.open(path))?;
+        try_lock(&file)?;
+        Ok(Self(file))
+    }
+
+    pub(crate) fn file(&self) -> &fs::File {
+        &self.0
+    }
+}
+
+fn try_lock(file: &fs::File) -> io::Result<()> {
+    // Apache Kafka locks the whole file for its process. A lock of an open file description conflicts
+    // with that, and also with a second opener in this process.
+    let whole_file = nix::libc::flock {
+        l_type: i16::try_from(nix::libc::F_WRLCK).map_err(io::Error::other)?,
+        l_whence: i16::try_from(nix::libc::SEEK_SET).map_err(io::Error::other)?,
+        l_start: 0,
+        l_len: 0,
+        l_pid: 0,
+    };
+    match fcntl(file, FcntlArg::F_OFD_SETLK(&whole_file)) {
+        Ok(_) => Ok(()),
+        Err(nix::errno::Errno::EACCES) => Err(io::ErrorKind::WouldBlock.into()),
+        Err(error) => Err(error.into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::IoSlice;
+
+    use rustix::io::ReadWriteFlags;
+
+    use super::*;
+    use crate::fs::{Access, FileSystem as _, OsFileSystem};
+
+    #[test]
+    fn bytes_that_are_written_ahead_of_a_sync_stay_in_memory() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("file");
+        let file = OsFileSystem.open(&path, Access::Create).unwrap();
+        file.write_at(&[IoSlice::new(&[1; 1 << 20])], 0).unwrap();
+        file.sync_data().unwrap();
+        file.begin_writing(0, 1 << 20);
+        let reader = fs::File::open(&path).unwrap();
+        let mut bytes = vec![0; 1 << 20];
+        let mut parts = [io::IoSliceMut::new(&mut bytes)];
+        // With NOWAIT, Linux reads only from the page cache.
+        match rustix::io::preadv2(&reader, &mut parts, 0, ReadWriteFlags::NOWAIT) {
+            Ok(count) => assert_eq!(count, 1 << 20),
+            Err(error) => assert_eq!(error, Errno::OPNOTSUPP, "this file system may refuse it"),
+        }
+    }
+
+    #[test]
+    fn syncfs_is_not_trusted_on_other_file_systems_or_old_kernels() {
+        let directory = tempfile::tempdir().unwrap();
+        let paths = [directory.path(), Path::new("/proc")];
+        let synced = OsFileSystem.sync_volumes(&paths).unwrap();
+        assert!(!synced);
+        let releases = ["", "5.8.0", "5.16.20-generic", "5.17.0", "6.1.0-13-amd64"];
+        assert_eq!(
+            releases.map(syncfs_reports_errors),
+            [false, false, false, true, true]
+        );
+    }
+
+    #[test]
+    fn a_write_that_is_not_aligned_for_direct_io_is_still_durable() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("file");
+        fs::write(&path, b"0123").unwrap();
+        let file = OsFileSystem.open_durable(&path).unwrap();
+        let flags = || rustix::fs::fcntl_getfl(file.descriptor().unwrap()).unwrap();
+        let before = flags();
+        file.write_durably(b"ab", 1).unwrap();
+        assert_eq!(fs::read(&path).unwrap(), b"0ab3");
+        assert_eq!(flags() - OFlags::DIRECT, before - OFlags::DIRECT);
+    }
+}
