@@ -6,5 +6,8 @@ pub mod compat;
 pub mod crash;
 pub mod interop;
 pub mod matrix;
+pub mod packages;
+pub mod platforms;
 pub mod schema;
+pub mod steps;
 pub mod tidy;

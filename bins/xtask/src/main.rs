@@ -8,6 +8,10 @@ usage: cargo xtask codegen           write crates/protocol/src/generated and doc
        cargo xtask tidy              checks of dependencies, generated files, unfinished work, large files
        cargo xtask compat [--baseline COMMIT]
                                      checks the public API of every crate against the latest release
+       cargo xtask packages [--no-verify | --contents-only]
+                                     packages all crates, and runs the examples against the packages
+       cargo xtask platforms [--toolchain DIR] [TARGET]...
+                                     type-checks the workspace for macOS and Linux on ARM
        cargo xtask interop [--help]  real Kafka clients and data directories against a live broker
        cargo xtask crash [--long] [--plant-bug NAME|all] [--scenario NAME [--state STATE]] [--seed N]
                                      tests 20,000 (or a million) states that a power cut can leave
@@ -27,6 +31,8 @@ fn main() -> ExitCode {
         }
         Some(("tidy", _)) => exit(xtask::tidy::run(&root)),
         Some(("compat", rest)) => exit(xtask::compat::run(&root, rest)),
+        Some(("packages", rest)) => exit(xtask::packages::run(&root, rest)),
+        Some(("platforms", rest)) => exit(xtask::platforms::run(&root, rest)),
         Some(("interop", rest)) => exit(xtask::interop::run(&root, rest)),
         Some(("crash", rest)) => exit(xtask::crash::run(&root, rest)),
         Some(("simulate", rest)) => exit(xtask::crash::simulate(&root, rest)),

@@ -1,0 +1,187 @@
+//! `cargo xtask packages`: checks that the crates work outside this checkout. Publishes nothing.
+//!
+//! Packages every crate, and builds and runs the examples in a separate project: first against the packaged crates,
+//! then against the last commit through a git URL. All of it happens in a new temporary directory, because Cargo
+//! would reuse its build of an earlier package with the same version.
+#![expect(clippy::print_stderr, reason = "a development tool")]
+
+mod includes;
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use crate::steps::{self, StepError, io_error};
+
+const USAGE: &str = "cargo xtask packages [--no-verify | --contents-only]";
+
+/// The version of all packages.
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// The examples, by package. Each contains a test that runs it.
+const EXAMPLES: [(&str, &str); 5] = [
+    ("ottla-storage", "event_log"),
+    ("ottla-protocol", "logging_proxy"),
+    ("ottla-raft", "three_nodes"),
+    ("ottla-groups", "rebalance"),
+    ("ottla-broker", "integration_test"),
+];
+
+/// The Ottla crates that the examples use, apart from their own packages.
+const OTHER_CRATES: [&str; 2] = ["ottla-client", "ottla-types"];
+
+/// The other dependencies of the examples.
+const LIBRARIES: &str = r#"tempfile = "3"
+tokio = { version = "1", features = ["macros", "rt-multi-thread"] }
+"#;
+
+/// Runs the check. `--no-verify` does not build each package on its own; `--contents-only` builds nothing.
+///
+/// # Errors
+/// When a step fails.
+pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
+    let (verify, run_examples) = match args {
+        [] => (true, true),
+        [option] if option == "--no-verify" => (false, true),
+        [option] if option == "--contents-only" => (false, false),
+        _ => return Err(StepError::Usage(USAGE)),
+    };
+    let root = root.canonicalize().map_err(io_error(root))?;
+    let work = tempfile::tempdir().map_err(io_error(&std::env::temp_dir()))?;
+    let check = Check {
+        root: &root,
+        work: work.path(),
+    };
+    let names = check.package(verify)?;
+    for name in &names {
+        check.unpack(name)?;
+    }
+    eprintln!("{} packages are complete", names.len());
+    if run_examples {
+        check.examples_against_packages(&names)?;
+        check.examples_against_git()?;
+    }
+    Ok(())
+}
+
+struct Check<'a> {
+    root: &'a Path,
+    work: &'a Path,
+}
+
+impl Check<'_> {
+    /// Cargo with one target directory for all steps, so that third-party crates are reused.
+    fn cargo(&self, directory: &Path) -> Command {
+        let mut cargo = steps::cargo(directory);
+        cargo.env("CARGO_TARGET_DIR", self.work.join("target"));
+        cargo
+    }
+
+    /// Packages all crates that could be published, and returns their names.
+    fn package(&self, verify: bool) -> Result<Vec<String>, StepError> {
+        let mut cargo = self.cargo(self.root);
+        cargo.args(["package", "--workspace", "--locked", "--allow-dirty"]);
+        // There is no repository URL yet, which Cargo would warn about for each package.
+        cargo
+            .arg("--no-metadata")
+            .args((!verify).then_some("--no-verify"));
+        let mut names = Vec::new();
+        for package in steps::packages(self.root, &["--no-deps"])? {
+            let name = package["name"].as_str().unwrap_or_default();
+            if package["publish"].is_null() {
+                names.push(name.to_owned());
+            } else {
+                cargo.args(["--exclude", name]);
+            }
+        }
+        steps::run(&mut cargo)?;
+        Ok(names)
+    }
+
+    fn unpacked(&self, name: &str) -> PathBuf {
+        self.work.join(format!("{name}-{VERSION}"))
+    }
+
+    /// Unpacks a package, and checks that it has all the files that it needs.
+    fn unpack(&self, name: &str) -> Result<(), StepError> {
+        let archive = format!("target/package/{name}-{VERSION}.crate");
+        steps::run(
+            Command::new("tar")
+                .current_dir(self.work)
+                .args(["-xzf", &archive]),
+        )?;
+        let directory = self.unpacked(name);
+        let mut missing = includes::missing(&directory)?;
+        let required = ["README.md", "LICENSE"].into_iter();
+        missing.extend(
+            required
+                .filter(|file| !directory.join(file).is_file())
+                .map(str::to_owned),
+        );
+        if missing.is_empty() {
+            return Ok(());
+        }
+        Err(StepError::Check(format!(
+            "the package {name} lacks {}. A symbolic link brings a file into a package",
+            missing.join(", ")
+        )))
+    }
+
+    fn examples_against_packages(&self, names: &[String]) -> Result<(), StepError> {
+        let patches = names.iter().filter(|name| name.starts_with("ottla-"));
+        let patches =
+            patches.map(|name| format!("{name} = {{ path = \"../{name}-{VERSION}\" }}\n"));
+        let patches = format!("[patch.crates-io]\n{}", patches.collect::<String>());
+        self.examples("against-packages", &format!("\"={VERSION}\""), &patches)
+    }
+
+    fn examples_against_git(&self) -> Result<(), StepError> {
+        let commit = steps::output(
+            Command::new("git")
+                .current_dir(self.root)
+                .args(["rev-parse", "HEAD"]),
+        )?;
+        // A JSON string is a valid TOML string.
+        let url = serde_json::Value::from(format!("file://{}", self.root.display()));
+        self.examples(
+            "against-git",
+            &format!("{{ git = {url}, rev = \"{commit}\" }}"),
+            "",
+        )
+    }
+
+    /// Creates a project whose Ottla crates come from `source`, and runs the packaged examples in it.
+    fn examples(&self, name: &str, source: &str, patches: &str) -> Result<(), StepError> {
+        eprintln!("running the examples in the project {name}");
+        let project = self.work.join(name);
+        let programs = project.join("src/bin");
+        fs::create_dir_all(&programs).map_err(io_error(&programs))?;
+        for (package, example) in EXAMPLES {
+            let file = format!("{example}.rs");
+            copy(
+                &self.unpacked(package).join("examples").join(&file),
+                &programs.join(&file),
+            )?;
+        }
+        // Keeps the versions of third-party crates.
+        copy(&self.root.join("Cargo.lock"), &project.join("Cargo.lock"))?;
+        let crates = EXAMPLES
+            .iter()
+            .map(|(package, _)| package)
+            .chain(&OTHER_CRATES);
+        let crates: String = crates.map(|name| format!("{name} = {source}\n")).collect();
+        let manifest = format!(
+            "[package]\nname = \"{name}\"\nedition = \"2024\"\n\n[workspace]\n\n[dependencies]\n{crates}{LIBRARIES}\n{patches}"
+        );
+        let path = project.join("Cargo.toml");
+        fs::write(&path, manifest).map_err(io_error(&path))?;
+        steps::run(self.cargo(&project).arg("build"))?;
+        steps::run(self.cargo(&project).arg("test"))
+    }
+}
+
+fn copy(from: &Path, to: &Path) -> Result<(), StepError> {
+    fs::copy(from, to).map(drop).map_err(io_error(from))
+}

@@ -1,0 +1,70 @@
+//! `cargo xtask platforms`: type-checks the workspace for the platforms that no test runs on.
+//!
+//! Nothing is linked, so it needs only Rust's standard library for each target, and no C cross-compiler: the build
+//! scripts that compile C are replaced by Cargo's `links` overrides.
+
+use std::{
+    env,
+    path::{self, Path},
+};
+
+use crate::steps::{self, StepError, io_error};
+
+const USAGE: &str = "cargo xtask platforms [--toolchain DIR] [TARGET]...";
+
+const TARGETS: [&str; 2] = ["aarch64-apple-darwin", "aarch64-unknown-linux-gnu"];
+
+/// The packages whose build scripts compile C or need its results, and the `cfg`s that those scripts would set.
+const C_PACKAGES: [(&str, &str); 3] = [
+    (
+        "aws-lc-sys",
+        r#"["universal", "aws_lc_has_native_private_seed"]"#,
+    ),
+    ("aws-lc-rs", "[]"),
+    ("zstd-sys", "[]"),
+];
+
+/// Checks the given targets, or the default ones. `--toolchain` names a directory with `bin/cargo` and `bin/rustc`.
+///
+/// # Errors
+/// When the code does not compile, or the toolchain lacks a target.
+pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
+    let (mut cargo, targets) = match args {
+        [option, toolchain, targets @ ..] if option == "--toolchain" => {
+            let toolchain = Path::new(toolchain);
+            let bin = path::absolute(toolchain)
+                .map_err(io_error(toolchain))?
+                .join("bin");
+            let mut cargo = steps::cargo_at(&bin.join("cargo"), root);
+            cargo.env("RUSTC", bin.join("rustc"));
+            // `cargo xtask` has put the libraries of its own toolchain there.
+            cargo.env_remove("LD_LIBRARY_PATH");
+            (cargo, targets)
+        }
+        targets => (steps::cargo(root), targets),
+    };
+    let mut targets: Vec<&str> = targets.iter().map(String::as_str).collect();
+    if targets.iter().any(|target| target.starts_with('-')) {
+        return Err(StepError::Usage(USAGE));
+    }
+    if targets.is_empty() {
+        targets.extend(TARGETS);
+    }
+
+    let target_dir = env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
+    cargo.env("CARGO_TARGET_DIR", root.join(target_dir).join("platforms"));
+    cargo.args(["check", "--locked", "--keep-going", "--all-targets"]);
+    // The benchmarks measure with Linux's own interfaces.
+    cargo.args(["--workspace", "--exclude", "ottla-benches"]);
+    let packages = steps::packages(root, &[])?;
+    for target in targets {
+        cargo.args(["--target", target]);
+        for (name, cfgs) in C_PACKAGES {
+            let package = packages.iter().find(|package| package["name"] == name);
+            if let Some(links) = package.and_then(|package| package["links"].as_str()) {
+                cargo.arg(format!("--config=target.{target}.{links}.rustc-cfg={cfgs}"));
+            }
+        }
+    }
+    steps::run(&mut cargo)
+}
