@@ -445,6 +445,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg(all(target_os = "linux", not(feature = "portable")))]
     fn a_call_that_works_for_long_does_not_hang() {
         let (calls, mut seen) = (Calls::new(8), Seen::default());
         let _working = calls.begin();

@@ -85,7 +85,7 @@ fn framed(chunks: Vec<Chunk>) -> Frame {
     Frame::new([vec![prefix], chunks].concat())
 }
 
-/// A server and a client with the smallest buffers that the system gives.
+/// A server and a client with small buffers.
 fn narrow() -> (Bench, Client) {
     let bench = Bench::with(Options {
         bind: BindOptions {
@@ -94,7 +94,8 @@ fn narrow() -> (Bench, Client) {
         },
         ..Options::default()
     });
-    let client = bench.connect_with_receive_buffer(1);
+    // With the smallest buffer, the window can stay below one segment. TCP then sends only five times a second.
+    let client = bench.connect_with_receive_buffer(8192);
     (bench, client)
 }
 
