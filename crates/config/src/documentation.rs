@@ -90,7 +90,7 @@ mod tests {
 
     #[test]
     fn the_page_in_the_docs_is_this_one() {
-        let committed = include_str!("../../../docs/configuration.md");
+        let committed = include_str!("../docs/configuration.md");
         let hint = "run: cargo run -p ottla-config --example documentation > docs/configuration.md";
         assert!(documentation() == committed, "{hint}");
     }

@@ -184,6 +184,13 @@ impl Usage {
 
 #[test]
 fn every_key_is_either_used_or_marked() {
+    // Cargo adds this file to a package, which does not contain the server's source code.
+    if Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("Cargo.toml.orig")
+        .exists()
+    {
+        return;
+    }
     let usage = Usage::read();
     let mut wrong = Vec::new();
     for scope in [

@@ -504,10 +504,7 @@ fn keys_without_effect_are_reported() {
 #[test]
 fn sample_files_load_without_warnings() {
     for name in ["server", "broker", "controller", "cluster-node"] {
-        let path = format!(
-            "{}/../../config/{name}.properties",
-            env!("CARGO_MANIFEST_DIR")
-        );
+        let path = format!("{}/samples/{name}.properties", env!("CARGO_MANIFEST_DIR"));
         let loaded = from_file(&std::fs::read_to_string(path).unwrap()).unwrap();
         assert_eq!(loaded.warnings, [], "{name}");
         assert_eq!(loaded.config.missing_protections(), []);
@@ -646,7 +643,7 @@ fn client_auth_without_a_prefix_is_reported_for_sasl_listeners() {
 #[test]
 fn the_lines_of_a_pasted_key_are_not_named() {
     let text = "typo=1\nssl.keystore.key=-----BEGIN KEY-----\nAAAA\nBB==\n-----END KEY-----\nnum.partitons=1";
-    let sample = include_str!("../../../../config/server.properties");
+    let sample = include_str!("../../samples/server.properties");
     let warnings = from_file(&format!("{sample}{text}")).unwrap().warnings;
     let named: Vec<&str> = warnings
         .iter()
