@@ -23,6 +23,8 @@ const ASSETS: &[(&str, &str)] = assets![
     "icon.svg",
     "keys.js",
     "live.js",
+    "operations.css",
+    "plan.js",
     "theme.js",
 ];
 

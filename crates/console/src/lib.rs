@@ -26,6 +26,7 @@ mod format;
 mod guard;
 mod history;
 mod links;
+mod outcomes;
 mod pages;
 mod session;
 mod settings;

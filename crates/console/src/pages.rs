@@ -21,8 +21,17 @@
 //! [`links`](crate::links), and numbers [`format`](crate::format). `assets/components.css` shows the markup of each
 //! component. An element with an id and `data-live` is reloaded every five seconds.
 
+mod groups;
+mod reassignments;
+mod security;
+mod transactions;
+
 use axum::Router;
 
 pub(crate) fn routes() -> Router {
     Router::new()
+        .merge(groups::routes())
+        .merge(reassignments::routes())
+        .merge(security::routes())
+        .merge(transactions::routes())
 }

@@ -1,16 +1,20 @@
 //! The parts that pages are made of. Each renders itself in a template: `{{ chart }}`.
 
 mod chart;
+mod diagnosis;
 mod frame;
 mod listing;
+mod options;
 mod topic_header;
 
 use askama::Template;
 use axum::response::{Html, IntoResponse, Response};
 
 pub(crate) use chart::{Chart, Unit};
+pub(crate) use diagnosis::{Explanation, with_operands};
 pub(crate) use frame::{Frame, Section};
 pub(crate) use listing::{Listing, SortKey};
+pub(crate) use options::Options;
 pub(crate) use topic_header::{TopicHeader, TopicTab};
 
 use crate::error::Result;

@@ -1,0 +1,275 @@
+//! The page of one group, and the diagnosis of its lag.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use askama::Template;
+use axum::response::Response;
+use futures_util::future::join;
+use ottla_client::{
+    TopicPartition,
+    admin::{
+        groups::{GroupDescription, GroupLag, GroupMember, PartitionLag, Tasks},
+        why,
+    },
+};
+
+use super::{by_topic, find, tone};
+use crate::{
+    command::CommandLine,
+    error::{Error, Result},
+    format,
+    history::Series,
+    links::{self, Name},
+    ui::{Chart, Explanation, Frame, Listing, Section, SortKey, Unit, render, with_operands},
+    visit::Visit,
+};
+
+/// The most members that the row of a partition names. Only share groups have more than one.
+const NAMED_READERS: usize = 3;
+
+#[derive(Template)]
+#[template(path = "groups/detail.html")]
+struct Page<'a> {
+    frame: Frame,
+    group: &'a GroupDescription,
+    path: String,
+    tone: &'static str,
+    lag: Option<i64>,
+    partition_count: usize,
+    lagging_count: usize,
+    topics: Vec<&'a str>,
+    chart: Chart,
+    explanation: Result<Explanation>,
+    list: Listing,
+    shows_members: bool,
+    partitions: Vec<PartitionRow<'a>>,
+    members: Vec<MemberRow<'a>>,
+}
+
+struct PartitionRow<'a> {
+    partition: &'a TopicPartition,
+    position: &'a PartitionLag,
+    readers: Vec<&'a GroupMember>,
+}
+
+struct MemberRow<'a> {
+    member: &'a GroupMember,
+    lag: Option<i64>,
+}
+
+impl Page<'_> {
+    fn member_link(&self, member: &GroupMember) -> String {
+        links::with_query(&self.path, [("view", "members"), ("q", &member.id)])
+    }
+
+    /// The reset that skips the next record of `row`, if there is one.
+    fn skip_link(&self, row: &PartitionRow<'_>) -> Option<String> {
+        let next = row.next_record().filter(|_| !self.frame.read_only)?;
+        Some(row.link(&format!("{}/reset", self.path), next + 1, true))
+    }
+}
+
+impl PartitionRow<'_> {
+    /// The offset of the first record that the group has not consumed, if the partition has one.
+    fn next_record(&self) -> Option<i64> {
+        self.position
+            .committed
+            .filter(|it| Some(*it) < self.position.end)
+    }
+
+    fn record_link(&self) -> Option<String> {
+        let path = format!(
+            "{}/records?from=offset",
+            links::topic(&self.partition.topic)
+        );
+        Some(self.link(&path, self.next_record()?, false))
+    }
+
+    fn link(&self, path: &str, offset: i64, names_topic: bool) -> String {
+        let (index, offset) = (self.partition.partition.to_string(), offset.to_string());
+        let topic = names_topic.then_some(("topic", &*self.partition.topic));
+        links::with_query(
+            path,
+            topic
+                .into_iter()
+                .chain([("partition", &*index), ("offset", &*offset)]),
+        )
+    }
+}
+
+impl MemberRow<'_> {
+    fn assignment(&self) -> Vec<(&str, String)> {
+        let topics = by_topic(&self.member.assignment).into_iter();
+        topics
+            .map(|(topic, indexes)| (topic, ranges(&indexes)))
+            .collect()
+    }
+
+    /// The size of the member's next assignment, while it differs from the current one.
+    fn pending(&self) -> Option<usize> {
+        let target = self.member.target_assignment.as_ref()?;
+        (*target != self.member.assignment).then_some(target.len())
+    }
+
+    fn tasks(&self) -> Option<String> {
+        let tasks = &self.member.streams.as_ref()?.tasks;
+        let count = |tasks: &[Tasks]| tasks.iter().map(|it| it.partitions.len()).sum::<usize>();
+        let (active, standby, warmup) = (
+            count(&tasks.active),
+            count(&tasks.standby),
+            count(&tasks.warmup),
+        );
+        Some(format!(
+            "Tasks: {active} active, {standby} standby, {warmup} warming up"
+        ))
+    }
+}
+
+/// `0–3, 7, 8` for ascending `indexes`.
+fn ranges(indexes: &[i32]) -> String {
+    let runs = indexes.chunk_by(|left, right| left.checked_add(1) == Some(*right));
+    format::list(runs.map(|run| match run {
+        [first, _, .., last] => format!("{first}–{last}"),
+        short => format::list(short),
+    }))
+}
+
+fn client_of(member: &GroupMember) -> &str {
+    if member.client_id.is_empty() {
+        &member.id
+    } else {
+        &member.client_id
+    }
+}
+
+fn host_of(member: &GroupMember) -> &str {
+    member.host.trim_start_matches('/')
+}
+
+pub(super) async fn show(visit: Visit, Name(id): Name) -> Result<Response> {
+    let admin = visit.admin();
+    let (found, diagnosis) = join(find(admin, &id), why::lag(admin, &id, Duration::ZERO)).await;
+    let found = found?;
+    let series = Series::GroupLag(id.clone());
+    if let Some(lag) = found.total() {
+        visit.history().record(series.clone(), lag as f64);
+    }
+    let shows_members = visit.query.get("view") == Some("members");
+    let mut list = visit.listing("name");
+    let (partitions, members) = if shows_members {
+        (Vec::new(), member_rows(&found, &mut list))
+    } else {
+        (partition_rows(&found, &mut list), Vec::new())
+    };
+    render(&Page {
+        frame: visit.frame(Section::Groups, &id),
+        group: &found.group,
+        path: links::group(&id),
+        tone: tone(found.group.state),
+        lag: found.total(),
+        partition_count: found.partitions.len(),
+        lagging_count: found
+            .partitions
+            .values()
+            .filter(|it| it.lag > Some(0))
+            .count(),
+        topics: by_topic(found.partitions.keys()).into_keys().collect(),
+        chart: Chart::new("Lag", Unit::Count, visit.history().points(&series)),
+        explanation: diagnosis
+            .map(|it| Explanation::new(&visit, it))
+            .map_err(Error::from),
+        list,
+        shows_members,
+        partitions,
+        members,
+    })
+}
+
+fn partition_rows<'a>(found: &'a GroupLag, list: &mut Listing) -> Vec<PartitionRow<'a>> {
+    let mut readers: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for member in &found.group.members {
+        for partition in &member.assignment {
+            readers.entry(partition).or_default().push(member);
+        }
+    }
+    let rows = found
+        .partitions
+        .iter()
+        .map(|(partition, position)| PartitionRow {
+            partition,
+            position,
+            readers: readers.remove(partition).unwrap_or_default(),
+        });
+    let is_found = |row: &PartitionRow<'_>| {
+        list.matches(&row.partition.to_string())
+            || row.readers.iter().any(|it| list.matches(client_of(it)))
+    };
+    let mut rows: Vec<_> = rows.filter(is_found).collect();
+    list.sort(&mut rows, |row, column| match column {
+        "partition" => SortKey::number(row.partition.partition.0),
+        "committed" => SortKey::number(row.position.committed),
+        "end" => SortKey::number(row.position.end),
+        "lag" => SortKey::number(row.position.lag),
+        "member" => SortKey::Text(row.readers.first().map_or("", |it| client_of(it))),
+        _ => SortKey::Text(&row.partition.topic),
+    });
+    list.page(rows)
+}
+
+fn member_rows<'a>(found: &'a GroupLag, list: &mut Listing) -> Vec<MemberRow<'a>> {
+    let members = found.group.members.iter().filter(|it| {
+        let instance = it.instance_id.as_deref().unwrap_or_default();
+        list.matches(&format!(
+            "{} {} {} {instance}",
+            it.client_id, it.id, it.host
+        ))
+    });
+    let rows = members.map(|member| {
+        let lags = member
+            .assignment
+            .iter()
+            .filter_map(|it| found.partitions.get(it)?.lag);
+        let lag = lags.map(|lag| lag.max(0)).reduce(i64::saturating_add);
+        MemberRow { member, lag }
+    });
+    let mut rows: Vec<_> = rows.collect();
+    list.sort(&mut rows, |row, column| match column {
+        "host" => SortKey::Text(&row.member.host),
+        "lag" => SortKey::number(row.lag),
+        _ => SortKey::Text(client_of(row.member)),
+    });
+    list.page(rows)
+}
+
+#[derive(Template)]
+#[template(path = "groups/why.html")]
+struct WhyPage {
+    frame: Frame,
+    id: String,
+    explanation: Explanation,
+    command: CommandLine,
+}
+
+/// The diagnosis after watching the group for a while, which tells a stalled consumer from a slow one.
+pub(super) async fn why(visit: Visit, Name(id): Name) -> Result<Response> {
+    let diagnosis = why::lag(visit.admin(), &id, why::LAG_INTERVAL).await?;
+    render(&WhyPage {
+        frame: visit.frame(Section::Groups, format!("Diagnosis of {id}")),
+        explanation: Explanation::new(&visit, diagnosis),
+        command: with_operands(visit.command("why lag"), &[&id]),
+        id,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn three_or_more_consecutive_partitions_are_a_range() {
+        assert_eq!(
+            ranges(&[0, 1, 2, 3, 5, 7, 8, i32::MAX]),
+            "0–3, 5, 7, 8, 2147483647"
+        );
+    }
+}

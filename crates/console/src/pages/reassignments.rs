@@ -1,0 +1,112 @@
+//! Moves of replicas: those under way, single moves, balance and drain, and preferred leader elections.
+
+mod election;
+mod moves;
+mod overview;
+mod plan;
+mod runs;
+
+use std::sync::Arc;
+
+use axum::{
+    Extension, Router,
+    http::StatusCode,
+    routing::{get, post},
+};
+use ottla_client::{
+    Admin, ClientError,
+    admin::balance::{BalanceError, Goal, Plan},
+};
+
+use crate::{command::CommandLine, error::Error, format, visit::Visit};
+
+const PATH: &str = "/reassignments";
+
+pub(super) fn routes() -> Router {
+    Router::new()
+        .route(PATH, get(overview::show))
+        .route("/reassignments/why", get(overview::why))
+        .route("/reassignments/move", get(moves::form).post(moves::start))
+        .route("/reassignments/cancel", post(moves::cancel))
+        .route("/reassignments/elect", post(election::elect))
+        .route("/reassignments/plan", get(plan::show))
+        .route("/reassignments/run/start", post(plan::start))
+        .route("/reassignments/run/resume", post(plan::resume))
+        .route("/reassignments/run/cancel", post(plan::cancel))
+        .layer(Extension(Arc::new(runs::Runs::default())))
+}
+
+/// The key under which the visitor's plans and run are kept.
+fn owner(visit: &Visit) -> &str {
+    &visit.session.csrf
+}
+
+/// The plan for `goal`. For a large cluster it takes too long for a thread that serves requests.
+async fn compute_plan(admin: &Admin, goal: Goal) -> Result<Plan, BalanceError> {
+    let layout = admin.layout().await?;
+    let planned = tokio::task::spawn_blocking(move || layout.plan(&goal)).await;
+    planned
+        .map_err(|error| ClientError::Argument(format!("Planning has failed: {error}").into()))?
+}
+
+/// `Balance`, or `Drain of broker 3`.
+fn title_of(goal: &Goal) -> String {
+    match goal.drained.len() {
+        0 => "Balance".to_owned(),
+        1 => format!("Drain of broker {}", format::list(&goal.drained)),
+        _ => format!("Drain of brokers {}", format::list(&goal.drained)),
+    }
+}
+
+/// `ottla balance` or `ottla drain BROKERS`, whichever has the goal of a run.
+fn command(visit: &Visit, goal: &Goal) -> CommandLine {
+    if goal.drained.is_empty() {
+        return visit.command("balance");
+    }
+    visit.command(&format!("drain {}", joined(&goal.drained)))
+}
+
+/// Node ids as the tools take them: `1,2,3`.
+fn joined<'a>(ids: impl IntoIterator<Item = &'a i32>) -> String {
+    let ids: Vec<_> = ids.into_iter().map(i32::to_string).collect();
+    ids.join(",")
+}
+
+/// The node ids in a list such as `1, 2 3`, in order.
+fn parse_brokers(list: &str) -> Result<Vec<i32>, Error> {
+    let parse = |word: &str| {
+        let id = word.parse().ok().filter(|id| *id >= 0);
+        id.ok_or_else(|| Error::invalid(format!("\"{word}\" is not the id of a broker.")))
+    };
+    list.split([',', ' '])
+        .filter(|it| !it.is_empty())
+        .map(parse)
+        .collect()
+}
+
+impl From<BalanceError> for Error {
+    fn from(error: BalanceError) -> Self {
+        let status = match &error {
+            BalanceError::Client(cause) | BalanceError::Refused { error: cause, .. } => {
+                Self::from(cause.clone()).status
+            }
+            _ => StatusCode::UNPROCESSABLE_ENTITY,
+        };
+        Self::new(status, error.to_string())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_of_brokers_keeps_its_order() {
+        assert_eq!(parse_brokers("3, 1 2,").ok(), Some(vec![3, 1, 2]));
+        assert!(
+            ["-1", "1;2", "99999999999"]
+                .iter()
+                .all(|it| parse_brokers(it).is_err())
+        );
+    }
+}

@@ -1,0 +1,347 @@
+//! Balance and drain: the plan, and the start, resumption and cancellation of its run.
+
+use std::sync::Arc;
+
+use askama::Template;
+use axum::{Extension, http::StatusCode, response::Response};
+use ottla_client::{
+    TopicPartition,
+    admin::balance::{BalanceError, BrokerChange, DEFAULT_THROTTLE, Goal, Move, Plan, Run},
+};
+
+use super::{
+    PATH, command, compute_plan, joined, owner, parse_brokers,
+    runs::{Busy, Runs, Work},
+    title_of,
+};
+use crate::{
+    change::{Change, Done},
+    command::CommandLine,
+    error::{Error, Result},
+    form::Fields,
+    format,
+    session::random_token,
+    ui::{Frame, Listing, Options, Section, SortKey, render},
+    visit::Visit,
+};
+
+/// The units of a throttle, the default first.
+const UNITS: [(&str, u64); 3] = [("MiB/s", 1 << 20), ("KiB/s", 1 << 10), ("GiB/s", 1 << 30)];
+
+/// The most partitions that a warning names.
+const NAMED: usize = 5;
+
+#[derive(Template)]
+#[template(path = "reassignments/plan.html")]
+struct Page<'a> {
+    frame: Frame,
+    query: &'a Fields,
+    units: Options,
+    list: Listing,
+    proposal: Result<Proposal<'a>>,
+}
+
+struct Proposal<'a> {
+    plan: &'a Plan,
+    /// The id under which [`Runs`] keeps the plan.
+    id: String,
+    throttle: Option<u64>,
+    moves: Vec<&'a Move>,
+    command: CommandLine,
+}
+
+impl Proposal<'_> {
+    fn leader_changes(&self) -> usize {
+        let moved = self
+            .plan
+            .moves
+            .iter()
+            .filter(|it| it.from.first() != it.to.first());
+        moved.count() + self.plan.elections.len()
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let warn = |partitions: &[TopicPartition], reason: &str| {
+            let (count, names) = (
+                format::plural(partitions.len(), "partition"),
+                partitions.iter().take(NAMED),
+            );
+            let more = if partitions.len() > NAMED {
+                ", …"
+            } else {
+                "."
+            };
+            (!partitions.is_empty())
+                .then(|| format!("{count} {reason}: {}{more}", format::list(names)))
+        };
+        let skipped = warn(
+            &self.plan.skipped,
+            "will be left alone, because of a reassignment or a broker that is down",
+        );
+        let racks = warn(
+            &self.plan.in_fewer_racks,
+            "will be in fewer racks, because the other brokers allow no more",
+        );
+        skipped.into_iter().chain(racks).collect()
+    }
+}
+
+/// The replicas, leaders and size of a broker, each as `before → after` if it changes.
+fn effects(broker: &BrokerChange) -> [String; 3] {
+    let (before, after) = (broker.before, broker.after);
+    let pairs = [
+        (
+            format::count(before.replicas),
+            format::count(after.replicas),
+        ),
+        (format::count(before.leaders), format::count(after.leaders)),
+        (format::bytes(before.bytes), format::bytes(after.bytes)),
+    ];
+    pairs.map(|(before, after)| {
+        if before == after {
+            before
+        } else {
+            format!("{before} → {after}")
+        }
+    })
+}
+
+fn goal(fields: &Fields) -> Result<Goal> {
+    let goal = Goal::drain(parse_brokers(fields.text("drain"))?)
+        .excluding(parse_brokers(fields.text("exclude"))?)
+        .ignoring_racks(fields.has("ignore_racks"));
+    match goal.drained.intersection(&goal.excluded).next() {
+        Some(id) => Err(Error::invalid(format!(
+            "Broker {id} cannot be both drained and excluded."
+        ))),
+        None => Ok(goal),
+    }
+}
+
+/// The fields `throttle` and `unit`, in bytes per second.
+fn throttle(fields: &Fields) -> Result<Option<u64>> {
+    let Some(number) = fields.get("throttle") else {
+        return Ok(None);
+    };
+    let unit = UNITS
+        .iter()
+        .find(|(name, _)| fields.get("unit").is_none_or(|it| it == *name));
+    let rate = unit.and_then(|(_, factor)| factor.checked_mul(number.parse().ok()?));
+    let rate = rate.filter(|rate| (1..=i64::MAX.cast_unsigned()).contains(rate));
+    rate.map(Some).ok_or_else(|| {
+        Error::invalid("The throttle must be a positive whole number of KiB/s, MiB/s or GiB/s.")
+    })
+}
+
+fn execution(visit: &Visit, goal: &Goal, throttle: Option<u64>) -> CommandLine {
+    let mut line = command(visit, goal);
+    if !goal.excluded.is_empty() {
+        line = line.option("--exclude", joined(&goal.excluded));
+    }
+    if goal.ignores_racks {
+        line = line.arg("--disable-rack-aware");
+    }
+    if let Some(rate) = throttle {
+        line = line.option("--throttle", rate);
+    }
+    line.arg("--execute")
+}
+
+pub(super) async fn show(visit: Visit, Extension(runs): Extension<Arc<Runs>>) -> Result<Response> {
+    let planned = async {
+        let (goal, throttle) = (goal(&visit.query)?, throttle(&visit.query)?);
+        Ok::<_, Error>((compute_plan(visit.admin(), goal).await?, throttle))
+    };
+    let planned = planned.await;
+    let mut list = visit.listing("name");
+    let id = random_token()?;
+    let proposal = planned
+        .as_ref()
+        .map_err(Clone::clone)
+        .map(|(plan, throttle)| {
+            if !visit.settings.read_only && !plan.is_empty() {
+                runs.offer(&id, owner(&visit), plan.clone());
+            }
+            let mut moves: Vec<_> = plan
+                .moves
+                .iter()
+                .filter(|it| list.matches(&it.partition.to_string()))
+                .collect();
+            list.sort(&mut moves, |change, column| match column {
+                "bytes" => SortKey::number(change.bytes_to_copy()),
+                _ => SortKey::Text(&change.partition.topic),
+            });
+            Proposal {
+                plan,
+                id,
+                throttle: *throttle,
+                moves: list.page(moves),
+                command: execution(&visit, &plan.goal, *throttle),
+            }
+        });
+    let title =
+        goal(&visit.query).map_or_else(|_| "Balance or drain".to_owned(), |it| title_of(&it));
+    render(&Page {
+        frame: visit.frame(Section::Reassignments, title),
+        query: &visit.query,
+        units: Options::new(UNITS.map(|(name, _)| name), visit.query.text("unit")),
+        list,
+        proposal,
+    })
+}
+
+impl From<Busy> for Error {
+    fn from(_: Busy) -> Self {
+        Self::new(
+            StatusCode::UNPROCESSABLE_ENTITY,
+            "A balance or drain is already running in this console.",
+        )
+    }
+}
+
+/// Executes a plan that the visitor has been shown. The plan's page is the preview.
+pub(super) async fn start(
+    visit: Visit,
+    Extension(runs): Extension<Arc<Runs>>,
+    form: Fields,
+) -> Result<Response> {
+    let throttle = throttle(&form)?;
+    if let Some(run) = visit.admin().unfinished_run().await? {
+        return Err(BalanceError::Unfinished(Box::new(run)).into());
+    }
+    let plan = runs.take_offer(form.text("plan"), owner(&visit));
+    let plan = plan.ok_or_else(|| {
+        Error::invalid("The plan has expired or was already started. Plan again.")
+    })?;
+    let title = title_of(&plan.goal);
+    let change = Change::new(Section::Reassignments, &title, PATH)
+        .command(execution(&visit, &plan.goal, throttle));
+    let action = async {
+        runs.start(
+            owner(&visit),
+            visit.admin().clone(),
+            Work::Execute(plan),
+            throttle,
+        )?;
+        Ok(Done::new(
+            format!("Started the {}.", title.to_lowercase()),
+            PATH,
+        ))
+    };
+    change.apply(&visit, action).await
+}
+
+/// The description of a change to `run`.
+fn describe(visit: &Visit, title: &str, run: &Run, option: &str) -> Change {
+    let rows = run.moves().map(|it| {
+        vec![
+            it.partition.to_string(),
+            format::list(&it.from),
+            format::list(&it.to),
+        ]
+    });
+    Change::new(Section::Reassignments, title, PATH)
+        .fact("Run", title_of(run.goal()))
+        .fact(
+            "Throttle",
+            run.throttle()
+                .map_or_else(|| "The default".to_owned(), format::byte_rate),
+        )
+        .table(&["Latest moves", "From", "To"], rows)
+        .command(command(visit, run.goal()).arg(option))
+        .pin("run", title_of(run.goal()))
+}
+
+/// The cluster's run.
+async fn recorded_run(visit: &Visit) -> Result<Run> {
+    let run = visit.admin().unfinished_run().await?;
+    run.ok_or_else(|| {
+        Error::not_found("There is no unfinished balance or drain. It may have just ended.")
+    })
+}
+
+/// Checks that `run` has the goal that the preview has shown.
+fn check_same(run: &Run, form: &Fields) -> Result<()> {
+    if form.text("run") == title_of(run.goal()) {
+        return Ok(());
+    }
+    Err(Error::invalid(
+        "This is not the run of the preview. Check it, and confirm again.",
+    ))
+}
+
+pub(super) async fn resume(
+    visit: Visit,
+    Extension(runs): Extension<Arc<Runs>>,
+    form: Fields,
+) -> Result<Response> {
+    let run = recorded_run(&visit).await?;
+    let change = describe(&visit, "Resume run", &run, "--resume")
+        .warning("The run waits for these moves, and then executes a new plan for the same goal.");
+    let action = async {
+        check_same(&run, &form)?;
+        runs.start(
+            owner(&visit),
+            visit.admin().clone(),
+            Work::Resume(run.clone()),
+            None,
+        )?;
+        Ok(Done::new(
+            format!("Resumed the {}.", title_of(run.goal()).to_lowercase()),
+            PATH,
+        ))
+    };
+    change.run(&visit, &form, action).await
+}
+
+pub(super) async fn cancel(
+    visit: Visit,
+    Extension(runs): Extension<Arc<Runs>>,
+    form: Fields,
+) -> Result<Response> {
+    let run = recorded_run(&visit).await?;
+    let change = describe(&visit, "Cancel run", &run, "--cancel")
+        .destructive("Moves that are under way are reverted, and the throttle is removed. Moves that have ended stay.");
+    let action = async {
+        check_same(&run, &form)?;
+        let reverted = runs.cancel(owner(&visit), visit.admin(), &run).await?;
+        let message = format!(
+            "Cancelled the run, and reverted {}.",
+            format::plural(reverted, "move")
+        );
+        Ok(Done::new(message, PATH))
+    };
+    change.run(&visit, &form, action).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_throttle_has_a_unit() {
+        let rate = |query: &str| throttle(&Fields::decode(query.as_bytes())).ok();
+        assert_eq!(rate("throttle=&unit=KiB/s"), Some(None));
+        assert_eq!(rate("throttle=2"), Some(Some(2 << 20)));
+        assert_eq!(rate("throttle=3&unit=KiB/s"), Some(Some(3072)));
+        for query in [
+            "throttle=0",
+            "throttle=1.5",
+            "throttle=1&unit=x",
+            "throttle=9999999999&unit=GiB/s",
+        ] {
+            assert_eq!(rate(query), None, "{query}");
+        }
+    }
+
+    #[test]
+    fn a_broker_is_not_both_drained_and_excluded() {
+        let parse = |query: &str| goal(&Fields::decode(query.as_bytes())).ok();
+        assert_eq!(parse(""), Some(Goal::balance()));
+        assert_eq!(
+            parse("drain=3&exclude=1&ignore_racks=on"),
+            Some(Goal::drain([3]).excluding([1]).ignoring_racks(true))
+        );
+        assert_eq!(parse("drain=3&exclude=2,3"), None);
+    }
+}

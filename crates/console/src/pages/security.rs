@@ -1,0 +1,30 @@
+//! ACLs, the check of a principal's access, SCRAM users and quotas.
+
+mod acl_fields;
+mod acls;
+mod check;
+mod quota_fields;
+mod quotas;
+mod users;
+
+use axum::{
+    Router,
+    routing::{get, post},
+};
+
+pub(super) fn routes() -> Router {
+    Router::new()
+        .route("/security", get(acls::list))
+        .route("/security/acls/grant", get(acls::form).post(acls::grant))
+        .route("/security/acls/remove", post(acls::remove))
+        .route("/security/check", get(check::show))
+        .route("/security/users", get(users::list))
+        .route("/security/users/edit", get(users::form).post(users::save))
+        .route("/security/users/delete", post(users::delete))
+        .route("/security/quotas", get(quotas::list))
+        .route(
+            "/security/quotas/edit",
+            get(quotas::form).post(quotas::save),
+        )
+        .route("/security/quotas/remove", post(quotas::remove))
+}

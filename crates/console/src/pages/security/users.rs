@@ -1,0 +1,266 @@
+//! SCRAM users. A password is read from the body of a POST, salted, and never shown or stored.
+
+use askama::Template;
+use axum::{http::StatusCode, response::Response};
+use ottla_client::admin::credentials::{ScramChange, ScramMechanism};
+
+use crate::{
+    change::{Change, Done},
+    command::CommandLine,
+    error::{Error, Result},
+    form::Fields,
+    format, links,
+    outcomes::require_all,
+    ui::{Frame, Listing, Options, Section, SortKey, render},
+    visit::Visit,
+};
+
+const PATH: &str = "/security/users";
+
+const MECHANISMS: [ScramMechanism; 2] = [ScramMechanism::Sha512, ScramMechanism::Sha256];
+
+/// The iteration count of a new user. Brokers accept 4,096 to 16,384.
+const ITERATIONS: i32 = 8192;
+
+/// The most bytes of a name or a password.
+const MAX_LENGTH: usize = 1024;
+
+/// The mechanisms of a user, with their iteration counts.
+type Credentials = Vec<(ScramMechanism, i32)>;
+
+#[derive(Template)]
+#[template(path = "security/users.html")]
+struct ListPage {
+    frame: Frame,
+    list: Listing,
+    rows: Result<Vec<Row>>,
+}
+
+struct Row {
+    name: String,
+    credentials: Result<Credentials>,
+}
+
+impl Row {
+    fn link(&self, action: &str) -> String {
+        links::with_query(&format!("{PATH}/{action}"), [("user", &*self.name)])
+    }
+
+    fn acls_link(&self) -> String {
+        links::with_query(
+            "/security",
+            [("principal", &*format!("User:{}", self.name))],
+        )
+    }
+}
+
+pub(super) async fn list(visit: Visit) -> Result<Response> {
+    let mut list = visit.listing("name");
+    let users = visit.admin().describe_scram_credentials(&[]).await;
+    let rows = users.map_err(Error::from).map(|mut users| {
+        users.retain(|user| list.matches(&user.name));
+        list.sort(&mut users, |user, _| SortKey::Text(&user.name));
+        let rows = list.page(users).into_iter().map(|user| Row {
+            name: user.name,
+            credentials: user.credentials.map_err(Error::from),
+        });
+        rows.collect()
+    });
+    render(&ListPage {
+        frame: visit.frame(Section::Security, "Users"),
+        list,
+        rows,
+    })
+}
+
+#[derive(Template)]
+#[template(path = "security/user.html")]
+struct FormPage<'a> {
+    frame: Frame,
+    is_new: bool,
+    name: &'a str,
+    mechanisms: Options,
+    error: Option<Error>,
+}
+
+/// The user whose password changes, or `None` for a new user.
+fn edited(visit: &Visit) -> Option<&str> {
+    visit.query.all("user").next()
+}
+
+fn title(visit: &Visit) -> &'static str {
+    if edited(visit).is_some() {
+        "Change password"
+    } else {
+        "Create user"
+    }
+}
+
+/// The form, with the name and mechanism of `posted`.
+fn render_form(visit: &Visit, posted: &Fields, error: Option<Error>) -> Result<Response> {
+    let status = error.as_ref().map(|it| it.status).unwrap_or_default();
+    let mut response = render(&FormPage {
+        frame: visit.frame(Section::Security, title(visit)),
+        is_new: edited(visit).is_none(),
+        name: edited(visit).unwrap_or_else(|| posted.text("name")),
+        mechanisms: Options::new(
+            MECHANISMS.map(ScramMechanism::mechanism_name),
+            posted.text("mechanism"),
+        ),
+        error,
+    })?;
+    *response.status_mut() = status;
+    Ok(response)
+}
+
+pub(super) async fn form(visit: Visit) -> Result<Response> {
+    render_form(&visit, &Fields::default(), None)
+}
+
+async fn credentials_of(visit: &Visit, name: &str) -> Result<Credentials> {
+    let mut users = visit
+        .admin()
+        .describe_scram_credentials(&[name.to_owned()])
+        .await?;
+    Ok(users
+        .pop()
+        .map(|it| it.credentials)
+        .transpose()?
+        .unwrap_or_default())
+}
+
+async fn existing_credentials(visit: &Visit, name: &str) -> Result<Credentials> {
+    let credentials = credentials_of(visit, name).await?;
+    if credentials.is_empty() {
+        return Err(Error::not_found(format!("The user {name} does not exist.")));
+    }
+    Ok(credentials)
+}
+
+fn password(form: &Fields) -> Result<&str> {
+    let password = form.text("password");
+    if password.is_empty() || password.len() > MAX_LENGTH {
+        return Err(Error::invalid(format!(
+            "A password has 1 to {MAX_LENGTH} bytes."
+        )));
+    }
+    if password != form.text("repeated") {
+        return Err(Error::invalid("The two passwords differ."));
+    }
+    Ok(password)
+}
+
+fn command(visit: &Visit, name: &str) -> CommandLine {
+    visit
+        .command("configs")
+        .arg("--alter")
+        .option("--entity-type", "users")
+        .option("--entity-name", name)
+}
+
+pub(super) async fn save(visit: Visit, form: Fields) -> Result<Response> {
+    match set_password(&visit, &form).await {
+        Err(error) if error.status != StatusCode::UNAUTHORIZED => {
+            render_form(&visit, &form, Some(error))
+        }
+        result => result,
+    }
+}
+
+async fn set_password(visit: &Visit, form: &Fields) -> Result<Response> {
+    let password = password(form)?;
+    let (name, credentials, message) = if let Some(name) = edited(visit) {
+        // Each mechanism has its own credential. One that stayed would still accept the old password.
+        (
+            name,
+            existing_credentials(visit, name).await?,
+            format!("Changed the password of {name}."),
+        )
+    } else {
+        let name = form.get("name").filter(|it| it.len() <= MAX_LENGTH);
+        let name =
+            name.ok_or_else(|| Error::invalid(format!("A name has 1 to {MAX_LENGTH} bytes.")))?;
+        let mechanism = ScramMechanism::of_mechanism(form.text("mechanism"));
+        let mechanism = mechanism.ok_or_else(|| Error::invalid("Choose a mechanism."))?;
+        if !credentials_of(visit, name).await?.is_empty() {
+            return Err(Error::invalid(format!(
+                "The user {name} already exists. Change the password instead."
+            )));
+        }
+        (
+            name,
+            vec![(mechanism, ITERATIONS)],
+            format!("Created the user {name}."),
+        )
+    };
+    let mut change = Change::new(Section::Security, title(visit), PATH);
+    let mut updates = Vec::new();
+    for (mechanism, iterations) in credentials {
+        let setting = format!(
+            "{}=[iterations={iterations},password=PASSWORD]",
+            mechanism.mechanism_name()
+        );
+        change = change.command(command(visit, name).option("--add-config", setting));
+        updates.push((mechanism, ScramChange::set(mechanism, iterations, password)));
+    }
+    change
+        .apply(visit, alter(visit, name, updates, message))
+        .await
+}
+
+/// Sends one request for each mechanism, as Kafka requires.
+async fn alter(
+    visit: &Visit,
+    name: &str,
+    updates: Vec<(ScramMechanism, ScramChange)>,
+    message: String,
+) -> Result<Done> {
+    let mut results = Vec::new();
+    for (mechanism, update) in updates {
+        let result = visit.admin().alter_scram_credentials(name, &[update]).await;
+        results.push((mechanism.mechanism_name(), result));
+    }
+    require_all(results)?;
+    Ok(Done::new(message, PATH))
+}
+
+pub(super) async fn delete(visit: Visit, form: Fields) -> Result<Response> {
+    let name = visit.query.text("user");
+    let mut change = Change::new(Section::Security, "Delete user", PATH).fact("User", name).destructive(
+        "The user can no longer log in. Open connections last until they authenticate again. The user's ACLs and quotas stay.",
+    );
+    if visit.session.user.as_deref() == Some(name) {
+        change = change.warning("You are logged in as this user.");
+    }
+    let mut updates = Vec::new();
+    for (mechanism, _) in existing_credentials(&visit, name).await? {
+        change = change
+            .command(command(&visit, name).option("--delete-config", mechanism.mechanism_name()));
+        updates.push((mechanism, ScramChange::delete(mechanism)));
+    }
+    let action = alter(&visit, name, updates, format!("Deleted the user {name}."));
+    change.run(&visit, &form, action).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_password_is_taken_as_typed_and_is_in_no_error() {
+        let check = |query: &str| {
+            password(&Fields::decode(query.as_bytes()))
+                .map(str::to_owned)
+                .map_err(|it| it.message)
+        };
+        assert_eq!(
+            check("password=+s3cret&repeated=+s3cret").as_deref(),
+            Ok(" s3cret")
+        );
+        assert_eq!(
+            check("password=s3cret&repeated=s3cre"),
+            Err("The two passwords differ.".to_owned())
+        );
+        assert!(check("password=&repeated=").is_err());
+    }
+}

@@ -1,0 +1,37 @@
+//! The text of `ottla why`.
+
+use askama::Template;
+use ottla_client::admin::why::{Diagnosis, Step};
+
+use crate::{command::CommandLine, visit::Visit};
+
+/// A diagnosis in the words of the command, with a button to copy each next step: `{{ explanation }}`.
+#[derive(Template)]
+#[template(path = "ui/diagnosis.html")]
+pub(crate) struct Explanation {
+    diagnosis: Diagnosis,
+}
+
+impl askama::filters::HtmlSafe for Explanation {}
+
+impl Explanation {
+    pub(crate) fn new(visit: &Visit, mut diagnosis: Diagnosis) -> Self {
+        if visit.settings.needs_command_config {
+            let option = ["--command-config", "client.properties"];
+            diagnosis.connection.extend(option.map(str::to_owned));
+        }
+        Self { diagnosis }
+    }
+
+    fn command(&self, step: &Step) -> CommandLine {
+        CommandLine::verbatim(self.diagnosis.command_line(step))
+    }
+}
+
+/// `command` with positional arguments at its end, which may look like options.
+pub(crate) fn with_operands(mut command: CommandLine, operands: &[&str]) -> CommandLine {
+    if operands.iter().any(|it| it.starts_with('-')) {
+        command = command.arg("--");
+    }
+    operands.iter().fold(command, CommandLine::arg)
+}
