@@ -21,6 +21,7 @@ mod change;
 mod command;
 mod console;
 mod error;
+mod exporter;
 mod form;
 mod format;
 mod guard;
@@ -34,3 +35,4 @@ mod ui;
 mod visit;
 
 pub use console::Console;
+pub use exporter::Exporter;

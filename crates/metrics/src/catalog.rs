@@ -2,6 +2,8 @@
 
 use crate::{Metric, Section};
 
+pub mod cluster;
+pub mod process;
 pub mod replicas;
 
 /// All sections, in the order of the documentation.
@@ -9,6 +11,8 @@ pub static SECTIONS: &[&Section] = &[
     // The metrics of a node.
     &replicas::SECTION,
     // The metrics of the process and of the cluster.
+    &process::SECTION,
+    &cluster::SECTION,
 ];
 
 /// All declared metrics.

@@ -1,0 +1,94 @@
+//! The process and its machine.
+
+use crate::{Kind, metric::declare};
+
+declare! {
+    title: "Process",
+    introduction: "Served by every node. Ottla has no JVM: the `jvm_*` and `java_lang_*` names carry the closest figure of the \
+        native process, or 0 where there is none. Without Linux's `/proc`, memory, threads, load and disk bytes are left out.",
+
+    /// CPU time of the process, in seconds.
+    CPU_SECONDS: Counter [] = Process "process_cpu_seconds_total";
+    /// CPU time of the process, in nanoseconds.
+    CPU_NANOS: Gauge [] = Jvm "java_lang_operatingsystem_processcputime";
+    /// Share of the available processors that the process left unused in the last minute, from 0 to 1. The same threads serve sockets and requests, and are replaced while they wait for a disk, so this is the idleness of both.
+    IDLE_RATIO: Gauge [] =
+        Core "kafka_network_socketserver_networkprocessoravgidlepercent",
+        Jmx "kafka_network_socketserver_networkprocessoravgidle_percent",
+        Jmx "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
+        Confluent "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_oneminuterate";
+    /// Nanoseconds that the process left unused, per available processor.
+    IDLE_NANOS: Counter [] = Reporter "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_total";
+    /// Share of time that the machine's processors were busy in the last minute, from 0 to 1.
+    MACHINE_CPU_RATIO: Gauge [] =
+        Jvm "java_lang_operatingsystem_cpuload",
+        Jvm "java_lang_operatingsystem_systemcpuload";
+    /// Load average of the machine over 1 minute.
+    LOAD_1M: Gauge [] =
+        Extra "kafka_server_kafkaserver_linux_load_avg_1m",
+        Jvm "java_lang_operatingsystem_systemloadaverage";
+    /// Load average of the machine over 5 minutes.
+    LOAD_5M: Gauge [] = Extra "kafka_server_kafkaserver_linux_load_avg_5m";
+    /// Load average of the machine over 15 minutes.
+    LOAD_15M: Gauge [] = Extra "kafka_server_kafkaserver_linux_load_avg_15m";
+    /// Resident memory of the process, in bytes.
+    RESIDENT_BYTES: Gauge [] = Process "process_resident_memory_bytes";
+    /// Resident bytes. There is no JVM: heap is anonymous memory, nonheap is mapped files such as the program.
+    MEMORY_USED: Gauge ["area"] =
+        Jvm "jvm_memory_used_bytes",
+        Jvm "jvm_memory_bytes_used",
+        Jvm "jvm_memory_committed_bytes",
+        Jvm "jvm_memory_bytes_committed";
+    /// The memory limit of the control group, or the machine's memory, in bytes. There is no JVM: both areas share it.
+    MEMORY_MAX: Gauge ["area"] = Jvm "jvm_memory_max_bytes", Jvm "jvm_memory_bytes_max";
+    /// Resident anonymous memory, in bytes. There is no JVM heap.
+    HEAP_USED: Gauge [] =
+        Jvm "java_lang_memory_heapmemoryusage_used",
+        Jvm "java_lang_memory_heapmemoryusage_committed";
+    /// Resident mapped files, such as the program, in bytes. There is no JVM.
+    NON_HEAP_USED: Gauge [] =
+        Jvm "java_lang_memory_nonheapmemoryusage_used",
+        Jvm "java_lang_memory_nonheapmemoryusage_committed";
+    /// The memory limit of the control group, or the machine's memory, in bytes.
+    MEMORY_LIMIT: Gauge [] =
+        Ottla "ottla_memory_limit_bytes",
+        Jvm "java_lang_memory_heapmemoryusage_max",
+        Jvm "java_lang_memory_nonheapmemoryusage_max";
+    /// Open file descriptors.
+    OPEN_FDS: Gauge [] = Process "process_open_fds";
+    /// The limit of open file descriptors.
+    MAX_FDS: Gauge [] = Process "process_max_fds";
+    /// Start of the process, in seconds since 1970.
+    START_SECONDS: Gauge [] = Process "process_start_time_seconds";
+    /// Start of the process, in milliseconds since 1970.
+    START_MILLIS: Gauge [] = Jvm "java_lang_runtime_starttime";
+    /// Milliseconds since the process started.
+    UPTIME_MILLIS: Gauge [] = Jvm "java_lang_runtime_uptime";
+    /// Threads of the process.
+    THREADS: Gauge [] =
+        Process "process_threads",
+        Jvm "jvm_threads_current",
+        Jvm "java_lang_threading_threadcount";
+    /// Threads of the process. There is no JVM: all count as RUNNABLE.
+    THREADS_BY_STATE: Gauge ["state"] = Jvm "jvm_threads_state";
+    /// The most threads that a scrape has seen.
+    THREADS_PEAK: Gauge [] = Jvm "jvm_threads_peak", Jvm "java_lang_threading_peakthreadcount";
+    /// Bytes that the process of a broker has read from storage devices.
+    BROKER_DISK_READ: Gauge [] = Core "kafka_server_kafkaserver_linux_disk_read_bytes";
+    /// Bytes that the process of a broker has written to storage devices.
+    BROKER_DISK_WRITTEN: Gauge [] = Core "kafka_server_kafkaserver_linux_disk_write_bytes";
+    /// Bytes that the process of a controller has read from storage devices.
+    CONTROLLER_DISK_READ: Gauge [] = Core "kafka_server_controllerserver_linux_disk_read_bytes";
+    /// Bytes that the process of a controller has written to storage devices.
+    CONTROLLER_DISK_WRITTEN: Gauge [] = Core "kafka_server_controllerserver_linux_disk_write_bytes";
+    /// Always 0: there is no garbage collector.
+    GARBAGE_COLLECTIONS: Counter ["gc"] = Jvm "jvm_gc_collection_seconds_count", Jvm "jvm_gc_collection_seconds_sum";
+    /// Always 0: it has no meaning without a JVM.
+    JVM_ONLY: Gauge [] =
+        Jvm "jvm_classes_loaded",
+        Jvm "jvm_classes_loaded_total".kind(Kind::Counter),
+        Jvm "java_lang_classloading_loadedclasscount",
+        Jvm "jvm_threads_daemon",
+        Jvm "java_lang_threading_daemonthreadcount",
+        Jvm "jvm_threads_deadlocked";
+}
