@@ -1,7 +1,8 @@
 //! An HTTP/1.1 server with limits and TLS, for the admin listener and the console.
 //!
 //! [`serve`] answers the connections of a bound listener with an axum `Router`, within [`Limits`]. Every request
-//! carries a [`Peer`] extension. The size of request bodies is limited by the router, with axum's `DefaultBodyLimit`.
+//! carries a [`Peer`] extension, and axum's `ConnectInfo<SocketAddr>`. The router limits the size of bodies, with
+//! axum's `DefaultBodyLimit`.
 //!
 //! ```no_run
 //! use axum::{Extension, Router, routing::get};
@@ -19,7 +20,7 @@
 mod idle;
 mod server;
 
-use std::{net::SocketAddr, time::Duration};
+use std::{net::{IpAddr, SocketAddr}, time::Duration};
 
 use ottla_tls::SharedContext;
 pub use server::serve;
@@ -73,6 +74,8 @@ impl Default for Limits {
 pub struct Peer {
     /// The client's address. An IPv4 client of an IPv6 socket has its IPv4 address.
     pub address: SocketAddr,
+    /// The server's address that the client has connected to.
+    pub local_ip: Option<IpAddr>,
     /// Whether the connection uses TLS.
     pub is_tls: bool,
     /// The subject of the client's certificate, if it has sent one that the trust store accepts.
@@ -85,8 +88,15 @@ impl Peer {
     pub const fn new(address: SocketAddr, is_tls: bool) -> Self {
         Self {
             address: SocketAddr::new(address.ip().to_canonical(), address.port()),
+            local_ip: None,
             is_tls,
             subject: None,
         }
+    }
+
+    /// Whether the client runs on the server's machine.
+    #[must_use]
+    pub fn is_local(&self) -> bool {
+        self.address.ip().is_loopback() || Some(self.address.ip()) == self.local_ip
     }
 }

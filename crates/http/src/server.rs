@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, future::poll_fn, io, net::IpAddr, pin::pin, time::Duration};
 
-use axum::Router;
+use axum::{Router, extract::ConnectInfo};
 use hyper::{
     Request,
     body::Incoming,
@@ -109,6 +109,7 @@ struct Connection {
 impl Connection {
     async fn run(mut self, socket: TcpStream) -> io::Result<()> {
         socket.set_nodelay(true)?;
+        self.peer.local_ip = Some(socket.local_addr()?.ip().to_canonical());
         let Some(tls) = &self.options.tls else {
             return self.answer(socket).await;
         };
@@ -132,6 +133,7 @@ impl Connection {
         let router = TowerToHyperService::new(self.router);
         let service = service_fn(|mut request: Request<Incoming>| {
             request.extensions_mut().insert(self.peer.clone());
+            request.extensions_mut().insert(ConnectInfo(self.peer.address));
             router.call(request)
         });
         let connection = http1::Builder::new()

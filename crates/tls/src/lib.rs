@@ -26,6 +26,7 @@ mod error;
 mod https;
 mod keys;
 mod name;
+mod peer_trust;
 mod protocols;
 mod rotation;
 mod settings;
