@@ -169,6 +169,7 @@ def run(layout: str, ottla: str, reference: Path, work: Path) -> bool:
             config = home / "server.properties"
             config.write_text(settings(roles, home, ports))
             if server == "ottla":
+                config.write_text(config.read_text() + "\nottla.admin.listener=\n")
                 nodes.enter_context(node([ottla, "storage"], [ottla, "server-start"], config))
             else:
                 tools = subprocess.check_output([reference / "kafka-kit" / "kit", "bin"], text=True).strip()

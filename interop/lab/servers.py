@@ -127,7 +127,9 @@ class OttlaNode(Node):
             properties.write(f"{setting}\n")
 
     def argv(self):
-        return [*self._through, self._binary, "server-start", self.properties]
+        has_admin = "ottla.admin.listener=" in self.properties.read_text()
+        overrides = [] if has_admin else ["--override", "ottla.admin.listener="]
+        return [*self._through, self._binary, "server-start", self.properties, *overrides]
 
     def check_left_behind(self):
         if not (self.data / "ottla.journal").exists():

@@ -1,15 +1,19 @@
-//! The server's log: lines on standard error in Apache Kafka's form, `[time] LEVEL message (logger)`.
+//! The server's log: lines on standard error in Apache Kafka's form, `[time] LEVEL message (logger)`, or as JSON.
 //!
 //! Responsible for the form of the lines, for writing them, and for the bound on their number. The
 //! node keeps the level of each logger, which clients can change ([`Loggers`]).
 
+mod json;
 mod levels;
 mod limits;
 mod stderr;
 
 use std::{
     fmt::{self, Write as _},
-    sync::{Arc, Mutex, PoisonError},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Instant,
 };
 
@@ -20,23 +24,28 @@ use tracing::{
     field::{Field, Visit},
     span,
     subscriber::Interest,
-    warn,
 };
 
 use self::limits::{Callsite, LeftOut, Limits};
 use crate::environment::Environment;
 
-/// Starts logging, at the levels that the environment asks for.
-pub(crate) fn start(environment: &Environment) -> Arc<Loggers> {
+static IS_JSON: AtomicBool = AtomicBool::new(false);
+
+/// Applies a value of `ottla.log.format`.
+pub(crate) fn set_format(format: Option<&str>) {
+    IS_JSON.store(format == Some("json"), Ordering::Relaxed);
+}
+
+/// Starts logging, at the levels that the environment asks for. Also returns the mistakes in these levels, which the
+/// caller logs once the format is known.
+pub(crate) fn start(environment: &Environment) -> (Arc<Loggers>, Vec<String>) {
+    // For the error of a configuration that cannot be loaded.
+    set_format(environment.get("KAFKA_OTTLA_LOG_FORMAT"));
     let loggers = Arc::new(Loggers::default());
     let mistakes = levels::set(&loggers, environment);
     let log = Log::new(Arc::clone(&loggers), local_zone(environment));
-    if tracing::subscriber::set_global_default(log).is_ok() {
-        for mistake in mistakes {
-            warn!("{mistake}");
-        }
-    }
-    loggers
+    let is_installed = tracing::subscriber::set_global_default(log).is_ok();
+    (loggers, if is_installed { mistakes } else { Vec::new() })
 }
 
 /// The time zone of the log lines: that in `TZ`, else the machine's.
@@ -101,6 +110,9 @@ impl Log {
     }
 
     fn write(&self, level: Level, text: &str, logger: &str) {
+        if IS_JSON.load(Ordering::Relaxed) {
+            return stderr::write_line(&json::line(Timestamp::now(), level, text, logger));
+        }
         let time = self.zone.to_datetime(Timestamp::now());
         let time = time.strftime("%Y-%m-%d %H:%M:%S,%3f");
         stderr::write_line(&format!(

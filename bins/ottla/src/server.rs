@@ -1,8 +1,14 @@
 //! `ottla server-start [server.properties] [--override key=value]...`
 
-use std::{ffi::OsString, fs, process::ExitCode, sync::Arc};
+use std::{
+    ffi::OsString,
+    fs,
+    net::{Ipv4Addr, SocketAddr},
+    process::ExitCode,
+    sync::Arc,
+};
 
-use ottla_broker::{Broker, Loggers, Options};
+use ottla_broker::{AdminDefaults, Broker, Loggers, Options};
 use ottla_cli::{Io, KAFKA_VERSION};
 use ottla_config::{Loaded, Properties, Sources, parse_override};
 use tracing::{error, info, warn};
@@ -15,9 +21,13 @@ use crate::{
     signals::Signals,
 };
 
+/// The address of the admin listener unless `ottla.admin.listener` is set.
+const ADMIN_ADDRESS: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 9644);
+
 const USAGE: &str = "\
 USAGE: ottla server-start [-daemon] [server.properties] [--override property=value]*
-Without a configuration file the server listens on localhost:9092.
+Without a configuration file the server listens on localhost:9092. Metrics, health checks and the console are at
+http://127.0.0.1:9644; ottla.admin.listener=HOST:PORT changes that, and an empty value turns them off.
 
 The log goes to standard error. To see more of what the server does, start it with OTTLA_LOG=debug, or with
 OTTLA_LOG=info,ottla_net=debug for one of the loggers, which are named at the end of each line. In a running
@@ -75,12 +85,22 @@ pub(crate) fn run(script: Option<&str>, arguments: Vec<OsString>) -> ExitCode {
 fn start(
     arguments: Arguments,
     environment: Environment,
-    loggers: Arc<Loggers>,
+    (loggers, mistakes): (Arc<Loggers>, Vec<String>),
 ) -> Result<(Broker, Signals), String> {
     // First of all, so that a signal never ends the process in the middle of a start.
     let signals =
         Signals::catch().map_err(|error| format!("signals cannot be received: {error}"))?;
-    let loaded = load(arguments, environment)?;
+    let mut defaults = AdminDefaults::default();
+    defaults.address = Some(ADMIN_ADDRESS);
+    defaults.java_options = environment.get("KAFKA_OPTS").unwrap_or_default().to_owned();
+    let loaded = load(arguments, environment);
+    if let Ok(loaded) = &loaded {
+        log::set_format(loaded.config.text("ottla.log.format").as_deref());
+    }
+    for mistake in mistakes {
+        warn!(target: "ottla::log", "{mistake}");
+    }
+    let loaded = loaded?;
     for warning in &loaded.warnings {
         warn!("{warning}");
     }
@@ -90,7 +110,7 @@ fn start(
         cluster_id: loaded.cluster_id,
         loggers,
     };
-    let broker = Broker::start_unless(options, || signals.were_received());
+    let broker = Broker::start_server(options, &defaults, || signals.were_received());
     let broker = broker.map_err(|error| chain(&error))?;
     for (name, address) in broker.addresses() {
         info!("Listening on {name}://{address}");

@@ -330,6 +330,7 @@ fn nodes_with_only_compose_variables_form_one_cluster() {
             .env_clear()
             .env("KAFKA_LOG_DIRS", directory.path())
             .env("KAFKA_CONTROLLER_LISTENER_NAMES", "CONTROLLER")
+            .env("KAFKA_OTTLA_ADMIN_LISTENER", "")
             .envs(variables.iter().copied());
         Broker::spawn(&mut command, directory)
     };

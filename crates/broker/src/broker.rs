@@ -19,7 +19,9 @@ use tokio::runtime::{Handle, Runtime};
 use tracing::{error, info, warn};
 
 use crate::{
-    StartError, cleaner,
+    AdminDefaults, StartError,
+    admin::{self, AdminListener},
+    cleaner,
     clock::Clock,
     descriptors,
     disk_threads::DiskThreads,
@@ -66,6 +68,7 @@ const CANCEL_GRACE: Duration = Duration::from_secs(5);
 pub struct Broker {
     addresses: Vec<(String, SocketAddr)>,
     running: Running,
+    admin: AdminListener,
 }
 
 /// The receiving ends of the channels in [`Dispatch`], for the threads of a node.
@@ -99,7 +102,19 @@ impl Broker {
         options: Options,
         is_stopped: impl Fn() -> bool,
     ) -> Result<Self, StartError> {
-        Self::start_with(Arc::new(OsFileSystem), options, true, is_stopped)
+        Self::start_server(options, &AdminDefaults::default(), is_stopped)
+    }
+
+    /// Like [`Self::start_unless`], with HTTP ports that need no setting.
+    ///
+    /// # Errors
+    /// The errors of [`Self::start_unless`].
+    pub fn start_server(
+        options: Options,
+        defaults: &AdminDefaults,
+        is_stopped: impl Fn() -> bool,
+    ) -> Result<Self, StartError> {
+        Self::start_with(Arc::new(OsFileSystem), options, defaults, true, is_stopped)
     }
 
     /// Like [`Self::start`], with the log directories on `fs` instead of the file system of the machine.
@@ -107,13 +122,14 @@ impl Broker {
     /// # Errors
     /// The errors of [`Self::start`].
     pub fn start_on(fs: Arc<dyn FileSystem>, options: Options) -> Result<Self, StartError> {
-        Self::start_with(fs, options, true, || false)
+        Self::start_with(fs, options, &AdminDefaults::default(), true, || false)
     }
 
     /// Without `owns_process`, the node changes no state of the process, and starts few threads.
     pub(crate) fn start_with(
         fs: Arc<dyn FileSystem>,
         options: Options,
+        defaults: &AdminDefaults,
         owns_process: bool,
         is_stopped: impl Fn() -> bool,
     ) -> Result<Self, StartError> {
@@ -129,6 +145,8 @@ impl Broker {
         }
         let runtime = NodeRuntime::start(owns_process)?;
         let failed = Failure::default();
+        let parts = admin::Parts::new(&sasl, &tls, &metrics, clock, &failed);
+        let admin = AdminListener::start(config, defaults, parts)?;
         let (now, seed) = (clock.now().wall, entropy::number()?);
         let opened = open_storage(&fs, config, options.cluster_id.as_deref(), now, seed)?;
         let listeners = bind(config)?;
@@ -139,6 +157,7 @@ impl Broker {
         let loading_since = clock.mono();
         let (node, quorum) = open_node(&options, opened, fs, clock, &addresses)?;
         metrics.attach(&node);
+        admin.attach(&node);
         let mut guard = StartGuard(Some(Arc::clone(&node)));
         let (metadata, messages) = unbounded();
         let (deadlines, deadline_receiver) = unbounded();
@@ -188,17 +207,28 @@ impl Broker {
             return Err(error);
         }
         guard.0 = None;
+        admin.set_serving();
         info!(
             "[KafkaRaftServer nodeId={}] Kafka Server started",
             config.identity.node_id.0
         );
-        Ok(Self { addresses, running })
+        Ok(Self {
+            addresses,
+            running,
+            admin,
+        })
     }
 
     /// Names and addresses of the listeners.
     #[must_use]
     pub fn addresses(&self) -> &[(String, SocketAddr)] {
         &self.addresses
+    }
+
+    /// The URL of the admin listener, such as `http://127.0.0.1:9644`, if the node has one.
+    #[must_use]
+    pub fn admin_url(&self) -> Option<&str> {
+        self.admin.url()
     }
 
     /// Id of the cluster.
@@ -239,6 +269,7 @@ impl Broker {
     }
 
     pub(crate) fn end(mut self, ending: Ending) -> Result<Stopped, StartError> {
+        self.admin.set_stopping();
         self.running.end(ending)?;
         Ok(Stopped {
             _running: self.running,

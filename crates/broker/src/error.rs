@@ -61,6 +61,13 @@ pub enum StartError {
         /// The setting and the cause.
         reason: String,
     },
+    /// A setting of the admin listener is invalid, or its port cannot be bound.
+    #[error("{reason}")]
+    #[non_exhaustive]
+    Admin {
+        /// The setting and the cause.
+        reason: String,
+    },
     /// The start was cancelled while no controller was active.
     #[error("stopped before a controller was active")]
     Stopped,

@@ -38,6 +38,8 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+mod admin;
+mod admin_defaults;
 mod broker;
 mod builder;
 mod cleaner;
@@ -58,6 +60,7 @@ mod movers;
 mod new_logs;
 mod peer_clients;
 mod peers;
+mod process;
 mod publisher;
 mod rate;
 mod running;
@@ -69,6 +72,7 @@ mod threads;
 mod tls;
 mod worker_pool;
 
+pub use admin_defaults::AdminDefaults;
 pub use broker::{Broker, Options, Stopped};
 pub use builder::{Builder, EmbeddedCluster, Topic};
 pub use error::StartError;

@@ -1,6 +1,6 @@
 //! The bounds on the memory of requests and responses, and the return of freed memory to the operating system.
 
-mod cgroup;
+pub(crate) mod cgroup;
 
 use std::{path::Path, time::Duration};
 

@@ -81,7 +81,7 @@ const KAFKA_REPLICA_BUFFER_BYTES: i32 = 65_536;
 const SEND_BUFFER_BYTES: usize = 208 << 10;
 
 /// Binds an address. If the kernel has no IPv6, `0.0.0.0` replaces the address of all interfaces, `::`.
-fn bind_with_any_ip<T>(
+pub(crate) fn bind_with_any_ip<T>(
     address: SocketAddr,
     bind: impl Fn(SocketAddr) -> io::Result<T>,
 ) -> io::Result<T> {

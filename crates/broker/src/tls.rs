@@ -14,6 +14,8 @@ use tracing::{error, info, warn};
 use crate::{StartError, clock::Clock};
 
 const MAPPING_RULES: &str = "ssl.principal.mapping.rules";
+/// The name of the admin listener. The names of Kafka's listeners are in upper case.
+pub(crate) const ADMIN_LISTENER: &str = "admin";
 
 /// The listeners that use TLS, by name.
 #[derive(Debug)]
@@ -38,9 +40,14 @@ impl Tls {
     pub(crate) fn load(config: &BrokerConfig, clock: Clock) -> Result<Self, StartError> {
         let own = config.listeners.listeners.iter().map(|it| &it.listener);
         let mut listeners = BTreeMap::new();
-        for name in own.chain(config.listeners.controller_names.first()) {
+        let uses_tls = |name: &&String| {
             let protocol = config.listeners.protocol_of(name);
-            if protocol.is_some_and(SecurityProtocol::uses_tls) && !listeners.contains_key(name) {
+            protocol.is_some_and(SecurityProtocol::uses_tls)
+        };
+        let of_kafka = own.chain(config.listeners.controller_names.first());
+        let admin = config.admin.tls.then(|| ADMIN_LISTENER.to_owned());
+        for name in of_kafka.filter(uses_tls).chain(&admin) {
+            if !listeners.contains_key(name) {
                 let loaded = ListenerTls::load(config, name).map_err(|reason| StartError::Tls {
                     listener: name.clone(),
                     reason,
@@ -93,7 +100,7 @@ impl Tls {
     pub(crate) fn reload(&self, config: &BrokerConfig, is_starting: bool) {
         for (name, listener) in &self.listeners {
             let loaded = match is_starting {
-                true => load_context(&config.tls_properties(name), listener.is_served),
+                true => load_context(&properties_of(config, name), listener.is_served),
                 false => listener.replacement(config, name),
             };
             match loaded {
@@ -124,8 +131,9 @@ impl Tls {
 impl ListenerTls {
     fn load(config: &BrokerConfig, name: &str) -> Result<Self, String> {
         let listeners = &config.listeners;
-        let is_served = listeners.listeners.iter().any(|it| it.listener == name);
-        let properties = config.tls_properties(name);
+        let is_served =
+            name == ADMIN_LISTENER || listeners.listeners.iter().any(|it| it.listener == name);
+        let properties = properties_of(config, name);
         let context = load_context(&properties, is_served).map_err(|error| error.to_string())?;
 
         let is_set = |key: &str| {
@@ -176,7 +184,7 @@ impl ListenerTls {
 
     /// Loads the context of `config`, and checks that it may replace the current one.
     fn replacement(&self, config: &BrokerConfig, name: &str) -> Result<Context, ConfigError> {
-        let context = load_context(&config.tls_properties(name), self.is_served)?;
+        let context = load_context(&properties_of(config, name), self.is_served)?;
         self.context
             .current()
             .check_replacement(&context, self.rotation)?;
@@ -214,6 +222,13 @@ fn refusal(prefix: &str, error: &ConfigError) -> String {
          configuration Invalid dynamic configuration{detail}",
         error.summary
     )
+}
+
+fn properties_of(config: &BrokerConfig, listener: &str) -> ConfigMap {
+    match listener {
+        ADMIN_LISTENER => config.admin_tls_properties(),
+        _ => config.tls_properties(listener),
+    }
 }
 
 fn load_context(properties: &ConfigMap, is_served: bool) -> Result<Context, ConfigError> {

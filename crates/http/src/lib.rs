@@ -20,7 +20,10 @@
 mod idle;
 mod server;
 
-use std::{net::{IpAddr, SocketAddr}, time::Duration};
+use std::{
+    net::{IpAddr, SocketAddr},
+    time::Duration,
+};
 
 use ottla_tls::SharedContext;
 pub use server::serve;

@@ -133,7 +133,9 @@ impl Connection {
         let router = TowerToHyperService::new(self.router);
         let service = service_fn(|mut request: Request<Incoming>| {
             request.extensions_mut().insert(self.peer.clone());
-            request.extensions_mut().insert(ConnectInfo(self.peer.address));
+            request
+                .extensions_mut()
+                .insert(ConnectInfo(self.peer.address));
             router.call(request)
         });
         let connection = http1::Builder::new()

@@ -77,7 +77,9 @@ impl Reader {
         );
         let script = block(heading, "sh").replace("ottla server-start", "exec ottla server-start");
         let mut command = shell(directory.path(), &script);
-        command.envs(ENVIRONMENT);
+        command
+            .envs(ENVIRONMENT)
+            .env("KAFKA_OTTLA_ADMIN_LISTENER", "");
         if heading == "One node" {
             // That section creates its own id.
             command.env_remove("CLUSTER_ID");

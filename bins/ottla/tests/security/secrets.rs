@@ -247,7 +247,10 @@ fn fail_to_start(search: &mut Search) {
             "broken.properties",
             &format!("{settings}{}", expand(&more)),
         );
-        search.ottla("server-start broken.properties", cause);
+        search.ottla(
+            "server-start broken.properties --override ottla.admin.listener=",
+            cause,
+        );
     }
     search.ottla(
         "server-start server.properties --override ssl.key.password:hunter2",
@@ -472,7 +475,7 @@ fn no_secret_appears_in_logs_errors_debug_output_or_responses() {
     fail_to_start(&mut search);
 
     let start = format!(
-        "{}exec ottla server-start server.properties",
+        "{}exec ottla server-start server.properties --override ottla.admin.listener=127.0.0.1:0",
         search.exports
     );
     let server = Server::spawn_with_listener(

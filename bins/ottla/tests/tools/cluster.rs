@@ -61,7 +61,10 @@ impl Controller {
             &format!("storage format -t q1Sh-9_ISia_zwGINzRvyQ -c {config} {role}"),
         )
         .ok();
-        let mut server = command("", &format!("server-start {config}"));
+        let mut server = command(
+            "",
+            &format!("server-start {config} --override ottla.admin.listener="),
+        );
         server.stdout(Stdio::null()).stderr(Stdio::null());
         Self {
             process: server.spawn().unwrap(),

@@ -238,7 +238,13 @@ impl EmbeddedCluster {
                 loggers: Arc::default(),
             };
             let is_stopped = || error.get().is_some() || deadline.has_passed();
-            match Broker::start_with(Arc::clone(&self.fs), options, false, is_stopped) {
+            match Broker::start_with(
+                Arc::clone(&self.fs),
+                options,
+                &crate::AdminDefaults::default(),
+                false,
+                is_stopped,
+            ) {
                 Ok(broker) => member.broker = Some(broker),
                 Err(StartError::Stopped | StartError::Cancelled) => {
                     error.get_or_init(|| {

@@ -34,7 +34,7 @@ const WARNING_PAUSE: Duration = Duration::from_secs(10);
 /// The credentials for one kind of listener.
 #[derive(Debug)]
 pub(crate) struct PeerLogin {
-    client: Client,
+    pub(crate) client: Client,
     threads: Arc<Semaphore>,
     warned_at: Mutex<Option<Instant>>,
 }

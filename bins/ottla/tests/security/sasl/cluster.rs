@@ -81,7 +81,13 @@ fn start(id: usize, controllers: &[String]) -> Server {
     let format = "storage format -t MkU3OEVBNTcwNTJENDM2Qg -c server.properties --add-scram \
         SCRAM-SHA-256=[name=node,password=pencil] --add-scram SCRAM-SHA-256=[name=admin,password=crayon]";
     run(path, format, "");
-    Server::spawn(ottla(path, "server-start server.properties"), directory)
+    Server::spawn(
+        ottla(
+            path,
+            "server-start server.properties --override ottla.admin.listener=",
+        ),
+        directory,
+    )
 }
 
 #[test]

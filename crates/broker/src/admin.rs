@@ -1,0 +1,250 @@
+//! The admin listener: metrics, health checks and the console over HTTP.
+//!
+//! It has its own threads, so it answers while the node recovers its logs or shuts down, and its work never occupies
+//! a thread that serves Kafka's clients. The rest of the crate uses only [`AdminListener`].
+//!
+//! A1  the console uses neither the node's key nor its login, and admits only visitors whom a Kafka listener would
+//! A2  the port of a JMX exporter agent serves only the node's own metrics
+//! A3  the default address never keeps a node from starting
+
+mod agent;
+mod clients;
+mod console;
+mod exposure;
+mod health;
+mod routes;
+mod sockets;
+mod visitors;
+
+use std::{
+    net::SocketAddr,
+    sync::{Arc, OnceLock, Weak},
+    thread::{self, JoinHandle},
+    time::Duration,
+};
+
+use axum::Router;
+use ottla_config::BrokerConfig;
+use ottla_node::Node;
+use parking_lot::Mutex;
+use tokio::{net::TcpListener, sync::watch, task::JoinSet};
+use tracing::{error, info};
+
+use self::health::Phase;
+use crate::{
+    AdminDefaults, StartError,
+    clock::Clock,
+    descriptors,
+    failure::Failure,
+    metrics::NodeMetrics,
+    sasl::Sasl,
+    tls::{ADMIN_LISTENER, Tls},
+};
+
+/// With two threads, a slow page does not delay a health check.
+const WORKER_THREADS: usize = 2;
+/// How long a stop waits for scrapes and name lookups that are still running.
+const STOP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The parts of a node that exist before its logs are opened.
+#[derive(Debug)]
+pub(crate) struct Parts {
+    sasl: Arc<Sasl>,
+    tls: Arc<Tls>,
+    metrics: NodeMetrics,
+    clock: Clock,
+    failed: Failure,
+}
+
+impl Parts {
+    pub(crate) fn new(
+        sasl: &Arc<Sasl>,
+        tls: &Arc<Tls>,
+        metrics: &NodeMetrics,
+        clock: Clock,
+        failed: &Failure,
+    ) -> Self {
+        Self {
+            sasl: Arc::clone(sasl),
+            tls: Arc::clone(tls),
+            metrics: metrics.clone(),
+            clock,
+            failed: failed.clone(),
+        }
+    }
+}
+
+/// The node as the handlers see it.
+#[derive(Debug)]
+struct Shared {
+    /// The static configuration.
+    config: BrokerConfig,
+    parts: Parts,
+    node: OnceLock<Weak<Node>>,
+    phase: Mutex<Phase>,
+}
+
+impl Shared {
+    fn node(&self) -> Option<Arc<Node>> {
+        self.node.get()?.upgrade()
+    }
+}
+
+/// The HTTP ports of a node, of which there may be none. Dropping it closes them and ends their threads.
+#[derive(Debug)]
+pub(crate) struct AdminListener {
+    shared: Arc<Shared>,
+    url: Option<String>,
+    /// The thread ends when the sender is dropped.
+    running: Option<(watch::Sender<()>, JoinHandle<()>)>,
+}
+
+impl AdminListener {
+    pub(crate) fn start(
+        config: &BrokerConfig,
+        defaults: &AdminDefaults,
+        parts: Parts,
+    ) -> Result<Self, StartError> {
+        let shared = Arc::new(Shared {
+            config: config.clone(),
+            parts,
+            node: OnceLock::new(),
+            phase: Mutex::new(Phase::Starting),
+        });
+        let agent = sockets::bind_agent(defaults)?;
+        let admin = sockets::bind_admin(config, defaults)?;
+        let mut listener = Self {
+            shared: Arc::clone(&shared),
+            url: None,
+            running: None,
+        };
+        if agent.is_none() && admin.is_none() {
+            return Ok(listener);
+        }
+        let metrics = Arc::new(routes::Metrics::new(&shared)?);
+        let mut sites = Vec::new();
+        if let Some((socket, address)) = agent {
+            info!(
+                "Serving metrics at {}/metrics, in place of the JMX exporter in KAFKA_OPTS.",
+                url(address, false)
+            );
+            sites.push((socket, routes::for_agent(&metrics), options(None)));
+        }
+        if let Some((socket, address)) = admin {
+            let url = url(address, config.admin.tls);
+            info!(
+                "The admin listener serves /metrics, /metrics/cluster, /livez and /readyz at {url}"
+            );
+            let router = routes::for_admin(&shared, &metrics);
+            let router = router.merge(console::router(&shared, address, &url)?);
+            sites.push((
+                socket,
+                router,
+                options(shared.parts.tls.client(ADMIN_LISTENER)),
+            ));
+            listener.url = Some(url);
+        }
+        let running = spawn(sites, shared.parts.failed.clone());
+        listener.running = Some(running.map_err(StartError::system("start the admin listener"))?);
+        Ok(listener)
+    }
+
+    /// The URL without a path, such as `http://127.0.0.1:9644`.
+    pub(crate) fn url(&self) -> Option<&str> {
+        self.url.as_deref()
+    }
+
+    pub(crate) fn attach(&self, node: &Arc<Node>) {
+        self.shared.node.get_or_init(|| Arc::downgrade(node));
+    }
+
+    pub(crate) fn set_serving(&self) {
+        *self.shared.phase.lock() = Phase::Serving;
+    }
+
+    pub(crate) fn set_stopping(&self) {
+        *self.shared.phase.lock() = Phase::Stopping;
+    }
+}
+
+impl Drop for AdminListener {
+    fn drop(&mut self) {
+        if let Some((stop, thread)) = self.running.take() {
+            drop(stop);
+            if thread.join().is_err() {
+                error!("The thread of the admin listener has panicked.");
+            }
+        }
+    }
+}
+
+fn url(address: SocketAddr, is_tls: bool) -> String {
+    let scheme = if is_tls { "https" } else { "http" };
+    match address.ip().is_unspecified() {
+        true => format!("{scheme}://localhost:{}", address.port()),
+        false => format!("{scheme}://{address}"),
+    }
+}
+
+fn options(tls: Option<ottla_tls::SharedContext>) -> ottla_http::Options {
+    let mut options = ottla_http::Options::default();
+    options.tls = tls;
+    // Visitors must not take the descriptors that the logs need.
+    let limits = &mut options.limits;
+    limits.connections = limits.connections.min(descriptors::for_logs() / 8).max(8);
+    limits.connections_per_address = limits
+        .connections_per_address
+        .min(limits.connections * 3 / 4);
+    options
+}
+
+type Site = (std::net::TcpListener, Router, ottla_http::Options);
+
+/// Serves the sites until the returned sender is dropped, or the node fails.
+fn spawn(
+    sites: Vec<Site>,
+    failed: Failure,
+) -> std::io::Result<(watch::Sender<()>, JoinHandle<()>)> {
+    let (stop, stopping) = watch::channel(());
+    let (report, started) = crossbeam_channel::bounded(1);
+    // The runtime lives on this thread, since it may be neither blocked on nor dropped in the caller's async code.
+    let run = move || {
+        let runtime = tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(WORKER_THREADS)
+            .thread_name("admin")
+            .enable_all()
+            .build()?;
+        let mut servers = JoinSet::new();
+        for (socket, router, options) in sites {
+            let _context = runtime.enter();
+            let (mut stopping, failed) = (stopping.clone(), failed.wait());
+            let shutdown = async move {
+                tokio::select! {
+                    _ = stopping.changed() => {}
+                    () = failed => {}
+                }
+            };
+            servers.spawn(ottla_http::serve(
+                TcpListener::from_std(socket)?,
+                router,
+                options,
+                shutdown,
+            ));
+        }
+        Ok((runtime, servers))
+    };
+    let thread = thread::Builder::new()
+        .name("admin".to_owned())
+        .spawn(move || match run() {
+            Ok((runtime, servers)) => {
+                drop(report);
+                runtime.block_on(servers.join_all());
+                runtime.shutdown_timeout(STOP_TIMEOUT);
+            }
+            Err(error) => report.send(error).unwrap_or_default(),
+        })?;
+    match started.recv() {
+        Ok(error) => Err(error),
+        Err(crossbeam_channel::RecvError) => Ok((stop, thread)),
+    }
+}

@@ -1,0 +1,101 @@
+//! The JMX exporter agent in `KAFKA_OPTS`.
+
+use std::{fs, io};
+
+/// The argument of `-javaagent:jmx_prometheus_javaagent.jar=[HOST:]PORT:FILE`.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Agent<'a> {
+    /// Empty for all interfaces.
+    pub(super) host: &'a str,
+    pub(super) port: u16,
+    file: &'a str,
+}
+
+impl<'a> Agent<'a> {
+    /// The first such agent in the options of a JVM, or its argument if that has another form.
+    pub(super) fn find(options: &'a str) -> Option<Result<Self, &'a str>> {
+        let agents = options
+            .split_whitespace()
+            .filter_map(|it| it.strip_prefix("-javaagent:"));
+        let (_, argument) = agents
+            .map(|agent| agent.split_once('=').unwrap_or((agent, "")))
+            .find(|(jar, _)| {
+                jar.replace('-', "_").contains("jmx_prometheus")
+                    || jar.replace('-', "_").contains("jmx_exporter")
+            })?;
+        Some(Self::parse(argument).ok_or(argument))
+    }
+
+    fn parse(argument: &'a str) -> Option<Self> {
+        let with_host = |host, rest: &'a str| {
+            let (port, file) = rest.split_once(':')?;
+            let port = port.parse().ok()?;
+            Some(Self { host, port, file })
+        };
+        let split = match argument.strip_prefix('[') {
+            Some(rest) => rest.split_once("]:"),
+            None => argument.split_once(':'),
+        };
+        with_host("", argument).or_else(|| split.and_then(|(host, rest)| with_host(host, rest)))
+    }
+
+    /// Fails if the agent's file protects the port, or may do so. Its rules are not needed, so it may be missing.
+    pub(super) fn check_unprotected(&self) -> Result<(), String> {
+        let file = self.file;
+        match fs::read_to_string(file) {
+            Ok(text) if asks_for_protection(&text) => {
+                Err(format!("{file} asks for TLS or a login"))
+            }
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(format!(
+                "{file} may ask for TLS or a login, and cannot be read: {error}"
+            )),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Whether a YAML file has `ssl` or `authentication` after `httpServer`. In doubt it says yes.
+fn asks_for_protection(text: &str) -> bool {
+    let lines = text
+        .lines()
+        .filter(|line| !line.trim_start().starts_with('#'));
+    let mut server = lines.skip_while(|line| !line.contains("httpServer"));
+    server.any(|line| {
+        let line = line.replace(['"', '\'', ' '], "");
+        line.contains("ssl:") || line.contains("authentication:")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_agent_is_found_among_other_options() {
+        let find = |argument: &str| {
+            let options = format!(
+                "-Da=b -javaagent:/other.jar=1:x -javaagent:/opt/jmx_prometheus_javaagent-1.0.1.jar={argument} -Xmx1g"
+            );
+            let agent = Agent::find(&options).unwrap().ok()?;
+            Some(format!("{} {} {}", agent.host, agent.port, agent.file))
+        };
+        assert_eq!(find("7071:/etc/kafka.yml").unwrap(), " 7071 /etc/kafka.yml");
+        assert_eq!(find("127.0.0.1:7071:a:b").unwrap(), "127.0.0.1 7071 a:b");
+        assert_eq!(find("[::1]:7071:a").unwrap(), "::1 7071 a");
+        for wrong in ["", "7071", "70000:a", "/etc/kafka.yml", "host:port:a"] {
+            assert_eq!(find(wrong), None, "{wrong}");
+        }
+        assert_eq!(Agent::find("-javaagent:/other.jar=1:x"), None);
+    }
+
+    #[test]
+    fn only_the_http_server_of_the_file_counts_as_protection() {
+        assert!(asks_for_protection(
+            "httpServer:\n  authentication:\n    basic:\n"
+        ));
+        assert!(asks_for_protection("{\"httpServer\": {\"ssl\": {}}}"));
+        assert!(!asks_for_protection(
+            "ssl: false\nhttpServer:\n  # ssl:\n  threads:\n"
+        ));
+    }
+}

@@ -1,0 +1,120 @@
+//! The Kafka clients with which the exporter and the console connect to this node.
+
+use std::sync::Arc;
+
+use ottla_client::{ClientConfig, Connector};
+use ottla_tls::{Context, Settings};
+use tokio::{sync::Mutex, task::spawn_blocking};
+
+use super::Shared;
+
+/// A value that contains a client. It is created at its first use, and again after the listener's certificates change.
+pub(super) struct PerCertificate<T>(Mutex<Option<(Option<Arc<Context>>, T)>>);
+
+impl<T> Default for PerCertificate<T> {
+    fn default() -> Self {
+        Self(Mutex::new(None))
+    }
+}
+
+impl<T: Clone + Send + 'static> PerCertificate<T> {
+    /// `create` may block.
+    pub(super) async fn get(
+        &self,
+        shared: &Arc<Shared>,
+        listener: &str,
+        create: impl FnOnce(&Shared) -> Result<T, String> + Send + 'static,
+    ) -> Result<T, String> {
+        let mut known = self.0.lock().await;
+        let context = shared.parts.tls.client(listener).map(|it| it.current());
+        if let Some((earlier, value)) = &*known
+            && earlier
+                .as_ref()
+                .zip(context.as_ref())
+                .is_none_or(|(a, b)| a.has_same_certificates(b))
+        {
+            return Ok(value.clone());
+        }
+        let shared = Arc::clone(shared);
+        let created = spawn_blocking(move || create(&shared)).await;
+        let value = created.map_err(|error| error.to_string())??;
+        *known = Some((context, value.clone()));
+        Ok(value)
+    }
+}
+
+/// A client of the inter-broker listener, with the node's key and login.
+pub(super) fn of_node(shared: &Shared) -> Result<Connector, String> {
+    let connector = connector(shared, &shared.config.listeners.inter_broker, |_, _| ())?;
+    Ok(match &shared.parts.sasl.to_brokers {
+        Some(login) => connector.with_sasl(login.client.clone()),
+        None => connector,
+    })
+}
+
+/// A client of `listener` without a key or a login (A1).
+pub(super) fn anonymous(shared: &Shared, listener: &str) -> Result<Connector, String> {
+    connector(shared, listener, |settings, context| {
+        settings.key_store = None;
+        settings.trust_store = Some(context.trust_store_for_clients());
+    })
+}
+
+/// A client of the advertised address of `listener`. `adjust` gets the listener's TLS settings, if it has any.
+fn connector(
+    shared: &Shared,
+    listener: &str,
+    adjust: impl FnOnce(&mut Settings, &Context),
+) -> Result<Connector, String> {
+    let node = shared.node().ok_or("The node is not running.")?;
+    let image = node.image();
+    let endpoint = image
+        .cluster()
+        .broker(node.node_id())
+        .and_then(|it| it.listener(listener));
+    let endpoint = endpoint
+        .ok_or_else(|| format!("The broker does not advertise the listener {listener}."))?;
+    let create = || -> Result<_, Box<dyn std::error::Error>> {
+        let connector = Connector::from(ClientConfig::new(&format!(
+            "[{}]:{}",
+            endpoint.host, endpoint.port
+        ))?);
+        let Some(context) = shared.parts.tls.client(listener) else {
+            return Ok(connector);
+        };
+        let properties = node.config().tls_properties(listener);
+        let mut settings =
+            Settings::from_properties(|key| properties.get(key).map(String::as_str))?;
+        adjust(&mut settings, &context.current());
+        Ok(connector.with_tls(&settings)?)
+    };
+    create().map_err(|error| {
+        // The visitor is anonymous, and the error may name files.
+        tracing::warn!("Cannot create a client for the listener {listener}: {error}");
+        format!("The node cannot connect to its listener {listener}. Its log has the cause.")
+    })
+}
+
+/// The names under which this node is known.
+pub(super) fn host_names(shared: &Shared) -> impl Iterator<Item = String> + use<> {
+    let config = &shared.config;
+    let mut names = config.admin.console_hosts.clone();
+    names.push("localhost".to_owned());
+    let own = config
+        .admin
+        .listener
+        .as_deref()
+        .and_then(|it| it.rsplit_once(':'));
+    names.extend(own.map(|(host, _)| host.to_owned()));
+    if let Some(node) = shared.node() {
+        let image = node.image();
+        let (cluster, id) = (image.cluster(), node.node_id());
+        let of_broker = cluster.broker(id).into_iter().flat_map(|it| &it.listeners);
+        let of_controller = cluster
+            .controller(id)
+            .into_iter()
+            .flat_map(|it| &it.listeners);
+        names.extend(of_broker.chain(of_controller).map(|it| it.host.clone()));
+    }
+    names.into_iter().filter(|name| !name.is_empty())
+}

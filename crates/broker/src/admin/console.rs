@@ -1,0 +1,128 @@
+//! The console on the admin listener.
+
+use std::{net::SocketAddr, sync::Arc};
+
+use axum::{
+    Extension, Router,
+    extract::{Request, State},
+    http::StatusCode,
+    response::Response,
+};
+use ottla_config::SecurityProtocol;
+use ottla_console::Console;
+use ottla_http::Peer;
+use tokio::task::spawn_blocking;
+use tower::ServiceExt as _;
+use tracing::{info, warn};
+
+use super::{
+    Shared,
+    clients::{self, PerCertificate},
+    exposure::{self, Choice, NoConsole},
+    health::Phase,
+    routes::Refusal,
+    visitors,
+};
+use crate::StartError;
+
+struct Site {
+    shared: Arc<Shared>,
+    choice: Choice,
+    router: PerCertificate<Router>,
+}
+
+/// A router whose fallback is the console, or a page that says why it is off.
+pub(super) fn router(
+    shared: &Arc<Shared>,
+    address: SocketAddr,
+    url: &str,
+) -> Result<Router, StartError> {
+    let config = &shared.config;
+    let logins = |listener: &str| {
+        let server = shared.parts.sasl.server(listener);
+        let offered = server.into_iter().flat_map(|it| it.mechanisms());
+        offered.filter(|it| Console::supports(*it)).collect()
+    };
+    let choice = match &*config.admin.console_mode {
+        "off" => Err(NoConsole::Off("ottla.console.mode is off".to_owned())),
+        _ => exposure::choose(config, logins),
+    };
+    let choice = match choice {
+        Ok(choice) => choice,
+        Err(NoConsole::Invalid(reason)) => {
+            let reason = format!("ottla.console.listener.name: {reason}.");
+            return Err(StartError::Admin { reason });
+        }
+        Err(NoConsole::Off(reason)) => {
+            let text = format!("The console is off, since {reason}.");
+            info!("{text}");
+            return Ok(Router::new().fallback(async move || Refusal(StatusCode::NOT_FOUND, text)));
+        }
+    };
+    let (listener, has_login) = (&choice.listener, !choice.mechanisms.is_empty());
+    let who = if has_login {
+        "with their own login"
+    } else {
+        "without a login"
+    };
+    info!("The console is at {url}/ . Visitors use the listener {listener} {who}.");
+    if has_login && !config.admin.tls && !address.ip().is_loopback() {
+        warn!(
+            "Passwords reach the console unencrypted. Set ottla.admin.tls=true, unless a proxy adds TLS."
+        );
+    }
+    let site = Site {
+        shared: Arc::clone(shared),
+        choice,
+        router: PerCertificate::default(),
+    };
+    Ok(Router::new().fallback(visit).with_state(Arc::new(site)))
+}
+
+async fn visit(
+    State(site): State<Arc<Site>>,
+    Extension(peer): Extension<Peer>,
+    request: Request,
+) -> Result<Response, Refusal> {
+    let shared = &site.shared;
+    let is_serving = *shared.phase.lock() == Phase::Serving;
+    let node = shared.node().filter(|_| is_serving);
+    let node = node.ok_or_else(|| {
+        Refusal::unavailable("The node is starting or shutting down; see /readyz.")
+    })?;
+    if !peer.is_local() {
+        let site = Arc::clone(&site);
+        let checked =
+            spawn_blocking(move || visitors::check_remote(&node, &site.choice.entrances, &peer));
+        checked.await.map_err(Refusal::unavailable)?.map_err(|reason| {
+            let text = format!(
+                "The console is closed to your address, since {reason}. Open it on the node's machine, or run \
+                 `ottla console` on yours."
+            );
+            Refusal(StatusCode::FORBIDDEN, text)
+        })?;
+    } else {
+        // The request may outlive the node.
+        drop(node);
+    }
+    let own = Arc::clone(&site);
+    let create = move |shared: &Shared| create(shared, &own.choice);
+    let router = site.router.get(shared, &site.choice.listener, create).await;
+    let Ok(response) = router.map_err(Refusal::unavailable)?.oneshot(request).await;
+    Ok(response)
+}
+
+fn create(shared: &Shared, choice: &Choice) -> Result<Router, String> {
+    let config = &shared.config;
+    let mut console = Console::new(clients::anonymous(shared, &choice.listener)?)
+        .read_only(config.admin.console_mode == "read-only")
+        .allowed_hosts(clients::host_names(shared))
+        .https(config.admin.tls);
+    if config.listeners.protocol_of(&choice.listener) != Some(SecurityProtocol::Plaintext) {
+        console = console.show_command_config();
+    }
+    if !choice.mechanisms.is_empty() {
+        console = console.login(choice.mechanisms.iter().copied());
+    }
+    Ok(console.router())
+}

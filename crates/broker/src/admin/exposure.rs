@@ -1,0 +1,187 @@
+//! What a node's listeners demand of clients, and which of them the console may use.
+
+use ottla_config::{BrokerConfig, Endpoint, SecurityProtocol};
+use ottla_security::sasl::Mechanism;
+
+/// The listener through which the console acts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Choice {
+    pub(super) listener: String,
+    /// The mechanisms of the login; empty if the listener has none.
+    pub(super) mechanisms: Vec<Mechanism>,
+    /// The listeners of which a visitor must be able to reach one.
+    pub(super) entrances: Vec<Endpoint>,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum NoConsole {
+    /// No listener suits the console, for this reason.
+    Off(String),
+    /// `ottla.console.listener.name` is wrong, for this reason.
+    Invalid(&'static str),
+}
+
+/// Whether the node has ACLs, or a listener for clients that authenticates them.
+pub(super) fn is_secured(config: &BrokerConfig) -> bool {
+    let listeners = match config.identity.roles.broker {
+        true => client_listeners(config),
+        false => config.listeners.listeners.iter().collect(),
+    };
+    config.authorizer().is_some() || listeners.iter().any(|it| authenticates(config, it))
+}
+
+/// The broker's listeners, without the inter-broker listener if there is another.
+fn client_listeners(config: &BrokerConfig) -> Vec<&Endpoint> {
+    let mut listeners: Vec<_> = config.listeners.broker_listeners().collect();
+    let is_for_clients = |it: &&Endpoint| it.listener != config.listeners.inter_broker;
+    if listeners.iter().any(is_for_clients) {
+        listeners.retain(is_for_clients);
+    }
+    listeners
+}
+
+fn needs_certificate(config: &BrokerConfig, endpoint: &Endpoint) -> bool {
+    let properties = config.tls_properties(&endpoint.listener);
+    let client_auth = properties.get("ssl.client.auth");
+    endpoint.protocol.uses_tls()
+        && client_auth.is_some_and(|it| it.trim().eq_ignore_ascii_case("required"))
+}
+
+fn authenticates(config: &BrokerConfig, endpoint: &Endpoint) -> bool {
+    endpoint.protocol.uses_sasl() || needs_certificate(config, endpoint)
+}
+
+/// Chooses the console's listener. `logins` returns the mechanisms of a SASL listener that a browser can use.
+pub(super) fn choose(
+    config: &BrokerConfig,
+    logins: impl Fn(&str) -> Vec<Mechanism>,
+) -> Result<Choice, NoConsole> {
+    if !config.identity.roles.broker {
+        return Err(NoConsole::Off(
+            "this node is only a controller. Open the console of a broker".to_owned(),
+        ));
+    }
+    let listeners = &config.listeners;
+    let is_plain = |it: &Endpoint| it.protocol == SecurityProtocol::Plaintext;
+    let clients = client_listeners(config);
+    let candidates = match &config.admin.console_listener {
+        Some(name) => {
+            let named = listeners
+                .broker_listeners()
+                .find(|it| it.listener.eq_ignore_ascii_case(name));
+            let named = named.ok_or(NoConsole::Invalid(
+                "the broker has no such listener for clients",
+            ))?;
+            let is_back_door = !clients.contains(&named) && !authenticates(config, named);
+            if is_back_door && !clients.iter().copied().all(is_plain) {
+                return Err(NoConsole::Invalid(
+                    "that inter-broker listener has no authentication, while clients use secured listeners",
+                ));
+            }
+            vec![named]
+        }
+        // All listeners grant the same, and only the inter-broker addresses are sure to be reachable from here.
+        None if listeners.broker_listeners().all(is_plain) => {
+            return Ok(Choice {
+                listener: listeners.inter_broker.clone(),
+                mechanisms: Vec::new(),
+                entrances: clients.into_iter().cloned().collect(),
+            });
+        }
+        None if clients.iter().any(|it| authenticates(config, it)) => clients
+            .into_iter()
+            .filter(|it| authenticates(config, it))
+            .collect(),
+        None => clients,
+    };
+    let mut reasons = Vec::new();
+    for endpoint in candidates {
+        let name = &endpoint.listener;
+        let mechanisms = logins(name);
+        if needs_certificate(config, endpoint) {
+            reasons.push(format!("the listener {name} requires a client certificate"));
+        } else if endpoint.protocol.uses_sasl() && mechanisms.is_empty() {
+            reasons.push(format!("the listener {name} offers only Kerberos"));
+        } else {
+            return Ok(Choice {
+                listener: name.clone(),
+                mechanisms,
+                entrances: vec![endpoint.clone()],
+            });
+        }
+    }
+    Err(NoConsole::Off(format!(
+        "nobody can log in with a browser: {}. Run `ottla console` with your own credentials instead",
+        reasons.join(", and ")
+    )))
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_config::Sources;
+
+    use super::*;
+
+    /// The choice among `listeners`, of which the first is the inter-broker listener.
+    fn choice(listeners: &[&str], named: Option<&str>) -> String {
+        let addresses = listeners.iter().chain(&["CONTROLLER"]).zip(1..);
+        let addresses: Vec<_> = addresses
+            .map(|(name, port)| format!("{name}://localhost:{port}"))
+            .collect();
+        let protocols = "CONTROLLER:PLAINTEXT,OPEN:PLAINTEXT,HOST:PLAINTEXT,TLS:SSL,MTLS:SSL,LOGIN:SASL_SSL,\
+                         KERBEROS:SASL_PLAINTEXT,BOTH:SASL_SSL";
+        let settings = [
+            ("listeners", &*addresses.join(",")),
+            ("listener.security.protocol.map", protocols),
+            ("inter.broker.listener.name", listeners[0]),
+            ("listener.name.mtls.ssl.client.auth", "required"),
+            ("listener.name.both.ssl.client.auth", "required"),
+        ];
+        let settings = settings
+            .into_iter()
+            .chain(named.map(|it| ("ottla.console.listener.name", it)));
+        let sources = Sources {
+            overrides: settings
+                .map(|(key, value)| (key.to_owned(), value.to_owned()))
+                .collect(),
+            default_log_dir: "/unused".to_owned(),
+            ..Sources::default()
+        };
+        let logins = |name: &str| {
+            Vec::from_iter(matches!(name, "LOGIN" | "BOTH").then_some(Mechanism::Plain))
+        };
+        match choose(&sources.load().unwrap().config, logins) {
+            Ok(choice) => format!("{} {}", choice.listener, choice.mechanisms.len()),
+            Err(NoConsole::Off(_)) => "off".to_owned(),
+            Err(NoConsole::Invalid(_)) => "invalid".to_owned(),
+        }
+    }
+
+    #[test]
+    fn the_console_never_bypasses_the_authentication_of_clients() {
+        for (listeners, named, expected) in [
+            (&["OPEN"][..], None, "OPEN 0"),
+            (&["OPEN", "HOST"], None, "OPEN 0"),
+            (&["OPEN", "TLS"], None, "TLS 0"),
+            (&["LOGIN"], None, "LOGIN 1"),
+            (&["LOGIN", "OPEN"], None, "OPEN 0"),
+            (&["OPEN", "HOST", "MTLS", "LOGIN"], None, "LOGIN 1"),
+            (&["MTLS"], None, "off"),
+            (&["OPEN", "MTLS"], None, "off"),
+            (&["OPEN", "HOST", "KERBEROS"], None, "off"),
+            (&["OPEN", "BOTH"], None, "off"),
+            (&["LOGIN", "MTLS"], None, "off"),
+            (&["LOGIN", "MTLS"], Some("login"), "LOGIN 1"),
+            (&["OPEN", "HOST", "MTLS"], Some("HOST"), "HOST 0"),
+            (&["OPEN", "LOGIN"], Some("OPEN"), "invalid"),
+            (&["TLS", "LOGIN"], Some("TLS"), "invalid"),
+            (&["OPEN"], Some("CONTROLLER"), "invalid"),
+        ] {
+            assert_eq!(
+                choice(listeners, named),
+                expected,
+                "{listeners:?} {named:?}"
+            );
+        }
+    }
+}

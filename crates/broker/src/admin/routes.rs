@@ -1,0 +1,199 @@
+//! The handlers of metrics and health checks.
+
+use std::{net::IpAddr, sync::Arc};
+
+use axum::{
+    Extension, Router,
+    extract::{Query, Request, State},
+    http::{StatusCode, header, uri::Authority},
+    middleware::{Next, from_fn_with_state},
+    response::{IntoResponse, Response},
+    routing::get,
+};
+use ottla_console::Exporter;
+use ottla_http::Peer;
+use ottla_metrics::{CONTENT_TYPE, Scrape, Selection, Style};
+use tokio::{sync::Semaphore, task::spawn_blocking};
+
+use super::{
+    Shared,
+    clients::{self, PerCertificate},
+    exposure,
+    health::{Phase, readiness},
+};
+use crate::{StartError, process::ProcessMetrics};
+
+/// The most scrapes of `/metrics` that are written at the same time. Others wait.
+const CONCURRENT_SCRAPES: usize = 2;
+/// The styles that `ottla.metrics.styles` does not govern.
+const ALWAYS: [Style; 6] = [
+    Style::Core,
+    Style::Process,
+    Style::Jvm,
+    Style::Ottla,
+    Style::Cluster,
+    Style::Kminion,
+];
+
+/// A status with a sentence.
+pub(super) struct Refusal(pub(super) StatusCode, pub(super) String);
+
+impl Refusal {
+    pub(super) fn unavailable(reason: impl ToString) -> Self {
+        Self(StatusCode::SERVICE_UNAVAILABLE, reason.to_string())
+    }
+}
+
+impl IntoResponse for Refusal {
+    fn into_response(self) -> Response {
+        let headers = [
+            (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+            (header::CACHE_CONTROL, "no-store"),
+        ];
+        (self.0, headers, self.1 + "\n").into_response()
+    }
+}
+
+/// The sources of both kinds of metrics.
+pub(super) struct Metrics {
+    shared: Arc<Shared>,
+    styles: Selection,
+    is_secured: bool,
+    process: ProcessMetrics,
+    scrapes: Arc<Semaphore>,
+    exporter: PerCertificate<Exporter>,
+}
+
+type Parameters = Query<Vec<(String, String)>>;
+
+impl Metrics {
+    pub(super) fn new(shared: &Arc<Shared>) -> Result<Self, StartError> {
+        let config = &shared.config;
+        let styles = config.admin.metrics_styles.iter().map(|name| name.parse());
+        let styles: Vec<Style> =
+            styles
+                .collect::<Result<_, _>>()
+                .map_err(|error| StartError::Admin {
+                    reason: format!("ottla.metrics.styles: {error}"),
+                })?;
+        Ok(Self {
+            shared: Arc::clone(shared),
+            styles: Selection::of(styles.into_iter().chain(ALWAYS)),
+            is_secured: exposure::is_secured(config),
+            process: ProcessMetrics::new(shared.parts.clock, config.identity.roles),
+            scrapes: Arc::new(Semaphore::new(CONCURRENT_SCRAPES)),
+            exporter: PerCertificate::default(),
+        })
+    }
+
+    /// The configured selection, in which the parameter `style` replaces the styles.
+    fn selection(&self, parameters: &Parameters) -> Result<Selection, Refusal> {
+        let mut selection = match parameters.iter().find(|(name, _)| name == "style") {
+            Some((_, list)) => list
+                .parse()
+                .map_err(|error| Refusal(StatusCode::BAD_REQUEST, format!("{error}")))?,
+            None => self.styles,
+        };
+        let config = &self.shared.config;
+        if !config.admin.metrics_jvm_names {
+            selection = selection.without(Style::Jvm);
+        }
+        Ok(selection.with_partitions(config.admin.metrics_partitions))
+    }
+}
+
+pub(super) fn for_agent(metrics: &Arc<Metrics>) -> Router {
+    let router = Router::new()
+        .route("/", get(of_node))
+        .route("/metrics", get(of_node));
+    router.with_state(Arc::clone(metrics))
+}
+
+pub(super) fn for_admin(shared: &Arc<Shared>, metrics: &Arc<Metrics>) -> Router {
+    let shared = Arc::clone(shared);
+    let ready = async move || match readiness(&shared) {
+        Ok(()) => Ok("ok\n"),
+        Err(reason) => Err(Refusal::unavailable(format_args!("not ready: {reason}"))),
+    };
+    Router::new()
+        .route("/metrics", get(of_node))
+        .route("/metrics/cluster", get(of_cluster))
+        .route_layer(from_fn_with_state(Arc::clone(metrics), check_access))
+        .with_state(Arc::clone(metrics))
+        .route("/livez", get(async || "ok\n"))
+        .route("/readyz", get(ready))
+}
+
+async fn check_access(
+    State(metrics): State<Arc<Metrics>>,
+    Extension(peer): Extension<Peer>,
+    request: Request,
+    next: Next,
+) -> Result<Response, Refusal> {
+    let config = &metrics.shared.config;
+    let reason = match &*config.admin.metrics_access {
+        "none" => "The metrics are turned off by ottla.metrics.access=none.",
+        "auto"
+            if metrics.is_secured
+                && peer.subject.is_none()
+                && !is_local(&metrics.shared, &peer, &request) =>
+        {
+            "The metrics name topics, groups and users, so a node with authentication or ACLs serves them only to \
+             local clients and to those with a trusted certificate. To serve them to anyone, set \
+             ottla.metrics.access=any."
+        }
+        _ => return Ok(next.run(request).await),
+    };
+    Err(Refusal(StatusCode::FORBIDDEN, reason.to_owned()))
+}
+
+/// Whether a request is from this machine, and not from a foreign site in a local browser (DNS rebinding).
+fn is_local(shared: &Shared, peer: &Peer, request: &Request) -> bool {
+    let is_known = |authority: Authority| {
+        let host = authority.host().trim_matches(['[', ']']);
+        host.parse::<IpAddr>().is_ok()
+            || clients::host_names(shared).any(|it| it.eq_ignore_ascii_case(host))
+    };
+    let host = request.headers().get(header::HOST);
+    peer.is_local()
+        && host.is_none_or(|host| Authority::try_from(host.as_bytes()).is_ok_and(is_known))
+}
+
+async fn of_node(
+    State(metrics): State<Arc<Metrics>>,
+    parameters: Parameters,
+) -> Result<Response, Refusal> {
+    let mut scrape = Scrape::new(metrics.selection(&parameters)?);
+    let permit = Arc::clone(&metrics.scrapes).acquire_owned().await;
+    let text = spawn_blocking(move || {
+        let _permit = permit;
+        metrics.shared.parts.metrics.collect(&mut scrape);
+        metrics.process.collect(&mut scrape);
+        scrape.finish()
+    });
+    let text = text.await.map_err(Refusal::unavailable)?;
+    Ok(([(header::CONTENT_TYPE, CONTENT_TYPE)], text).into_response())
+}
+
+async fn of_cluster(
+    State(metrics): State<Arc<Metrics>>,
+    parameters: Parameters,
+) -> Result<Response, Refusal> {
+    let (selection, shared) = (metrics.selection(&parameters)?, &metrics.shared);
+    if !shared.config.identity.roles.broker {
+        let reason = "This node is only a controller. Brokers serve /metrics/cluster.";
+        return Err(Refusal(StatusCode::NOT_FOUND, reason.to_owned()));
+    }
+    if *shared.phase.lock() != Phase::Serving {
+        return Err(Refusal::unavailable(
+            "The node is starting or shutting down.",
+        ));
+    }
+    let create = |shared: &Shared| clients::of_node(shared).map(Exporter::new);
+    let listener = &shared.config.listeners.inter_broker;
+    let exporter = metrics.exporter.get(shared, listener, create).await;
+    Ok(exporter
+        .map_err(Refusal::unavailable)?
+        .respond(selection)
+        .await)
+}

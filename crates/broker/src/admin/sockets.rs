@@ -1,0 +1,101 @@
+//! Binds the HTTP ports.
+
+use std::{
+    io,
+    net::{SocketAddr, TcpListener},
+};
+
+use ottla_config::BrokerConfig;
+use tracing::warn;
+
+use super::agent::Agent;
+use crate::{
+    AdminDefaults, StartError,
+    sockets::{bind_with_any_ip, names},
+};
+
+type Bound = (TcpListener, SocketAddr);
+
+pub(super) fn bind_admin(
+    config: &BrokerConfig,
+    defaults: &AdminDefaults,
+) -> Result<Option<Bound>, StartError> {
+    let Some(text) = config.admin.listener.as_deref() else {
+        return Ok(defaults
+            .address
+            .and_then(|address| bind_default(config, address)));
+    };
+    if text.is_empty() {
+        return Ok(None);
+    }
+    let invalid = |reason: String| StartError::Admin {
+        reason: format!("ottla.admin.listener={}: {reason}", text.escape_debug()),
+    };
+    let parts = text
+        .rsplit_once(':')
+        .filter(|(host, _)| !host.contains('/'));
+    let (host, port) = parts
+        .and_then(|(host, port)| Some((host, port.parse().ok()?)))
+        .ok_or_else(|| invalid("expected HOST:PORT, such as 127.0.0.1:9644, or nothing".into()))?;
+    let bound = bind(host, port).map_err(|error| {
+        invalid(format!(
+            "{error}. Choose another address, or an empty value to turn the listener off."
+        ))
+    });
+    bound.map(Some)
+}
+
+fn bind_default(config: &BrokerConfig, address: SocketAddr) -> Option<Bound> {
+    let mut listeners = config.listeners.listeners.iter();
+    let bound = match listeners.find(|it| it.port == address.port() && it.port != 0) {
+        Some(it) => Err(io::Error::other(format!(
+            "the listener {} has that port",
+            it.listener
+        ))),
+        None => listen(address),
+    };
+    let report = |error: &io::Error| {
+        warn!(
+            "Starting without metrics, health checks and console, since their default address {address} cannot be \
+             used: {error}. Set ottla.admin.listener to another address, or to an empty value."
+        );
+    };
+    bound.inspect_err(report).ok()
+}
+
+pub(super) fn bind_agent(defaults: &AdminDefaults) -> Result<Option<Bound>, StartError> {
+    let agent = match Agent::find(&defaults.java_options) {
+        None => return Ok(None),
+        Some(Ok(agent)) => agent.check_unprotected().map(|()| agent),
+        Some(Err(argument)) => Err(format!("its argument {argument:?} is not [HOST:]PORT:FILE")),
+    };
+    let agent = match agent {
+        Ok(agent) => agent,
+        Err(reason) => {
+            warn!(
+                "The port of the JMX exporter in KAFKA_OPTS stays closed: {reason}. Use ottla.admin.listener instead."
+            );
+            return Ok(None);
+        }
+    };
+    let bound = bind(agent.host, agent.port).map_err(|error| StartError::Admin {
+        reason: format!(
+            "Port {} of the JMX exporter in KAFKA_OPTS: {error}.",
+            agent.port
+        ),
+    });
+    bound.map(Some)
+}
+
+/// An empty host means all interfaces.
+fn bind(host: &str, port: u16) -> io::Result<Bound> {
+    let address = names::resolve_first(if host.is_empty() { "::" } else { host }, port)?;
+    bind_with_any_ip(address, listen)
+}
+
+fn listen(address: SocketAddr) -> io::Result<Bound> {
+    let socket = TcpListener::bind(address)?;
+    socket.set_nonblocking(true)?;
+    let address = socket.local_addr()?;
+    Ok((socket, address))
+}

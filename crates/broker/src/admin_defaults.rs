@@ -1,0 +1,24 @@
+//! The HTTP ports that a program opens without a setting.
+
+use std::{fmt, net::SocketAddr};
+
+/// The HTTP ports of a node beyond its configuration, for [`Broker::start_server`](crate::Broker::start_server). By
+/// default there are none.
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct AdminDefaults {
+    /// The address of the admin listener if `ottla.admin.listener` is not set. If it is taken, the node starts
+    /// without an admin listener.
+    pub address: Option<SocketAddr>,
+    /// The value of `KAFKA_OPTS`. If it names a JMX exporter agent, the agent's port serves the node's metrics.
+    pub java_options: String,
+}
+
+/// Leaves out the Java options, which may contain passwords.
+impl fmt::Debug for AdminDefaults {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("AdminDefaults")
+            .field("address", &self.address)
+            .finish_non_exhaustive()
+    }
+}
