@@ -80,10 +80,28 @@ impl Node {
         self.config.with_extension(ending)
     }
 
+    fn properties(&self) -> Option<Properties> {
+        Properties::decode(&fs::read(&self.config).ok()?).ok()
+    }
+
+    /// The URL of its admin listener, if its configuration names one.
+    fn admin_url(&self) -> Option<String> {
+        let properties = self.properties()?;
+        let address = properties
+            .get("ottla.admin.listener")
+            .filter(|it| !it.is_empty())?;
+        let is_tls = properties
+            .get("ottla.admin.tls")
+            .is_some_and(|it| it.eq_ignore_ascii_case("true"));
+        Some(format!(
+            "{}://{address}",
+            if is_tls { "https" } else { "http" }
+        ))
+    }
+
     /// Its address for clients.
     fn address(&self) -> String {
-        let properties = fs::read(&self.config).ok();
-        let properties = properties.and_then(|bytes| Properties::decode(&bytes).ok());
+        let properties = self.properties();
         let listeners = properties.as_ref().and_then(|it| it.get("listeners"));
         let first = listeners.and_then(|listeners| listeners.split(',').next());
         let address = first.and_then(|first| first.split_once("://"));
@@ -182,6 +200,21 @@ fn up(options: &Options, io: &Io) -> Result<(), String> {
     for node in &nodes {
         io.out
             .line(format_args!("Node {} runs at {}", node.id, node.address()));
+    }
+    let urls: Vec<String> = nodes.iter().filter_map(Node::admin_url).collect();
+    if let Some(first) = urls.first() {
+        let login = client_properties.as_ref().map(|file| {
+            format!(
+                " (log in as admin, with the password in {})",
+                file.display()
+            )
+        });
+        io.out.line(format_args!(
+            "Console: {first}{}",
+            login.unwrap_or_default()
+        ));
+        io.out
+            .line(format_args!("Metrics: {}/metrics", urls.join("/metrics ")));
     }
     let addresses: Vec<String> = nodes.iter().map(Node::address).collect();
     let bootstrap = format!("--bootstrap-server {}", addresses.join(","));

@@ -19,9 +19,11 @@ const DEFAULT_NODES: u16 = 3;
 const DEFAULT_PORTS: std::ops::Range<u16> = 9092..9180;
 /// Difference between the controller port and the broker port of a node.
 const CONTROLLER_PORT_DISTANCE: u16 = 100;
+/// Difference between the admin port and the broker port of a node: 9644 for 9092.
+const ADMIN_PORT_DISTANCE: u16 = 552;
 
-/// The broker port and the controller port of each node.
-type Ports = Vec<(u16, u16)>;
+/// The broker port, the controller port and the admin port of each node.
+type Ports = Vec<(u16, u16, u16)>;
 
 /// Creates a cluster. After an error there is none.
 pub(super) fn create(options: &Options) -> Result<(), String> {
@@ -49,10 +51,10 @@ pub(super) fn create(options: &Options) -> Result<(), String> {
     })
 }
 
-/// The ports from `first` on, if all are free. With 0, any free ports.
+/// The ports from `first` on, if all are free. With 0, any free ports. An admin port that is taken is replaced.
 fn free_ports(first: u16, nodes: u16) -> Result<Ports, String> {
     let mut held = Vec::new();
-    let mut take = |distance: u16| {
+    let mut take = |first: u16, distance: u16| {
         let port = if first == 0 {
             Some(0)
         } else {
@@ -66,9 +68,13 @@ fn free_ports(first: u16, nodes: u16) -> Result<Ports, String> {
         held.push(listener);
         bound.map(|address| address.port())
     };
-    (0..nodes)
-        .map(|index| Ok((take(index)?, take(index + CONTROLLER_PORT_DISTANCE)?)))
-        .collect()
+    let of_node = |index| {
+        let broker = take(first, index)?;
+        let controller = take(first, index + CONTROLLER_PORT_DISTANCE)?;
+        let admin = take(first, index + ADMIN_PORT_DISTANCE).or_else(|_| take(0, 0))?;
+        Ok((broker, controller, admin))
+    };
+    (0..nodes).map(of_node).collect()
 }
 
 fn write_nodes(directory: &Path, ports: &Ports, is_secure: bool) -> io::Result<()> {
@@ -85,7 +91,7 @@ fn write_nodes(directory: &Path, ports: &Ports, is_secure: bool) -> io::Result<(
     let path = path.replace('\\', r"\\");
     let voters = ports.iter().zip(1..);
     let voters: Vec<String> = voters
-        .map(|((_, controller), id)| format!("{id}@localhost:{controller}"))
+        .map(|((_, controller, _), id)| format!("{id}@localhost:{controller}"))
         .collect();
     let voters = voters.join(",");
     let replicas = ports.len().min(3);
@@ -99,7 +105,7 @@ fn write_nodes(directory: &Path, ports: &Ports, is_secure: bool) -> io::Result<(
         "PLAINTEXT"
     };
     let cluster_id = storage(&["random-uuid"])?;
-    for ((broker, controller), id) in ports.iter().zip(1..) {
+    for ((broker, controller, admin), id) in ports.iter().zip(1..) {
         let text = format!(
             "\
 process.roles=broker,controller
@@ -107,6 +113,7 @@ node.id={id}
 controller.quorum.voters={voters}
 controller.listener.names=CONTROLLER
 listeners={listener}://localhost:{broker},CONTROLLER://localhost:{controller}
+ottla.admin.listener=localhost:{admin}
 log.dirs={path}/data-{id}
 offsets.topic.replication.factor={replicas}
 transaction.state.log.replication.factor={replicas}
