@@ -5,7 +5,7 @@
 //!     [--read-only] [--login SCRAM-SHA-512] [--ca ca.pem]
 //! ```
 
-use std::{error::Error, net::SocketAddr};
+use std::error::Error;
 
 use ottla_client::{ClientConfig, Connector, sasl::Mechanism, tls};
 use ottla_console::Console;
@@ -38,8 +38,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
 
     let listener = TcpListener::bind(value("--listen").unwrap_or("127.0.0.1:8080")).await?;
     println!("Console: http://{}/", listener.local_addr()?);
-    let service = console
-        .router()
-        .into_make_service_with_connect_info::<SocketAddr>();
-    Ok(axum::serve(listener, service).await?)
+    let never = std::future::pending();
+    ottla_http::serve(listener, console.router(), ottla_http::Options::default(), never).await;
+    Ok(())
 }

@@ -172,7 +172,9 @@ impl Change {
         visit: &Visit,
         action: impl Future<Output = Result<Done>>,
     ) -> Result<Response> {
-        let Done { message, next } = action.await?;
+        let result = action.await;
+        visit.session.sampler.invalidate();
+        let Done { message, next } = result?;
         let user = visit.session.user.as_deref();
         tracing::info!(?user, path = ?visit.path, result = ?message, "Console: {}", self.title);
         let commands = self.commands.clone();

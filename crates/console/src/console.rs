@@ -101,8 +101,8 @@ impl Console {
 
     /// The console's routes, with a fallback for unknown paths. They must be served at the root of the site.
     ///
-    /// Failed logins are counted per client address if requests carry a
-    /// [`ConnectInfo<SocketAddr>`](axum::extract::ConnectInfo).
+    /// With [`ottla_http::serve`], failed logins are counted per client address, and [`https`](Self::https) is implied
+    /// by a connection with TLS.
     pub fn router(self) -> Router {
         let gate = Arc::new(Gate::new(self.settings));
         pages::routes()

@@ -1,18 +1,21 @@
 //! The checks that every request passes before it reaches a page.
 
+mod attempts;
+mod credentials;
+mod login;
 mod origin;
+mod sessions;
+mod token;
 
 use std::{sync::Arc, time::Duration};
 
 use askama::Template;
 use axum::{
-    body::{Body, to_bytes},
     extract::{Request, State},
-    http::{HeaderMap, HeaderValue, Method, StatusCode, header},
+    http::{HeaderValue, Method, StatusCode, header},
     middleware::Next,
-    response::{IntoResponse, Response},
+    response::{IntoResponse, Redirect, Response},
 };
-use subtle::ConstantTimeEq as _;
 use tokio::{sync::OnceCell, time::timeout};
 
 use crate::{
@@ -26,8 +29,6 @@ use crate::{
 
 /// The largest body: a record of 1 MiB fits even if each byte is percent-encoded.
 pub(crate) const MAX_BODY_BYTES: usize = 4 << 20;
-/// The most fields of a form.
-const MAX_FIELDS: usize = 50_000;
 /// The time in which a request must be read and its response must begin.
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 
@@ -48,6 +49,7 @@ const HEADERS: [(&str, &str); 6] = [
 /// The state of the guard.
 pub(crate) struct Gate {
     settings: Arc<Settings>,
+    door: login::Door,
     /// The session of all visitors, if there is no login.
     shared: OnceCell<Arc<Session>>,
 }
@@ -56,16 +58,18 @@ impl Gate {
     pub(crate) fn new(settings: Settings) -> Self {
         Self {
             settings: Arc::new(settings),
+            door: login::Door::default(),
             shared: OnceCell::new(),
         }
     }
 
-    async fn session(&self) -> Result<Arc<Session>> {
-        if self.settings.mechanisms.is_some() {
-            return Err(Error::new(StatusCode::UNAUTHORIZED, "Log in to continue."));
+    fn visit(&self, session: &Arc<Session>, request: &Request) -> Visit {
+        Visit {
+            settings: Arc::clone(&self.settings),
+            session: Arc::clone(session),
+            path: request.uri().path().to_owned(),
+            query: Fields::decode(request.uri().query().unwrap_or_default().as_bytes()),
         }
-        let create = async || Session::new(self.settings.connector.clone(), None).map(Arc::new);
-        self.shared.get_or_try_init(create).await.cloned()
     }
 }
 
@@ -95,69 +99,57 @@ pub(crate) async fn protect(
 }
 
 /// The inner layer: finds the session, checks changes, and shows errors as pages.
-pub(crate) async fn admit(
-    State(gate): State<Arc<Gate>>,
-    request: Request,
-    next: Next,
-) -> Result<Response> {
-    let visit = Visit {
-        settings: Arc::clone(&gate.settings),
-        session: gate.session().await?,
-        path: request.uri().path().to_owned(),
-        query: Fields::decode(request.uri().query().unwrap_or_default().as_bytes()),
-    };
-    let wants_page = wants_page(request.headers());
-    let mut response = match check_change(&visit, request).await {
-        Ok(mut request) => {
-            request.extensions_mut().insert(visit.clone());
-            next.run(request).await
+pub(crate) async fn admit(State(gate): State<Arc<Gate>>, request: Request, next: Next) -> Result<Response> {
+    let accept = origin::text(&request, header::ACCEPT);
+    let wants_page = accept.is_some_and(|it| it.contains("text/html"));
+    if gate.settings.mechanisms.is_none() {
+        let create = async || Session::new(gate.settings.connector.clone(), None).map(Arc::new);
+        let visit = gate.visit(gate.shared.get_or_try_init(create).await?, &request);
+        let result = run(&visit, None, request, next).await;
+        return result.or_else(|error| show(&visit, error, wants_page));
+    }
+    if request.uri().path() == "/login" {
+        return gate.door.log_in(&gate.settings, request).await;
+    }
+    let login_url = login::url_for(&request);
+    if let Some(login) = gate.door.find(&request) {
+        // A page that updates itself does not keep its session alive.
+        if !request.headers().contains_key("x-background") {
+            login.touch();
         }
-        Err(error) => error.into_response(),
-    };
-    match response.extensions_mut().remove::<Error>() {
-        Some(error) if wants_page => error_page(&visit, &error),
-        _ => Ok(response),
+        let visit = gate.visit(&login.session, &request);
+        let result = if visit.path == "/logout" && request.method() == Method::POST {
+            login::log_out(&gate.settings, &login, request).await
+        } else {
+            run(&visit, Some(&login), request, next).await
+        };
+        match result {
+            Err(error) if error.status == StatusCode::UNAUTHORIZED => login.session.end(),
+            result => return result.or_else(|error| show(&visit, error, wants_page)),
+        }
     }
+    if wants_page {
+        return Ok(Redirect::to(&login_url).into_response());
+    }
+    Err(Error::new(StatusCode::UNAUTHORIZED, "Log in to continue."))
 }
 
-fn wants_page(headers: &HeaderMap) -> bool {
-    let accept = headers.get(header::ACCEPT).and_then(|it| it.to_str().ok());
-    accept.is_some_and(|it| it.contains("text/html"))
-}
-
-/// Refuses a request that may change something in read-only mode, or without the session's CSRF token.
-async fn check_change(visit: &Visit, request: Request) -> Result<Request> {
-    if matches!(*request.method(), Method::GET | Method::HEAD) {
-        return Ok(request);
+/// Runs the handler. A request that may change something needs a writable console, the session's CSRF token, and
+/// credentials that are still valid.
+async fn run(visit: &Visit, login: Option<&sessions::Login>, mut request: Request, next: Next) -> Result<Response> {
+    if !matches!(*request.method(), Method::GET | Method::HEAD) {
+        if visit.settings.read_only {
+            return Err(Error::forbidden("This console is read-only."));
+        }
+        request = token::check(request, &visit.session.csrf, MAX_BODY_BYTES).await?;
+        if let Some(login) = login {
+            login.verify().await?;
+        }
     }
-    if visit.settings.read_only {
-        return Err(Error::forbidden("This console is read-only."));
-    }
-    check_token(request, &visit.session.csrf, MAX_BODY_BYTES).await
-}
-
-/// Reads a body of at most `limit` bytes, and requires `expected` in its field `csrf` or in `x-csrf-token`.
-async fn check_token(request: Request, expected: &str, limit: usize) -> Result<Request> {
-    let (parts, body) = request.into_parts();
-    let too_large = || {
-        let size = crate::format::bytes(limit);
-        let message =
-            format!("The request is incomplete, or has more than {size} or {MAX_FIELDS} fields.");
-        Error::new(StatusCode::PAYLOAD_TOO_LARGE, message)
-    };
-    let body = to_bytes(body, limit).await.map_err(|_| too_large())?;
-    if body.split(|it| *it == b'&').count() > MAX_FIELDS {
-        return Err(too_large());
-    }
-    let field = form_urlencoded::parse(&body).find(|(name, _)| name == "csrf");
-    let header = parts.headers.get("x-csrf-token").map(HeaderValue::as_bytes);
-    let token = header.or_else(|| field.as_ref().map(|(_, value)| value.as_bytes()));
-    if !bool::from(token.unwrap_or_default().ct_eq(expected.as_bytes())) {
-        return Err(Error::forbidden(
-            "The form is out of date. Reload its page and try again.",
-        ));
-    }
-    Ok(Request::from_parts(parts, Body::from(body)))
+    visit.session.note_visit();
+    request.extensions_mut().insert(visit.clone());
+    let mut response = next.run(request).await;
+    response.extensions_mut().remove::<Error>().map_or(Ok(response), Err)
 }
 
 #[derive(Template)]
@@ -167,12 +159,14 @@ struct ErrorPage<'a> {
     error: &'a Error,
 }
 
-fn error_page(visit: &Visit, error: &Error) -> Result<Response> {
+/// The error page, or the plain error for a script.
+fn show(visit: &Visit, error: Error, wants_page: bool) -> Result<Response> {
+    if !wants_page {
+        return Err(error);
+    }
     let mut frame = visit.frame(Section::Overview, error.title());
     let area = visit.path.split('/').nth(1);
-    let entry = frame
-        .navigation()
-        .find(|(it, _)| it.path.strip_prefix('/') == area);
+    let entry = frame.navigation().find(|(it, _)| it.path.strip_prefix('/') == area);
     frame.section = entry.map(|(it, _)| it.section);
-    Ok((error.status, render(&ErrorPage { frame, error })?).into_response())
+    Ok((error.status, render(&ErrorPage { frame, error: &error })?).into_response())
 }

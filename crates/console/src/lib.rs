@@ -29,8 +29,10 @@ mod history;
 mod links;
 mod outcomes;
 mod pages;
+mod sampler;
 mod session;
 mod settings;
+mod snapshot;
 mod ui;
 mod visit;
 

@@ -1,6 +1,6 @@
 //! The state that belongs to one person, or to all visitors of a console without login.
 
-use std::collections::VecDeque;
+use std::{collections::VecDeque, sync::Arc};
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use ottla_client::{Admin, Connector};
@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use crate::{
     command::CommandLine,
     error::{Error, Result},
-    history::History,
+    sampler::Sampler,
 };
 
 /// The most results of changes that a session remembers.
@@ -28,18 +28,19 @@ pub(crate) struct Session {
     pub(crate) user: Option<String>,
     pub(crate) admin: Admin,
     pub(crate) csrf: String,
-    pub(crate) history: History,
+    pub(crate) sampler: Arc<Sampler>,
     receipts: Mutex<VecDeque<(String, Receipt)>>,
     has_ended: watch::Sender<bool>,
 }
 
 impl Session {
     pub(crate) fn new(connector: Connector, user: Option<String>) -> Result<Self> {
+        let admin = Admin::new(connector);
         Ok(Self {
             user,
-            admin: Admin::new(connector),
+            sampler: Arc::new(Sampler::new(admin.clone())),
+            admin,
             csrf: random_token()?,
-            history: History::default(),
             receipts: Mutex::default(),
             has_ended: watch::Sender::new(false),
         })
@@ -62,6 +63,15 @@ impl Session {
 
     pub(crate) fn end(&self) {
         self.has_ended.send_replace(true);
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        *self.has_ended.borrow()
+    }
+
+    /// Starts the background sampling, or keeps it going.
+    pub(crate) fn note_visit(&self) {
+        self.sampler.keep_running(self.ended());
     }
 
     /// Completes when the session ends.

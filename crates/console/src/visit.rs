@@ -12,6 +12,7 @@ use crate::{
     history::History,
     session::Session,
     settings::Settings,
+    snapshot::Snapshot,
     ui::{Frame, Listing, Section},
 };
 
@@ -39,7 +40,12 @@ impl Visit {
 
     /// The visitor's own history.
     pub(crate) fn history(&self) -> &History {
-        &self.session.history
+        &self.session.sampler.history
+    }
+
+    /// The state of the whole cluster, as far as the visitor may see it.
+    pub(crate) async fn snapshot(&self) -> Result<Arc<Snapshot>> {
+        self.session.sampler.current().await
     }
 
     /// Completes at logout, at expiry, or when the credentials are revoked. A streamed response must stop then.

@@ -6,6 +6,7 @@ use axum::{
     extract::Request,
     http::{Method, StatusCode, header, uri::Authority},
 };
+use ottla_http::Peer;
 
 use crate::{
     error::{Error, Result},
@@ -27,6 +28,11 @@ pub(super) fn authority(request: &Request) -> Result<Authority> {
     authority.ok_or_else(|| Error::invalid("The request has no valid Host header."))
 }
 
+/// Whether the console itself has received the request over TLS.
+pub(super) fn is_https(settings: &Settings, request: &Request) -> bool {
+    settings.https || request.extensions().get::<Peer>().is_some_and(|it| it.is_tls)
+}
+
 /// Refuses a request for an unknown host name, and one that another site has caused, unless it follows a link.
 pub(super) fn check(settings: &Settings, request: &Request) -> Result<()> {
     let authority = authority(request)?;
@@ -45,7 +51,7 @@ pub(super) fn check(settings: &Settings, request: &Request) -> Result<()> {
     }
     // A proxy may have ended TLS, so `https:` is always accepted.
     let is_own = |origin: &str| {
-        let plain = origin.strip_prefix("http://").filter(|_| !settings.https);
+        let plain = origin.strip_prefix("http://").filter(|_| !is_https(settings, request));
         let rest = origin.strip_prefix("https://").or(plain);
         rest.is_some_and(|it| it.eq_ignore_ascii_case(authority.as_str()))
     };

@@ -1,0 +1,126 @@
+//! The credentials of the login form, and their verification by a broker.
+
+use std::{io, sync::Arc};
+
+use axum::http::StatusCode;
+use ottla_client::{
+    Admin, Connector, Secret,
+    sasl::{self, Host, HttpRequest, Mechanism},
+};
+use ottla_security::kerberos::Gssapi;
+use ottla_types::WallMs;
+
+use crate::{
+    error::{Error, Result},
+    form::Fields,
+};
+
+const MAX_USER_BYTES: usize = 255;
+
+/// The name of a person who has logged in with a token, which need not reveal its principal.
+const TOKEN_USER: &str = "OAuth token";
+
+/// A person's claim to an identity.
+pub(super) struct Credentials {
+    pub(super) connector: Connector,
+    /// The user name. A token has none.
+    pub(super) user: Option<String>,
+}
+
+impl Credentials {
+    /// `template` with the credentials in `form`.
+    pub(super) fn read(template: &Connector, mechanisms: &[Mechanism], form: &Fields) -> Result<Self> {
+        let mechanism = Mechanism::named(form.text("mechanism")).filter(|it| mechanisms.contains(it));
+        let mechanism = mechanism.ok_or_else(|| Error::invalid("This SASL mechanism is not enabled."))?;
+        let template = template.clone();
+        if mechanism == Mechanism::OAuthBearer {
+            let connector = template.with_sasl(bearer(form.text("token"))?);
+            return Ok(Self { connector, user: None });
+        }
+        let (user, password) = (form.text("user"), form.text("password"));
+        if user.is_empty() || password.is_empty() {
+            return Err(Error::invalid("Enter a user name and a password."));
+        }
+        // NUL separates the fields of PLAIN.
+        if user.len() > MAX_USER_BYTES || user.contains(char::is_control) || password.contains('\0') {
+            return Err(Error::invalid("The user name or the password is not valid."));
+        }
+        Ok(Self {
+            connector: template.with_password(mechanism, user, password)?,
+            user: Some(user.to_owned()),
+        })
+    }
+
+    pub(super) fn display_name(&self) -> String {
+        self.user.as_deref().unwrap_or(TOKEN_USER).to_owned()
+    }
+
+    /// Logs in to a broker. The error does not say whether the user exists.
+    pub(super) async fn verify(&self) -> Result<()> {
+        let result = Admin::new(self.connector.clone()).describe_cluster(false).await;
+        result.map(drop).map_err(|error| match Error::from(error) {
+            error if error.status == StatusCode::UNAUTHORIZED => {
+                Error::new(error.status, "The cluster did not accept these credentials.")
+            }
+            error => error,
+        })
+    }
+}
+
+/// A SASL client that presents `token`.
+fn bearer(token: &str) -> Result<sasl::Client> {
+    let properties = [
+        ("sasl.mechanism", "OAUTHBEARER"),
+        ("sasl.jaas.config", "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;"),
+        (
+            "sasl.login.callback.handler.class",
+            "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler",
+        ),
+        ("sasl.oauthbearer.token.endpoint.url", TokenFile::URL),
+    ];
+    let properties = properties.map(|(key, value)| (key.to_owned(), value.to_owned()));
+    let host: Arc<dyn Host> = Arc::new(TokenFile(token.into()));
+    sasl::Client::new(&properties.into(), &host).map_err(|_| Error::invalid("This is not a bearer token."))
+}
+
+/// A host whose only file holds a token, in memory.
+#[derive(Debug)]
+struct TokenFile(Secret);
+
+impl TokenFile {
+    const URL: &str = "file:token";
+}
+
+impl Host for TokenFile {
+    fn system_property(&self, name: &str) -> Option<String> {
+        (name == "org.apache.kafka.sasl.oauthbearer.allowed.urls").then(|| Self::URL.to_owned())
+    }
+
+    fn read_file(&self, _: &str) -> io::Result<String> {
+        Ok(self.0.expose().to_owned())
+    }
+
+    fn now(&self) -> WallMs {
+        WallMs(crate::format::now_ms())
+    }
+
+    fn http(&self, _: &HttpRequest) -> io::Result<String> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    fn gssapi(&self) -> io::Result<Arc<dyn Gssapi>> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_token_is_sent_as_it_was_pasted() {
+        let message = bearer(" a.b.c\n").expect("a token").exchange("broker").step(&[]);
+        assert_eq!(message.expect("a step"), Some(b"n,,\x01auth=Bearer a.b.c\x01\x01".to_vec()));
+        assert!(bearer("a\x01b=c").is_err());
+    }
+}
