@@ -39,6 +39,12 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let listener = TcpListener::bind(value("--listen").unwrap_or("127.0.0.1:8080")).await?;
     println!("Console: http://{}/", listener.local_addr()?);
     let never = std::future::pending();
-    ottla_http::serve(listener, console.router(), ottla_http::Options::default(), never).await;
+    ottla_http::serve(
+        listener,
+        console.router(),
+        ottla_http::Options::default(),
+        never,
+    )
+    .await;
     Ok(())
 }

@@ -19,13 +19,15 @@
 //! }
 //! ```
 
-use std::fmt::Display;
+use std::{fmt::Display, time::Duration};
 
 use askama::Template;
 use axum::{
     http::StatusCode,
     response::{IntoResponse, Redirect, Response},
 };
+
+use tokio::time::{sleep, timeout};
 
 use crate::{
     command::CommandLine,
@@ -197,5 +199,24 @@ impl Change {
             error,
         })?;
         Ok((status, page).into_response())
+    }
+}
+
+/// Waits briefly until the brokers show the effect of a change, so that the next page does. They learn of it at
+/// slightly different times, and each check may ask another one.
+pub(crate) async fn settle<F: Future<Output = bool>>(is_visible: impl Fn() -> F) {
+    let wait = async {
+        let mut confirmations = 0;
+        while confirmations < 3 {
+            sleep(Duration::from_millis(25)).await;
+            confirmations = if is_visible().await {
+                confirmations + 1
+            } else {
+                0
+            };
+        }
+    };
+    if timeout(Duration::from_secs(3), wait).await.is_err() {
+        tracing::debug!("Console: a change is not visible yet");
     }
 }

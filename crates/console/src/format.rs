@@ -29,7 +29,7 @@ macro_rules! integers {
         }
     )*};
 }
-integers!(i16, i32, i64, u32, u64, usize);
+integers!(i16, u16, i32, i64, u32, u64, usize);
 
 impl Number for f64 {
     fn value(&self) -> Option<f64> {

@@ -99,7 +99,11 @@ pub(crate) async fn protect(
 }
 
 /// The inner layer: finds the session, checks changes, and shows errors as pages.
-pub(crate) async fn admit(State(gate): State<Arc<Gate>>, request: Request, next: Next) -> Result<Response> {
+pub(crate) async fn admit(
+    State(gate): State<Arc<Gate>>,
+    request: Request,
+    next: Next,
+) -> Result<Response> {
     let accept = origin::text(&request, header::ACCEPT);
     let wants_page = accept.is_some_and(|it| it.contains("text/html"));
     if gate.settings.mechanisms.is_none() {
@@ -136,11 +140,14 @@ pub(crate) async fn admit(State(gate): State<Arc<Gate>>, request: Request, next:
 
 /// Runs the handler. A request that may change something needs a writable console, the session's CSRF token, and
 /// credentials that are still valid.
-async fn run(visit: &Visit, login: Option<&sessions::Login>, mut request: Request, next: Next) -> Result<Response> {
+async fn run(
+    visit: &Visit,
+    login: Option<&sessions::Login>,
+    mut request: Request,
+    next: Next,
+) -> Result<Response> {
     if !matches!(*request.method(), Method::GET | Method::HEAD) {
-        if visit.settings.read_only {
-            return Err(Error::forbidden("This console is read-only."));
-        }
+        visit.check_writable()?;
         request = token::check(request, &visit.session.csrf, MAX_BODY_BYTES).await?;
         if let Some(login) = login {
             login.verify().await?;
@@ -149,7 +156,10 @@ async fn run(visit: &Visit, login: Option<&sessions::Login>, mut request: Reques
     visit.session.note_visit();
     request.extensions_mut().insert(visit.clone());
     let mut response = next.run(request).await;
-    response.extensions_mut().remove::<Error>().map_or(Ok(response), Err)
+    response
+        .extensions_mut()
+        .remove::<Error>()
+        .map_or(Ok(response), Err)
 }
 
 #[derive(Template)]
@@ -166,7 +176,16 @@ fn show(visit: &Visit, error: Error, wants_page: bool) -> Result<Response> {
     }
     let mut frame = visit.frame(Section::Overview, error.title());
     let area = visit.path.split('/').nth(1);
-    let entry = frame.navigation().find(|(it, _)| it.path.strip_prefix('/') == area);
+    let entry = frame
+        .navigation()
+        .find(|(it, _)| it.path.strip_prefix('/') == area);
     frame.section = entry.map(|(it, _)| it.section);
-    Ok((error.status, render(&ErrorPage { frame, error: &error })?).into_response())
+    Ok((
+        error.status,
+        render(&ErrorPage {
+            frame,
+            error: &error,
+        })?,
+    )
+        .into_response())
 }

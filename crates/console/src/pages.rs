@@ -21,15 +21,22 @@
 //! [`links`](crate::links), and numbers [`format`](crate::format). `assets/components.css` shows the markup of each
 //! component. An element with an id and `data-live` is reloaded every five seconds.
 
+mod brokers;
+mod configs;
 mod groups;
+mod overview;
 mod reassignments;
 mod security;
+mod topics;
 mod transactions;
 
 use axum::Router;
 
 pub(crate) fn routes() -> Router {
     Router::new()
+        .merge(overview::routes())
+        .merge(brokers::routes())
+        .merge(topics::routes())
         .merge(groups::routes())
         .merge(reassignments::routes())
         .merge(security::routes())

@@ -35,11 +35,10 @@ pub(crate) struct Session {
 
 impl Session {
     pub(crate) fn new(connector: Connector, user: Option<String>) -> Result<Self> {
-        let admin = Admin::new(connector);
         Ok(Self {
             user,
-            sampler: Arc::new(Sampler::new(admin.clone())),
-            admin,
+            sampler: Arc::new(Sampler::new(connector.clone())),
+            admin: Admin::new(connector),
             csrf: random_token()?,
             receipts: Mutex::default(),
             has_ended: watch::Sender::new(false),

@@ -4,6 +4,7 @@ mod chart;
 mod diagnosis;
 mod frame;
 mod listing;
+mod meter;
 mod options;
 mod topic_header;
 
@@ -14,6 +15,7 @@ pub(crate) use chart::{Chart, Unit};
 pub(crate) use diagnosis::{Explanation, with_operands};
 pub(crate) use frame::{Frame, Section};
 pub(crate) use listing::{Listing, SortKey};
+pub(crate) use meter::{DiskUse, StateBadge};
 pub(crate) use options::Options;
 pub(crate) use topic_header::{TopicHeader, TopicTab};
 

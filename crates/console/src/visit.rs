@@ -53,6 +53,14 @@ impl Visit {
         self.session.ended()
     }
 
+    /// Fails in read-only mode. For pages that consist of a form; the guard refuses the POST itself.
+    pub(crate) fn check_writable(&self) -> Result<()> {
+        if self.settings.read_only {
+            return Err(Error::forbidden("This console is read-only."));
+        }
+        Ok(())
+    }
+
     /// The data of `layout.html`.
     pub(crate) fn frame(&self, section: Section, title: impl Into<String>) -> Frame {
         Frame {

@@ -61,7 +61,10 @@ fn limits(address: Option<IpAddr>, user: &str) -> [(Key, u32); 2] {
         IpAddr::V6(it) => Ipv6Addr::from_bits(it.to_bits() >> 64 << 64).into(),
         IpAddr::V4(_) => it,
     });
-    [((address, Some(user.to_owned())), MAX_PER_USER), ((address, None), MAX_PER_ADDRESS)]
+    [
+        ((address, Some(user.to_owned())), MAX_PER_USER),
+        ((address, None), MAX_PER_ADDRESS),
+    ]
 }
 
 #[cfg(test)]

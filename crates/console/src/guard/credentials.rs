@@ -29,21 +29,33 @@ pub(super) struct Credentials {
 
 impl Credentials {
     /// `template` with the credentials in `form`.
-    pub(super) fn read(template: &Connector, mechanisms: &[Mechanism], form: &Fields) -> Result<Self> {
-        let mechanism = Mechanism::named(form.text("mechanism")).filter(|it| mechanisms.contains(it));
-        let mechanism = mechanism.ok_or_else(|| Error::invalid("This SASL mechanism is not enabled."))?;
+    pub(super) fn read(
+        template: &Connector,
+        mechanisms: &[Mechanism],
+        form: &Fields,
+    ) -> Result<Self> {
+        let mechanism =
+            Mechanism::named(form.text("mechanism")).filter(|it| mechanisms.contains(it));
+        let mechanism =
+            mechanism.ok_or_else(|| Error::invalid("This SASL mechanism is not enabled."))?;
         let template = template.clone();
         if mechanism == Mechanism::OAuthBearer {
             let connector = template.with_sasl(bearer(form.text("token"))?);
-            return Ok(Self { connector, user: None });
+            return Ok(Self {
+                connector,
+                user: None,
+            });
         }
         let (user, password) = (form.text("user"), form.text("password"));
         if user.is_empty() || password.is_empty() {
             return Err(Error::invalid("Enter a user name and a password."));
         }
         // NUL separates the fields of PLAIN.
-        if user.len() > MAX_USER_BYTES || user.contains(char::is_control) || password.contains('\0') {
-            return Err(Error::invalid("The user name or the password is not valid."));
+        if user.len() > MAX_USER_BYTES || user.contains(char::is_control) || password.contains('\0')
+        {
+            return Err(Error::invalid(
+                "The user name or the password is not valid.",
+            ));
         }
         Ok(Self {
             connector: template.with_password(mechanism, user, password)?,
@@ -57,11 +69,14 @@ impl Credentials {
 
     /// Logs in to a broker. The error does not say whether the user exists.
     pub(super) async fn verify(&self) -> Result<()> {
-        let result = Admin::new(self.connector.clone()).describe_cluster(false).await;
+        let result = Admin::new(self.connector.clone())
+            .describe_cluster(false)
+            .await;
         result.map(drop).map_err(|error| match Error::from(error) {
-            error if error.status == StatusCode::UNAUTHORIZED => {
-                Error::new(error.status, "The cluster did not accept these credentials.")
-            }
+            error if error.status == StatusCode::UNAUTHORIZED => Error::new(
+                error.status,
+                "The cluster did not accept these credentials.",
+            ),
             error => error,
         })
     }
@@ -71,7 +86,10 @@ impl Credentials {
 fn bearer(token: &str) -> Result<sasl::Client> {
     let properties = [
         ("sasl.mechanism", "OAUTHBEARER"),
-        ("sasl.jaas.config", "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;"),
+        (
+            "sasl.jaas.config",
+            "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;",
+        ),
         (
             "sasl.login.callback.handler.class",
             "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler",
@@ -80,7 +98,8 @@ fn bearer(token: &str) -> Result<sasl::Client> {
     ];
     let properties = properties.map(|(key, value)| (key.to_owned(), value.to_owned()));
     let host: Arc<dyn Host> = Arc::new(TokenFile(token.into()));
-    sasl::Client::new(&properties.into(), &host).map_err(|_| Error::invalid("This is not a bearer token."))
+    sasl::Client::new(&properties.into(), &host)
+        .map_err(|_| Error::invalid("This is not a bearer token."))
 }
 
 /// A host whose only file holds a token, in memory.
@@ -119,8 +138,14 @@ mod tests {
 
     #[test]
     fn a_token_is_sent_as_it_was_pasted() {
-        let message = bearer(" a.b.c\n").expect("a token").exchange("broker").step(&[]);
-        assert_eq!(message.expect("a step"), Some(b"n,,\x01auth=Bearer a.b.c\x01\x01".to_vec()));
+        let message = bearer(" a.b.c\n")
+            .expect("a token")
+            .exchange("broker")
+            .step(&[]);
+        assert_eq!(
+            message.expect("a step"),
+            Some(b"n,,\x01auth=Bearer a.b.c\x01\x01".to_vec())
+        );
         assert!(bearer("a\x01b=c").is_err());
     }
 }

@@ -84,7 +84,9 @@ impl Door {
                 return Err(Error::new(StatusCode::TOO_MANY_REQUESTS, message));
             }
             let verified = credentials.verify().await;
-            verified.inspect_err(|error| tracing::warn!(?user, ?address, "Console: a login failed: {error}"))?;
+            verified.inspect_err(|error| {
+                tracing::warn!(?user, ?address, "Console: a login failed: {error}")
+            })?;
             tracing::info!(?user, ?address, "Console: logged in");
             self.attempts.succeed(address, &user);
             previous.inspect(|it| it.session.end());
@@ -103,7 +105,8 @@ impl Door {
 
     fn page(&self, settings: &Settings, form: &Fields, error: Option<Error>) -> Result<Response> {
         let mechanisms = settings.mechanisms.iter().flatten().copied();
-        let (tokens, password_mechanisms): (Vec<_>, _) = mechanisms.partition(|it| *it == Mechanism::OAuthBearer);
+        let (tokens, password_mechanisms): (Vec<_>, _) =
+            mechanisms.partition(|it| *it == Mechanism::OAuthBearer);
         let status = error.as_ref().map_or(StatusCode::OK, |it| it.status);
         let page = render(&LoginPage {
             csrf: self.csrf()?,
@@ -117,7 +120,11 @@ impl Door {
 }
 
 /// Serves `POST /logout`.
-pub(super) async fn log_out(settings: &Settings, login: &Login, request: Request) -> Result<Response> {
+pub(super) async fn log_out(
+    settings: &Settings,
+    login: &Login,
+    request: Request,
+) -> Result<Response> {
     let cookie = Cookie::of(settings, &request)?;
     token::check(request, &login.session.csrf, MAX_FORM_BYTES).await?;
     login.session.end();
@@ -134,13 +141,20 @@ pub(super) fn url_for(request: &Request) -> String {
 /// `url` if a browser takes it as a path on this site, or else `/`.
 fn local_url(url: &str) -> &str {
     let is_plain = url.bytes().all(|it| it.is_ascii_graphic() && it != b'\\');
-    if is_plain && url.starts_with('/') && !url.starts_with("//") { url } else { "/" }
+    if is_plain && url.starts_with('/') && !url.starts_with("//") {
+        url
+    } else {
+        "/"
+    }
 }
 
 /// Browsers share cookies among the ports of a host, so the name has the port.
 fn cookie_name(request: &Request) -> Result<String> {
     let port = origin::authority(request)?.port_u16();
-    Ok(port.map_or_else(|| "ottla-session".to_owned(), |it| format!("ottla-session-{it}")))
+    Ok(port.map_or_else(
+        || "ottla-session".to_owned(),
+        |it| format!("ottla-session-{it}"),
+    ))
 }
 
 struct Cookie {
@@ -150,7 +164,8 @@ struct Cookie {
 
 impl Cookie {
     fn of(settings: &Settings, request: &Request) -> Result<Self> {
-        let is_behind_proxy = origin::text(request, header::ORIGIN).is_some_and(|it| it.starts_with("https:"));
+        let is_behind_proxy =
+            origin::text(request, header::ORIGIN).is_some_and(|it| it.starts_with("https:"));
         Ok(Self {
             name: cookie_name(request)?,
             is_secure: is_behind_proxy || origin::is_https(settings, request),
@@ -178,16 +193,29 @@ mod tests {
     #[test]
     fn a_login_leads_only_to_this_site() {
         assert_eq!(local_url("/topics?q=a%2F"), "/topics?q=a%2F");
-        for url in ["", "https://a.example", "//a.example", "/\\a.example", "/\t/a.example", "/é"] {
+        for url in [
+            "",
+            "https://a.example",
+            "//a.example",
+            "/\\a.example",
+            "/\t/a.example",
+            "/é",
+        ] {
             assert_eq!(local_url(url), "/", "{url}");
         }
     }
 
     #[test]
     fn the_cookie_is_private_to_one_port_and_secure_with_https() -> Result<()> {
-        let request = Request::builder().header("host", "localhost:8443").body("".into());
+        let request = Request::builder()
+            .header("host", "localhost:8443")
+            .body("".into());
         let name = cookie_name(&request.expect("a request"))?;
-        let response = Cookie { name, is_secure: true }.redirect("t", "/");
+        let response = Cookie {
+            name,
+            is_secure: true,
+        }
+        .redirect("t", "/");
         let expected = "ottla-session-8443=t; Path=/; HttpOnly; SameSite=Lax; Secure";
         assert_eq!(response.headers()[header::SET_COOKIE], expected);
         Ok(())

@@ -30,7 +30,11 @@ pub(super) fn authority(request: &Request) -> Result<Authority> {
 
 /// Whether the console itself has received the request over TLS.
 pub(super) fn is_https(settings: &Settings, request: &Request) -> bool {
-    settings.https || request.extensions().get::<Peer>().is_some_and(|it| it.is_tls)
+    settings.https
+        || request
+            .extensions()
+            .get::<Peer>()
+            .is_some_and(|it| it.is_tls)
 }
 
 /// Refuses a request for an unknown host name, and one that another site has caused, unless it follows a link.
@@ -51,7 +55,9 @@ pub(super) fn check(settings: &Settings, request: &Request) -> Result<()> {
     }
     // A proxy may have ended TLS, so `https:` is always accepted.
     let is_own = |origin: &str| {
-        let plain = origin.strip_prefix("http://").filter(|_| !is_https(settings, request));
+        let plain = origin
+            .strip_prefix("http://")
+            .filter(|_| !is_https(settings, request));
         let rest = origin.strip_prefix("https://").or(plain);
         rest.is_some_and(|it| it.eq_ignore_ascii_case(authority.as_str()))
     };

@@ -49,7 +49,10 @@ impl Login {
     /// Logs in on a new connection, and ends the session if the credentials are refused.
     pub(super) async fn verify(&self) -> Result<()> {
         let result = self.credentials.verify().await;
-        if result.as_ref().is_err_and(|it| it.status == StatusCode::UNAUTHORIZED) {
+        if result
+            .as_ref()
+            .is_err_and(|it| it.status == StatusCode::UNAUTHORIZED)
+        {
             tracing::info!(user = ?self.session.user, "Console: the credentials of a session are no longer valid");
             self.session.end();
         }
@@ -64,7 +67,10 @@ impl Sessions {
     /// Begins a session for credentials that have been verified.
     pub(super) fn begin(self: &Arc<Self>, credentials: Credentials) -> Result<Arc<Login>> {
         let now = Instant::now();
-        let session = Session::new(credentials.connector.clone(), Some(credentials.display_name()))?;
+        let session = Session::new(
+            credentials.connector.clone(),
+            Some(credentials.display_name()),
+        )?;
         let login = Arc::new(Login {
             token: random_token()?,
             session: Arc::new(session),
@@ -75,12 +81,18 @@ impl Sessions {
         let mut logins = self.0.lock();
         logins.retain(|it| !it.session.has_ended());
         let user = &login.credentials.user;
-        let own = || logins.iter().filter(|it| user.is_some() && it.credentials.user == *user);
+        let own = || {
+            logins
+                .iter()
+                .filter(|it| user.is_some() && it.credentials.user == *user)
+        };
         if own().count() >= MAX_PER_USER {
             let idlest = own().min_by_key(|it| *it.used.lock());
             idlest.inspect(|it| it.session.end());
         } else if logins.len() >= MAX_SESSIONS {
-            let message = format!("The console has reached its limit of {MAX_SESSIONS} sessions. Try again later.");
+            let message = format!(
+                "The console has reached its limit of {MAX_SESSIONS} sessions. Try again later."
+            );
             return Err(Error::new(StatusCode::TOO_MANY_REQUESTS, message));
         }
         logins.push(Arc::clone(&login));
@@ -90,7 +102,9 @@ impl Sessions {
 
     pub(super) fn find(&self, token: &str, now: Instant) -> Option<Arc<Login>> {
         let logins = self.0.lock();
-        let found = logins.iter().find(|it| it.token.as_bytes().ct_eq(token.as_bytes()).into());
+        let found = logins
+            .iter()
+            .find(|it| it.token.as_bytes().ct_eq(token.as_bytes()).into());
         found.filter(|it| it.is_valid(now)).cloned()
     }
 }

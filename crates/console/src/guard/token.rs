@@ -35,4 +35,3 @@ pub(super) async fn check(request: Request, expected: &str, limit: usize) -> Res
     }
     Ok(Request::from_parts(parts, Body::from(body)))
 }
-

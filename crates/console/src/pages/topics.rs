@@ -1,0 +1,42 @@
+//! The topics. Their records are another area.
+
+mod clients;
+mod create;
+mod describe;
+mod list;
+mod manage;
+mod partitions;
+mod settings;
+mod unused;
+
+use axum::{
+    Router,
+    response::Redirect,
+    routing::{get, post},
+};
+
+use crate::links::{self, Name};
+
+pub(super) fn routes() -> Router {
+    let open = async |Name(name): Name| Redirect::to(&(links::topic(name) + "/records"));
+    // These two are not below `/topics`, where any word may be the name of a topic.
+    Router::new()
+        .route("/create-topic", get(create::form).post(create::create))
+        .route("/unused", get(unused::page))
+        .route("/topics", get(list::page))
+        .route("/topics/{name}", get(open))
+        .route("/topics/{name}/partitions", get(partitions::page))
+        .route("/topics/{name}/consumers", get(clients::consumers))
+        .route("/topics/{name}/producers", get(clients::producers))
+        .route(
+            "/topics/{name}/settings",
+            get(settings::page).post(settings::change),
+        )
+        .route("/topics/{name}/manage", get(manage::page))
+        .route(
+            "/topics/{name}/add-partitions",
+            post(manage::add_partitions),
+        )
+        .route("/topics/{name}/purge", post(manage::purge))
+        .route("/topics/{name}/delete", post(manage::delete))
+}

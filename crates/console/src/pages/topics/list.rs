@@ -1,0 +1,60 @@
+//! The list of topics, with their sizes, rates, groups and lag.
+
+use askama::Template;
+use axum::response::Response;
+
+use crate::{
+    error::Result,
+    format, links,
+    snapshot::{Snapshot, Topic},
+    ui::{Frame, Listing, Section, SortKey, render},
+    visit::Visit,
+};
+
+/// The most groups that a row names.
+const NAMED_GROUPS: usize = 2;
+
+#[derive(Template)]
+#[template(path = "topics/list.html")]
+struct Page<'a> {
+    frame: Frame,
+    snapshot: &'a Snapshot,
+    list: Listing,
+    /// The filter: empty, `internal` or `unhealthy`.
+    show: &'a str,
+    matches: usize,
+    rows: Vec<(&'a str, &'a Topic)>,
+}
+
+pub(super) async fn page(visit: Visit) -> Result<Response> {
+    let snapshot = visit.snapshot().await?;
+    let mut list = visit.listing("name");
+    let show = visit.query.text("show");
+    let is_shown = |topic: &Topic| match show {
+        "internal" => topic.is_internal,
+        "unhealthy" => topic.under_replicated + topic.offline > 0,
+        _ => !topic.is_internal,
+    };
+    let rows = snapshot
+        .topics
+        .iter()
+        .filter(|(name, topic)| is_shown(topic) && list.matches(name));
+    let mut rows: Vec<_> = rows.map(|(name, topic)| (&**name, topic)).collect();
+    list.sort(&mut rows, |(name, topic), column| match column {
+        "partitions" => SortKey::number(topic.partitions()),
+        "replicas" => SortKey::number(topic.replication_factor),
+        "size" => SortKey::number(topic.size),
+        "rate" => SortKey::number(topic.records_per_second()),
+        "groups" => SortKey::number(topic.readers.len()),
+        "lag" => SortKey::number(topic.max_lag()),
+        _ => SortKey::Text(name),
+    });
+    render(&Page {
+        frame: visit.frame(Section::Topics, "Topics"),
+        snapshot: &snapshot,
+        show,
+        matches: rows.len(),
+        rows: list.page(rows),
+        list,
+    })
+}

@@ -1,0 +1,246 @@
+//! The tab that adds partitions, purges records and deletes a topic.
+
+use std::collections::BTreeMap;
+
+use askama::Template;
+use axum::response::Response;
+use ottla_client::NewPartitions;
+use serde_json::json;
+
+use super::describe::{Described, all_succeeded};
+use crate::{
+    change::{Change, Done, settle},
+    error::{Error, Result},
+    form::Fields,
+    format,
+    links::{self, Name},
+    snapshot::total,
+    ui::{Frame, Section, TopicHeader, TopicTab, render},
+    visit::Visit,
+};
+
+#[derive(Template)]
+#[template(path = "topics/manage.html")]
+struct Page {
+    frame: Frame,
+    header: TopicHeader,
+    path: String,
+    partitions: usize,
+}
+
+pub(super) async fn page(visit: Visit, Name(name): Name) -> Result<Response> {
+    visit.check_writable()?;
+    let topic = Described::load(visit.admin(), &name).await?;
+    let (frame, header) = topic.heading(&visit, TopicTab::Manage);
+    render(&Page {
+        frame,
+        header,
+        path: links::topic(&name),
+        partitions: topic.partitions.len(),
+    })
+}
+
+fn change_of(topic: &Described, title: &str) -> Change {
+    let change = Change::new(
+        Section::Topics,
+        title,
+        links::topic(&topic.name) + "/manage",
+    )
+    .fact("Topic", &topic.name);
+    if topic.is_internal {
+        return change.warning("The brokers keep their own state in this topic. Changing it can lose offsets or transactions.");
+    }
+    change
+}
+
+pub(super) async fn add_partitions(
+    visit: Visit,
+    Name(name): Name,
+    form: Fields,
+) -> Result<Response> {
+    let admin = visit.admin();
+    let topic = Described::load(admin, &name).await?;
+    let (now, total) = (topic.partitions.len(), form.required::<i32>("partitions")?);
+    if !usize::try_from(total).is_ok_and(|it| it > now) {
+        return Err(Error::invalid(format!(
+            "The topic has {}. Enter a larger total.",
+            format::plural(now, "partition")
+        )));
+    }
+    let command = visit
+        .command("topics")
+        .arg("--alter")
+        .option("--topic", literal_pattern(&name));
+    let action = async {
+        let request = NewPartitions {
+            topic: name.clone(),
+            total,
+            assignments: None,
+        };
+        all_succeeded(admin.create_partitions(&[request]).await?)?;
+        settle(|| async {
+            Described::load(admin, &name)
+                .await
+                .is_ok_and(|it| it.partitions.len() > now)
+        })
+        .await;
+        Ok(Done::new(
+            format!("{name} has {total} partitions now."),
+            links::topic(&name) + "/partitions",
+        ))
+    };
+    change_of(&topic, "Add partitions")
+        .fact("Partitions", format!("{now} → {total}"))
+        .warning("Partitions cannot be removed again. New records with a key may go to another partition than earlier ones.")
+        .command(command.option("--partitions", total))
+        .run(&visit, &form, action)
+        .await
+}
+
+/// `ottla topics` takes `--topic` as a regular expression, in which a dot would match the names of other topics.
+fn literal_pattern(name: &str) -> String {
+    name.replace('.', "\\.")
+}
+
+/// The offset before which each partition is purged. A confirmation has those of its preview, so that records which
+/// have arrived since then are kept.
+fn purge_targets(
+    form: &Fields,
+    ranges: &BTreeMap<i32, Result<(i64, i64)>>,
+) -> Result<BTreeMap<i32, i64>> {
+    if let Some(pinned) = form.get("offsets") {
+        return serde_json::from_str(pinned)
+            .map_err(|error| Error::invalid(format!("The offsets are not valid: {error}.")));
+    }
+    let (only, before) = (
+        form.optional::<i32>("partition")?,
+        form.optional::<i64>("before")?,
+    );
+    if let Some(index) = only.filter(|it| !ranges.contains_key(it)) {
+        return Err(Error::invalid(format!(
+            "The topic has no partition {index}."
+        )));
+    }
+    // To the brokers, -1 means the end.
+    if before.is_some_and(|it| it < 0) {
+        return Err(Error::invalid("The offset must not be negative."));
+    }
+    let mut targets = BTreeMap::new();
+    for (index, range) in ranges
+        .iter()
+        .filter(|(index, _)| only.is_none_or(|it| it == **index))
+    {
+        let (start, end) = range.clone()?;
+        let offset = before.map_or(end, |it| it.min(end));
+        if offset > start {
+            targets.insert(*index, offset);
+        }
+    }
+    Ok(targets)
+}
+
+pub(super) async fn purge(visit: Visit, Name(name): Name, form: Fields) -> Result<Response> {
+    let admin = visit.admin();
+    let topic = Described::load(admin, &name).await?;
+    let ranges = topic.ranges(admin).await;
+    let targets = purge_targets(&form, &ranges)?;
+    if targets.is_empty() {
+        return Err(Error::invalid("There are no such records to purge."));
+    }
+    let (mut rows, mut records) = (Vec::new(), 0_i64);
+    for (index, offset) in &targets {
+        let range = ranges.get(index).filter(|_| *offset >= 0).cloned();
+        let (start, _) = range.ok_or_else(|| {
+            Error::invalid(format!("Partition {index} has no offset {offset}."))
+        })??;
+        let count = offset.saturating_sub(start).max(0);
+        records = records.saturating_add(count);
+        rows.push(vec![
+            index.to_string(),
+            format::count(start),
+            format::count(offset),
+            format::count(count),
+        ]);
+    }
+    let entries = targets
+        .iter()
+        .map(|(index, offset)| json!({"topic": name, "partition": index, "offset": offset}));
+    let file = json!({"version": 1, "partitions": entries.collect::<Vec<_>>()});
+    let command = visit
+        .command("delete-records")
+        .option("--offset-json-file", "/dev/stdin");
+    let action = async {
+        let before: Vec<_> = targets
+            .iter()
+            .map(|(index, offset)| (topic.partition(*index), *offset))
+            .collect();
+        let results = admin.delete_records(&before).await;
+        let purged = results.values().flatten().count();
+        if let Some((partition, Err(error))) = results.into_iter().find(|(_, it)| it.is_err()) {
+            let mut error = Error::from(error);
+            error.message = format!(
+                "{partition}: {} {purged} of {} partitions were purged.",
+                error.message,
+                before.len()
+            );
+            return Err(error);
+        }
+        let message = format!("Purged {} from {name}.", format::plural(records, "record"));
+        Ok(Done::new(message, links::topic(&name) + "/partitions"))
+    };
+    change_of(&topic, "Purge records")
+        .table(
+            &["Partition", "First offset", "New first offset", "Records"],
+            rows,
+        )
+        .destructive(format!(
+            "Up to {} will be deleted for good.",
+            format::plural(records, "record")
+        ))
+        .confirm_by_typing(&name)
+        .pin("offsets", json!(targets))
+        .command(command.stdin(&file.to_string()))
+        .run(&visit, &form, action)
+        .await
+}
+
+pub(super) async fn delete(visit: Visit, Name(name): Name, form: Fields) -> Result<Response> {
+    let admin = visit.admin();
+    let topic = Described::load(admin, &name).await?;
+    let (ranges, snapshot) = tokio::join!(topic.ranges(admin), visit.snapshot());
+    let snapshot = snapshot?;
+    let records = total(
+        ranges
+            .into_values()
+            .map(|it| it.ok().map(|(start, end)| end.saturating_sub(start))),
+    );
+    let readers = snapshot
+        .topics
+        .get(&*name)
+        .map(|it| snapshot.readers(it))
+        .unwrap_or_default();
+    let action = async {
+        all_succeeded(admin.delete_topics(std::slice::from_ref(&name)).await?)?;
+        settle(|| async { Described::load(admin, &name).await.is_err() }).await;
+        Ok(Done::new(format!("Deleted the topic {name}."), "/topics"))
+    };
+    change_of(&topic, "Delete topic")
+        .fact("Partitions", topic.partitions.len())
+        .fact("Records", format::count(records))
+        .fact(
+            "Read by",
+            format::list(readers.iter().map(|(group, _)| &group.listing.id)),
+        )
+        .destructive(
+            "The topic, its records and the offsets of its groups will be deleted for good.",
+        )
+        .confirm_by_typing(&name)
+        .command(
+            visit
+                .command("topics")
+                .arg("--delete")
+                .option("--topic", literal_pattern(&name)),
+        )
+        .run(&visit, &form, action)
+        .await
+}

@@ -1,0 +1,102 @@
+//! The tab with a topic's partitions.
+
+use askama::Template;
+use axum::response::Response;
+use ottla_client::PartitionMetadata;
+
+use super::describe::Described;
+use crate::{
+    error::{Error, Result},
+    format,
+    history::Series,
+    links::Name,
+    snapshot::total,
+    ui::{Chart, Frame, Listing, SortKey, TopicHeader, TopicTab, Unit, render},
+    visit::Visit,
+};
+
+#[derive(Template)]
+#[template(path = "topics/partitions.html")]
+struct Page<'a> {
+    frame: Frame,
+    header: TopicHeader,
+    partitions: usize,
+    under_replicated: usize,
+    records: Option<i64>,
+    size: Option<i64>,
+    chart: Chart,
+    offset_error: Option<&'a Error>,
+    list: Listing,
+    rows: Vec<Row<'a>>,
+}
+
+struct Row<'a> {
+    partition: &'a PartitionMetadata,
+    start: Option<i64>,
+    end: Option<i64>,
+    size: Option<i64>,
+}
+
+impl Row<'_> {
+    fn records(&self) -> Option<i64> {
+        Some(self.end?.saturating_sub(self.start?).max(0))
+    }
+
+    fn missing_replicas(&self) -> usize {
+        self.partition
+            .replicas
+            .len()
+            .saturating_sub(self.partition.isr.len())
+    }
+}
+
+pub(super) async fn page(visit: Visit, Name(name): Name) -> Result<Response> {
+    let described = Described::load(visit.admin(), &name).await?;
+    let (ranges, snapshot) = tokio::join!(described.ranges(visit.admin()), visit.snapshot());
+    let snapshot = snapshot?;
+    let topic = snapshot.topics.get(&*name);
+    let series = Series::TopicRecords(name);
+    if let Some(rate) = topic.and_then(|it| it.records_per_second()) {
+        visit.history().record(series.clone(), rate);
+    }
+
+    let rows = described.partitions.iter().map(|partition| {
+        let (start, end) = ranges
+            .get(&partition.index)
+            .and_then(|it| it.clone().ok())
+            .unzip();
+        let size = topic.and_then(|it| it.partition_size(partition.index));
+        Row {
+            partition,
+            start,
+            end,
+            size,
+        }
+    });
+    let mut rows: Vec<_> = rows.collect();
+    let mut list = visit.listing("partition");
+    list.sort(&mut rows, |row, column| match column {
+        "leader" => SortKey::number(row.partition.leader),
+        "replicas" => SortKey::number(row.missing_replicas()),
+        "records" => SortKey::number(row.records()),
+        "size" => SortKey::number(row.size),
+        _ => SortKey::number(row.partition.index),
+    });
+    let (frame, header) = described.heading(&visit, TopicTab::Partitions);
+    render(&Page {
+        frame,
+        header,
+        partitions: rows.len(),
+        under_replicated: rows.iter().filter(|it| it.missing_replicas() > 0).count(),
+        records: total(rows.iter().map(Row::records)),
+        size: topic.and_then(|it| it.size),
+        chart: Chart::new(
+            "Records in",
+            Unit::PerSecond,
+            visit.history().points(&series),
+        ),
+        offset_error: ranges.values().find_map(|it| it.as_ref().err()),
+        rows: list.page(rows),
+        list,
+    })
+}

@@ -1,0 +1,124 @@
+//! The topics and groups that nothing seems to use.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use askama::Template;
+use axum::response::Response;
+use ottla_client::{Admin, Isolation, TopicPartition, admin::OffsetQuery};
+
+use crate::{
+    error::{Error, Result},
+    format, links,
+    snapshot::{Group, Snapshot, Topic},
+    ui::{Frame, Listing, Section, SortKey, render},
+    visit::Visit,
+};
+
+const DAY_MS: i64 = 86_400_000;
+
+#[derive(Template)]
+#[template(path = "topics/unused.html")]
+struct Page<'a> {
+    frame: Frame,
+    list: Listing,
+    days: u16,
+    shows_groups: bool,
+    error: Option<Error>,
+    topics: Vec<Row<'a>>,
+    groups: Vec<&'a Group>,
+}
+
+struct Row<'a> {
+    name: &'a str,
+    topic: &'a Topic,
+    /// The newest timestamp, unless the topic is empty.
+    last_record_ms: Option<i64>,
+}
+
+/// The topics that no group with members reads, and the first error. A topic is left out if anything about it is
+/// unknown: it may be in use.
+async fn unread<'a>(
+    admin: &Admin,
+    snapshot: &'a Snapshot,
+    list: &Listing,
+) -> (Vec<Row<'a>>, Option<Error>) {
+    let (mut rows, mut queries) = (BTreeMap::new(), Vec::new());
+    for (name, topic) in &snapshot.topics {
+        let is_read = topic
+            .readers
+            .iter()
+            .any(|it| snapshot.groups[it.group].members > 0);
+        let is_known = topic.readable_partitions().count() == topic.partitions();
+        if !topic.is_internal && !is_read && is_known && list.matches(name) {
+            let partitions = topic
+                .readable_partitions()
+                .map(|it| TopicPartition::new(Arc::clone(name), it));
+            queries.extend(partitions.map(|it| (it, OffsetQuery::MaxTimestamp)));
+            rows.insert(
+                &**name,
+                Row {
+                    name,
+                    topic,
+                    last_record_ms: None,
+                },
+            );
+        }
+    }
+    let mut first_error = None;
+    for (partition, newest) in admin
+        .partition_offsets(&queries, Isolation::ReadUncommitted)
+        .await
+    {
+        match newest {
+            Ok(newest) => {
+                if let Some(row) = rows.get_mut(&*partition.topic) {
+                    row.last_record_ms = row.last_record_ms.max(newest.and_then(|it| it.timestamp));
+                }
+            }
+            Err(error) => {
+                rows.remove(&*partition.topic);
+                first_error.get_or_insert(error);
+            }
+        }
+    }
+    (rows.into_values().collect(), first_error.map(Error::from))
+}
+
+pub(super) async fn page(visit: Visit) -> Result<Response> {
+    let days = visit.query.optional("days")?.unwrap_or(7);
+    let snapshot = visit.snapshot().await?;
+    let mut page = Page {
+        frame: visit.frame(Section::Topics, "Unused topics and groups"),
+        list: visit.listing("name"),
+        days,
+        shows_groups: visit.query.text("show") == "groups",
+        error: snapshot.group_error.clone(),
+        topics: Vec::new(),
+        groups: Vec::new(),
+    };
+    let list = &mut page.list;
+    if page.shows_groups {
+        let groups = snapshot
+            .groups
+            .iter()
+            .filter(|it| it.members == 0 && list.matches(&it.listing.id));
+        let mut groups: Vec<_> = groups.collect();
+        list.sort(&mut groups, |group, column| match column {
+            "lag" => SortKey::number(group.lag),
+            _ => SortKey::Text(&group.listing.id),
+        });
+        page.groups = list.page(groups);
+    } else {
+        let (mut rows, error) = unread(visit.admin(), &snapshot, list).await;
+        let since = format::now_ms() - i64::from(days) * DAY_MS;
+        rows.retain(|row| row.last_record_ms.is_none_or(|it| it < since));
+        list.sort(&mut rows, |row, column| match column {
+            "written" => SortKey::number(row.last_record_ms),
+            "size" => SortKey::number(row.topic.size),
+            _ => SortKey::Text(row.name),
+        });
+        page.topics = list.page(rows);
+        page.error = page.error.or(error);
+    }
+    render(&page)
+}

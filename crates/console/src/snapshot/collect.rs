@@ -1,0 +1,214 @@
+//! The requests for a snapshot. Their number grows with the brokers, not with the topics or groups.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use axum::http::StatusCode;
+use ottla_client::{
+    Admin, BrokerNode, ClientError, ClusterMetadata, Isolation, TopicPartition,
+    admin::{
+        OffsetQuery,
+        groups::{GroupFilter, GroupLag, GroupListing},
+        partitions::LogDir,
+    },
+};
+use tokio::time::Instant;
+
+use super::{Broker, Directory, Group, Position, Reader, Snapshot, Topic, total};
+use crate::error::{Error, Result};
+
+impl Snapshot {
+    /// Fails only if there is no metadata. Other errors leave values unknown.
+    pub(crate) async fn take(admin: &Admin) -> Result<Self> {
+        let began = Instant::now();
+        let metadata = admin.describe_all_partitions().await?;
+        let running: Vec<_> = metadata.brokers.keys().copied().collect();
+        let mut queries = Vec::new();
+        for (name, topic) in &metadata.topics {
+            let led = topic
+                .partitions
+                .iter()
+                .filter(|it| metadata.brokers.contains_key(&it.leader));
+            queries.extend(led.map(|it| {
+                (
+                    TopicPartition::new(Arc::clone(name), it.index),
+                    OffsetQuery::Latest,
+                )
+            }));
+        }
+        let groups = async {
+            let listed = admin.list_groups(&GroupFilter::default()).await?;
+            let lags = admin.group_lags(&listed).await;
+            Ok::<_, ClientError>((listed, lags))
+        };
+        let (offsets, directories, groups, registered) = tokio::join!(
+            admin.partition_offsets(&queries, Isolation::ReadUncommitted),
+            admin.describe_log_dirs(&running),
+            groups,
+            admin.describe_cluster(true),
+        );
+
+        // Before Kafka 4.0, a fenced broker is known only by its replicas.
+        let registered = registered.map(|it| it.nodes).unwrap_or_default();
+        let mut snapshot = Self::of(began, &metadata, registered);
+        for (partition, offset) in offsets {
+            let topic = snapshot.topics.get_mut(&partition.topic);
+            if let Some(position) =
+                topic.and_then(|it| it.positions.get_mut(&partition.partition.0))
+            {
+                position.offset = offset.ok().flatten().map(|it| it.offset);
+            }
+        }
+        for (id, described) in directories {
+            let add = |all: Vec<LogDir>| {
+                all.into_iter()
+                    .map(|it| snapshot.add_directory(id, it))
+                    .collect()
+            };
+            let directories = described.map(add).map_err(Error::from);
+            snapshot.broker(id).directories = directories;
+        }
+        match groups {
+            Ok((mut listed, mut lags)) => {
+                listed.sort_by(|left, right| left.id.cmp(&right.id));
+                for listing in listed {
+                    match lags.remove(&listing.id).transpose() {
+                        Ok(Some(lag)) => snapshot.add_group(listing, &lag),
+                        Ok(None) => {}
+                        Err(error) => snapshot.note_group_error(error.into()),
+                    }
+                }
+            }
+            Err(error) => snapshot.note_group_error(error.into()),
+        }
+        Ok(snapshot)
+    }
+
+    fn of(began: Instant, metadata: &ClusterMetadata, registered: Vec<BrokerNode>) -> Self {
+        let mut snapshot = Self {
+            began,
+            cluster_id: metadata.cluster_id.clone(),
+            brokers: BTreeMap::new(),
+            topics: BTreeMap::new(),
+            groups: Vec::new(),
+            group_error: None,
+            rates: None,
+        };
+        for node in registered
+            .into_iter()
+            .chain(metadata.brokers.values().cloned())
+        {
+            let broker = snapshot.broker(node.id);
+            broker.is_running = metadata.brokers.contains_key(&node.id);
+            broker.node = Some(node);
+        }
+        for (name, described) in &metadata.topics {
+            // A partition that is being reassigned has additional replicas.
+            let replicas = described.partitions.iter().map(|it| it.replicas.len());
+            let mut topic = Topic {
+                id: described.id,
+                is_internal: described.is_internal,
+                replication_factor: replicas.min().unwrap_or(0),
+                under_replicated: 0,
+                offline: 0,
+                size: None,
+                readers: Vec::new(),
+                rates: None,
+                positions: BTreeMap::new(),
+            };
+            for partition in &described.partitions {
+                let leader = partition.leader;
+                topic.under_replicated +=
+                    usize::from(partition.isr.len() < partition.replicas.len());
+                topic.offline += usize::from(!metadata.brokers.contains_key(&leader));
+                topic.positions.insert(
+                    partition.index,
+                    Position {
+                        leader,
+                        offset: None,
+                        bytes: None,
+                    },
+                );
+                for (rank, id) in partition.replicas.iter().enumerate() {
+                    let broker = snapshot.broker(*id);
+                    broker.replicas += 1;
+                    broker.leaders += usize::from(*id == leader);
+                    broker.preferred += usize::from(rank == 0);
+                    broker.out_of_sync += usize::from(!partition.isr.contains(id));
+                }
+            }
+            snapshot.topics.insert(Arc::clone(name), topic);
+        }
+        snapshot
+    }
+
+    fn broker(&mut self, id: i32) -> &mut Broker {
+        self.brokers.entry(id).or_insert_with(|| Broker {
+            id,
+            node: None,
+            is_running: false,
+            replicas: 0,
+            leaders: 0,
+            preferred: 0,
+            out_of_sync: 0,
+            directories: Err(Error::new(
+                StatusCode::BAD_GATEWAY,
+                format!("Broker {id} is down."),
+            )),
+        })
+    }
+
+    /// Adds the sizes of the replicas in `directory` to their topics.
+    fn add_directory(&mut self, broker: i32, directory: LogDir) -> Directory {
+        for replica in &directory.replicas {
+            let Some(topic) = self.topics.get_mut(&replica.partition.topic) else {
+                continue;
+            };
+            topic.size = total([topic.size, Some(replica.size)]);
+            let position = topic.positions.get_mut(&replica.partition.partition.0);
+            if let Some(position) = position.filter(|it| it.leader == broker && !replica.is_future)
+            {
+                position.bytes = Some(replica.size);
+            }
+        }
+        Directory {
+            path: directory.path,
+            error: directory.error.map(|it| it.to_string()),
+            is_cordoned: directory.is_cordoned,
+            replicas: directory.replicas.len(),
+            size: total(directory.replicas.iter().map(|it| Some(it.size))).unwrap_or(0),
+            total: directory.total_bytes,
+            usable: directory.usable_bytes,
+        }
+    }
+
+    fn add_group(&mut self, listing: GroupListing, lag: &GroupLag) {
+        let mut lags: BTreeMap<&Arc<str>, Option<i64>> = BTreeMap::new();
+        for (partition, position) in &lag.partitions {
+            let sum = lags.entry(&partition.topic).or_default();
+            *sum = total([*sum, position.lag.map(|it| it.max(0))]);
+        }
+        let mut topics = Vec::new();
+        for (name, lag) in lags {
+            if let Some(topic) = self.topics.get_mut(name) {
+                topic.readers.push(Reader {
+                    group: self.groups.len(),
+                    lag,
+                });
+                topics.push(Arc::clone(name));
+            }
+        }
+        self.groups.push(Group {
+            listing,
+            members: lag.group.members.len(),
+            lag: lag.total(),
+            topics,
+        });
+    }
+
+    fn note_group_error(&mut self, error: Error) {
+        // A group may be deleted between two requests.
+        if error.status != StatusCode::NOT_FOUND {
+            self.group_error.get_or_insert(error);
+        }
+    }
+}
