@@ -20,10 +20,13 @@ const USAGE: &str = "cargo xtask packages [--no-verify | --contents-only]";
 /// The version of all packages.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The examples, by package. Each contains a test that runs it.
+/// The example that needs arguments, and is checked by its test. The others check their own results.
+const PROXY: &str = "logging_proxy";
+
+/// The examples, by package.
 const EXAMPLES: [(&str, &str); 5] = [
     ("ottla-storage", "event_log"),
-    ("ottla-protocol", "logging_proxy"),
+    ("ottla-protocol", PROXY),
     ("ottla-raft", "three_nodes"),
     ("ottla-groups", "rebalance"),
     ("ottla-broker", "integration_test"),
@@ -178,7 +181,14 @@ impl Check<'_> {
         let path = project.join("Cargo.toml");
         fs::write(&path, manifest).map_err(io_error(&path))?;
         steps::run(self.cargo(&project).arg("build"))?;
-        steps::run(self.cargo(&project).arg("test"))
+        for (_, example) in EXAMPLES {
+            let action = if example == PROXY { "test" } else { "run" };
+            steps::run(
+                self.cargo(&project)
+                    .args([action, "--quiet", "--bin", example]),
+            )?;
+        }
+        Ok(())
     }
 }
 
