@@ -114,9 +114,8 @@ impl Node {
         let pid = Pid::from_raw(text.trim().parse().ok()?)?;
         test_kill_process(pid).ok()?;
         // The system may have given the process id to another process since.
-        let command = fs::read(format!("/proc/{}/cmdline", pid.as_raw_nonzero()));
-        let name = self.config.as_os_str().as_encoded_bytes();
-        let is_other = command.is_ok_and(|it| !it.windows(name.len()).any(|part| part == name));
+        let line = crate::platform::command_line(pid);
+        let is_other = line.is_some_and(|line| !line.iter().any(|word| *word == self.config));
         (!is_other).then_some(pid)
     }
 

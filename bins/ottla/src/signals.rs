@@ -1,7 +1,7 @@
 //! The signals that stop the server.
 
 use std::{
-    fs, io, process,
+    io, process,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -15,6 +15,8 @@ use tokio::{
     sync::watch,
 };
 use tracing::{info, warn};
+
+use crate::platform::is_hang_up_ignored;
 
 /// How long after a signal a start that is stuck, for example on a disk, is ended.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -114,13 +116,4 @@ impl Streams {
             _ = hang_up => "SIGHUP",
         }
     }
-}
-
-/// Whether SIGHUP is ignored, as Linux tells in a mask of all ignored signals.
-fn is_hang_up_ignored() -> bool {
-    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    let mask = mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
-    // SIGHUP is signal 1, the lowest bit.
-    mask.is_some_and(|mask| mask & 1 == 1)
 }

@@ -1,10 +1,7 @@
-//! `kafka-server-stop`: sends a signal to the servers on this machine. It finds them in `/proc`.
+//! `kafka-server-stop`: sends a signal to the servers on this machine.
 
 use std::{
     ffi::{OsStr, OsString},
-    fs,
-    os::unix::ffi::OsStrExt as _,
-    path::{Path, PathBuf},
     process::ExitCode,
 };
 
@@ -17,7 +14,7 @@ use crate::{
     arguments::{self, Arguments as Start, Parsed, Place},
     command_name,
     environment::Environment,
-    file_name, server,
+    file_name, platform, server,
 };
 
 /// Stop the servers on this machine
@@ -37,8 +34,6 @@ pub(crate) struct Arguments {
 /// A running server.
 struct Server {
     pid: Pid,
-    /// Its directory in `/proc`.
-    directory: PathBuf,
     start: Start,
 }
 
@@ -59,9 +54,13 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> ExitCode {
 /// Returns whether there were servers to stop, and all of them got the signal.
 fn stop(arguments: &Arguments, io: &Io) -> Result<bool, String> {
     let signal = signal(Environment::read().get("SIGNAL").unwrap_or("TERM"))?;
-    let processes = fs::read_dir("/proc").map_err(|error| format!("/proc: {error}"))?;
+    let processes =
+        platform::command_lines().map_err(|error| format!("Cannot list the processes: {error}"))?;
     let mut results = Vec::new();
-    for server in processes.filter_map(|entry| Server::of(&entry.ok()?.path())) {
+    for server in processes
+        .iter()
+        .filter_map(|(pid, line)| Server::of(*pid, line))
+    {
         let pid = server.pid;
         match server.matches(arguments) {
             Ok(false) => {}
@@ -95,25 +94,14 @@ fn signal(name: &str) -> Result<Signal, String> {
     }
 }
 
-/// The strings of a file in `/proc`, each of which ends with a zero byte.
-fn strings(bytes: &[u8]) -> impl Iterator<Item = &OsStr> {
-    bytes
-        .strip_suffix(b"\0")
-        .unwrap_or(bytes)
-        .split(|byte| *byte == 0)
-        .map(OsStr::from_bytes)
-}
-
 impl Server {
-    /// `None` if the process is no server, or has just ended.
-    fn of(directory: &Path) -> Option<Self> {
-        let pid = Pid::from_raw(directory.file_name()?.to_str()?.parse().ok()?)?;
-        let line = fs::read(directory.join("cmdline")).ok()?;
+    /// `None` if the process is no server.
+    fn of(pid: Pid, line: &[OsString]) -> Option<Self> {
+        let line: Vec<_> = line.iter().map(OsString::as_os_str).collect();
         let own_name = std::env::current_exe().ok()?.file_name()?.to_owned();
         Some(Self {
             pid,
-            directory: directory.to_owned(),
-            start: start_of(&strings(&line).collect::<Vec<_>>(), own_name.to_str()?)?,
+            start: start_of(&line, own_name.to_str()?)?,
         })
     }
 
@@ -121,11 +109,13 @@ impl Server {
         if arguments.node_id.is_none() && arguments.process_role.is_none() {
             return Ok(true);
         }
-        let variables =
-            fs::read(self.directory.join("environ")).map_err(|error| error.to_string())?;
-        let variables = strings(&variables).filter_map(|it| it.to_str()?.split_once('='));
+        let directory = platform::working_directory(self.pid).map_err(|error| error.to_string())?;
+        let variables = platform::environment(self.pid).map_err(|error| error.to_string())?;
+        let variables = variables
+            .iter()
+            .filter_map(|it| it.to_str()?.split_once('='));
         let mut start = self.start;
-        start.file = start.file.map(|file| self.directory.join("cwd").join(file));
+        start.file = start.file.map(|file| directory.join(file));
         let identity = server::load(start, Environment::of(&variables.collect::<Vec<_>>()))?
             .config
             .identity;

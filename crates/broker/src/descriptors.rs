@@ -4,12 +4,14 @@
 use ottla_types::Saturate;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
+use crate::platform;
+
 /// Raises the soft limit of the process to its hard limit.
 pub(crate) fn raise_limit() {
-    let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
+    let limit = getrlimit(Resource::Nofile);
     let wanted = Rlimit {
-        current: maximum,
-        maximum,
+        current: platform::max_open_files(limit),
+        ..limit
     };
     if let Err(error) = setrlimit(Resource::Nofile, wanted) {
         tracing::info!("Cannot raise the limit of open files to its hard limit: {error}.");

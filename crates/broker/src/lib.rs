@@ -60,6 +60,7 @@ mod movers;
 mod new_logs;
 mod peer_clients;
 mod peers;
+mod platform;
 mod process;
 mod publisher;
 mod rate;

@@ -1,13 +1,13 @@
 //! The bounds on the memory of requests and responses, and the return of freed memory to the operating system.
 
-pub(crate) mod cgroup;
-
-use std::{path::Path, time::Duration};
+use std::time::Duration;
 
 use ottla_config::{BrokerConfig, Value};
 use ottla_net::{BufferPool, ResponseMemory};
 use ottla_types::Saturate;
 use tracing::info;
+
+use crate::platform;
 
 /// The default bounds without a memory limit.
 const LARGEST_DEFAULTS: MemoryBounds = MemoryBounds {
@@ -29,7 +29,7 @@ pub(crate) struct MemoryBounds {
 impl MemoryBounds {
     /// The configured bounds, or defaults that fit the control group of the process.
     pub(crate) fn of(config: &BrokerConfig) -> Self {
-        let limit = cgroup::memory_limit(Path::new("/")).map_or(usize::MAX, Saturate::saturate);
+        let limit = platform::memory_limit().map_or(usize::MAX, Saturate::saturate);
         let bounds = Self::within(config, limit);
         if bounds != Self::within(config, usize::MAX) {
             let Self {
@@ -75,19 +75,10 @@ pub(crate) async fn give_back_after_peaks(requests: BufferPool, responses: Respo
     }
 }
 
-/// Asks glibc to return the memory that it keeps for later allocations. A start needs more memory
-/// than the running node, to read the metadata and to open the logs. Does nothing with another C
-/// library.
+/// Returns free memory to the operating system. A start needs more memory than the running node, to read the
+/// metadata and to open the logs.
 pub(crate) fn give_back() {
-    #[cfg(all(target_os = "linux", target_env = "gnu"))]
-    #[expect(
-        unsafe_code,
-        reason = "neither rustix nor nix has malloc_trim, and the alternative is another allocator"
-    )]
-    // SAFETY: malloc_trim may be called at any time from any thread; it touches only memory that is free.
-    unsafe {
-        libc::malloc_trim(0);
-    }
+    platform::trim_heap();
 }
 
 #[cfg(test)]

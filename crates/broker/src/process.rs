@@ -1,8 +1,6 @@
 //! The metrics of the process and of its machine.
 
-mod procfs;
-
-use std::{collections::VecDeque, path::Path, time::Duration};
+use std::{collections::VecDeque, time::Duration};
 
 use ottla_config::Roles;
 use ottla_metrics::{Scrape, catalog::process};
@@ -13,8 +11,13 @@ use rustix::{
     time::{ClockId, clock_gettime},
 };
 
-use self::procfs::{MachineTicks, Status};
-use crate::{clock::Clock, memory::cgroup};
+use crate::{
+    clock::Clock,
+    platform::{
+        self,
+        procfs::{self, MachineTicks, Status},
+    },
+};
 
 /// The period of the ratios.
 const WINDOW: Duration = Duration::from_secs(60);
@@ -159,10 +162,7 @@ impl ProcessMetrics {
         scrape.set(&process::NON_HEAP_USED, mapped);
         scrape.add(&process::MEMORY_USED, &["heap"], status.anonymous);
         scrape.add(&process::MEMORY_USED, &["nonheap"], mapped);
-        let limits = [
-            cgroup::memory_limit(Path::new("/")),
-            procfs::machine_memory(),
-        ];
+        let limits = [platform::memory_limit(), procfs::machine_memory()];
         if let Some(limit) = limits.into_iter().flatten().min() {
             scrape.set(&process::MEMORY_LIMIT, limit);
             scrape.add(&process::MEMORY_MAX, &["heap"], limit);

@@ -7,7 +7,7 @@ use tracing::warn;
 /// The lowest limit of the control group and its ancestors, in bytes. `root` is the root of the file system.
 ///
 /// Inside a container the mounted hierarchy may begin at the container's own group, so missing directories are skipped.
-pub(crate) fn memory_limit(root: &Path) -> Option<u64> {
+pub(super) fn memory_limit(root: &Path) -> Option<u64> {
     let groups = read(&root.join("proc/self/cgroup"))?;
     let of_hierarchy = |line: &str| {
         let (controllers, group) = line.split_once(':')?.1.split_once(':')?;

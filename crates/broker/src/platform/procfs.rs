@@ -9,21 +9,21 @@ const TICK: Duration = Duration::from_millis(10);
 
 /// The memory of the process in bytes, and its threads.
 #[derive(Debug)]
-pub(super) struct Status {
-    pub(super) resident: u64,
-    pub(super) anonymous: u64,
-    pub(super) threads: u64,
+pub(crate) struct Status {
+    pub(crate) resident: u64,
+    pub(crate) anonymous: u64,
+    pub(crate) threads: u64,
 }
 
 /// The time of all processors since the machine started.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct MachineTicks {
+pub(crate) struct MachineTicks {
     all: u64,
     idle: u64,
 }
 
 impl MachineTicks {
-    pub(super) fn busy_share_since(self, earlier: Self) -> f64 {
+    pub(crate) fn busy_share_since(self, earlier: Self) -> f64 {
         let all = self.all.saturating_sub(earlier.all);
         let busy = all.saturating_sub(self.idle.saturating_sub(earlier.idle));
         busy as f64 / all.max(1) as f64
@@ -42,7 +42,7 @@ fn field(text: &str, name: &str) -> Option<u64> {
     rest.split_whitespace().next()?.parse().ok()
 }
 
-pub(super) fn status() -> Option<Status> {
+pub(crate) fn status() -> Option<Status> {
     let text = read("/proc/self/status")?;
     let resident = field(&text, "VmRSS:")?;
     Some(Status {
@@ -52,24 +52,24 @@ pub(super) fn status() -> Option<Status> {
     })
 }
 
-pub(super) fn machine_memory() -> Option<u64> {
+pub(crate) fn machine_memory() -> Option<u64> {
     field(&read("/proc/meminfo")?, "MemTotal:")?.checked_mul(1024)
 }
 
 /// The bytes that the process has read from and written to storage devices.
-pub(super) fn disk_bytes() -> Option<(u64, u64)> {
+pub(crate) fn disk_bytes() -> Option<(u64, u64)> {
     let text = read("/proc/self/io")?;
     field(&text, "read_bytes:").zip(field(&text, "write_bytes:"))
 }
 
-pub(super) fn load_averages() -> Option<[f64; 3]> {
+pub(crate) fn load_averages() -> Option<[f64; 3]> {
     let text = read("/proc/loadavg")?;
     let mut words = text.split_whitespace();
     let mut next = || words.next()?.parse().ok();
     Some([next()?, next()?, next()?])
 }
 
-pub(super) fn machine_ticks() -> Option<MachineTicks> {
+pub(crate) fn machine_ticks() -> Option<MachineTicks> {
     let text = read("/proc/stat")?;
     // The times of guests, which follow these eight, are part of the first two.
     let words = text.strip_prefix("cpu ")?.split_whitespace().take(8);
@@ -81,7 +81,7 @@ pub(super) fn machine_ticks() -> Option<MachineTicks> {
 }
 
 /// The time since the process started.
-pub(super) fn age() -> Option<Duration> {
+pub(crate) fn age() -> Option<Duration> {
     let (stat, uptime) = (read("/proc/self/stat")?, read("/proc/uptime")?);
     // The name of the program, in parentheses, may contain blanks.
     let started = stat.rsplit_once(')')?.1.split_whitespace().nth(19)?;
@@ -91,7 +91,7 @@ pub(super) fn age() -> Option<Duration> {
 }
 
 /// The number of open descriptors. Also works on macOS, which has `/dev/fd`.
-pub(super) fn open_descriptors() -> Option<u64> {
+pub(crate) fn open_descriptors() -> Option<u64> {
     // Linux 6.2 and later report the number as the size, which saves listing them.
     let size = fs::metadata("/proc/self/fd").ok().map(|it| it.len());
     size.filter(|size| *size > 0).or_else(|| {

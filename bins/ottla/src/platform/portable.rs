@@ -1,0 +1,72 @@
+//! Information about processes on systems without Linux's `/proc`.
+
+use std::{ffi::OsString, io, mem, path::PathBuf, ptr};
+
+use rustix::process::Pid;
+use sysinfo::{Process, ProcessRefreshKind, ProcessesToUpdate, System, UpdateKind};
+
+/// All processes, each with its command line.
+pub(crate) fn command_lines() -> io::Result<Vec<(Pid, Vec<OsString>)>> {
+    let system = read(
+        ProcessesToUpdate::All,
+        details().with_cmd(UpdateKind::Always),
+    )?;
+    let processes = system.processes().iter().filter_map(|(pid, process)| {
+        let pid = Pid::from_raw(pid.as_u32().try_into().ok()?)?;
+        Some((pid, process.cmd().to_vec()))
+    });
+    Ok(processes.collect())
+}
+
+/// The program and arguments of a process; `None` if it has ended or is hidden.
+pub(crate) fn command_line(pid: Pid) -> Option<Vec<OsString>> {
+    let details = details().with_cmd(UpdateKind::Always);
+    inspect(pid, details, |process| Some(process.cmd().to_vec())).ok()
+}
+
+/// The variables that a process was started with, each as `NAME=VALUE`.
+pub(crate) fn environment(pid: Pid) -> io::Result<Vec<OsString>> {
+    let details = details().with_environ(UpdateKind::Always);
+    inspect(pid, details, |process| Some(process.environ().to_vec()))
+}
+
+/// A path that leads to the working directory of a process.
+pub(crate) fn working_directory(pid: Pid) -> io::Result<PathBuf> {
+    let details = details().with_cwd(UpdateKind::Always);
+    inspect(pid, details, |process| process.cwd().map(PathBuf::from))
+}
+
+/// Whether this process ignores SIGHUP.
+#[expect(
+    unsafe_code,
+    reason = "neither rustix nor nix can read a signal's action without changing it"
+)]
+pub(crate) fn is_hang_up_ignored() -> bool {
+    // SAFETY: all zeros is a valid `sigaction`. Without a new action, the call only writes the current one to it.
+    unsafe {
+        let mut action: libc::sigaction = mem::zeroed();
+        libc::sigaction(libc::SIGHUP, ptr::null(), &raw mut action) == 0
+            && action.sa_sigaction == libc::SIG_IGN
+    }
+}
+
+fn details() -> ProcessRefreshKind {
+    ProcessRefreshKind::nothing().without_tasks()
+}
+
+fn read(processes: ProcessesToUpdate<'_>, details: ProcessRefreshKind) -> io::Result<System> {
+    let mut system = System::new().map_err(|error| io::Error::other(error.to_string()))?;
+    system.refresh_processes_specifics(processes, true, details);
+    Ok(system)
+}
+
+fn inspect<T>(
+    pid: Pid,
+    details: ProcessRefreshKind,
+    get: impl FnOnce(&Process) -> Option<T>,
+) -> io::Result<T> {
+    let pid = sysinfo::Pid::from_u32(pid.as_raw_pid().cast_unsigned());
+    let system = read(ProcessesToUpdate::Some(&[pid]), details)?;
+    let found = system.process(pid).and_then(get);
+    found.ok_or_else(|| io::Error::other("the process has ended or belongs to another user"))
+}
