@@ -25,6 +25,8 @@ const ASSETS: &[(&str, &str)] = assets![
     "live.js",
     "operations.css",
     "plan.js",
+    "records.css",
+    "records.js",
     "theme.js",
 ];
 

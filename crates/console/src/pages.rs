@@ -26,6 +26,7 @@ mod configs;
 mod groups;
 mod overview;
 mod reassignments;
+mod records;
 mod security;
 mod topics;
 mod transactions;
@@ -39,6 +40,7 @@ pub(crate) fn routes() -> Router {
         .merge(topics::routes())
         .merge(groups::routes())
         .merge(reassignments::routes())
+        .merge(records::routes())
         .merge(security::routes())
         .merge(transactions::routes())
 }

@@ -1,0 +1,191 @@
+// The search and the live tail of the Records tab, and the behaviour of its forms.
+const POLL_MS = 1000;
+const MAX_TAIL_ROWS = 500;
+
+const byId = (id) => document.getElementById(id);
+const list = byId("records");
+const body = list?.querySelector("tbody");
+const count = (number, noun, plural = `${noun}s`) => `${number.toLocaleString("en-US")} ${number === 1 ? noun : plural}`;
+
+function element(tag, className, ...children) {
+  const node = document.createElement(tag);
+  node.className = className;
+  node.append(...children);
+  return node;
+}
+
+// The nodes of a `Shown`, as in `records/shown.html`. Strings become text nodes.
+function shown({ pieces, note }) {
+  const nodes = pieces.map(({ text, is_escape }) => (is_escape ? element("span", "escape", text) : text));
+  return note ? [...nodes, element("i", "remark", note)] : nodes;
+}
+
+function row(data) {
+  const node = byId("row").content.firstElementChild.cloneNode(true);
+  const fill = (name, ...children) => node.querySelector(`[data-part=${name}]`).replaceChildren(...children);
+  node.querySelector("a").href = data.link;
+  for (const name of ["partition", "offset", "time", "badge"]) node.querySelector(`[data-part=${name}]`).textContent = data[name];
+  fill("key", ...shown(data.key));
+  fill("value", ...shown(data.value));
+  fill("headers", ...data.headers.map((header) => element("li", "", ...shown(header))));
+  return node;
+}
+
+// Shows the state of the scan. `action` is the label of the button, if there is one.
+function report({ status, action, isRunning = false, isEmpty = false }) {
+  if (byId("status").textContent !== status) byId("status").textContent = status;
+  byId("status").classList.toggle("running", isRunning);
+  byId("toggle").textContent = action ?? "";
+  byId("toggle").hidden = !action;
+  byId("nothing").hidden = !isEmpty;
+  body.parentElement.hidden = !body.rows.length;
+}
+
+function showProblems(warnings, error) {
+  const notices = [...warnings].map((text) => element("p", "notice warn", text));
+  if (error) notices.push(element("p", "notice bad", error));
+  const box = byId("problems");
+  if (box.textContent !== notices.map((notice) => notice.textContent).join("")) box.replaceChildren(...notices);
+}
+
+async function request(url, options) {
+  const response = await fetch(url, options);
+  if (response.status === 401) location.reload();
+  if (!response.ok) throw Object.assign(new Error(await response.text()), { status: response.status });
+  return response;
+}
+
+async function* lines(response) {
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = "";
+  for (let chunk; !(chunk = await reader.read()).done; ) {
+    const parts = (rest + chunk.value).split("\n");
+    rest = parts.pop();
+    yield* parts.map((line) => JSON.parse(line));
+  }
+}
+
+function search(next) {
+  const problems = new Set();
+  let earlier = { passed: 0, bytes: 0 };
+  let running = null;
+
+  function show(event) {
+    body.append(...event.rows.map(row));
+    event.problems.forEach((problem) => problems.add(problem));
+    showProblems(problems);
+    const [passed, total] = [earlier.passed + event.passed, earlier.passed + event.total];
+    const megabytes = ((earlier.bytes + event.bytes) / 2 ** 20).toFixed(1);
+    byId("progress").value = total ? passed / total : 1;
+    byId("counts").textContent =
+      `${count(body.rows.length, "match", "matches")} in ${passed.toLocaleString("en-US")} of ${count(total, "offset")}, ${megabytes} MiB read`;
+    report({ status: "Searching", action: "Cancel", isRunning: true });
+  }
+
+  async function run() {
+    const { signal } = (running = new AbortController());
+    let last = null;
+    report({ status: "Searching", action: "Cancel", isRunning: true });
+    try {
+      for await (last of lines(await request(next, { signal }))) {
+        next = last.next;
+        show(last);
+      }
+      if (!last?.stop) throw new Error(last?.error ?? "The connection ended before the search did.");
+      const status = last.is_at_end && problems.size ? "Search ended, but some records could not be read" : last.stop;
+      report({ status, action: last.is_at_end ? null : "Continue", isEmpty: last.is_at_end && !body.rows.length });
+    } catch (error) {
+      showProblems(problems, signal.aborted ? null : error.message);
+      report({ status: signal.aborted ? "Cancelled" : "Search failed", action: "Continue" });
+    }
+    if (last) earlier = { passed: earlier.passed + last.passed, bytes: earlier.bytes + last.bytes };
+    running = null;
+  }
+
+  byId("toggle").addEventListener("click", () => (running ? running.abort() : run()));
+  addEventListener("pagehide", () => running?.abort());
+  run();
+}
+
+function tail(next) {
+  let running = null;
+  let received = 0;
+
+  function show({ rows, skipped, problems }) {
+    const nodes = rows.map(row);
+    if (skipped) {
+      const cell = element("td", "", `${count(skipped, "offset")} left out to keep up. Browse shows them.`);
+      cell.colSpan = 4;
+      nodes.push(element("tr", "gap", cell));
+    }
+    body.prepend(...nodes);
+    while (body.rows.length > MAX_TAIL_ROWS) body.lastElementChild.remove();
+    received += rows.length;
+    byId("counts").textContent = count(received, "record") + (received > MAX_TAIL_ROWS ? `, of which the list keeps ${MAX_TAIL_ROWS}` : "");
+    showProblems(problems);
+    report({ status: "Live", action: "Pause", isRunning: true, isEmpty: !body.rows.length });
+  }
+
+  async function run() {
+    const { signal } = (running = new AbortController());
+    report({ status: "Connecting", action: "Pause" });
+    while (!signal.aborted) {
+      try {
+        const poll = await (await request(next, { signal, headers: { "x-background": "1" } })).json();
+        if (signal.aborted) return;
+        next = poll.next;
+        show(poll);
+      } catch (error) {
+        if (signal.aborted) return;
+        showProblems([], error.message);
+        if ([400, 403, 404].includes(error.status)) return stop("Stopped");
+        report({ status: "Reconnecting", action: "Pause" });
+      }
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    }
+  }
+
+  function stop(status) {
+    running.abort();
+    running = null;
+    report({ status, action: "Resume" });
+  }
+
+  byId("toggle").addEventListener("click", () => (running ? stop("Paused") : run()));
+  run();
+}
+
+if (list?.dataset.search) search(list.dataset.search);
+if (list?.dataset.tail) tail(list.dataset.tail);
+
+// A choice applies at once, unless it needs a value first. Links leave out the defaults.
+byId("selection")?.addEventListener("change", ({ target, currentTarget: form }) => {
+  if (!target.matches("select")) return;
+  const input = target.name === "kind" ? form.elements.q : target.name === "from" && form.elements[target.value];
+  if (input && !input.value) input.focus();
+  else form.requestSubmit();
+});
+byId("selection")?.addEventListener("formdata", ({ formData, target: form }) => {
+  for (const field of form.querySelectorAll("[name]")) {
+    const isUnused = ["time", "offset"].includes(field.name) && form.elements.from.value !== field.name;
+    if (!field.value || field.selectedIndex === 0 || isUnused) formData.delete(field.name);
+  }
+});
+
+// A null key or value has no text, and a double click must not write the record twice.
+const produce = byId("produce");
+function matchEncodings() {
+  for (const name of ["key", "value"]) produce.elements[name].disabled = produce.elements[`${name}_encoding`].value === "null";
+}
+if (produce) {
+  const button = produce.querySelector("button");
+  produce.addEventListener("change", matchEncodings);
+  produce.addEventListener("submit", () => (button.disabled = true));
+  addEventListener("pageshow", () => {
+    button.disabled = false;
+    matchEncodings();
+  });
+}
+
+// Naming a topic chooses it as the destination.
+byId("resend")?.elements.topic.addEventListener("input", ({ target }) => (target.form.elements.to.value = "topic"));

@@ -1,0 +1,46 @@
+//! The Records tab of a topic: browse, search, live tail, export, produce and resend.
+//!
+//! Every view parses a [`Selection`](selection::Selection) from its URL, and runs a
+//! [`Scan`](read::Scan) with a budget of its own. The console keeps nothing between requests: the
+//! position of a page, a search or a tail is a cursor in the next URL.
+
+mod browse;
+mod commands;
+mod context;
+mod dead_letter;
+mod detail;
+mod export;
+mod export_format;
+mod filter;
+mod live;
+mod produce;
+mod read;
+mod record;
+mod resend;
+mod row;
+mod search;
+mod selection;
+mod stream;
+mod syntax;
+mod text;
+mod write;
+
+use axum::{Extension, Router, routing::get};
+
+pub(super) fn routes() -> Router {
+    let path = |rest: &str| format!("/topics/{{name}}/records{rest}");
+    Router::new()
+        .route(&path(""), get(browse::list))
+        .route(&path("/search"), get(search::events))
+        .route(&path("/live"), get(browse::live))
+        .route(&path("/live/next"), get(live::next))
+        .route(&path("/export"), get(export::form))
+        .route(&path("/export/file"), get(export::file))
+        .route(&path("/produce"), get(produce::form).post(produce::submit))
+        .route(&path("/resend"), get(resend::form).post(resend::submit))
+        .route(&path("/{partition}/{offset}"), get(detail::page))
+        .route(&path("/{partition}/{offset}/key"), get(detail::key))
+        .route(&path("/{partition}/{offset}/value"), get(detail::value))
+        .route(&path("/{partition}/{offset}/skip"), get(detail::skip))
+        .layer(Extension(context::Slots::new()))
+}

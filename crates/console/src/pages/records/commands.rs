@@ -1,0 +1,113 @@
+//! The command lines that read and write the same records as the console.
+
+use super::{read::Topic, record::Content, syntax::input::is_invisible, write::choose_partition};
+use crate::{command::CommandLine, visit::Visit};
+
+/// Larger records get no command line.
+const MAX_LINE_BYTES: usize = 4096;
+const NULL_MARKER: &str = "(null)";
+
+/// Prints new records of `topic`.
+pub(super) fn follow(visit: &Visit, topic: &str, shows_aborted: bool) -> CommandLine {
+    let isolation = if shows_aborted {
+        "read_uncommitted"
+    } else {
+        "read_committed"
+    };
+    (visit.command("console-consumer"))
+        .option("--topic", topic)
+        .option("--isolation-level", isolation)
+        .option("--formatter-property", "print.key=true")
+}
+
+/// Makes the command of [`follow`] print `count` records from `offset`.
+pub(super) fn at(follow: CommandLine, partition: i32, offset: i64, count: usize) -> CommandLine {
+    follow
+        .option("--partition", partition)
+        .option("--offset", offset)
+        .option("--max-messages", count)
+}
+
+/// Writes `content`; `None` if `console-producer` cannot. It reads lines of text, and always
+/// chooses the partition itself.
+pub(super) fn produce(
+    visit: &Visit,
+    topic: &Topic,
+    partition: Option<i32>,
+    content: &Content,
+) -> Option<CommandLine> {
+    if let Some(partition) = partition.filter(|_| topic.partition_count() > 1)
+        && choose_partition(topic, Some(content.key.as_deref()?)) != partition
+    {
+        return None;
+    }
+    let (line, properties) = producer_input(content)?;
+    let command = visit
+        .command("console-producer")
+        .option("--topic", topic.name());
+    let add = |command: CommandLine, property| command.option("--reader-property", property);
+    Some(properties.into_iter().fold(command, add).stdin(&line))
+}
+
+/// The line of input for `content`, and the properties with which the default reader parses it.
+fn producer_input(content: &Content) -> Option<(String, Vec<String>)> {
+    fn text<'a>(bytes: Option<&'a [u8]>, separators: &[char]) -> Option<&'a str> {
+        let Some(bytes) = bytes else {
+            return Some(NULL_MARKER);
+        };
+        let text = str::from_utf8(bytes)
+            .ok()
+            .filter(|text| *text != NULL_MARKER)?;
+        (!text.contains(is_invisible) && !text.contains(separators)).then_some(text)
+    }
+    if content.weight() > MAX_LINE_BYTES {
+        return None;
+    }
+    let (mut parts, mut properties) = (Vec::new(), Vec::new());
+    if !content.headers.is_empty() {
+        let headers = content.headers.iter().map(|(name, value)| {
+            let name = text(Some(name), &[',', ':'])?;
+            Some(format!("{name}:{}", text(value.as_deref(), &[','])?))
+        });
+        parts.push(headers.collect::<Option<Vec<_>>>()?.join(","));
+        properties.push("parse.headers=true".to_owned());
+    }
+    if let Some(key) = &content.key {
+        parts.push(text(Some(key), &[])?.to_owned());
+        properties.push("parse.key=true".to_owned());
+    }
+    parts.push(text(content.value.as_deref(), &[])?.to_owned());
+    if content.value.is_none() || content.headers.iter().any(|(_, value)| value.is_none()) {
+        properties.push(format!("null.marker={NULL_MARKER}"));
+    }
+    Some((parts.join("\t"), properties))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_records_that_survive_a_line_of_text_get_a_command() {
+        let mut content = Content {
+            key: Some("k".into()),
+            value: None,
+            headers: vec![("a".into(), Some("1:2".into())), ("b".into(), None)],
+        };
+        let (line, properties) = producer_input(&content).unwrap();
+        assert_eq!(line, "a:1:2,b:(null)\tk\t(null)");
+        assert_eq!(
+            properties,
+            ["parse.headers=true", "parse.key=true", "null.marker=(null)"]
+        );
+        for value in [
+            &b"two\nlines"[..],
+            b"\xff",
+            b"(null)",
+            &[b'x'; MAX_LINE_BYTES],
+        ] {
+            content.value = Some(value.to_vec());
+            assert_eq!(producer_input(&content), None);
+        }
+    }
+}

@@ -1,0 +1,155 @@
+//! The headers with which Spring for Apache Kafka, Kafka Connect and Kafka Streams mark dead letters.
+
+use super::record::Content;
+
+/// The header names of one framework.
+struct Dialect {
+    name: &'static str,
+    prefix: &'static str,
+    /// The prefix of `topic`, `partition` and `offset`, after `prefix`.
+    origin: &'static str,
+    message: &'static str,
+    /// Whether numbers are big-endian integers instead of text.
+    is_binary: bool,
+}
+
+const DIALECTS: [Dialect; 3] = [
+    Dialect {
+        name: "Spring",
+        prefix: "kafka_dlt-",
+        origin: "original-",
+        message: "exception-message",
+        is_binary: true,
+    },
+    Dialect {
+        name: "Kafka Connect",
+        prefix: "__connect.errors.",
+        origin: "",
+        message: "exception.message",
+        is_binary: false,
+    },
+    Dialect {
+        name: "Kafka Streams",
+        prefix: "__streams.errors.",
+        origin: "",
+        message: "message",
+        is_binary: false,
+    },
+];
+
+/// The place where a dead letter failed, according to its headers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Origin {
+    pub(super) framework: &'static str,
+    pub(super) topic: String,
+    pub(super) partition: Option<i32>,
+    pub(super) offset: Option<i64>,
+    pub(super) message: Option<Vec<u8>>,
+}
+
+impl Origin {
+    /// A record that has failed several times has several sets of headers. The last one counts.
+    pub(super) fn of(content: &Content) -> Option<Self> {
+        let mut names = content.headers.iter().rev().map(|(name, _)| name);
+        let dialect = names.find_map(|name| {
+            let mut dialects = DIALECTS.iter();
+            dialects.find(|it| *name == [it.prefix, it.origin, "topic"].concat().as_bytes())
+        })?;
+        let header = |infix: &str, suffix: &str| {
+            let wanted = [dialect.prefix, infix, suffix].concat();
+            let mut headers = content.headers.iter().rev();
+            headers
+                .find(|(name, _)| *name == wanted.as_bytes())?
+                .1
+                .as_deref()
+        };
+        let number = |suffix: &str| {
+            let number = match (dialect.is_binary, header(dialect.origin, suffix)?) {
+                (true, &[a, b, c, d]) => i32::from_be_bytes([a, b, c, d]).into(),
+                (true, bytes) => i64::from_be_bytes(bytes.try_into().ok()?),
+                (false, bytes) => str::from_utf8(bytes).ok()?.parse().ok()?,
+            };
+            (number >= 0).then_some(number)
+        };
+        let topic = str::from_utf8(header(dialect.origin, "topic")?).ok();
+        Some(Self {
+            framework: dialect.name,
+            topic: topic.filter(|topic| is_topic_name(topic))?.to_owned(),
+            partition: number("partition").and_then(|number| number.try_into().ok()),
+            offset: number("offset"),
+            message: header("", dialect.message).map(<[u8]>::to_vec),
+        })
+    }
+}
+
+/// Removes the headers that describe the failure.
+pub(super) fn strip_headers(content: &mut Content) {
+    let is_error = |name: &[u8]| {
+        DIALECTS
+            .iter()
+            .any(|it| name.starts_with(it.prefix.as_bytes()))
+    };
+    content.headers.retain(|(name, _)| !is_error(name));
+}
+
+pub(super) fn is_topic_name(name: &str) -> bool {
+    let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
+    (1..=249).contains(&name.len()) && name.bytes().all(is_legal) && !matches!(name, "." | "..")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn content(headers: &[(&str, &[u8])]) -> Content {
+        let headers = headers
+            .iter()
+            .map(|(name, value)| ((*name).into(), Some(value.to_vec())));
+        Content {
+            headers: headers.collect(),
+            ..Content::default()
+        }
+    }
+
+    fn origin(headers: &[(&str, &[u8])]) -> Option<(String, Option<i32>, Option<i64>)> {
+        Origin::of(&content(headers)).map(|it| (it.topic, it.partition, it.offset))
+    }
+
+    #[test]
+    fn each_framework_names_the_origin() {
+        let expected = Some(("orders".into(), Some(3), Some(1234)));
+        let spring: [(&str, &[u8]); 4] = [
+            ("kafka_dlt-original-topic", b"earlier"),
+            ("kafka_dlt-original-topic", b"orders"),
+            ("kafka_dlt-original-partition", &3_i32.to_be_bytes()),
+            ("kafka_dlt-original-offset", &1234_i64.to_be_bytes()),
+        ];
+        assert_eq!(origin(&spring), expected);
+        for prefix in ["__connect.errors.", "__streams.errors."] {
+            let [topic, partition, offset] =
+                ["topic", "partition", "offset"].map(|it| [prefix, it].concat());
+            assert_eq!(
+                origin(&[(&topic, b"orders"), (&partition, b"3"), (&offset, b"1234")]),
+                expected
+            );
+        }
+    }
+
+    #[test]
+    fn a_header_that_is_no_topic_name_gives_no_origin() {
+        for name in [&b"../acls"[..], b"..", b"", b"<b>", b"\xff"] {
+            assert_eq!(origin(&[("__connect.errors.topic", name)]), None);
+        }
+    }
+
+    #[test]
+    fn only_error_headers_are_stripped() {
+        let mut letter = content(&[
+            ("kafka_dlt-exception-fqcn", b"E"),
+            ("trace", b"1"),
+            ("__streams.errors.topic", b"t"),
+        ]);
+        strip_headers(&mut letter);
+        assert_eq!(letter, content(&[("trace", b"1")]));
+    }
+}

@@ -1,0 +1,283 @@
+//! The page of one record, its downloads, and the choice of a group that should skip it.
+
+use std::time::Duration;
+
+use askama::Template;
+use axum::{
+    extract::{FromRequestParts, Path},
+    http::{StatusCode, header, request::Parts},
+    response::{IntoResponse, Response},
+};
+use ottla_client::{TopicPartition, admin::groups::GroupFilter};
+
+use super::{
+    commands,
+    context::{self, Context},
+    dead_letter::Origin,
+    export_format::{attachment, timestamp_type},
+    read::{Budget, Scan, Stop},
+    record::{Keep, Record, Transaction},
+    row,
+    selection::{self, Resolved, Selection},
+    text::{Shown, VIEWS},
+};
+use crate::{
+    command::CommandLine,
+    error::{Error, Result},
+    format, links,
+    ui::{Frame, TopicHeader, render},
+};
+
+const BUDGET: Budget = Budget {
+    records: 1,
+    bytes: 128 << 20,
+    time: Duration::from_secs(15),
+};
+/// The most headers on the page, and the most bytes of each. An export has all of them.
+const MAX_HEADERS: usize = 200;
+const MAX_HEADER_BYTES: usize = 16 << 10;
+
+/// The partition and offset in the path.
+#[derive(Clone, Copy)]
+pub(super) struct Place {
+    pub(super) partition: i32,
+    pub(super) offset: i64,
+}
+
+impl Place {
+    pub(super) fn parse(partition: &str, offset: &str) -> Result<Self> {
+        match (partition.parse(), offset.parse()) {
+            (Ok(partition @ 0..), Ok(offset @ 0..)) if offset < i64::MAX => {
+                Ok(Self { partition, offset })
+            }
+            _ => Err(Error::invalid(
+                "Partitions and offsets are whole numbers from 0.",
+            )),
+        }
+    }
+}
+
+impl<S: Send + Sync> FromRequestParts<S> for Place {
+    type Rejection = Error;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self> {
+        let path = Path::<(String, String, String)>::from_request_parts(parts, state).await;
+        let Path((_, partition, offset)) = path.map_err(|it| Error::invalid(it.body_text()))?;
+        Self::parse(&partition, &offset)
+    }
+}
+
+/// The whole record at `place`, or the reason why there is none.
+pub(super) async fn fetch(context: &Context, place: Place) -> Result<Record> {
+    let Place { partition, offset } = place;
+    let _slot = context.slots.short().await?;
+    let selection = Selection::single(partition, offset);
+    let Resolved { plan, bounds } = selection.resolve(&context.topic, Keep::Whole).await?;
+    let scan = Scan::new(context.topic.clone(), plan, BUDGET);
+    let mut outcome = scan.collect(usize::MAX).await?;
+    if let Some(record) = outcome.records.pop() {
+        return Ok(record);
+    }
+    if !outcome.problems.is_empty() {
+        return Err(Error::new(
+            StatusCode::UNPROCESSABLE_ENTITY,
+            outcome.problems.join(" "),
+        ));
+    }
+    if outcome.stop != Stop::End {
+        return Err(Error::new(
+            StatusCode::GATEWAY_TIMEOUT,
+            "The leader did not return the record in time.",
+        ));
+    }
+    Err(Error::not_found(match bounds.get(&partition) {
+        Some(it) if offset < it.start => format!(
+            "It has been deleted: the partition now starts at offset {}.",
+            it.start
+        ),
+        Some(it) if offset >= it.end => format!(
+            "It has not been written yet: the next record gets offset {}.",
+            it.end
+        ),
+        _ => "The offset holds a transaction marker, or compaction has removed its record.".into(),
+    }))
+}
+
+#[derive(Template)]
+#[template(path = "records/record.html")]
+struct Page<'a> {
+    frame: Frame,
+    header: TopicHeader,
+    base: &'a str,
+    place: Place,
+    view: &'static str,
+    detail: Result<Detail>,
+}
+
+struct Detail {
+    record: Record,
+    time: String,
+    /// Name, path of the download, length and text of the key and the value.
+    parts: [(&'static str, &'static str, Option<usize>, Shown); 2],
+    headers: Vec<(Shown, Shown)>,
+    origin: Option<Origin>,
+    resend: String,
+    command: CommandLine,
+}
+
+pub(super) async fn page(context: Context, place: Place) -> Result<Response> {
+    let view = selection::choice(&context.visit.query, "view", &VIEWS)?;
+    let detail = fetch(&context, place).await;
+    let status = match &detail {
+        Err(error) if error.status == StatusCode::UNAUTHORIZED => return Err(error.clone()),
+        Err(error) => error.status,
+        Ok(_) => StatusCode::OK,
+    };
+    let page = render(&Page {
+        frame: context.frame(&format!("Record {}:{}", place.partition, place.offset)),
+        header: context.header(),
+        base: &context.base,
+        place,
+        view,
+        detail: detail.map(|record| Detail::new(&context, record, view)),
+    })?;
+    Ok((status, page).into_response())
+}
+
+impl Page<'_> {
+    fn is_view(&self, view: &str) -> bool {
+        self.view == view
+    }
+
+    /// A record that cannot be decoded is the one that most needs skipping.
+    fn can_be_skipped(&self) -> bool {
+        (self.detail.as_ref().err()).is_none_or(|it| it.status == StatusCode::UNPROCESSABLE_ENTITY)
+    }
+}
+
+impl Detail {
+    fn new(context: &Context, record: Record, view: &str) -> Self {
+        let content = &record.content;
+        let part = |name, path, bytes: Option<&[u8]>| {
+            (
+                name,
+                path,
+                bytes.map(<[u8]>::len),
+                Shown::whole(bytes, view),
+            )
+        };
+        let header_view = if view == "json" { "auto" } else { view };
+        let header = |bytes: Option<&[u8]>| Shown::header(bytes, MAX_HEADER_BYTES, header_view);
+        let headers = content.headers.iter().take(MAX_HEADERS);
+        let headers = headers.map(|(name, value)| (Shown::line(name), header(value.as_deref())));
+        let fields = Selection::single(record.partition, record.offset).fields();
+        let fields = fields.iter().map(|(name, value)| (*name, value.as_str()));
+        let follow = commands::follow(&context.visit, context.topic.name(), true);
+        Self {
+            time: match (record.timestamp, record.timestamp_type) {
+                (-1, _) | (_, None) => "None".to_owned(),
+                (time, Some(kind)) => {
+                    format!("{} UTC ({}, {time})", row::time(time), timestamp_type(kind))
+                }
+            },
+            parts: [
+                part("Key", "key", content.key.as_deref()),
+                part("Value", "value", content.value.as_deref()),
+            ],
+            headers: headers.collect(),
+            origin: Origin::of(content),
+            resend: links::with_query(&context.path("resend"), fields),
+            command: commands::at(follow, record.partition, record.offset, 1),
+            record,
+        }
+    }
+
+    fn origin_link(origin: &Origin) -> String {
+        let tab = context::tab(&origin.topic);
+        match origin.partition.zip(origin.offset) {
+            Some((partition, offset)) => format!("{tab}/{partition}/{offset}"),
+            None => tab,
+        }
+    }
+}
+
+pub(super) async fn key(context: Context, place: Place) -> Result<Response> {
+    let bytes = fetch(&context, place).await?.content.key;
+    download(&context, place, "key", bytes)
+}
+
+pub(super) async fn value(context: Context, place: Place) -> Result<Response> {
+    let bytes = fetch(&context, place).await?.content.value;
+    download(&context, place, "value", bytes)
+}
+
+fn download(
+    context: &Context,
+    place: Place,
+    part: &str,
+    bytes: Option<Vec<u8>>,
+) -> Result<Response> {
+    let bytes = bytes.ok_or_else(|| Error::not_found(format!("The {part} is null.")))?;
+    let ending = format!("{}-{}.{part}.bin", place.partition, place.offset);
+    let headers = [
+        (header::CONTENT_TYPE, "application/octet-stream"),
+        (
+            header::CONTENT_DISPOSITION,
+            &attachment(context.topic.name(), &ending),
+        ),
+    ];
+    Ok((headers, bytes).into_response())
+}
+
+#[derive(Template)]
+#[template(path = "records/skip.html")]
+struct SkipPage<'a> {
+    frame: Frame,
+    header: TopicHeader,
+    base: &'a str,
+    place: Place,
+    /// Id, committed offset and link to the reset, of the groups that have not passed the record.
+    groups: Vec<(String, i64, String)>,
+    /// The errors of groups whose offsets are unknown.
+    failures: Vec<String>,
+}
+
+pub(super) async fn skip(context: Context, place: Place) -> Result<Response> {
+    let admin = context.visit.admin();
+    let listed = admin.list_groups(&GroupFilter::default()).await?;
+    let ids: Vec<_> = listed.into_iter().map(|group| group.id).collect();
+    let wanted = TopicPartition::new(context.topic.name(), place.partition);
+    let (partition, next) = (place.partition.to_string(), (place.offset + 1).to_string());
+    let fields = [
+        ("topic", context.topic.name()),
+        ("partition", &partition),
+        ("offset", &next),
+    ];
+    let (mut groups, mut failures) = (Vec::new(), Vec::new());
+    for (id, offsets) in admin.group_offsets(&ids).await {
+        match offsets.map_err(Error::from) {
+            Ok(offsets) => {
+                let committed = offsets
+                    .iter()
+                    .find(|it| it.0 == wanted)
+                    .map(|it| it.1.offset);
+                if let Some(committed) = committed.filter(|it| (0..=place.offset).contains(it)) {
+                    let link = links::with_query(&format!("{}/reset", links::group(&id)), fields);
+                    groups.push((id, committed, link));
+                }
+            }
+            // Share groups have no committed offsets.
+            Err(error) if error.status == StatusCode::NOT_FOUND => {}
+            Err(error) => failures.push(format!("{id}: {error}")),
+        }
+    }
+    groups.sort_by_key(|(_, committed, _)| place.offset - committed);
+    render(&SkipPage {
+        frame: context.frame("Skip a record"),
+        header: context.header(),
+        base: &context.base,
+        place,
+        groups,
+        failures,
+    })
+}

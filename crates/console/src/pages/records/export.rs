@@ -1,0 +1,122 @@
+//! Exports the selected records as a file.
+
+use std::{io, time::Duration};
+
+use askama::Template;
+use axum::{
+    http::header,
+    response::{IntoResponse, Response},
+};
+
+use super::{
+    context::Context,
+    export_format::{Format, attachment},
+    read::{Budget, Scan, Source, Step, Stop},
+    record::Keep,
+    selection::{self, Selection},
+    stream::{self, Sink},
+    syntax::cursor::Cursor,
+};
+use crate::{
+    error::Result,
+    format, links,
+    ui::{Frame, TopicHeader, render},
+};
+
+const FORMATS: [(&str, &str); 2] = [("jsonl", "JSON lines"), ("csv", "CSV")];
+const DEFAULT_RECORDS: usize = 10_000;
+const MAX_RECORDS: usize = 1_000_000;
+const MAX_BYTES: u64 = 1 << 30;
+/// Less than the time after which the server closes a connection that has sent nothing.
+const MAX_TIME: Duration = Duration::from_secs(90);
+const CHUNK_BYTES: usize = 64 << 10;
+
+#[derive(Template)]
+#[template(path = "records/export.html")]
+struct Page<'a> {
+    frame: Frame,
+    header: TopicHeader,
+    base: &'a str,
+    selection: Selection,
+}
+
+pub(super) async fn form(context: Context) -> Result<Response> {
+    render(&Page {
+        frame: context.frame("Export"),
+        header: context.header(),
+        base: &context.base,
+        selection: Selection::parse(&context.visit.query)?,
+    })
+}
+
+pub(super) async fn file(context: Context) -> Result<Response> {
+    let query = &context.visit.query;
+    let selection = Selection::parse(query)?;
+    let format = match selection::choice(query, "format", &FORMATS)? {
+        "csv" => Format::Csv,
+        _ => Format::JsonLines,
+    };
+    let records = selection::count(query, "count", DEFAULT_RECORDS, MAX_RECORDS)?;
+    let slot = context.slots.long().await?;
+    let plan = selection.resolve(&context.topic, Keep::Whole).await?.plan;
+    let budget = Budget {
+        records,
+        bytes: MAX_BYTES,
+        time: MAX_TIME,
+    };
+    let scan = Scan::new(context.topic.clone(), plan, budget)
+        .start()
+        .await?;
+    let name = context.topic.name().to_owned();
+    let disposition = attachment(&name, format.extension());
+    let options = [
+        ("format", format.extension()),
+        ("count", &records.to_string()),
+    ];
+    let path = links::with_query(&context.path("export/file"), options);
+    let body = stream::body(slot, context.visit.ended(), |sink| async move {
+        let next = |cursor: &Cursor| selection.continuation(&path, cursor);
+        write(scan, format, &name, next, sink).await
+    });
+    let headers = [
+        (header::CONTENT_TYPE, format.content_type()),
+        (header::CONTENT_DISPOSITION, &disposition),
+    ];
+    Ok((headers, body).into_response())
+}
+
+async fn write(
+    mut scan: Scan<impl Source>,
+    format: Format,
+    topic: &str,
+    next: impl Fn(&Cursor) -> String,
+    sink: Sink,
+) -> io::Result<()> {
+    let mut chunk = format.head()?;
+    let reason = loop {
+        match scan.step().await {
+            Ok(Step::Record(record)) => chunk.extend(format.record(topic, &record)?),
+            Ok(Step::Progress) => {}
+            Ok(Step::Stopped(stop)) => break explain(stop),
+            Err(error) => break Some(format!("Reading failed. {error}")),
+        }
+        if chunk.len() >= CHUNK_BYTES {
+            sink.send(std::mem::take(&mut chunk)).await?;
+        }
+    };
+    let reasons: Vec<_> = reason.into_iter().chain(scan.problems()).collect();
+    if !reasons.is_empty() {
+        chunk.extend(format.incomplete(&reasons.join(" "), &next(&scan.cursor()))?);
+    }
+    sink.send(chunk).await
+}
+
+fn explain(stop: Stop) -> Option<String> {
+    let limit = match stop {
+        Stop::End => return None,
+        Stop::Records => "the requested number of records".to_owned(),
+        Stop::Bytes => format!("the limit of {} read", format::bytes(MAX_BYTES)),
+        Stop::Time => format!("the limit of {} seconds", MAX_TIME.as_secs()),
+    };
+    Some(format!("The export stopped at {limit}."))
+}

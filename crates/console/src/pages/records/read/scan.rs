@@ -1,0 +1,327 @@
+//! Merges the matching records of several partitions by timestamp, within a budget.
+//!
+//! The records of one partition always keep the order of their offsets, whatever their timestamps.
+//! After any step, [`Scan::cursor`] gives the position from which another scan returns exactly the
+//! remaining records.
+
+use std::{cmp::Reverse, collections::BinaryHeap, time::Duration};
+
+use ottla_client::{ClientError, ErrorCode};
+use ottla_records::{Decompressor, OutputLimit};
+use ottla_types::Saturate;
+use tokio::time::{Instant, timeout_at};
+
+use super::{
+    batches::MAX_BATCH_BYTES,
+    lane::{Direction, Lane, Range, Shared},
+    source::{Source, Want},
+};
+use crate::pages::records::{
+    filter::Filter,
+    record::{Keep, Record},
+    syntax::cursor::Cursor,
+};
+
+/// Once its lanes hold this many bytes, a scan returns records without waiting for the other lanes.
+const MAX_HELD_BYTES: usize = 32 << 20;
+/// The rest of a round's responses is dropped after this many uncompressed bytes.
+const MAX_ROUND_BYTES: u64 = 64 << 20;
+/// Attempts at a partition that keeps failing with retriable errors.
+const ATTEMPTS: u32 = 4;
+const MAX_PROBLEMS: usize = 20;
+
+/// The limits of a scan.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Budget {
+    pub(crate) records: usize,
+    /// Bytes to examine, after decompression. The last round of fetches may exceed it.
+    pub(crate) bytes: u64,
+    pub(crate) time: Duration,
+}
+
+#[derive(Debug)]
+pub(crate) struct Plan {
+    pub(crate) ranges: Vec<Range>,
+    pub(crate) direction: Direction,
+    pub(crate) filter: Filter,
+    pub(crate) keep: Keep,
+    pub(crate) shows_aborted: bool,
+    /// The partitions that cannot be read, with the reasons.
+    pub(crate) problems: Vec<(i32, String)>,
+    /// Positions to keep in the cursor for those partitions.
+    pub(crate) origin: Cursor,
+}
+
+/// The reason why a scan has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Stop {
+    /// Nothing is left, except in the partitions that [`Scan::problems`] names.
+    End,
+    Records,
+    Bytes,
+    Time,
+}
+
+#[derive(Debug)]
+pub(crate) enum Step {
+    Record(Record),
+    /// A round of fetches has ended.
+    Progress,
+    Stopped(Stop),
+}
+
+/// The result of a whole scan.
+#[derive(Debug)]
+pub(crate) struct Outcome {
+    pub(crate) records: Vec<Record>,
+    pub(crate) stop: Stop,
+    pub(crate) start: Cursor,
+    pub(crate) end: Cursor,
+    pub(crate) problems: Vec<String>,
+}
+
+/// The place of a lane in the merge: the lowest comes first. At equal times, a lane with a record
+/// comes before one that needs a fetch.
+type Rank = Reverse<(i128, bool, i64, usize)>;
+
+pub(crate) struct Scan<S> {
+    source: S,
+    lanes: Vec<Lane>,
+    order: BinaryHeap<Rank>,
+    shared: Shared,
+    origin: Cursor,
+    budget: Budget,
+    deadline: Instant,
+    /// The limit that was reached. The lanes still return the records that they hold.
+    spent: Option<Stop>,
+    held_bytes: usize,
+    returned: usize,
+    rounds: u64,
+    offsets: u64,
+    omitted_problems: usize,
+}
+
+impl<S: Source> Scan<S> {
+    pub(crate) fn new(source: S, plan: Plan, budget: Budget) -> Self {
+        let count = plan.ranges.iter().filter(|it| it.low < it.high).count();
+        let count = count.max(1);
+        let depth = budget.records.saturating_add(1);
+        let span = (depth.min(1000) * 2 / count).clamp(2, depth.max(2));
+        let fetch_bytes = ((1 << 20) / count).clamp(8 << 10, 256 << 10);
+        let lane = |range: &Range| Lane::new(*range, span.saturate(), fetch_bytes.saturate());
+        let mut scan = Self {
+            source,
+            lanes: plan.ranges.iter().map(lane).collect(),
+            order: BinaryHeap::new(),
+            shared: Shared {
+                direction: plan.direction,
+                filter: plan.filter,
+                keep: plan.keep,
+                shows_aborted: plan.shows_aborted,
+                depth,
+                lane_bytes: MAX_HELD_BYTES / 2 / count,
+                decompressor: Decompressor::with_limit(OutputLimit(MAX_BATCH_BYTES)),
+                bytes: 0,
+                problems: plan.problems,
+            },
+            origin: plan.origin,
+            budget,
+            deadline: Instant::now() + budget.time,
+            spent: None,
+            held_bytes: 0,
+            returned: 0,
+            rounds: 0,
+            offsets: 0,
+            omitted_problems: 0,
+        };
+        scan.offsets = scan.offsets_left();
+        scan.reorder();
+        scan
+    }
+
+    /// Runs the first round of fetches, so that a refusal is known before a response begins.
+    pub(crate) async fn start(mut self) -> Result<Self, ClientError> {
+        // A new scan holds no record that this step could return.
+        self.step().await?;
+        Ok(self)
+    }
+
+    /// The next record, or news of the scan. Fails if the visitor may not read the topic.
+    pub(crate) async fn step(&mut self) -> Result<Step, ClientError> {
+        let Some(&Reverse((_, is_hungry, _, index))) = self.order.peek() else {
+            let is_cut_short = self.lanes.iter().any(Lane::is_hungry);
+            let stop = self.spent.filter(|_| is_cut_short);
+            return Ok(Step::Stopped(stop.unwrap_or(Stop::End)));
+        };
+        if !is_hungry && self.returned >= self.budget.records {
+            return Ok(Step::Stopped(Stop::Records));
+        }
+        if is_hungry {
+            if self.shared.bytes >= self.budget.bytes {
+                self.spent = Some(Stop::Bytes);
+            } else if let Ok(result) = timeout_at(self.deadline, self.fetch_round()).await {
+                result?;
+            }
+            if Instant::now() >= self.deadline {
+                self.spent.get_or_insert(Stop::Time);
+            }
+            self.reorder();
+            return Ok(Step::Progress);
+        }
+        self.order.pop();
+        let record = self.lanes[index].pop(self.shared.direction);
+        self.order.extend(self.rank(index));
+        let Some(record) = record else {
+            return Ok(Step::Progress);
+        };
+        self.held_bytes -= record.content.weight();
+        self.returned += 1;
+        if self.order.is_empty() {
+            // Lanes may have been left out while the memory was full.
+            self.reorder();
+        }
+        Ok(Step::Record(record))
+    }
+
+    /// Runs the scan until it stops, or until its records weigh `max_bytes`.
+    pub(crate) async fn collect(mut self, max_bytes: usize) -> Result<Outcome, ClientError> {
+        let start = self.cursor();
+        let (mut records, mut bytes) = (Vec::new(), 0);
+        let stop = loop {
+            match self.step().await? {
+                Step::Record(record) => {
+                    bytes += record.content.weight();
+                    records.push(record);
+                    if bytes >= max_bytes && self.offsets_left() > 0 {
+                        break Stop::Bytes;
+                    }
+                }
+                Step::Progress => {}
+                Step::Stopped(stop) => break stop,
+            }
+        };
+        Ok(Outcome {
+            records,
+            stop,
+            start,
+            end: self.cursor(),
+            problems: self.problems(),
+        })
+    }
+
+    pub(crate) fn cursor(&self) -> Cursor {
+        let mut cursor = self.origin.clone();
+        for lane in &self.lanes {
+            cursor.set(lane.rest.partition, lane.position(self.shared.direction));
+        }
+        cursor
+    }
+
+    /// The number of offsets that the scan has passed, and the number in its plan.
+    pub(crate) fn progress(&self) -> (u64, u64) {
+        (self.offsets - self.offsets_left(), self.offsets)
+    }
+
+    pub(crate) const fn bytes(&self) -> u64 {
+        self.shared.bytes
+    }
+
+    /// Sentences about the records that could not be read.
+    pub(crate) fn problems(&self) -> Vec<String> {
+        let problems = self.shared.problems.iter();
+        let mut texts: Vec<_> = problems
+            .map(|(partition, text)| format!("Partition {partition}: {text}"))
+            .collect();
+        if self.omitted_problems > 0 {
+            texts.push(format!("{} more problems.", self.omitted_problems));
+        }
+        texts
+    }
+
+    fn offsets_left(&self) -> u64 {
+        let direction = self.shared.direction;
+        let left = self.lanes.iter().map(|lane| match direction {
+            Direction::Forward => lane.rest.high - lane.position(direction),
+            Direction::Backward => lane.position(direction) - lane.rest.low,
+        });
+        left.fold(0, |sum: u64, left| sum.saturating_add(left.saturate()))
+    }
+
+    fn rank(&self, index: usize) -> Option<Rank> {
+        let lane = &self.lanes[index];
+        let sign = match self.shared.direction {
+            Direction::Forward => 1,
+            Direction::Backward => -1,
+        };
+        let time = |timestamp: i64| i128::from(timestamp) * i128::from(sign);
+        let partition = i64::from(lane.rest.partition) * sign;
+        if let Some(head) = lane.head(self.shared.direction) {
+            return Some(Reverse((time(head.timestamp), false, partition, index)));
+        }
+        let frontier = lane.frontier().map_or(i128::MIN, time);
+        (self.may_fetch(lane)).then_some(Reverse((frontier, true, partition, index)))
+    }
+
+    /// While the memory is full, only lanes that have to finish a window go on.
+    fn may_fetch(&self, lane: &Lane) -> bool {
+        let has_room = self.held_bytes < MAX_HELD_BYTES || lane.is_in_window();
+        lane.is_hungry() && self.spent.is_none() && has_room
+    }
+
+    fn reorder(&mut self) {
+        let ranks = (0..self.lanes.len()).filter_map(|index| self.rank(index));
+        self.order = ranks.collect();
+        let problems = &mut self.shared.problems;
+        problems.dedup();
+        self.omitted_problems += problems.len().saturating_sub(MAX_PROBLEMS);
+        problems.truncate(MAX_PROBLEMS);
+    }
+
+    /// Fetches once for each lane that has no record. It can be cancelled at any `await`.
+    async fn fetch_round(&mut self) -> Result<(), ClientError> {
+        self.rounds += 1;
+        let mut hungry: Vec<usize> = (0..self.lanes.len()).collect();
+        hungry.retain(|index| self.may_fetch(&self.lanes[*index]));
+        // Only the first partition of a request is sure to get a batch, so they take turns.
+        hungry.sort_by_key(|index| self.lanes[*index].served);
+        let want = |index: &usize| self.lanes[*index].want(self.shared.direction);
+        let wants: Vec<Want> = hungry.iter().map(want).collect();
+        let results = self.source.fetch(&wants).await;
+        let limit = self.shared.bytes + MAX_ROUND_BYTES;
+        let (mut has_progress, mut must_recover) = (false, false);
+        for ((index, want), result) in hungry.into_iter().zip(wants).zip(results) {
+            if self.shared.bytes >= limit || !self.may_fetch(&self.lanes[index]) {
+                continue;
+            }
+            let lane = &mut self.lanes[index];
+            self.held_bytes -= lane.held_bytes();
+            match result {
+                Ok(fetched) if lane.take(want, &fetched, &mut self.shared) => {
+                    (lane.errors, lane.served, has_progress) = (0, self.rounds, true);
+                }
+                Ok(_) => {}
+                Err(error) if is_refusal(&error) => return Err(error),
+                Err(error) if error.is_retriable() && lane.errors + 1 < ATTEMPTS => {
+                    lane.errors += 1;
+                    must_recover = true;
+                }
+                Err(error) => {
+                    lane.has_failed = true;
+                    let text = format!("Reading stopped at offset {}. {error}", want.offset);
+                    self.shared.problems.push((want.partition, text));
+                }
+            }
+            self.held_bytes += lane.held_bytes();
+            // Decoding takes long enough to delay the other requests on this thread.
+            tokio::task::yield_now().await;
+        }
+        if must_recover || (!has_progress && self.lanes.iter().any(Lane::is_hungry)) {
+            self.source.recover().await?;
+        }
+        Ok(())
+    }
+}
+
+fn is_refusal(error: &ClientError) -> bool {
+    error.code() == Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) || error.is_authentication_failure()
+}

@@ -1,0 +1,278 @@
+//! A topic on the brokers: its leaders, the bounds of its partitions, and Fetch requests.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use futures_util::future::{join_all, join3};
+use ottla_client::{
+    Admin, ClientError, ErrorCode, Isolation, TopicMetadata, TopicPartition,
+    admin::OffsetQuery,
+    protocol::{
+        ApiKey,
+        messages::{
+            FetchRequest, FetchResponse,
+            fetch_request::{FetchPartition, FetchTopic},
+            fetch_response::PartitionData,
+        },
+    },
+};
+
+use super::source::{Fetched, Source, Want};
+
+/// The most bytes in the response of one broker, unless its first batch is larger.
+const MAX_RESPONSE_BYTES: i32 = 4 << 20;
+/// The last version of Fetch and Produce that names topics instead of giving their ids.
+const LAST_BY_NAME: i16 = 12;
+const RETRY_PAUSE: Duration = Duration::from_millis(250);
+
+/// The offsets of a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Bounds {
+    pub(crate) start: i64,
+    /// The last stable offset.
+    pub(crate) stable: i64,
+    /// The high watermark.
+    pub(crate) end: i64,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Topic {
+    admin: Admin,
+    name: Arc<str>,
+    metadata: TopicMetadata,
+}
+
+impl Topic {
+    /// Looks the topic up, without creating it.
+    pub(crate) async fn open(admin: &Admin, name: &str) -> Result<Self, ClientError> {
+        let name: Arc<str> = name.into();
+        let names = [Arc::clone(&name)];
+        let metadata = admin
+            .describe_partitions(&names)
+            .await?
+            .topics
+            .remove(&name);
+        let metadata = metadata.ok_or(ClientError::api(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))?;
+        ClientError::check(metadata.error, None)?;
+        Ok(Self {
+            admin: admin.clone(),
+            name,
+            metadata,
+        })
+    }
+
+    pub(crate) fn name(&self) -> &str {
+        &self.name
+    }
+
+    pub(crate) const fn admin(&self) -> &Admin {
+        &self.admin
+    }
+
+    pub(crate) const fn metadata(&self) -> &TopicMetadata {
+        &self.metadata
+    }
+
+    pub(crate) const fn partition_count(&self) -> usize {
+        self.metadata.partitions.len()
+    }
+
+    /// The leader of `partition`, and its epoch.
+    pub(crate) fn leader(&self, partition: i32) -> Result<(i32, i32), ClientError> {
+        let partitions = &self.metadata.partitions;
+        let place = partitions.binary_search_by_key(&partition, |it| it.index);
+        let known = place.map(|place| &partitions[place]);
+        let known = known.map_err(|_| ClientError::api(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))?;
+        if known.leader < 0 {
+            let text = "The partition is offline: it has no leader.";
+            let code = ErrorCode::LEADER_NOT_AVAILABLE;
+            return Err(ClientError::api_with(code, Some(text)));
+        }
+        Ok((known.leader, known.leader_epoch))
+    }
+
+    /// The newest version of Fetch or Produce that can address this topic.
+    pub(crate) fn version(&self, supported: i16) -> i16 {
+        if self.metadata.id.is_zero() {
+            supported.min(LAST_BY_NAME)
+        } else {
+            supported
+        }
+    }
+
+    pub(crate) async fn bounds(
+        &self,
+        partitions: &[i32],
+    ) -> BTreeMap<i32, Result<Bounds, ClientError>> {
+        let (starts, stables, ends) = join3(
+            self.offsets(
+                partitions,
+                OffsetQuery::Earliest,
+                Isolation::ReadUncommitted,
+            ),
+            self.offsets(partitions, OffsetQuery::Latest, Isolation::ReadCommitted),
+            self.offsets(partitions, OffsetQuery::Latest, Isolation::ReadUncommitted),
+        )
+        .await;
+        let known = |offset: Result<Option<i64>, ClientError>| {
+            offset?.ok_or(ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE))
+        };
+        let bounds = |start, stable, end| {
+            // The three offsets are from different moments.
+            let start = known(start)?;
+            let end = known(end)?.max(start);
+            let stable = known(stable)?.clamp(start, end);
+            Ok(Bounds { start, stable, end })
+        };
+        let offsets = starts.into_iter().zip(stables).zip(ends);
+        let all = offsets.map(|((start, stable), end)| bounds(start, stable, end));
+        partitions.iter().copied().zip(all).collect()
+    }
+
+    /// One offset for each of `partitions`, in the same order. Offline partitions fail at once.
+    pub(crate) async fn offsets(
+        &self,
+        partitions: &[i32],
+        query: OffsetQuery,
+        isolation: Isolation,
+    ) -> Vec<Result<Option<i64>, ClientError>> {
+        let key = |partition: i32| TopicPartition::new(Arc::clone(&self.name), partition);
+        let online = partitions.iter().filter(|it| self.leader(**it).is_ok());
+        let queries: Vec<_> = online.map(|partition| (key(*partition), query)).collect();
+        let mut found = self.admin.partition_offsets(&queries, isolation).await;
+        let offsets = partitions.iter().map(|partition| {
+            self.leader(*partition)?;
+            let listed = found.remove(&key(*partition)).transpose()?.flatten();
+            Ok(listed.map(|listed| listed.offset))
+        });
+        offsets.collect()
+    }
+
+    /// Sends one request for `wants`, which have the same leader and isolation level.
+    async fn fetch_from(
+        &self,
+        (leader, is_stable): (i32, bool),
+        wants: &[(Want, i32)],
+    ) -> Result<BTreeMap<i32, Result<Fetched, ClientError>>, ClientError> {
+        let partitions = wants.iter().map(|(want, epoch)| FetchPartition {
+            partition: want.partition,
+            current_leader_epoch: *epoch,
+            fetch_offset: want.offset,
+            last_fetched_epoch: -1,
+            log_start_offset: -1,
+            partition_max_bytes: want.max_bytes,
+            ..FetchPartition::default()
+        });
+        let request = FetchRequest {
+            replica_id: -1,
+            max_wait_ms: 0,
+            min_bytes: 0,
+            max_bytes: MAX_RESPONSE_BYTES,
+            isolation_level: is_stable.into(),
+            session_epoch: -1,
+            topics: vec![FetchTopic {
+                topic: self.name().into(),
+                topic_id: self.metadata.id,
+                partitions: partitions.collect(),
+                ..FetchTopic::default()
+            }],
+            ..FetchRequest::default()
+        };
+        let connection = self.admin.cluster().node(leader).await?;
+        let version = self.version(connection.version_of(ApiKey::FETCH)?);
+        let reply = connection.call_at(version, &request).await?;
+        let response = reply.decode(FetchResponse::decode)?;
+        ClientError::check(response.error_code, None)?;
+        let partitions = || response.responses.iter().flat_map(|it| &it.partitions);
+        // A broker returns at least one batch if any partition has one, unless it throttles.
+        let has_nothing =
+            response.throttle_time_ms == 0 && partitions().all(|data| batches(data).is_empty());
+        let fetched = partitions().map(|data| {
+            let result = ClientError::check(data.error_code, None).map(|()| match has_nothing {
+                true if is_stable => Fetched::GapUntil(data.last_stable_offset),
+                true => Fetched::GapUntil(data.high_watermark),
+                false => {
+                    let aborted = data.aborted_transactions.iter().flatten();
+                    let mut aborted: Vec<_> = aborted
+                        .map(|it| (it.first_offset, it.producer_id))
+                        .collect();
+                    aborted.sort_unstable();
+                    let bytes = batches(data).to_vec();
+                    Fetched::Batches { bytes, aborted }
+                }
+            });
+            (data.partition_index, result)
+        });
+        Ok(fetched.collect())
+    }
+
+    /// Replaces the errors of partitions whose log start has passed the requested offset.
+    async fn explain_deletions(
+        &self,
+        wants: &[Want],
+        results: &mut [Result<Fetched, ClientError>],
+    ) {
+        let mut failed: Vec<_> = wants.iter().zip(results).collect();
+        failed.retain(|(_, result)| {
+            matches!(result, Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE))
+        });
+        let partitions: Vec<_> = failed.iter().map(|(want, _)| want.partition).collect();
+        let starts = self.offsets(&partitions, OffsetQuery::Earliest, Isolation::default());
+        for ((want, result), start) in failed.into_iter().zip(starts.await) {
+            if let Ok(Some(start)) = start
+                && start > want.offset
+            {
+                *result = Ok(Fetched::DeletedUntil(start));
+            }
+        }
+    }
+}
+
+fn batches<'a>(data: &'a PartitionData<'_>) -> &'a [u8] {
+    let records = data.records.as_ref();
+    records.and_then(|it| it.as_slice()).unwrap_or_default()
+}
+
+impl Source for Topic {
+    async fn fetch(&mut self, wants: &[Want]) -> Vec<Result<Fetched, ClientError>> {
+        let mut requests: BTreeMap<(i32, bool), Vec<(Want, i32)>> = BTreeMap::new();
+        for want in wants {
+            if let Ok((leader, epoch)) = self.leader(want.partition) {
+                let request = requests.entry((leader, want.is_stable)).or_default();
+                request.push((*want, epoch));
+            }
+        }
+        let mut calls = Vec::new();
+        for (target, wants) in &requests {
+            calls.push(self.fetch_from(*target, wants));
+        }
+        let responses = join_all(calls).await;
+        let mut responses: BTreeMap<_, _> = requests.keys().copied().zip(responses).collect();
+        let mut results = Vec::new();
+        for want in wants {
+            let leader = self.leader(want.partition);
+            results.push(leader.and_then(|(leader, _)| {
+                let response = responses.get_mut(&(leader, want.is_stable));
+                let response = response.map(|it| it.as_mut().map_err(|error| error.clone()));
+                let result = response
+                    .transpose()?
+                    .and_then(|it| it.remove(&want.partition));
+                // A throttled response leaves the partitions out.
+                result.unwrap_or(Ok(Fetched::GapUntil(want.offset)))
+            }));
+        }
+        self.explain_deletions(wants, &mut results).await;
+        results
+    }
+
+    async fn recover(&mut self) -> Result<(), ClientError> {
+        tokio::time::sleep(RETRY_PAUSE).await;
+        let topic = Self::open(&self.admin, &self.name).await?;
+        if topic.metadata.id != self.metadata.id {
+            let text = "The topic was deleted and created again during the read.";
+            let code = ErrorCode::INCONSISTENT_TOPIC_ID;
+            return Err(ClientError::api_with(code, Some(text)));
+        }
+        *self = topic;
+        Ok(())
+    }
+}

@@ -1,0 +1,430 @@
+//! Sends copies of the selected records to a topic, or back to the topics that their dead letter
+//! headers name.
+//!
+//! The preview pins the range of offsets and the number of records in it. The confirmation reads
+//! that range again, so records that arrive in between are never sent, not even the copies.
+
+use std::{
+    collections::{BTreeMap, btree_map::Entry},
+    time::Duration,
+};
+
+use askama::Template;
+use axum::{
+    http::StatusCode,
+    response::{IntoResponse, Response},
+};
+use ottla_client::partition_for_key;
+use ottla_types::Saturate;
+use tokio::time::Instant;
+
+use super::{
+    commands,
+    context::{self, Context},
+    dead_letter::{self, Origin},
+    read::{Budget, Outcome, Scan, Stop, Topic},
+    record::{Keep, Record, Transaction},
+    selection::{self, Selection, Start},
+    syntax::cursor::Cursor,
+    write,
+};
+use crate::{
+    change::{Change, Done},
+    error::{Error, Result},
+    form::Fields,
+    format, links,
+    ui::{Frame, Section, TopicHeader, render},
+};
+
+const TARGETS: [(&str, &str); 2] = [("topic", "A topic"), ("origin", "Their original topics")];
+/// The limits of one preview. The confirmation gets more time and memory, so that it gets as far.
+const BUDGET: Budget = Budget {
+    records: 1000,
+    bytes: 256 << 20,
+    time: Duration::from_secs(6),
+};
+const MAX_COPIED_BYTES: usize = 16 << 20;
+const MAX_TOPICS: usize = 50;
+/// No further batch is sent after this time.
+const MAX_SENDING_TIME: Duration = Duration::from_secs(20);
+/// Records share a batch up to this size, which any practical `max.message.bytes` allows.
+const MAX_BATCH_BYTES: usize = 32 << 10;
+const MAX_COMMANDS: usize = 5;
+
+#[derive(Template)]
+#[template(path = "records/resend.html")]
+struct Page<'a> {
+    frame: Frame,
+    header: TopicHeader,
+    base: &'a str,
+    selection: &'a Selection,
+    topic: &'a str,
+    is_to_origin: bool,
+    strips: bool,
+    error: Option<Error>,
+}
+
+/// A record with its destination.
+struct Letter {
+    record: Record,
+    topic: String,
+    partition: i32,
+}
+
+/// The records of one confirmation, in the order in which they are sent.
+#[derive(Default)]
+struct Shipment {
+    letters: Vec<Letter>,
+    topics: BTreeMap<String, Topic>,
+    /// The number of records that stay behind because no header names their origin.
+    strays: usize,
+}
+
+fn parse(fields: &Fields) -> Result<Selection> {
+    let mut selection = Selection::parse(fields)?;
+    if selection.start == Start::Newest {
+        selection.start = Start::Beginning;
+    }
+    if selection.before.is_some() && selection.after.is_none() {
+        return Err(Error::invalid("The field before needs the field after."));
+    }
+    Ok(selection)
+}
+
+pub(super) async fn form(context: Context) -> Result<Response> {
+    context.visit.check_writable()?;
+    let query = &context.visit.query;
+    show(&context, query, &parse(query)?, None)
+}
+
+fn show(
+    context: &Context,
+    fields: &Fields,
+    selection: &Selection,
+    error: Option<Error>,
+) -> Result<Response> {
+    let status = error.as_ref().map_or(StatusCode::OK, |it| it.status);
+    let page = render(&Page {
+        frame: context.frame("Send again"),
+        header: context.header(),
+        base: &context.base,
+        selection,
+        topic: fields.get("topic").unwrap_or_else(|| context.topic.name()),
+        is_to_origin: fields.text("to") == "origin",
+        strips: fields.has("strip"),
+        error,
+    })?;
+    Ok((status, page).into_response())
+}
+
+pub(super) async fn submit(context: Context, form: Fields) -> Result<Response> {
+    let mut selection = parse(&form)?;
+    // In a task of its own, sending does not stop halfway and unlogged if the browser goes away.
+    let task = tokio::spawn(async move {
+        let _slot = context.slots.long().await?;
+        let result = match form.has("confirmed") {
+            true => confirm(&context, &form, &mut selection).await,
+            false => preview(&context, &form, &selection).await,
+        };
+        match result {
+            Err(error) if error.status != StatusCode::UNAUTHORIZED => {
+                show(&context, &form, &selection, Some(error))
+            }
+            result => result,
+        }
+    });
+    task.await.map_err(Error::internal)?
+}
+
+async fn read(context: &Context, selection: &Selection, factor: u8) -> Result<Outcome> {
+    let plan = selection.resolve(&context.topic, Keep::Whole).await?.plan;
+    let budget = Budget {
+        bytes: BUDGET.bytes * u64::from(factor),
+        time: BUDGET.time * factor.into(),
+        ..BUDGET
+    };
+    let scan = Scan::new(context.topic.clone(), plan, budget);
+    Ok(scan.collect(MAX_COPIED_BYTES * usize::from(factor)).await?)
+}
+
+async fn preview(context: &Context, form: &Fields, selection: &Selection) -> Result<Response> {
+    let outcome = read(context, selection, 1).await?;
+    let (count, has_more) = (outcome.records.len(), outcome.stop != Stop::End);
+    let shipment = Shipment::new(context, form, outcome.records).await?;
+    if shipment.letters.is_empty() && !has_more {
+        let reason = match shipment.strays {
+            0 => "No record is selected.",
+            _ => "No selected record has a header that names its original topic. Choose a topic.",
+        };
+        return Err(Error::invalid(
+            [vec![reason.to_owned()], outcome.problems]
+                .concat()
+                .join(" "),
+        ));
+    }
+    let mut change = shipment.describe(context, form, selection);
+    for problem in outcome.problems {
+        change = change.warning(format!("Some records are left out. {problem}"));
+    }
+    if has_more {
+        change = change.pin("has_more", "yes").warning(
+            "The selection is too large for one step. After this part, the console offers the next.",
+        );
+    }
+    let change = change
+        .pin("from_offsets", outcome.start)
+        .pin("to_offsets", outcome.end);
+    // Without the field `confirmed`, the action does not run.
+    change
+        .pin("count", count)
+        .run(&context.visit, form, std::future::pending())
+        .await
+}
+
+/// Sends the previewed records. If it fails, `selection` has moved past those that were sent.
+async fn confirm(context: &Context, form: &Fields, selection: &mut Selection) -> Result<Response> {
+    let pinned = |name| {
+        selection::cursor(form, name)?.ok_or_else(|| Error::invalid("Preview the records first."))
+    };
+    let (start, end) = (pinned("from_offsets")?, pinned("to_offsets")?);
+    let mut previewed = selection.clone();
+    (previewed.after, previewed.before) = (Some(start.clone()), Some(end.clone()));
+    let outcome = read(context, &previewed, 3).await?;
+    if outcome.records.len() != form.required::<usize>("count")? {
+        let message =
+            "The records differ from the preview, so nothing was sent. Preview them again.";
+        return Err(Error::new(StatusCode::CONFLICT, message));
+    }
+    let shipment = Shipment::new(context, form, outcome.records).await?;
+    let change = shipment.describe(context, form, selection);
+    let action = async {
+        let mut position = start;
+        if let Err(error) = shipment.send(context, &mut position).await {
+            selection.after = Some(position);
+            return Err(error);
+        }
+        let names = format::list(shipment.topics.keys());
+        let count = format::plural(shipment.letters.len(), "record");
+        let message = match names.is_empty() {
+            true => "This part had no record to send.".to_owned(),
+            false => format!("Sent {count} from {} to {names}.", context.topic.name()),
+        };
+        if form.has("has_more") {
+            selection.after = Some(end);
+            return Ok(Done::new(
+                message + " More remain.",
+                form_link(context, form, selection),
+            ));
+        }
+        let first = shipment.topics.keys().next();
+        Ok(Done::new(
+            message,
+            first.map_or_else(|| context.base.clone(), |it| context::tab(it)),
+        ))
+    };
+    change.apply(&context.visit, action).await
+}
+
+/// The link to the form, with the choices in `form`.
+fn form_link(context: &Context, form: &Fields, selection: &Selection) -> String {
+    let fields = selection.fields();
+    let fields = fields.iter().map(|(name, value)| (*name, value.as_str()));
+    let choices = ["to", "topic", "strip"].map(|name| (name, form.text(name)));
+    links::with_query(&context.path("resend"), fields.chain(choices))
+}
+
+/// The partition for a copy of `record`: the one that it came from if that is in the same topic, or
+/// else the one for its key. Records without a key stay together, and so in order.
+fn destination(record: &Record, home: Option<i32>, count: usize) -> i32 {
+    let exists = |partition: &i32| Saturate::<usize>::saturate(*partition) < count;
+    home.filter(exists).unwrap_or_else(|| {
+        let source: usize = record.partition.saturate();
+        let by_key = record
+            .content
+            .key
+            .as_deref()
+            .map(|key| partition_for_key(key, count));
+        by_key.unwrap_or_else(|| source % count.max(1)).saturate()
+    })
+}
+
+impl Shipment {
+    async fn new(context: &Context, form: &Fields, records: Vec<Record>) -> Result<Self> {
+        let is_to_origin = selection::choice(form, "to", &TARGETS)? == "origin";
+        let mut shipment = Self::default();
+        for mut record in records {
+            let origin = Origin::of(&record.content);
+            let name = match &origin {
+                _ if !is_to_origin => form.text("topic").trim(),
+                Some(origin) => &origin.topic,
+                None => {
+                    shipment.strays += 1;
+                    continue;
+                }
+            };
+            let is_full = shipment.topics.len() == MAX_TOPICS;
+            let topic = match shipment.topics.entry(name.to_owned()) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(_) if is_full => {
+                    return Err(Error::invalid(format!(
+                        "The records name more than {MAX_TOPICS} topics. Select fewer with a search."
+                    )));
+                }
+                Entry::Vacant(place) => place.insert(context::open(&context.visit, name).await?),
+            };
+            let home = match &origin {
+                _ if name == context.topic.name() => Some(record.partition),
+                Some(origin) if origin.topic == name => origin.partition,
+                _ => None,
+            };
+            if form.has("strip") {
+                dead_letter::strip_headers(&mut record.content);
+            }
+            shipment.letters.push(Letter {
+                partition: destination(&record, home, topic.partition_count()),
+                topic: name.to_owned(),
+                record,
+            });
+        }
+        Ok(shipment)
+    }
+
+    fn describe(&self, context: &Context, form: &Fields, selection: &Selection) -> Change {
+        let title = format!("Send {}", format::plural(self.letters.len(), "record"));
+        let rows = self.letters.iter().map(
+            |Letter {
+                 record,
+                 topic,
+                 partition,
+             }| {
+                let source = format!("{}:{}", record.partition, record.offset);
+                let size = format::bytes(record.key_len + record.value_len);
+                vec![source, size, topic.clone(), partition.to_string()]
+            },
+        );
+        let headers = if form.has("strip") {
+            "Without the dead letter headers"
+        } else {
+            "Unchanged"
+        };
+        let mut change = Change::new(Section::Topics, title, form_link(context, form, selection))
+            .fact("From", context.topic.name())
+            .fact("To", format::list(self.topics.keys()))
+            .fact("Keys and values", "Unchanged")
+            .fact("Headers", headers)
+            .table(&["Record", "Size", "To topic", "To partition"], rows)
+            .warning("Consumers will receive these records, and that cannot be undone. The originals stay where they are.");
+        if self.strays > 0 {
+            let strays = format::plural(self.strays, "record");
+            change = change.warning(format!(
+                "Left out: {strays} without a header that names the original topic."
+            ));
+        }
+        let is_uncommitted = |it: &Letter| {
+            matches!(
+                it.record.transaction,
+                Transaction::Aborted | Transaction::Undecided
+            )
+        };
+        if self.letters.iter().any(is_uncommitted) {
+            change = change.warning("Some records are from aborted or open transactions. Their copies are ordinary records, which every consumer sees.");
+        }
+        let command = |it: &Letter| {
+            commands::produce(
+                &context.visit,
+                self.topics.get(&it.topic)?,
+                Some(it.partition),
+                &it.record.content,
+            )
+        };
+        let few = (self.letters.len() <= MAX_COMMANDS).then_some(&self.letters);
+        let commands = few.and_then(|it| it.iter().map(command).collect::<Option<Vec<_>>>());
+        commands.into_iter().flatten().fold(change, Change::command)
+    }
+
+    /// Sends the records in order, moves `position` past each, and stops at the first failure.
+    async fn send(&self, context: &Context, position: &mut Cursor) -> Result<()> {
+        let deadline = Instant::now() + MAX_SENDING_TIME;
+        let mut sent = 0;
+        while let Some(first) = self.letters.get(sent) {
+            let batch = next_batch(&self.letters[sent..]);
+            let contents: Vec<_> = batch.iter().map(|it| &it.record.content).collect();
+            let result = match self
+                .topics
+                .get(&first.topic)
+                .filter(|_| Instant::now() < deadline)
+            {
+                Some(topic) => write::append(topic, first.partition, &contents)
+                    .await
+                    .map_err(Error::from),
+                None => Err(Error::new(
+                    StatusCode::GATEWAY_TIMEOUT,
+                    "The time for one step is up.",
+                )),
+            };
+            if let Err(error) = result {
+                let message = format!(
+                    "{sent} of {} were sent. Stopped at record {}:{}, for {}: {error} This form now selects the rest.",
+                    format::plural(self.letters.len(), "record"),
+                    first.record.partition,
+                    first.record.offset,
+                    first.topic,
+                );
+                tracing::warn!(user = ?context.visit.session.user, path = ?context.visit.path, result = ?message, "Console: Send records");
+                return Err(Error::new(error.status, message));
+            }
+            for Letter { record, .. } in batch {
+                position.set(record.partition, record.offset + 1);
+            }
+            sent += batch.len();
+        }
+        Ok(())
+    }
+}
+
+/// The first letter, and those after it that can share its batch.
+fn next_batch(letters: &[Letter]) -> &[Letter] {
+    let mut bytes = 0;
+    let fitting = letters.iter().take_while(|it| {
+        bytes += it.record.content.weight();
+        bytes <= MAX_BATCH_BYTES
+            && (&it.topic, it.partition) == (&letters[0].topic, letters[0].partition)
+    });
+    &letters[..fitting.count().max(1).min(letters.len())]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::pages::records::record::Content;
+
+    #[test]
+    fn a_copy_returns_to_its_partition_or_follows_its_key() {
+        let mut record = Record::with(Content::default());
+        assert_eq!(destination(&record, Some(4), 5), 4);
+        assert_eq!(destination(&record, Some(5), 5), 2);
+        assert_eq!(destination(&record, None, 2), 0);
+        record.content.key = Some("k".into());
+        assert_eq!(
+            Saturate::<usize>::saturate(destination(&record, None, 97)),
+            partition_for_key(b"k", 97)
+        );
+    }
+
+    #[test]
+    fn a_batch_has_one_destination_and_a_limited_size() {
+        let letter = |(partition, len)| Letter {
+            record: Record::with(Content {
+                value: Some(vec![0; len]),
+                ..Content::default()
+            }),
+            topic: "t".into(),
+            partition,
+        };
+        let letters = [(0, 1), (0, 1), (1, 1), (1, MAX_BATCH_BYTES), (1, 1)].map(letter);
+        assert_eq!(
+            [0, 2, 3].map(|from| next_batch(&letters[from..]).len()),
+            [2, 1, 1]
+        );
+    }
+}

@@ -1,0 +1,202 @@
+//! The text forms in which any bytes can be typed into the produce form.
+
+use base64::{Engine, engine::general_purpose::STANDARD};
+
+pub(crate) type Headers = Vec<(Vec<u8>, Option<Vec<u8>>)>;
+
+/// Decodes the text of a key or value. `encoding` is `text`, `hex`, `base64` or `null`.
+pub(crate) fn decode(text: &str, encoding: &str) -> Result<Option<Vec<u8>>, String> {
+    let compact = || text.split_ascii_whitespace().collect::<String>();
+    let bytes = match encoding {
+        "null" if text.is_empty() => return Ok(None),
+        "null" => return Err("is set to null, but has text. Clear it, or choose Text".into()),
+        // Browsers send each line break of a text area as CR LF.
+        "text" => text.replace("\r\n", "\n").into_bytes(),
+        "hex" => from_hex(compact().as_bytes()).ok_or("must be pairs of hexadecimal digits")?,
+        "base64" => (STANDARD.decode(compact())).map_err(|_| "is not valid Base64")?,
+        _ => return Err("has an unknown encoding".into()),
+    };
+    Ok(Some(bytes))
+}
+
+/// The text and the encoding that [`decode`] turns into `bytes`, also after a trip through a browser.
+pub(crate) fn encode(bytes: Option<&[u8]>) -> (String, &'static str) {
+    let Some(bytes) = bytes else {
+        return (String::new(), "null");
+    };
+    let is_plain = |c: char| matches!(c, '\n' | '\t') || !is_invisible(c);
+    match str::from_utf8(bytes) {
+        Ok(text) if text.chars().all(is_plain) => (text.to_owned(), "text"),
+        _ => (hex(bytes, " "), "hex"),
+    }
+}
+
+/// Whether `c` has no visible form, or changes the order or the lines of the text around it.
+pub(crate) const fn is_invisible(c: char) -> bool {
+    matches!(
+        c,
+        '\0'..='\u{1f}'
+            | '\u{7f}'..='\u{9f}'
+            | '\u{ad}'
+            | '\u{61c}'
+            | '\u{180e}'
+            | '\u{200b}'..='\u{200f}'
+            | '\u{2028}'..='\u{202e}'
+            | '\u{2060}'..='\u{206f}'
+            | '\u{feff}'
+            | '\u{fff9}'..='\u{fffb}'
+            | '\u{e0000}'..='\u{e007f}'
+    )
+}
+
+pub(crate) fn hex(bytes: &[u8], separator: &str) -> String {
+    const DIGITS: &[u8; 16] = b"0123456789abcdef";
+    let mut text = String::with_capacity(bytes.len() * (2 + separator.len()));
+    for (index, byte) in bytes.iter().enumerate() {
+        if index > 0 {
+            text.push_str(separator);
+        }
+        text.extend([byte >> 4, byte & 15].map(|half| char::from(DIGITS[usize::from(half)])));
+    }
+    text
+}
+
+fn from_hex(digits: &[u8]) -> Option<Vec<u8>> {
+    let digit = |digit: u8| char::from(digit).to_digit(16);
+    let bytes = digits.chunks(2).map(|pair| match pair {
+        [high, low] => u8::try_from(digit(*high)? * 16 + digit(*low)?).ok(),
+        _ => None,
+    });
+    bytes.collect()
+}
+
+/// Parses one header per line: `name=value`, or `name` for a null value. `\xNN` is a byte, `\\` a
+/// backslash, and `\&` nothing, for an empty name with a null value.
+pub(crate) fn parse_headers(text: &str) -> Result<Headers, String> {
+    let lines = text.lines().enumerate();
+    let headers = lines.filter(|(_, it)| !it.is_empty()).map(|(index, line)| {
+        let header = match line.split_once('=') {
+            Some((name, value)) => unescape(name).zip(unescape(value).map(Some)),
+            None => unescape(line).map(|name| (name, None)),
+        };
+        let line = index + 1;
+        header.ok_or_else(|| {
+            format!(r"Header line {line}: write \\ for a backslash, or \xNN for a byte.")
+        })
+    });
+    headers.collect()
+}
+
+/// The text that [`parse_headers`] turns into `headers`.
+pub(crate) fn format_headers(headers: &Headers) -> String {
+    let lines = headers.iter().map(|(name, value)| {
+        let name = escape(name).replace('=', r"\x3d");
+        match value {
+            Some(value) => format!("{name}={}", escape(value)),
+            None if name.is_empty() => r"\&".to_owned(),
+            None => name,
+        }
+    });
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+fn escape(bytes: &[u8]) -> String {
+    let escaped = |bytes: &[u8]| format!(r"\x{}", hex(bytes, r"\x"));
+    let mut text = String::new();
+    for chunk in bytes.utf8_chunks() {
+        for c in chunk.valid().chars() {
+            match c {
+                '\\' => text.push_str(r"\\"),
+                c if is_invisible(c) => text += &escaped(c.encode_utf8(&mut [0; 4]).as_bytes()),
+                c => text.push(c),
+            }
+        }
+        if !chunk.invalid().is_empty() {
+            text += &escaped(chunk.invalid());
+        }
+    }
+    text
+}
+
+fn unescape(text: &str) -> Option<Vec<u8>> {
+    let (mut bytes, mut rest) = (Vec::new(), text.as_bytes());
+    loop {
+        rest = match rest {
+            [] => return Some(bytes),
+            [b'\\', b'&', rest @ ..] => rest,
+            [b'\\', b'x', high, low, rest @ ..] => {
+                bytes.extend(from_hex(&[*high, *low])?);
+                rest
+            }
+            [b'\\', byte @ b'\\', rest @ ..] => {
+                bytes.push(*byte);
+                rest
+            }
+            [b'\\', ..] => return None,
+            [byte, rest @ ..] => {
+                bytes.push(*byte);
+                rest
+            }
+        };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SAMPLES: [&[u8]; 8] = [
+        b"",
+        b"plain text",
+        b"\ntwo\nlines\n",
+        b"cr\r\nlf",
+        b"a=b\\x41\\",
+        b"\x00\xff\xc3",
+        "caf\u{e9} \u{202e}".as_bytes(),
+        b" ",
+    ];
+
+    fn through_a_browser(text: &str) -> String {
+        text.replace('\n', "\r\n")
+    }
+
+    #[test]
+    fn keys_and_values_return_unchanged_from_the_form() {
+        for bytes in SAMPLES.map(Some).into_iter().chain([None]) {
+            let (text, encoding) = encode(bytes);
+            let decoded = decode(&through_a_browser(&text), encoding).unwrap();
+            assert_eq!(decoded.as_deref(), bytes);
+        }
+    }
+
+    #[test]
+    fn headers_return_unchanged_from_the_form() {
+        let mut headers = Headers::new();
+        for name in SAMPLES {
+            headers.push((name.to_vec(), None));
+            headers.extend(SAMPLES.map(|value| (name.to_vec(), Some(value.to_vec()))));
+        }
+        let text = through_a_browser(&format_headers(&headers));
+        assert_eq!(parse_headers(&text), Ok(headers));
+    }
+
+    #[test]
+    fn malformed_input_is_refused() {
+        assert_eq!(decode("AP8=\n", "base64"), Ok(Some(vec![0, 255])));
+        for (text, encoding) in [
+            ("abc", "hex"),
+            ("+1", "hex"),
+            ("é", "hex"),
+            ("!", "base64"),
+            ("x", "null"),
+            ("", "rot13"),
+        ] {
+            assert!(decode(text, encoding).is_err(), "{text} as {encoding}");
+        }
+        assert!(
+            parse_headers("a=1\npath=C:\\temp")
+                .unwrap_err()
+                .starts_with("Header line 2")
+        );
+    }
+}
