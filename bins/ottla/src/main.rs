@@ -10,6 +10,7 @@ mod environment;
 mod links;
 mod log;
 mod manual;
+mod notify;
 mod platform;
 mod retired;
 mod server;

@@ -17,7 +17,7 @@ use crate::{
     arguments::{Arguments, Parsed, Place, parse},
     container, daemon,
     environment::Environment,
-    log,
+    log, notify,
     signals::Signals,
 };
 
@@ -68,7 +68,7 @@ pub(crate) fn run(script: Option<&str>, arguments: Vec<OsString>) -> ExitCode {
     if is_detached {
         daemon::detach();
     }
-    let started = start(parsed, environment, loggers);
+    let started = notify::starting(|| start(parsed, environment, loggers));
     if is_detached {
         let outcome = started.as_ref().map(drop);
         daemon::report(&io, outcome.map_err(String::as_str));
@@ -131,6 +131,7 @@ fn serve(broker: Broker, signals: Signals) -> ExitCode {
         // The files are as after a crash; the next start recovers them.
         std::process::exit(1);
     }
+    notify::stopping();
     match broker.stop() {
         Ok(stopped) => {
             // The process ends here, and the system frees its memory faster than destructors do.
@@ -180,7 +181,7 @@ pub(crate) fn load(arguments: Arguments, environment: Environment) -> Result<Loa
         file,
         overrides,
         default_log_dir: default_log_dir(&environment),
-        environment: environment.into_variables(),
+        environment: container::with_passwords(environment)?,
     };
     let mut loaded = sources.load().map_err(|error| error.to_string())?;
     if is_container && loaded.cluster_id.is_none() {
