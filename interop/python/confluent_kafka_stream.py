@@ -4,7 +4,7 @@ import select
 import sys
 import time
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
 PAUSE_S = 0.002
 # Every so many transactions of a copy are aborted.
@@ -81,6 +81,18 @@ def commit(consumer, topic, group, ends):
         note("committed", group, *end)
 
 
+def committed(consumer):
+    """The committed offsets of the assignment. Unlike Java's client, librdkafka does not retry while the coordinator moves."""
+    moving = (KafkaError.NOT_COORDINATOR, KafkaError.COORDINATOR_NOT_AVAILABLE, KafkaError.COORDINATOR_LOAD_IN_PROGRESS)
+    while True:
+        try:
+            return consumer.committed(consumer.assignment())
+        except KafkaException as error:
+            if error.args[0].code() not in moving:
+                raise
+        time.sleep(0.1)
+
+
 def copy(bootstrap, topic, to, name):
     reading = {"group.id": name, "isolation.level": "read_committed", "session.timeout.ms": 6000}
     reading |= {"auto.offset.reset": "earliest", "enable.auto.commit": False}
@@ -108,7 +120,7 @@ def copy(bootstrap, topic, to, name):
         except KafkaException as error:
             producer.abort_transaction()
             # back to where the last committed transaction has ended
-            for place in consumer.committed(consumer.assignment()):
+            for place in committed(consumer):
                 place.offset = place.offset if place.offset >= 0 else OFFSET_BEGINNING
                 consumer.seek(place)
             note("aborted", name, error)
