@@ -4,6 +4,7 @@ pub mod bad_input;
 pub mod codegen;
 pub mod compat;
 pub mod crash;
+pub mod dist;
 pub mod interop;
 pub mod matrix;
 pub mod packages;

@@ -12,6 +12,8 @@ usage: cargo xtask codegen           write crates/protocol/src/generated and doc
                                      packages all crates, and runs the examples against the packages
        cargo xtask platforms [--toolchain DIR] [TARGET]...
                                      type-checks the workspace for macOS and Linux on ARM
+       cargo xtask dist [--binary PATH] [--no-deb] [--test [--help]]
+                                     builds the archive and the Debian package in target/dist, and tests them
        cargo xtask interop [--help]  real Kafka clients and data directories against a live broker
        cargo xtask crash [--long] [--plant-bug NAME|all] [--scenario NAME [--state STATE]] [--seed N]
                                      tests 20,000 (or a million) states that a power cut can leave
@@ -33,6 +35,7 @@ fn main() -> ExitCode {
         Some(("compat", rest)) => exit(xtask::compat::run(&root, rest)),
         Some(("packages", rest)) => exit(xtask::packages::run(&root, rest)),
         Some(("platforms", rest)) => exit(xtask::platforms::run(&root, rest)),
+        Some(("dist", rest)) => exit(xtask::dist::run(&root, rest)),
         Some(("interop", rest)) => exit(xtask::interop::run(&root, rest)),
         Some(("crash", rest)) => exit(xtask::crash::run(&root, rest)),
         Some(("simulate", rest)) => exit(xtask::crash::simulate(&root, rest)),

@@ -88,7 +88,14 @@ pub fn run(root: &Path) -> Result<(), TidyError> {
     }
     let mut files = Vec::new();
     for top in [
-        "crates", "bins", "benches", "interop", "docs", "fuzz", ".ci",
+        "crates",
+        "bins",
+        "benches",
+        "interop",
+        "docs",
+        "fuzz",
+        "packaging",
+        ".ci",
     ] {
         collect(&root.join(top), &mut files)?;
     }

@@ -1,0 +1,132 @@
+//! The licences and notices of the third-party crates in the binary.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    path::{Path, PathBuf},
+};
+
+use serde_json::Value;
+
+use super::{DistError, cargo, io_error, output};
+
+const HEADER: &str = "\
+Ottla contains the Rust standard library (MIT OR Apache-2.0), and is built from the crates below.
+Their licence texts and notices follow the list.
+";
+
+/// The beginnings of the names of files with a licence or a notice.
+const NAMES: [&str; 6] = [
+    "COPYING",
+    "COPYRIGHT",
+    "LICENCE",
+    "LICENSE",
+    "NOTICE",
+    "UNLICENSE",
+];
+
+/// How many levels of a crate's subdirectories are searched. Bundled C libraries have their own licence files.
+const DEPTH: usize = 3;
+
+/// The text of `THIRD-PARTY-NOTICES`.
+pub(super) fn collect(root: &Path) -> Result<String, DistError> {
+    // Unlike the metadata, the tree has only the features that the binary enables.
+    let tree = "tree --locked --package=ottla --edges=normal --prefix=none";
+    let tree = output(cargo(root).args(tree.split(' ')))?;
+    let metadata = "metadata --locked --format-version=1 --filter-platform=host-tuple";
+    let metadata = output(cargo(root).args(metadata.split(' ')))?;
+    let metadata: Value =
+        serde_json::from_str(&metadata).map_err(|error| DistError::Format(error.to_string()))?;
+    render(&tree, &metadata)
+}
+
+fn render(tree: &str, metadata: &Value) -> Result<String, DistError> {
+    let used: BTreeSet<_> = tree.lines().filter_map(name_and_version).collect();
+    let packages = metadata["packages"]
+        .as_array()
+        .map_or(&[][..], Vec::as_slice);
+    let mut list = String::new();
+    // Many crates have the same text.
+    let mut texts: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for (name, version) in used {
+        let is_it = |it: &&Value| it["name"] == name && it["version"] == version;
+        let lacks = |what| DistError::Format(format!("{name} {version} has no {what}"));
+        let package = packages.iter().find(is_it).ok_or_else(|| lacks("entry"))?;
+        if package["source"].is_null() {
+            continue;
+        }
+        let field = |key| package[key].as_str().ok_or_else(|| lacks(key));
+        let repository = field("repository").unwrap_or_default();
+        list += format!("{name} {version} ({}) {repository}", field("license")?).trim_end();
+        list.push('\n');
+        let directory = Path::new(field("manifest_path")?).with_file_name("");
+        for path in licence_files(&directory, DEPTH)? {
+            let bytes = fs::read(&path).map_err(io_error(&path))?;
+            let text = String::from_utf8_lossy(&bytes).replace("\r\n", "\n");
+            let owners = texts.entry(text.trim_end().to_owned()).or_default();
+            owners.insert(format!("{name} {version}"));
+        }
+    }
+    let rule = "=".repeat(100);
+    let mut sections = Vec::from_iter(texts.into_iter().map(|(text, owners)| {
+        let owners = Vec::from_iter(owners).join("\n");
+        format!("\n{rule}\n{owners}\n{rule}\n\n{text}\n")
+    }));
+    sections.sort();
+    Ok(format!("{HEADER}\n{list}{}", sections.concat()))
+}
+
+/// Parses a line of `cargo tree`, such as `bytes v1.12.0 (*)`.
+fn name_and_version(line: &str) -> Option<(&str, &str)> {
+    let mut words = line.split(' ');
+    Some((words.next()?, words.next()?.strip_prefix('v')?))
+}
+
+fn licence_files(directory: &Path, depth: usize) -> Result<Vec<PathBuf>, DistError> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(directory).map_err(io_error(directory))? {
+        let entry = entry.map_err(io_error(directory))?;
+        let name = entry.file_name().to_string_lossy().to_uppercase();
+        let is_named = NAMES.iter().any(|it| name.starts_with(it)) && !name.ends_with(".RS");
+        let path = entry.path();
+        if path.is_dir() {
+            if depth > 0 {
+                files.extend(licence_files(&path, depth - 1)?);
+            }
+        } else if is_named || directory.ends_with("LICENSES") {
+            files.push(path);
+        }
+    }
+    Ok(files)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn used_crates_are_listed_and_equal_texts_appear_once() {
+        let home = tempfile::TempDir::new().unwrap();
+        let package = |name: &str, file: &str, text: &str| {
+            let path = home.path().join(name).join(file);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, text).unwrap();
+            let manifest = home.path().join(name).join("Cargo.toml");
+            json!({"name": name, "version": "1.0.0", "source": "registry", "license": "MIT", "manifest_path": manifest})
+        };
+        let metadata = json!({"packages": [
+            {"name": "ottla", "version": "0.1.0", "source": null},
+            package("a", "LICENSE-MIT", "shared text\n"),
+            package("b", "bundled/COPYING", "shared text"),
+            package("unused", "LICENSE", "unused text"),
+        ]});
+        let text = render("ottla v0.1.0 (/x)\na v1.0.0\nb v1.0.0 (*)", &metadata).unwrap();
+        assert!(text.contains("a 1.0.0 (MIT)\nb 1.0.0 (MIT)\n"), "{text}");
+        assert!(text.contains("=\na 1.0.0\nb 1.0.0\n="), "{text}");
+        assert_eq!(text.matches("shared text").count(), 1);
+        assert!(!text.contains("unused"));
+        assert!(render("missing v1.0.0", &metadata).is_err());
+    }
+}

@@ -1,0 +1,21 @@
+# From the root of the repository: docker build -f packaging/docker/Dockerfile -t ottla .
+FROM rust:1.95-bookworm AS build
+WORKDIR /source
+COPY . .
+RUN cargo xtask dist --no-deb
+
+FROM debian:bookworm-slim
+# The authorities for OAuth endpoints, and the library that GSSAPI loads.
+RUN apt-get update \
+ && apt-get install -y --no-install-recommends ca-certificates libgssapi-krb5-2 \
+ && rm -rf /var/lib/apt/lists/*
+RUN --mount=from=build,source=/source,target=/source \
+    /source/packaging/docker/layout.sh /source/target/dist/ottla-*.tar.gz
+LABEL org.opencontainers.image.title="Ottla" org.opencontainers.image.licenses="Apache-2.0"
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/kafka/bin
+# Numeric, so that Kubernetes can check runAsNonRoot.
+USER 1000:1000
+EXPOSE 9092
+VOLUME ["/etc/kafka/secrets", "/var/lib/kafka/data", "/mnt/shared/config"]
+# Not an ENTRYPOINT: Testcontainers and `docker run ottla kafka-topics.sh` replace the command.
+CMD ["/etc/kafka/docker/run"]
