@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import sys
 from pathlib import Path
 from typing import Any
 
@@ -16,7 +15,6 @@ from .machines import PATIENCE_S, Network, Volume, require
 
 CHART = REPOSITORY / "packaging/helm/ottla"
 NAMESPACE = "streaming"
-STATUS = "import http.client as h, sys; c = h.HTTPConnection(sys.argv[1], timeout=5); c.request('GET', sys.argv[2]); print(c.getresponse().status)"
 
 
 def render(*values: str) -> list[Any]:
@@ -67,7 +65,7 @@ def cluster(network: Network, image: Image, controllers: int, brokers: int) -> s
     alone.container.server.wait_for(STARTED)
     for pod in pods:
         pod.wait_for("readinessProbe")
-    expect(first.get(9644, "/metrics") == 200 and first.get(9644, "/topics") == 404, "the metrics are on, and the console is off")
+    expect(first.get(9644, "/metrics") == 200 and first.get(9644, "/") == 404, "the metrics are on, and the console is off")
 
     client = Container(network, image, "application", {}).client(f"{others[0].host}:9092")
     client.round_trip(replicas=3)
@@ -114,8 +112,7 @@ class Pod:
         self.container = Container(network, image, name, environment, volumes, aliases=[self.host], read_only=read_only)
 
     def get(self, port: int, path: str) -> int:
-        """The HTTP status that a request from outside the pod gets, or 0."""
-        return int(self._network.run(sys.executable, "-c", STATUS, f"{self.container.machine.address}:{port}", path, codes=(0, 1)) or 0)
+        return self._network.http_status(f"{self.container.machine.address}:{port}", path)
 
     def probe(self, kind: str) -> int:
         self.container.server.check_running()

@@ -133,6 +133,11 @@ class Network(Shell):
         process.run(["nsenter", f"--target={machine.pid}", "--net", "sh", "-ec", setup], PATIENCE_S)
         return machine
 
+    def http_status(self, address: str, path: str) -> int:
+        """The status of a GET request from the host, or 0 without a response."""
+        program = "import http.client as h, sys; c = h.HTTPConnection(sys.argv[1], timeout=30); c.request('GET', sys.argv[2])"
+        return int(self.run(sys.executable, "-c", f"{program}; print(c.getresponse().status)", address, path, codes=(0, 1)) or 0)
+
     def publish(self, port: int, machine: Machine, target: int) -> None:
         """Forwards a loopback port of the host to a machine, like `docker run -p`."""
         argv = [sys.executable, str(Path(__file__).with_name("forward.py")), str(port), machine.address, str(target)]
