@@ -50,6 +50,7 @@ macro_rules! emitln {
 
 mod decode;
 mod encode;
+mod error_codes;
 mod json;
 
 const HEAD: &str =
@@ -283,7 +284,7 @@ impl Gen<'_> {
             };
             emitln!(
                 self.out,
-                "\nimpl {trait_name} for {name}{} {{\n    const API_KEY: ApiKey = {name}::API_KEY;\n\n    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {{\n        {name}::encode(self, w, version)\n    }}{}\n}}",
+                "\nimpl {trait_name} for {name}{} {{\n    const API_KEY: ApiKey = {name}::API_KEY;\n\n    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {{\n        {name}::encode(self, w, version)\n    }}{}{}\n}}",
                 if lt { "<'_>" } else { "" },
                 if item
                     .fields
@@ -294,6 +295,7 @@ impl Gen<'_> {
                 } else {
                     ""
                 },
+                error_codes::visitor(self.message, item),
             );
         }
     }

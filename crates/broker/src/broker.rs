@@ -32,7 +32,7 @@ use crate::{
     housekeeping::{TimerInbox, Timers},
     listeners::{Servers, advertised},
     metadata::{MetadataInbox, MetadataThread},
-    metrics::NodeMetrics,
+    metrics::{NodeMetrics, TimedFileSystem},
     movers, peer_clients,
     running::{Ending, Running},
     runtime::NodeRuntime,
@@ -138,6 +138,7 @@ impl Broker {
         let metrics = NodeMetrics::default();
         let sasl = Arc::new(Sasl::load(config)?);
         let clock = Clock::start();
+        let fs = TimedFileSystem::wrap(fs, &metrics, clock);
         let tls = Arc::new(Tls::load(config, clock)?);
         if owns_process {
             descriptors::raise_limit();
@@ -156,7 +157,8 @@ impl Broker {
             .collect();
         let loading_since = clock.mono();
         let (node, quorum) = open_node(&options, opened, fs, clock, &addresses)?;
-        metrics.attach(&node);
+        let disks = Arc::new(DiskThreads::new(&node));
+        metrics.attach(&node, &disks, clock);
         admin.attach(&node);
         let mut guard = StartGuard(Some(Arc::clone(&node)));
         let (metadata, messages) = unbounded();
@@ -170,7 +172,7 @@ impl Broker {
             node: Arc::clone(&node),
             clock,
             wakers: Wakers::new(),
-            disks: Arc::new(DiskThreads::new(&node)),
+            disks,
             metadata,
             deadlines,
             wake_movers,

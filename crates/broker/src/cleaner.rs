@@ -95,7 +95,11 @@ impl CleanerPool {
                     // The map allocates its memory when it is used first.
                     map: OffsetMap::new(settings.map_bytes, settings.load_factor, seed),
                 };
-                Ok(move || thread.run())
+                let metrics = self.dispatch.metrics.clone();
+                Ok(move || {
+                    metrics.threads().dead_cleaners.watch(|| thread.run());
+                    metrics.threads().cleaned(index, Duration::ZERO);
+                })
             },
         )
     }
@@ -183,7 +187,9 @@ impl CleanerThread {
         };
         match node.clean(clock.now(), &job, map, &mut pace) {
             Ok(cleaned) => {
-                self.report(&job, &cleaned, self.clock.mono().since(begun));
+                let took = self.clock.mono().since(begun);
+                self.dispatch.metrics.threads().cleaned(self.index, took);
+                self.report(&job, &cleaned, took);
                 true
             }
             Err(fault) => {

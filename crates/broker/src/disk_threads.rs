@@ -15,7 +15,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_node::{CoordinatorTask, Node, Partition};
+use ottla_node::{CoordinatorTask, Directory, Node, Partition, metrics::DirectoryMetrics};
 use ottla_storage::StorageError;
 use ottla_types::Uuid;
 use parking_lot::Mutex;
@@ -26,6 +26,7 @@ use crate::{
     dispatch::Dispatch,
     error::with_causes,
     housekeeping::{HousekeepingTask, PeriodicTask},
+    metrics::DiskMetrics,
     worker_pool::WorkerPool,
 };
 
@@ -69,6 +70,7 @@ pub(crate) struct DirectoryThreads {
     pub(crate) housekeeper: WorkerPool<Dispatch, HousekeepingTask>,
     /// The periodic tasks whose last run failed.
     pub(crate) failing_tasks: Mutex<BTreeSet<PeriodicTask>>,
+    pub(crate) metrics: DiskMetrics,
 }
 
 impl DiskThreads {
@@ -155,6 +157,7 @@ impl DirectoryThreads {
             coordinators: WorkerPool::new(name("coordinator"), COORDINATORS, run_coordinator_task),
             housekeeper: WorkerPool::new(name("housekeeper"), 1, HousekeepingTask::run),
             failing_tasks: Mutex::default(),
+            metrics: DiskMetrics::default(),
         }
     }
 }
@@ -179,10 +182,13 @@ fn commit(dispatch: &Dispatch, directory: Uuid) {
         let Some(_turn) = threads.committing.try_lock() else {
             return;
         };
+        let began = dispatch.clock.mono();
         let partitions = threads.commit_queue.take(MAX_COMMIT_DELAY);
         if !partitions.is_empty() {
             let now = dispatch.clock.now();
             dispatch.node.sync(now, directory, &partitions, &mut out);
+            let (delay, took) = (now.mono.since(began), dispatch.clock.mono().since(now.mono));
+            threads.metrics.committed(partitions.len(), delay, took);
         }
     }
     // Threads that have added partitions during the commit found `committing` locked, and leave them to this thread.
@@ -203,7 +209,20 @@ fn keep_journal(dispatch: &Dispatch, directory: Uuid) {
             pause(percent);
         }
     };
+    let before = journal_state(dispatch, directory);
     let kept = dispatch.node.keep_journal(now, directory, pause, &mut out);
+    let took = dispatch.clock.mono().since(now.mono);
+    match (before, journal_state(dispatch, directory)) {
+        (Some(before), Some(after)) if before.journal_capacity == 0 => {
+            if after.journal_capacity > 0 {
+                threads.metrics.ran("journal_create", took);
+            }
+        }
+        // A request that an earlier write-back has met does nothing.
+        (Some(before), _)
+            if before.has_journal && before.journal_used <= before.journal_capacity / 2 => {}
+        _ => threads.metrics.ran("journal_write_back", took),
+    }
     let had_warned = threads.has_warned.swap(kept.is_err(), Ordering::Relaxed);
     if had_warned && kept.is_ok() && dispatch.node.has_journal(directory) {
         info!("The journal of log directory {directory} is in use again");
@@ -219,6 +238,11 @@ fn keep_journal(dispatch: &Dispatch, directory: Uuid) {
     dispatch.carry_out(out);
 }
 
+fn journal_state(dispatch: &Dispatch, directory: Uuid) -> Option<DirectoryMetrics> {
+    let mut all = dispatch.node.directories().all().iter();
+    all.find(|it| it.id() == directory).map(Directory::metrics)
+}
+
 /// Sleeps for `percent` hundredths of [`MAX_PAUSE`], so that others can use the disk.
 #[expect(clippy::disallowed_methods, reason = "there is no event to wait for")]
 fn pause(percent: u32) {
@@ -227,9 +251,13 @@ fn pause(percent: u32) {
 
 fn flush(dispatch: &Dispatch, partition: Arc<Partition>) {
     let mut out = Vec::new();
+    let began = dispatch.clock.mono();
     match partition.sync() {
         Ok(end) => {
             let now = dispatch.clock.now();
+            if let Some(threads) = dispatch.disks.of(partition.directory()) {
+                threads.metrics.ran("log_flush", now.mono.since(began));
+            }
             dispatch.node.synced(now, &partition, end, &mut out);
         }
         Err(fault) => {
@@ -252,6 +280,11 @@ fn load_coordinator(dispatch: &Dispatch, partition: Arc<Partition>) {
     let now = dispatch.clock.now();
     if let Err(code) = dispatch.node.load_coordinator(now, &partition, &mut out) {
         error!("The coordinator of {partition:?} cannot be loaded: {code:?}");
+    } else if partition.holds_transaction_state() {
+        dispatch
+            .metrics
+            .threads()
+            .loaded_transactions(now.mono, dispatch.clock.mono());
     }
     dispatch.carry_out(out);
 }

@@ -105,7 +105,8 @@ impl Dispatch {
                     });
                 }
                 Output::Metadata(request) => {
-                    drop(self.metadata.send(MetadataMessage::Request(request)));
+                    let message = MetadataMessage::Request(request, self.clock.mono());
+                    drop(self.metadata.send(message));
                 }
                 Output::RoleChanged(partition) => {
                     let (now, mut out) = (self.clock.now(), Vec::new());

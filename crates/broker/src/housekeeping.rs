@@ -84,10 +84,14 @@ impl HousekeepingTask {
 impl PeriodicTask {
     /// Runs the task. Logs the first of consecutive failures, and their end.
     fn run(self, dispatch: &Dispatch, directory: Uuid, out: &mut Vec<ottla_node::Output>) {
+        let began = dispatch.clock.mono();
         let outcome = self.try_run(dispatch, directory, out);
         let Some(threads) = dispatch.disks.of(directory) else {
             return;
         };
+        threads
+            .metrics
+            .ran(self.label(), dispatch.clock.mono().since(began));
         let mut failing = threads.failing_tasks.lock();
         let (name, failure) = self.messages();
         match outcome {
@@ -122,11 +126,24 @@ impl PeriodicTask {
             Self::ExpireProducers => node.expire_producers(now, directory),
             Self::FlushOld => node.flush_old(now, directory, out)?,
             Self::RemoveDeleted => {
+                node.directories().measure_strays(directory);
                 node.remove_deleted(directory, out)?;
                 node.remove_deleted_segments(now, directory)?;
             }
         }
         Ok(())
+    }
+
+    /// The value of the label `task` in metrics.
+    const fn label(self) -> &'static str {
+        match self {
+            Self::ApplyRetention => "retention",
+            Self::Checkpoint => "checkpoint",
+            Self::CheckpointOffsets => "checkpoint_offsets",
+            Self::ExpireProducers => "expire_producers",
+            Self::FlushOld => "flush_old",
+            Self::RemoveDeleted => "remove_deleted",
+        }
     }
 
     /// The name of the task, and the message for its failure.

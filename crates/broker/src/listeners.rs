@@ -65,6 +65,9 @@ impl Servers {
                 responses.clone(),
             )
         };
+        for endpoint in &config.listeners.listeners {
+            dispatch.metrics.listeners().get(&endpoint.listener);
+        }
         node.set_config_check(dispatch.tls.clone());
         let none = || (JoinSet::new(), watch::channel(false).0);
         Self {

@@ -3,14 +3,21 @@
 use std::{sync::Arc, thread::JoinHandle, time::Duration};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
-use ottla_links::{LinkEvent, LinkId};
+use ottla_links::{LinkEvent, LinkId, LinkOrder};
 use ottla_node::Node;
 use ottla_quorum::{MetadataLogError, MetadataRequest, Quorum, QuorumOutput};
 use ottla_types::{Mono, Saturate, Uuid};
 use tokio::runtime::Handle;
 use tracing::error;
 
-use crate::{StartError, clock::Clock, dispatch::Dispatch, peers::Peers, publisher::Publisher};
+use crate::{
+    StartError,
+    clock::Clock,
+    dispatch::Dispatch,
+    metrics::{BrokerState, QuorumObserver},
+    peers::Peers,
+    publisher::Publisher,
+};
 
 /// The longest sleep before the next deadline.
 const MAX_SLEEP: Duration = Duration::from_secs(1);
@@ -22,8 +29,8 @@ const MAX_BATCH: usize = 256;
 /// A message to the metadata thread.
 #[derive(Debug)]
 pub(crate) enum MetadataMessage {
-    /// A command for the controller.
-    Request(MetadataRequest),
+    /// A command for the controller, and when it was sent.
+    Request(MetadataRequest, Mono),
     /// The log directory of this id has failed.
     DirectoryFailed(Uuid),
     /// The publisher thread has published the newest image.
@@ -82,6 +89,7 @@ impl MetadataThread {
         let timeout = Duration::from_millis(identity.initial_registration_timeout_ms.saturate());
         let quorum_thread = QuorumThread {
             node: Arc::clone(node),
+            observer: QuorumObserver::new(dispatch.metrics.clone(), quorum.metrics()),
             quorum,
             clock,
             peers: Peers::new(runtime, &node.config(), "metadata", send_event)
@@ -127,6 +135,7 @@ struct QuorumThread {
     dispatch: Dispatch,
     publisher: Publisher,
     peers: Peers,
+    observer: QuorumObserver,
     has_started: bool,
     is_shutting_down: bool,
     must_end: bool,
@@ -165,10 +174,30 @@ impl QuorumThread {
         }
     }
 
+    const fn broker_state(&self) -> BrokerState {
+        if self.ends_at.is_some() {
+            BrokerState::ShuttingDown
+        } else if self.is_shutting_down {
+            BrokerState::PendingControlledShutdown
+        } else if self.has_started {
+            BrokerState::Running
+        } else if self.register_by.is_some() {
+            BrokerState::Starting
+        } else {
+            BrokerState::Recovery
+        }
+    }
+
     fn run_turns(&mut self, messages: &Receiver<MetadataMessage>) -> Result<(), StartError> {
+        let mut woken_at = self.clock.mono();
         while !self.must_end {
             self.turn()?;
             let now = self.clock.now();
+            self.observer.turned(
+                (woken_at, now.mono),
+                self.quorum.metrics(),
+                self.broker_state(),
+            );
             if self.register_by.is_some_and(|by| now.mono >= by) {
                 return Err(self.not_registered());
             }
@@ -186,7 +215,9 @@ impl QuorumThread {
             }
             let due = [self.quorum.next_deadline(), self.ends_at, self.register_by];
             let wait = self.clock.until(due.into_iter().flatten().min(), MAX_SLEEP);
-            match messages.recv_timeout(wait) {
+            let received = messages.recv_timeout(wait);
+            woken_at = self.clock.mono();
+            match received {
                 Ok(message) => {
                     let more = messages.try_iter().take(MAX_BATCH);
                     for message in std::iter::once(message).chain(more) {
@@ -202,7 +233,12 @@ impl QuorumThread {
 
     fn handle(&mut self, message: MetadataMessage) -> Result<(), MetadataLogError> {
         match message {
-            MetadataMessage::Request(request) => self.quorum.submit(self.clock.now(), request),
+            MetadataMessage::Request(request, queued) => {
+                let now = self.clock.now();
+                self.quorum.submit(now, request)?;
+                self.observer.handled(queued, now.mono, self.clock.mono());
+                Ok(())
+            }
             MetadataMessage::DirectoryFailed(id) => {
                 self.quorum.directory_failed(self.clock.now(), id);
                 Ok(())
@@ -212,6 +248,8 @@ impl QuorumThread {
             MetadataMessage::Link(link, event) => {
                 if matches!(event, LinkEvent::Closed) {
                     self.peers.closed(link);
+                } else if let LinkEvent::Frame(frame) = &event {
+                    self.observer.received(frame.len());
                 }
                 self.quorum.link_event(self.clock.now(), link, event);
                 Ok(())
@@ -236,7 +274,12 @@ impl QuorumThread {
         let mut for_publisher = Vec::new();
         for output in outputs {
             match output {
-                QuorumOutput::Link(order) => self.peers.carry_out(order),
+                QuorumOutput::Link(order) => {
+                    if let LinkOrder::Send { frame, .. } = &order {
+                        self.observer.sent(frame.len());
+                    }
+                    self.peers.carry_out(order);
+                }
                 QuorumOutput::Replied(token, reply) if reply.is_independent() => {
                     self.node
                         .controller_replied(self.clock.now(), token, reply, &mut out);

@@ -1,9 +1,39 @@
-//! Collects the metrics of a node for a scrape.
+//! The metrics of a node.
+//!
+//! The state machines own their counters, and know no names of metrics. Everything that needs a clock is measured in
+//! the modules below this one, each of which also writes its values to a scrape.
+
+mod connections;
+mod disks;
+mod file_system;
+mod node;
+mod quorum;
+mod requests;
+mod threads;
+mod topics;
 
 use std::sync::{Arc, OnceLock, Weak};
 
-use ottla_metrics::{Scrape, catalog::replicas};
+use ottla_metrics::{Meters, Metric, Scrape, catalog::replicas};
 use ottla_node::Node;
+use ottla_types::{BrokerId, Mono, TopicId};
+use parking_lot::Mutex;
+
+pub(crate) use self::{
+    connections::ConnectionMetrics,
+    disks::DiskMetrics,
+    file_system::TimedFileSystem,
+    quorum::{BrokerState, QuorumObserver},
+    requests::classify,
+};
+use self::{
+    connections::Listeners, file_system::FileMetrics, quorum::QuorumMetrics,
+    requests::RequestMetrics, threads::ThreadMetrics,
+};
+use crate::{clock::Clock, disk_threads::DiskThreads};
+
+/// The connections of a node are spread over this many sets of counters, so that threads seldom share a lock.
+const SHARDS: usize = 8;
 
 /// A handle to the metrics of a node. Cheap to clone, and does not keep the node alive.
 #[derive(Clone, Debug, Default)]
@@ -11,22 +41,117 @@ pub struct NodeMetrics(Arc<Shared>);
 
 #[derive(Debug, Default)]
 struct Shared {
-    node: OnceLock<Weak<Node>>,
+    running: OnceLock<Running>,
+    requests: RequestMetrics,
+    listeners: Listeners,
+    files: Arc<FileMetrics>,
+    quorum: QuorumMetrics,
+    threads: ThreadMetrics,
+    /// Locked for a whole scrape, and by nothing else.
+    meters: Mutex<Meters<RateKey>>,
+}
+
+#[derive(Debug)]
+struct Running {
+    node: Weak<Node>,
+    disks: Weak<DiskThreads>,
+    clock: Clock,
+}
+
+/// The series of a rate: the name of its metric, and what the series is about.
+type RateKey = (&'static str, Subject);
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Subject {
+    Node,
+    Topic(TopicId),
+    Fetcher(BrokerId, i32),
+    Named(Arc<str>),
+    /// The number of observations of a mean.
+    CountOf(Box<Self>),
+}
+
+/// One scrape of the node.
+struct Collector<'a> {
+    scrape: &'a mut Scrape,
+    meters: &'a mut Meters<RateKey>,
+    now: Mono,
+}
+
+impl Collector<'_> {
+    /// The one-minute rate of a total.
+    fn rate(&mut self, metric: &Metric, subject: Subject, total: u64) -> f64 {
+        self.meters.rate((metric.names[0].name, subject), total)
+    }
+
+    /// The one-minute mean of `count` observations that add up to `sum`.
+    fn mean(&mut self, metric: &Metric, subject: Subject, (sum, count): (u64, u64)) -> f64 {
+        let name = metric.names[0].name;
+        let of_count = Subject::CountOf(Box::new(subject.clone()));
+        self.meters
+            .mean(((name, subject), sum), ((name, of_count), count))
+    }
 }
 
 impl NodeMetrics {
-    pub(crate) fn attach(&self, node: &Arc<Node>) {
-        self.0.node.get_or_init(|| Arc::downgrade(node));
+    pub(crate) fn attach(&self, node: &Arc<Node>, disks: &Arc<DiskThreads>, clock: Clock) {
+        self.0.running.get_or_init(|| Running {
+            node: Arc::downgrade(node),
+            disks: Arc::downgrade(disks),
+            clock,
+        });
     }
 
-    /// Adds the metrics of the node to `scrape`, without those of the process. A node that is
-    /// still starting has only some of them.
+    pub(crate) fn requests(&self) -> &RequestMetrics {
+        &self.0.requests
+    }
+
+    pub(crate) fn listeners(&self) -> &Listeners {
+        &self.0.listeners
+    }
+
+    pub(crate) fn threads(&self) -> &ThreadMetrics {
+        &self.0.threads
+    }
+
+    /// Adds the metrics of the node to `scrape`, without those of the process. Before the node has opened its log
+    /// directories, and after it was dropped, there is only the state of the broker.
     ///
     /// The time is linear in the number of partitions, and the call may wait for locks: in
     /// asynchronous code, run it on a blocking thread.
     pub fn collect(&self, scrape: &mut Scrape) {
-        if let Some(node) = self.0.node.get().and_then(Weak::upgrade) {
-            scrape.set(&replicas::PARTITION_COUNT, node.all_partitions().len());
+        let shared = &*self.0;
+        let Some(Running { node, disks, clock }) = shared.running.get() else {
+            return scrape.set(&replicas::BROKER_STATE, BrokerState::Starting as u8);
+        };
+        let (Some(node), Some(disks)) = (node.upgrade(), disks.upgrade()) else {
+            return scrape.set(&replicas::BROKER_STATE, BrokerState::NotRunning as u8);
+        };
+        let mut meters = shared.meters.lock();
+        let now = clock.now();
+        meters.advance(now.mono);
+        let out = &mut Collector {
+            scrape,
+            meters: &mut meters,
+            now: now.mono,
+        };
+        let snapshot = node.metrics(now);
+        topics::collect_traffic(out, &snapshot);
+        node::collect(out, &snapshot);
+        shared.requests.collect(out);
+        shared.listeners.collect(out);
+        shared.files.collect(out);
+        shared.quorum.collect(out, &node, now.wall);
+        if node.config().identity.roles.broker {
+            topics::collect_replicas(out, &snapshot);
+            node::collect_broker(out, &snapshot);
+            disks::collect(out, &node, &disks);
+            shared.threads.collect(out);
         }
     }
+}
+
+/// The shard of the connection with this id.
+fn shard_of(connection: u64) -> usize {
+    ottla_types::Saturate::saturate(connection % SHARDS as u64)
 }

@@ -54,7 +54,8 @@ pub(crate) fn start<C: PeerClient<Message: Send> + Send + 'static>(
             messages: messages.clone(),
             stopped,
         };
-        Ok(move || thread.run())
+        let metrics = dispatch.metrics.clone();
+        Ok(move || metrics.threads().dead_peer_clients.watch(|| thread.run()))
     })
 }
 

@@ -6,10 +6,14 @@ use std::{
     time::Duration,
 };
 
-use crate::{clock::Clock, dispatch::Dispatch};
+use crate::{
+    clock::Clock,
+    dispatch::Dispatch,
+    metrics::{self, ConnectionMetrics},
+};
 use ottla_net::{
-    ConnectionContext, ListenerRole, Pace, Peer, Reply as NetReply, ResponseMemory, Resume,
-    Service, let_others_run,
+    Activity, ConnectionContext, ListenerRole, Pace, Peer, Reply as NetReply, RequestTimes,
+    ResponseMemory, Resume, Service, let_others_run,
 };
 use ottla_node::{ConnectionFacts, Early, LoginReply, Node, Parked, Reply, SLOW_REQUEST, Session};
 use ottla_protocol::Frame;
@@ -29,6 +33,15 @@ pub(crate) struct NodeService {
     pub(crate) responses: ResponseMemory,
 }
 
+/// The state of one connection.
+#[derive(Debug)]
+pub(crate) struct Client {
+    node: Session,
+    metrics: ConnectionMetrics,
+    /// When the node was last called. Recording the times of requests with it saves a reading of the clock.
+    handled_at: Mono,
+}
+
 /// A request whose answer is not sent yet.
 #[derive(Debug)]
 pub(crate) enum Waiting {
@@ -39,12 +52,12 @@ pub(crate) enum Waiting {
 
 impl NodeService {
     /// Sets the principal of the client's certificate. Closes the connection if it has none.
-    fn apply_certificate(&self, connection: &mut ConnectionContext<Session>) {
+    fn apply_certificate(&self, connection: &mut ConnectionContext<Client>) {
         let (Some(subject), peer) = (connection.certificate_subject(), connection.peer()) else {
             return;
         };
         match self.dispatch.tls.principal(&peer.listener, subject) {
-            Ok(Some(principal)) => connection.session.set_certificate_principal(principal),
+            Ok(Some(principal)) => connection.session.node.set_certificate_principal(principal),
             Ok(None) => {}
             Err(reason) => {
                 tracing::warn!(
@@ -52,6 +65,7 @@ impl NodeService {
                     peer.peer,
                     peer.listener
                 );
+                connection.session.metrics.login_failed();
                 connection.set_close_at(Some(Mono(0)));
             }
         }
@@ -60,18 +74,20 @@ impl NodeService {
     /// Carries out the node's reply to a frame of a login.
     fn login_reply(
         &self,
-        connection: &mut ConnectionContext<Session>,
+        connection: &mut ConnectionContext<Client>,
         reply: LoginReply,
     ) -> NetReply<Waiting> {
         match reply {
             LoginReply::Continue(frame) => {
-                if !connection.session.needs_login() {
+                if !connection.session.node.needs_login() {
+                    connection.session.metrics.logged_in(self.clock.mono());
                     connection.set_request_max_bytes(None);
                     connection.set_close_at(None);
                 }
                 frame.map_or(NetReply::NoReply, NetReply::Ready)
             }
             LoginReply::Fail(frame) => {
+                connection.session.metrics.login_failed();
                 let sasl = &self.dispatch.sasl;
                 let answer_at = self.clock.mono() + sasl.failure_delay;
                 connection.set_close_at(Some(answer_at + sasl.timeout));
@@ -97,16 +113,27 @@ impl NodeService {
     }
 
     /// Charges the time since `started` to the client, and mutes its connection if it is throttled.
-    fn throttle(&self, connection: &mut ConnectionContext<Session>, started: Mono) {
+    fn throttle(&self, connection: &mut ConnectionContext<Client>, started: Mono) {
         if let Some(until) = self
             .node
-            .throttle(&connection.session, started, || self.clock.mono())
+            .throttle(&connection.session.node, started, || self.clock.mono())
         {
             connection.mute_until(until);
         }
     }
 
-    fn reply(reply: Reply) -> NetReply<Waiting> {
+    /// Changes the number of parked requests of this one's kind.
+    fn count_parked(&self, session: &Session, parked: &Parked, change: i64) {
+        self.dispatch
+            .metrics
+            .requests()
+            .count_parked(session, parked.api_key(), change);
+    }
+
+    fn reply(&self, session: &Session, reply: Reply) -> NetReply<Waiting> {
+        if let Reply::Parked(parked) = &reply {
+            self.count_parked(session, parked, 1);
+        }
         match reply {
             Reply::Ready(frame) => NetReply::Ready(frame),
             Reply::NoReply => NetReply::NoReply,
@@ -121,7 +148,7 @@ impl NodeService {
 }
 
 impl Service for NodeService {
-    type Session = Session;
+    type Session = Client;
     type Parked = Waiting;
 
     fn now(&self) -> Mono {
@@ -140,7 +167,7 @@ impl Service for NodeService {
         }
     }
 
-    fn opened(&self, peer: &Peer) -> Session {
+    fn opened(&self, peer: &Peer) -> Client {
         let facts = ConnectionFacts {
             id: peer.id,
             is_controller: self
@@ -153,13 +180,19 @@ impl Service for NodeService {
             client_id: OnceLock::new(),
             broker: Arc::default(),
         };
-        match self.dispatch.sasl.server(&peer.listener) {
+        let node = match self.dispatch.sasl.server(&peer.listener) {
             Some(server) => Session::with_sasl(facts, Arc::clone(server)),
             None => Session::new(facts),
+        };
+        let now = self.clock.mono();
+        Client {
+            node,
+            metrics: self.dispatch.metrics.listeners().open(peer, now),
+            handled_at: now,
         }
     }
 
-    fn established(&self, connection: &mut ConnectionContext<Session>) {
+    fn established(&self, connection: &mut ConnectionContext<Client>) {
         let sasl = &self.dispatch.sasl;
         if let Some(server) = sasl.server(&connection.peer().listener) {
             connection.set_request_max_bytes(Some(server.request_max_bytes()));
@@ -170,7 +203,7 @@ impl Service for NodeService {
 
     fn handle(
         &self,
-        connection: &mut ConnectionContext<Session>,
+        connection: &mut ConnectionContext<Client>,
         frame: &[u8],
     ) -> NetReply<Waiting> {
         let mut replies = Vec::with_capacity(1);
@@ -181,7 +214,7 @@ impl Service for NodeService {
 
     fn handle_each<'f>(
         &self,
-        connection: &mut ConnectionContext<Session>,
+        connection: &mut ConnectionContext<Client>,
         requests: impl Iterator<Item = (RequestToken, &'f [u8])>,
         replies: &mut Vec<NetReply<Waiting>>,
     ) {
@@ -192,9 +225,11 @@ impl Service for NodeService {
         let Some(&(token, first)) = requests.peek() else {
             return;
         };
+        connection.session.metrics.inspect(first);
+        connection.session.handled_at = now.mono;
         if let Some(reply) = self
             .node
-            .authenticate(now, &mut connection.session, token, first)
+            .authenticate(now, &mut connection.session.node, token, first)
         {
             replies.push(self.login_reply(connection, reply));
             return;
@@ -208,7 +243,7 @@ impl Service for NodeService {
         };
         self.node.handle_each_as(
             now,
-            connection.session.caller(),
+            connection.session.node.caller(),
             requests,
             &mut out,
             &mut decided,
@@ -216,16 +251,20 @@ impl Service for NodeService {
         );
         let took = self.clock.mono().since(now.mono);
         if took >= SLOW_REQUEST {
-            connection.session.facts().handled_slowly(first, took);
+            connection.session.node.facts().handled_slowly(first, took);
         }
         self.throttle(connection, now.mono);
         self.dispatch.carry_out_waiting(out);
-        replies.extend(decided.into_iter().map(Self::reply));
+        replies.extend(
+            decided
+                .into_iter()
+                .map(|reply| self.reply(&connection.session.node, reply)),
+        );
     }
 
     fn resume(
         &self,
-        connection: &mut ConnectionContext<Session>,
+        connection: &mut ConnectionContext<Client>,
         parked: Waiting,
         cause: Resume,
     ) -> NetReply<Waiting> {
@@ -235,18 +274,24 @@ impl Service for NodeService {
         };
         self.report_memory();
         let mut out = Vec::new();
+        self.count_parked(&connection.session.node, &parked, -1);
         let stopping = cause == Resume::Stopping;
         let now = self.clock.now();
-        let reply =
-            self.node
-                .resume_as(now, connection.session.caller(), parked, stopping, &mut out);
+        connection.session.handled_at = now.mono;
+        let reply = self.node.resume_as(
+            now,
+            connection.session.node.caller(),
+            parked,
+            stopping,
+            &mut out,
+        );
         self.throttle(connection, now.mono);
         self.dispatch.carry_out_waiting(out);
-        Self::reply(reply)
+        self.reply(&connection.session.node, reply)
     }
 
-    fn may_delay(&self, connection: &ConnectionContext<Session>, frame: &[u8]) -> bool {
-        connection.session.facts().may_delay(frame)
+    fn may_delay(&self, connection: &ConnectionContext<Client>, frame: &[u8]) -> bool {
+        connection.session.node.facts().may_delay(frame)
     }
 
     fn may_delay_parked(&self, parked: &Waiting) -> bool {
@@ -257,13 +302,43 @@ impl Service for NodeService {
         self.dispatch.failed.panicked(payload);
     }
 
-    fn closed(&self, connection: &mut ConnectionContext<Session>, parked: Vec<Waiting>) {
+    fn classify(&self, connection: &ConnectionContext<Client>, frame: &[u8]) -> u32 {
+        metrics::classify(&connection.session.node, frame)
+    }
+
+    fn completed(&self, connection: &ConnectionContext<Client>, times: &RequestTimes) {
+        let requests = self.dispatch.metrics.requests();
+        requests.record(connection.peer().id, connection.session.handled_at, times);
+    }
+
+    fn active(&self, connection: &mut ConnectionContext<Client>, activity: &Activity) {
+        connection.session.metrics.record(activity);
+    }
+
+    fn handshake_ended(&self, peer: &Peer, took: Option<Duration>) {
+        self.dispatch
+            .metrics
+            .listeners()
+            .get(&peer.listener)
+            .handshake_ended(took);
+    }
+
+    fn listener_blocked(&self, listener: &str, time: Duration) {
+        self.dispatch
+            .metrics
+            .listeners()
+            .get(listener)
+            .blocked(time);
+    }
+
+    fn closed(&self, connection: &mut ConnectionContext<Client>, parked: Vec<Waiting>) {
         let mut out = Vec::new();
         self.node
-            .connection_closed(connection.session.facts(), &mut out);
+            .connection_closed(connection.session.node.facts(), &mut out);
         self.dispatch.carry_out(out);
         for parked in parked {
             if let Waiting::Request(parked) = parked {
+                self.count_parked(&connection.session.node, &parked, -1);
                 self.node.cancel(parked);
             }
         }

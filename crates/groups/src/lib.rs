@@ -48,6 +48,7 @@ mod admin;
 mod appends;
 mod assignment;
 mod assignor;
+mod census;
 mod change;
 mod commit;
 mod config;
@@ -76,6 +77,7 @@ mod timers;
 mod topics;
 
 pub use assignor::Assignor;
+pub use census::GroupCounts;
 pub use config::{
     ConsumerGroupConfig, ConsumerGroupSettings, GroupConfig, MigrationPolicy, OwnSettings,
     ShareGroupConfig, ShareGroupSettings, StreamsGroupConfig, StreamsGroupSettings,

@@ -3,13 +3,35 @@
 use crate::{Metric, Section};
 
 pub mod cluster;
+pub mod connections;
+pub mod controller;
+pub mod coordinators;
+pub mod disks;
+pub mod logs;
+pub mod placeholders;
 pub mod process;
+pub mod quorum;
+pub mod quotas;
 pub mod replicas;
+pub mod requests;
+#[cfg(test)]
+mod tests;
+pub mod topics;
 
 /// All sections, in the order of the documentation.
 pub static SECTIONS: &[&Section] = &[
     // The metrics of a node.
+    &topics::SECTION,
     &replicas::SECTION,
+    &requests::SECTION,
+    &connections::SECTION,
+    &logs::SECTION,
+    &disks::SECTION,
+    &coordinators::SECTION,
+    &quotas::SECTION,
+    &quorum::SECTION,
+    &controller::SECTION,
+    &placeholders::SECTION,
     // The metrics of the process and of the cluster.
     &process::SECTION,
     &cluster::SECTION,

@@ -2,7 +2,8 @@
 //!
 //! Each [`Metric`] is declared once in the [`catalog`], with its help text, type, labels and its
 //! name in each naming [`Style`]. A [`Scrape`] takes the values and writes them under all selected
-//! names. The crate does no I/O and reads no clock.
+//! names. [`Histogram`], [`SlidingWindow`] and [`Meters`] turn observations into such values. The crate
+//! does no I/O and reads no clock.
 //!
 //! ```
 //! use ottla_metrics::{Scrape, Selection, catalog::replicas};
@@ -15,11 +16,17 @@
 
 pub mod catalog;
 mod documentation;
+mod histogram;
+mod meters;
 mod metric;
+mod quantiles;
 mod scrape;
 mod style;
 
 pub use documentation::documentation;
+pub use histogram::Histogram;
+pub use meters::Meters;
 pub use metric::{Kind, Metric, Name, Section};
+pub use quantiles::{Distribution, SlidingWindow};
 pub use scrape::{CONTENT_TYPE, Scrape, Series, Value};
 pub use style::{Selection, Style, UnknownStyle};

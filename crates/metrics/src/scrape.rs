@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{Metric, Name, Selection};
+use crate::{Distribution, Histogram, Metric, Name, Selection, quantiles::QUANTILES};
 
 /// The `Content-Type` of a scrape. Prometheus 3 refuses a response without it.
 pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -74,6 +74,12 @@ impl Scrape {
         }
     }
 
+    /// The names and series that the scrape contains.
+    #[must_use]
+    pub const fn selection(&self) -> Selection {
+        self.selection
+    }
+
     /// Whether any name of `metric` is selected. Use it to skip an expensive measurement.
     #[must_use]
     pub fn wants(&self, metric: &Metric) -> bool {
@@ -138,6 +144,26 @@ impl Series<'_> {
     /// label whose value is empty or missing is left out.
     pub fn add(&mut self, labels: &[&str], value: impl Into<Value>) {
         self.write("", labels, None, value.into());
+    }
+
+    /// Adds one sample for each of Apache Kafka's quantiles, in milliseconds. `labels` are those before the last
+    /// declared label, which is `quantile`.
+    pub fn add_quantiles(&mut self, labels: &[&str], distribution: &Distribution) {
+        for (quantile, label) in QUANTILES {
+            let value = distribution.quantile_ms(quantile).into();
+            self.write("", labels, Some(("quantile", label)), value);
+        }
+    }
+
+    /// Adds the buckets, the sum and the count of a histogram, in seconds.
+    pub fn add_histogram(&mut self, labels: &[&str], histogram: &Histogram) {
+        let mut total = 0;
+        for (bound, count) in histogram.cumulative() {
+            self.write("_bucket", labels, Some(("le", bound)), count.into());
+            total = count;
+        }
+        self.write("_sum", labels, None, histogram.sum().as_secs_f64().into());
+        self.write("_count", labels, None, total.into());
     }
 
     fn write(&mut self, suffix: &str, values: &[&str], last: Option<(&str, &str)>, value: Value) {

@@ -20,6 +20,7 @@ use crate::{
     request_queue::{RequestQueue, State},
     response_memory::{MemoryShare, ResponseMemory},
     service::{ConnectionContext, Order, Peer, Reply, Resume, Service},
+    timeline::{Started, Timeline},
     timer::Timer,
     transport::Transport,
     wakers::{self, Registration},
@@ -58,6 +59,7 @@ pub(crate) struct Connection<S: Service> {
     /// Buffer for the tokens of woken requests, kept to save allocations.
     woken: Vec<RequestToken>,
     timer: Timer,
+    timeline: Timeline,
     /// When a byte last moved or a request was resumed.
     active_at: Mono,
     /// Whether reading waits for memory, not for the peer.
@@ -98,6 +100,7 @@ impl<S: Service> Connection<S> {
     pub(crate) fn open(parts: Parts<S>) -> Self {
         let session = parts.service.opened(&parts.peer);
         let id = parts.registration.id();
+        let now = parts.service.now();
         let mut connection = Self {
             context: ConnectionContext::new(
                 parts.peer,
@@ -115,7 +118,8 @@ impl<S: Service> Connection<S> {
             abandoned: Vec::new(),
             woken: Vec::new(),
             timer: Timer::default(),
-            active_at: parts.service.now(),
+            timeline: Timeline::new(now),
+            active_at: now,
             starved: false,
             stop_noticed: false,
             service: parts.service,
@@ -137,7 +141,12 @@ impl<S: Service> Connection<S> {
 
     /// Serves the connection until it ends.
     pub(crate) async fn run(mut self) {
-        let mut ended = poll_fn(|cx| self.poll(cx)).await;
+        let mut ended = poll_fn(|cx| {
+            let polled = self.poll(cx);
+            self.report_activity();
+            polled
+        })
+        .await;
         if matches!(ended, Ok(End::Complete)) {
             ended = self.linger().await.and(ended);
         }
@@ -164,6 +173,14 @@ impl<S: Service> Connection<S> {
         }
     }
 
+    fn report_activity(&mut self) {
+        if let Some(times) = self.timeline.take_unanswered() {
+            self.service.completed(&self.context, &times);
+        }
+        let activity = self.timeline.take_activity();
+        self.service.active(&mut self.context, &activity);
+    }
+
     /// Waits for the peer as [`ConnectionContext::set_linger`] describes.
     async fn linger(&mut self) -> io::Result<()> {
         let Some(time) = self.context.linger().filter(|_| !self.stop_noticed) else {
@@ -178,6 +195,7 @@ impl<S: Service> Connection<S> {
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<End>> {
         for _ in 0..ROUNDS {
             let now = self.service.now();
+            self.timeline.woken(now);
             let mailbox = self.registration.mailbox();
             mailbox.collect(cx.waker(), &mut self.woken);
             if mailbox.is_evicted() {
@@ -296,6 +314,8 @@ impl<S: Service> Connection<S> {
                 Poll::Pending => break,
             }
         }
+        self.timeline
+            .set_waiting_requests(self.inbox.frames().count());
         self.inbox.settle();
         Ok(Exchange::Waiting)
     }
@@ -384,10 +404,12 @@ impl<S: Service> Connection<S> {
         let (id, first) = (self.registration.id(), self.queue.next_sequence());
         let tokens = (first..).map(|sequence| wakers::token(id, sequence));
         let requests = tokens.zip(self.inbox.frames()).take(count);
+        let called_at = self.service.now();
         self.workers.call(|| {
             self.service
                 .handle_each(&mut self.context, requests, replies);
         });
+        let times = self.timeline.called(called_at, self.service.now());
         for reply in replies.drain(..) {
             let Head::Frame(length) = self.inbox.head() else {
                 break;
@@ -398,14 +420,18 @@ impl<S: Service> Connection<S> {
                 Reply::Parked { .. } => self.service.order(self.inbox.frame(length)),
                 _ => Order::Pipelined,
             };
+            let class = self
+                .service
+                .classify(&self.context, self.inbox.frame(length));
             self.inbox.consume(length);
-            self.started(reply, length, order);
+            self.timeline.count_request(length);
+            self.started(reply, length, order, times.of_class(class));
         }
         self.apply_request_limit();
     }
 
     /// Queues the reply to a started request, behind those of the requests before it.
-    fn started(&mut self, reply: Reply<S::Parked>, length: usize, order: Order) {
+    fn started(&mut self, reply: Reply<S::Parked>, length: usize, order: Order, times: Started) {
         if let Reply::Parked {
             parked,
             deadline,
@@ -418,17 +444,34 @@ impl<S: Service> Connection<S> {
                 holds_others,
             };
             self.queue.push(state, length, order);
+            self.timeline.enqueue(times);
             return;
         }
         let (answer, intake) = conclude(reply, self.intake);
         self.intake = intake;
         if self.queue.is_empty() {
             self.queue.skip();
-            if let Some(frame) = answer {
-                self.answers.push(frame);
-            }
+            self.answer(answer, Some(times));
         } else {
             self.queue.push(State::Answered(answer), length, order);
+            self.timeline.enqueue(times);
+        }
+    }
+
+    /// Queues the answer to the oldest request for sending, if it has one.
+    fn answer(&mut self, answer: Option<Frame>, times: Option<Started>) {
+        let due = match answer {
+            Some(frame) => {
+                let before = self.answers.unsent();
+                self.answers.push(frame);
+                let bytes = self.answers.unsent() - before;
+                times.and_then(|times| self.timeline.answered(times, bytes))
+            }
+            None if self.intake == Intake::Closed => None,
+            None => times.and_then(|times| self.timeline.ended_unanswered(times)),
+        };
+        if let Some(times) = due {
+            self.service.completed(&self.context, &times);
         }
     }
 
@@ -441,6 +484,7 @@ impl<S: Service> Connection<S> {
         let reply = self
             .workers
             .call(|| self.service.resume(&mut self.context, parked, cause));
+        self.timeline.resumed(index, self.service.now());
         self.apply_request_limit();
         let state = match reply {
             Reply::Parked {
@@ -463,9 +507,8 @@ impl<S: Service> Connection<S> {
         };
         self.queue.put(index, state);
         while let Some(answer) = self.queue.pop_answered() {
-            if let Some(frame) = answer {
-                self.answers.push(frame);
-            }
+            let times = self.timeline.dequeue();
+            self.answer(answer, times);
         }
     }
 
@@ -526,6 +569,10 @@ impl<S: Service> Connection<S> {
                 Poll::Ready(Err(error)) => return Err(error),
                 Poll::Pending => break,
             }
+        }
+        if sent > 0 {
+            let report = |times: &_| self.service.completed(&self.context, times);
+            self.timeline.sent(sent, self.service.now(), report);
         }
         Ok(sent > 0)
     }

@@ -158,6 +158,7 @@ impl<S: Service> Server<S> {
                 (tasks.len() >= acceptor.connections()).then(|| self.report_full(&acceptor));
             let room = accepted.is_none() && tasks.len() < acceptor.connections();
             let from = accepted.as_ref().map(Accepted::address);
+            let blocked_since = (!room).then(|| self.shared.service.now());
             tokio::select! {
                 biased;
                 () = &mut shutdown => break,
@@ -176,6 +177,10 @@ impl<S: Service> Server<S> {
                         Err(error) => tracing::debug!("A new connection has failed: {error}."),
                     }
                 }
+            }
+            if let Some(since) = blocked_since {
+                let service = &self.shared.service;
+                service.listener_blocked(acceptor.name(), service.now().since(since));
             }
         }
         drop((acceptor, accepted, pacing));
@@ -251,7 +256,11 @@ impl<S: Service> Server<S> {
                 None => Transport::Plain(accepted.stream),
                 // Boxed, so that the task of a connection does not keep the size of a handshake.
                 Some(tls) => {
-                    match Box::pin(tls.accept(accepted.stream, &peer, &registration)).await {
+                    let began = shared.service.now();
+                    let stream = Box::pin(tls.accept(accepted.stream, &peer, &registration)).await;
+                    let took = stream.is_some().then(|| shared.service.now().since(began));
+                    shared.service.handshake_ended(&peer, took);
+                    match stream {
                         Some(stream) => Transport::tls(stream),
                         None => return,
                     }

@@ -5,7 +5,11 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 use ottla_types::{Mono, RequestToken};
 use ottla_wire::Frame;
 
-use crate::{listener::ListenerRole, pacing::Pace};
+use crate::{
+    listener::ListenerRole,
+    pacing::Pace,
+    timeline::{Activity, RequestTimes},
+};
 
 /// Answers the requests of all connections.
 ///
@@ -97,6 +101,26 @@ pub trait Service: Send + Sync + 'static {
     fn may_delay_parked(&self, _parked: &Self::Parked) -> bool {
         false
     }
+
+    /// The class under which the times of a request are reported. Called after the request was handled. The default
+    /// is 0.
+    fn classify(&self, _connection: &ConnectionContext<Self::Session>, _frame: &[u8]) -> u32 {
+        0
+    }
+
+    /// Reports the times of requests whose responses were sent, or that have none. A request that closes its
+    /// connection without a response is not reported. The default does nothing.
+    fn completed(&self, _connection: &ConnectionContext<Self::Session>, _times: &RequestTimes) {}
+
+    /// Reports the work of a connection after each wake-up. The default does nothing.
+    fn active(&self, _connection: &mut ConnectionContext<Self::Session>, _activity: &Activity) {}
+
+    /// Reports the duration of a TLS handshake, or `None` if it has failed. The default does nothing.
+    fn handshake_ended(&self, _peer: &Peer, _took: Option<Duration>) {}
+
+    /// Reports a time in which a listener has accepted nothing, because it waited for the limits of connections. The
+    /// default does nothing.
+    fn listener_blocked(&self, _listener: &str, _time: Duration) {}
 
     /// The connection has ended. `parked` has the requests that still waited. The default drops them.
     fn closed(&self, connection: &mut ConnectionContext<Self::Session>, parked: Vec<Self::Parked>) {

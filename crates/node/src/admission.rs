@@ -27,6 +27,7 @@ use ottla_protocol::ApiKey;
 pub(crate) use access::{Access, Admitted, Rights, TopicKey};
 pub use caller::Caller;
 pub use connection::ConnectionFacts;
+pub use quotas::QuotaUsage;
 pub(crate) use quotas::Quotas;
 pub use resource::{Operation, Resource};
 pub(crate) use throttle::Throttle;

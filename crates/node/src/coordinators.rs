@@ -69,6 +69,8 @@ pub(crate) trait Machine: fmt::Debug + Send + Sized + 'static {
     type Event: fmt::Debug + Clone + Send;
     /// Identifies an append.
     type Write: fmt::Debug + Send;
+    /// The figures for monitoring.
+    type Summary: Copy + Default + Send;
 
     fn new(settings: &Self::Settings, place: CoordinatorPlace, seed: u64) -> Self;
 
@@ -93,6 +95,9 @@ pub(crate) trait Machine: fmt::Debug + Send + Sized + 'static {
     fn poll_output(&mut self) -> Option<MachineOutput<Self>>;
     /// Refuses all requests from now on, since this node no longer leads the partition.
     fn unload(&mut self);
+    fn summary(&self) -> Self::Summary {
+        Self::Summary::default()
+    }
 }
 
 /// An output of a state machine.
@@ -176,6 +181,8 @@ pub(crate) struct PartitionCoordinator<M: Machine> {
     format: BatchFormat,
     state: Mutex<CoordinatorState<M>>,
     pending: Mutex<PendingReplies<M>>,
+    /// The last summary of the state machine.
+    summary: Mutex<M::Summary>,
 }
 
 /// Calls whose reply was not taken yet. The lock of this value is never held during a call that may wait for
@@ -187,6 +194,9 @@ struct PendingReplies<M: Machine> {
 }
 
 const NO_DEADLINE: u64 = u64::MAX;
+
+/// How long a scrape waits for the lock of a state machine.
+const SUMMARY_WAIT: Duration = Duration::from_millis(2);
 
 impl<M: Machine> fmt::Debug for PartitionCoordinator<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -412,6 +422,7 @@ impl<M: Machine> Coordinators<M> {
                 events: Vec::new(),
                 writes: VecDeque::new(),
             }),
+            summary: Mutex::default(),
             pending: Mutex::new(PendingReplies {
                 waiting: BTreeMap::new(),
                 replies: BTreeMap::new(),
@@ -522,6 +533,15 @@ impl<M: Machine> Host for Coordinators<M> {
 impl<M: Machine> PartitionCoordinator<M> {
     pub(crate) const fn partition(&self) -> &Arc<Partition> {
         &self.partition
+    }
+
+    /// The figures of the state machine. If it is busy, returns the previous ones instead of waiting for a disk (G5).
+    pub(crate) fn summary(&self) -> M::Summary {
+        let state = self.state.try_lock_for(SUMMARY_WAIT);
+        let current = state.map(|state| state.machine.summary());
+        let mut last = self.summary.lock();
+        *last = current.unwrap_or(*last);
+        *last
     }
 
     /// The reply to a call, if there is one yet.

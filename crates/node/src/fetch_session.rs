@@ -15,7 +15,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use ottla_types::{ErrorCode, Mono, Uuid};
 use parking_lot::Mutex;
 
-use crate::admission::TopicKey;
+use crate::{admission::TopicKey, support::Counter};
 
 /// A session that was idle for longer than this can be evicted for any other; one that was in use for longer, for a
 /// larger one.
@@ -279,15 +279,17 @@ pub(crate) struct FetchSessions {
     cached: Mutex<BTreeMap<i32, CachedSession>>,
     /// Maximum number of sessions (`max.incremental.fetch.session.cache.slots`).
     pub(crate) slots: usize,
+    pub(crate) evictions: Counter,
 }
 
 impl FetchSessions {
     /// An empty cache of at most `slots` sessions.
     #[must_use]
-    pub(crate) const fn new(slots: usize) -> Self {
+    pub(crate) fn new(slots: usize) -> Self {
         Self {
             cached: Mutex::new(BTreeMap::new()),
             slots,
+            evictions: Counter::default(),
         }
     }
 
@@ -328,8 +330,7 @@ impl FetchSessions {
     }
 
     /// Number of sessions and of partitions in them.
-    #[cfg(test)]
-    fn usage(&self) -> (usize, usize) {
+    pub(crate) fn usage(&self) -> (usize, usize) {
         let cached = self.cached.lock();
         (cached.len(), cached.values().map(|entry| entry.size).sum())
     }
@@ -345,6 +346,7 @@ impl FetchSessions {
         if cached.len() >= self.slots {
             let victim = evictable(cached, now, request.privileged, size)?;
             cached.remove(&victim);
+            self.evictions.add(1);
         }
         let mut id = new_id.max(1);
         while cached.contains_key(&id) {

@@ -25,6 +25,7 @@ mod fetch_session;
 mod handle;
 mod loggers;
 mod messages;
+pub mod metrics;
 mod node;
 mod partitions;
 mod peers;

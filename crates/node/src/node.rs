@@ -7,6 +7,7 @@
 mod auto_creations;
 mod compat;
 mod config_check;
+mod error_counts;
 mod log_tasks;
 mod maintenance_tasks;
 mod replies;
@@ -28,7 +29,10 @@ use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
 use ottla_types::{BrokerEpoch, BrokerId, Now, RequestToken, Saturate};
 
 pub use self::config_check::ConfigCheck;
-use self::{auto_creations::AutoCreations, replies::Replies, state_machines::StateMachines};
+use self::{
+    auto_creations::AutoCreations, error_counts::ErrorCounts, replies::Replies,
+    state_machines::StateMachines,
+};
 use crate::{
     admission::{Access, Admission, Caller, ConnectionFacts, Quotas, Rights},
     context::NodeContext,
@@ -66,6 +70,7 @@ pub struct Node {
     is_response_memory_low: AtomicBool,
     admission: OnceLock<Arc<dyn Admission>>,
     quotas: Quotas,
+    error_counts: ErrorCounts,
     config_check: OnceLock<Arc<dyn ConfigCheck>>,
 }
 
@@ -101,6 +106,7 @@ impl Node {
             is_response_memory_low: AtomicBool::new(false),
             admission: OnceLock::new(),
             quotas,
+            error_counts: ErrorCounts::default(),
             config_check: OnceLock::new(),
         }
     }
@@ -135,6 +141,10 @@ impl Node {
 
     pub(crate) const fn quotas(&self) -> &Quotas {
         &self.quotas
+    }
+
+    pub(crate) const fn error_counts(&self) -> &ErrorCounts {
+        &self.error_counts
     }
 
     pub(crate) fn shared_admission(&self) -> Option<Arc<dyn Admission>> {

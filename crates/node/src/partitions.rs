@@ -16,6 +16,7 @@
 mod alarm;
 mod assignments;
 mod cleaning;
+mod counters;
 mod deletions;
 mod directories;
 mod disk_space;
@@ -44,14 +45,16 @@ use ottla_types::{Mono, Now, Saturate, Uuid};
 use parking_lot::Mutex;
 
 use self::{
-    assignments::DirectoryAssignments, cleaning::Cleaning, deletions::WaitingDeletions,
-    isr_proposals::IsrProposals, log_creation::PendingCreations, moves::Moves,
+    assignments::DirectoryAssignments, cleaning::Cleaning, counters::ReplicaCounters,
+    deletions::WaitingDeletions, isr_proposals::IsrProposals, log_creation::PendingCreations,
+    moves::Moves,
 };
 use crate::{context::NodeContext, topics::is_internal_topic};
 
 pub(crate) use alarm::Alarm;
 pub use cleaning::{CleaningFault, CleaningJob};
-pub use directories::{Directories, Directory, DirectoryError};
+pub use counters::Traffic;
+pub use directories::{Directories, Directory, DirectoryError, DirectoryMetrics};
 pub(crate) use fetch_wait::FetchWait;
 pub use log_creation::ApplyFault;
 pub(crate) use lookup::PartitionError;
@@ -61,12 +64,12 @@ pub use moves::{Move, MoveFault, MoveStep};
 pub(crate) use observer::PartitionObserver;
 pub(crate) use output::Task;
 pub use output::{CoordinatorTask, Output};
-pub use partition::Partition;
 pub(crate) use partition::{
     Acks, Append, BatchFormat, CommitWait, CopyError, Fetched, FirstBatch, FoundOffset,
     InternalRecords, OffsetQuery, ProduceRefusal, Produced, ProducerMarker, ReadBound, ReadOutcome,
     ReadRequest, SharedRead, first_batch,
 };
+pub use partition::{LeaderMetrics, Partition, ReplicaMetrics};
 pub use storage::{FormatError, OpenedStorage, open_storage};
 
 /// The replicas on this node, and the log directories that hold them.
@@ -89,6 +92,7 @@ pub(crate) struct HostedPartitions {
     deletions: WaitingDeletions,
     moves: Moves,
     cleaning: Cleaning,
+    counters: ReplicaCounters,
     /// Incarnation ids of this broker's registrations that were seen in the metadata log.
     incarnations: Mutex<Vec<Uuid>>,
 }
@@ -116,6 +120,7 @@ impl HostedPartitions {
             deletions: WaitingDeletions::default(),
             moves: Moves::default(),
             cleaning: Cleaning::default(),
+            counters: ReplicaCounters::default(),
             incarnations: Mutex::default(),
         }
     }
@@ -127,6 +132,10 @@ impl HostedPartitions {
 
     pub(crate) const fn directories(&self) -> &Directories {
         &self.directories
+    }
+
+    pub(crate) const fn counters(&self) -> &ReplicaCounters {
+        &self.counters
     }
 
     pub(crate) const fn leader_throttle(&self) -> &Mutex<Throttle> {

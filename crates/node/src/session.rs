@@ -4,7 +4,10 @@ mod accounts;
 mod login;
 mod quotas;
 
-use std::sync::Arc;
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
+};
 
 pub use login::LoginReply;
 use ottla_security::{Authentication, Identity, Principal, sasl::Server};
@@ -24,6 +27,7 @@ pub struct Session {
     /// Set on SASL listeners.
     login: Option<Box<Login>>,
     throttle: Throttle,
+    is_internal: AtomicBool,
 }
 
 impl Session {
@@ -35,6 +39,7 @@ impl Session {
             certificate: None,
             login: None,
             throttle: Throttle::new(),
+            is_internal: AtomicBool::new(false),
         }
     }
 
@@ -66,6 +71,13 @@ impl Session {
             .is_some_and(|it| it.identity().is_none())
     }
 
+    /// Whether the last Fetch or AddPartitionsToTxn request was a replica's fetch, or only verified a transaction.
+    /// Apache Kafka's metrics have separate names for these.
+    #[must_use]
+    pub fn is_internal_request(&self) -> bool {
+        self.is_internal.load(Ordering::Relaxed)
+    }
+
     /// The sender of the connection's requests.
     #[must_use]
     pub fn caller(&self) -> Caller<'_> {
@@ -79,6 +91,7 @@ impl Session {
         };
         Caller {
             throttle: Some(&self.throttle),
+            is_internal: Some(&self.is_internal),
             ..caller
         }
     }

@@ -1,5 +1,6 @@
 //! Requests and responses with their headers, as they are sent over a connection.
 
+use ottla_types::ErrorCode;
 use ottla_wire::{DecodeError, EncodeError, Frame, Reader, Writer};
 
 use crate::{
@@ -33,6 +34,10 @@ pub trait Response {
     /// Sets how long the client is throttled because of a quota. Does nothing for responses without
     /// a throttle time.
     fn set_throttle_time_ms(&mut self, _milliseconds: i32) {}
+
+    /// Calls `visit` with each error code that the response has at `version`, including
+    /// `ErrorCode::NONE`: that of the whole request, and those of its parts.
+    fn for_each_error_code(&self, _version: i16, _visit: &mut impl FnMut(ErrorCode)) {}
 }
 
 /// Encodes a request at `version`, with its header and the length prefix that precedes every

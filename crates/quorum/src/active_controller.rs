@@ -202,7 +202,8 @@ impl Quorum {
             self.commit(now, self.high_watermark)
         } else {
             let was_requested = !matches!(requester, Requester::Nobody);
-            log_decision(&before, leading.controller.image(), was_requested);
+            let after = leading.controller.image();
+            log_decision(&before, after, was_requested, &mut self.decisions);
             let epoch = leading.epoch;
             let end = offset;
             self.raft.handle(now.mono, Input::Appended { end, epoch });

@@ -4,15 +4,20 @@ use ottla_metadata::{Image, topic_changes};
 use ottla_types::BrokerId;
 use tracing::{info, warn};
 
-use crate::summary::Summary;
+use crate::{metrics::ControllerCounts, summary::Summary};
 
-/// Logs the effects of one decision. `was_requested` is false if a timer of the controller has caused it.
-pub(crate) fn log_decision(old: &Image, new: &Image, was_requested: bool) {
-    log_brokers(old, new, was_requested);
-    log_partitions(old, new);
+/// Logs and counts the effects of one decision. `was_requested` is false if a timer of the controller has caused it.
+pub(crate) fn log_decision(
+    old: &Image,
+    new: &Image,
+    was_requested: bool,
+    counts: &mut ControllerCounts,
+) {
+    log_brokers(old, new, was_requested, counts);
+    log_partitions(old, new, counts);
 }
 
-fn log_brokers(old: &Image, new: &Image, was_requested: bool) {
+fn log_brokers(old: &Image, new: &Image, was_requested: bool, counts: &mut ControllerCounts) {
     for broker in new.cluster().brokers() {
         let (id, epoch) = (broker.id, broker.epoch);
         let before = old.cluster().broker(id).filter(|it| it.epoch == epoch);
@@ -22,10 +27,13 @@ fn log_brokers(old: &Image, new: &Image, was_requested: bool) {
                 info!("Unfenced broker {id}: it sends heartbeats and has the current metadata.")
             }
             (Some(false), true) if was_requested => info!("Fenced broker {id} at its own request."),
-            (Some(false), true) => warn!(
-                "Fencing broker {id} because its session has timed out or its connection was lost. A fenced broker \
+            (Some(false), true) => {
+                counts.expired_sessions += 1;
+                warn!(
+                    "Fencing broker {id} because its session has timed out or its connection was lost. A fenced broker \
                  leads no partitions. Check that it is running and can reach this controller."
-            ),
+                );
+            }
             (Some(_), _) => {}
         }
     }
@@ -36,7 +44,7 @@ fn log_brokers(old: &Image, new: &Image, was_requested: bool) {
     }
 }
 
-fn log_partitions(old: &Image, new: &Image) {
+fn log_partitions(old: &Image, new: &Image, counts: &mut ControllerCounts) {
     let is_restarting = |id: BrokerId| {
         let both = old.cluster().broker(id).zip(new.cluster().broker(id));
         both.is_some_and(|(old, new)| new.in_controlled_shutdown || new.epoch != old.epoch)
@@ -55,6 +63,8 @@ fn log_partitions(old: &Image, new: &Image) {
                 && !before.eligible_leader_replicas.contains(&id)
         };
         let name = &topic.name;
+        counts.leader_elections +=
+            u64::from(after.leader.is_some() && after.leader != before.leader);
         match (before.leader, after.leader) {
             (Some(id), None) => {
                 let summary = if is_restarting(id) {
@@ -71,6 +81,7 @@ fn log_partitions(old: &Image, new: &Image) {
                         after.replicas.contains(&former) && !after.isr.contains(&former)
                     }) =>
             {
+                counts.unclean_elections += 1;
                 unclean.add(format_args!("{name}-{index} now led by broker {id}"));
             }
             (None, Some(_)) => online.add(format_args!("{name}-{index}")),

@@ -58,6 +58,7 @@ mod lifecycle;
 mod log;
 mod log_cut;
 mod members;
+mod metrics;
 mod opaque;
 mod peers;
 mod problems;
@@ -75,6 +76,7 @@ pub use command::{MetadataCommand, MetadataReply, MetadataRequest};
 pub use envelope::{Envelope, ForwardedClient, ForwardedResponse};
 pub use log::{METADATA_DIRECTORY, MetadataLogError};
 pub use log_cut::LogCut;
+pub use metrics::{ControllerCounts, QuorumMetrics};
 pub use opaque::RaftCall;
 pub use settings::{is_sole_voter, metadata_directory};
 pub use status::{QuorumReplica, QuorumStatus};
@@ -200,6 +202,7 @@ pub struct Quorum {
     /// The latest time to which the controller's answers can extend that. Set once the node is stopping.
     shutdown_limit: Option<Mono>,
     problems: Problems,
+    decisions: ControllerCounts,
     /// When this node last led the quorum or fetched from its leader; at first, the time of the first turn.
     leader_seen_at: Option<Mono>,
 }
@@ -289,6 +292,7 @@ impl Quorum {
             shutdown_deadline: None,
             shutdown_limit: None,
             problems: Problems::default(),
+            decisions: ControllerCounts::default(),
             leader_seen_at: None,
             replayed: Some(replayed),
             has_caught_up: false,

@@ -17,6 +17,7 @@ use crate::{
 mod following;
 mod leading;
 mod sending;
+mod status;
 mod transitions;
 mod voting;
 

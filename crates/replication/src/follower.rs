@@ -145,6 +145,14 @@ impl Follower {
             .is_none_or(|committed| committed > self.log_end)
     }
 
+    /// The number of committed records that this follower lacks, by the leader's last response. `None` before the
+    /// first response in this leader epoch.
+    #[must_use]
+    pub fn lag(&self) -> Option<i64> {
+        let committed = self.leader_high_watermark?;
+        Some(committed.0.saturating_sub(self.log_end.0).max(0))
+    }
+
     /// Whether the log must be synced before the next fetch.
     #[must_use]
     pub fn needs_sync(&self) -> bool {

@@ -261,6 +261,12 @@ impl Leader {
         self.in_sync.committed().len() < self.min_isr()
     }
 
+    /// Whether the in-sync set has exactly `min.insync.replicas` members.
+    #[must_use]
+    pub fn is_at_min_isr(&self) -> bool {
+        self.in_sync.committed().len() == self.min_isr()
+    }
+
     /// Whether an `acks=all` append may begin.
     ///
     /// # Errors

@@ -198,6 +198,16 @@ impl Journal {
         !self.is_ready() || self.used() > half + written / 4
     }
 
+    /// The bytes whose space cannot be reused yet, and the capacity. Both are 0 without a journal file.
+    #[must_use]
+    pub fn usage(&self) -> (u64, u64) {
+        if matches!(self.stage(), ABSENT | OFF) {
+            return (0, 0);
+        }
+        let start = self.start.load(Ordering::Acquire);
+        (self.end().saturating_sub(start), self.capacity())
+    }
+
     fn used(&self) -> u64 {
         self.end.load(Ordering::Acquire) - self.start.load(Ordering::Acquire)
     }

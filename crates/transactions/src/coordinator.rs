@@ -10,6 +10,8 @@
 //!     appended after all markers are written
 //! C4  after a load, the markers of all prepared transactions are requested again
 
+mod tally;
+
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     sync::Arc,
@@ -27,6 +29,8 @@ use crate::{
     request::{Call, Listed, Markers, Reply, Request},
     transaction::{Producer, Refusal, Step, Transaction, TransactionState, TransactionVersion},
 };
+
+pub use tally::Tally;
 
 /// The settings of a coordinator. The default is Apache Kafka's.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -141,6 +145,7 @@ pub struct Coordinator {
     expiration_check: Option<Mono>,
     /// When complete states whose append has failed are appended again.
     completion_retry: Option<Mono>,
+    tally: Tally,
 }
 
 /// Pause before a complete state is appended again after its append has failed.
@@ -167,6 +172,7 @@ impl Coordinator {
             timeout_check: None,
             expiration_check: None,
             completion_retry: None,
+            tally: Tally::ZERO,
         }
     }
 
@@ -407,7 +413,10 @@ impl Coordinator {
                 self.pending_ids.remove(&id);
                 self.missing_markers.remove(&id);
                 match next {
-                    Some(next) => self.apply(now, id, next),
+                    Some(next) => {
+                        self.tally_change(now.wall, &id, &next);
+                        self.apply(now, id, next);
+                    }
                     None => _ = self.transactions.remove(&id),
                 }
             }
@@ -546,6 +555,7 @@ impl Coordinator {
         }
         for (id, is_timed_out) in open {
             if is_timed_out && !self.pending_ids.contains(&id) {
+                self.tally.timeouts += 1;
                 self.abort(now, &id, None);
             }
         }

@@ -39,6 +39,6 @@ mod coordinator;
 mod request;
 mod transaction;
 
-pub use coordinator::{Coordinator, KeyValue, Output, TransactionConfig, WriteId};
+pub use coordinator::{Coordinator, KeyValue, Output, Tally, TransactionConfig, WriteId};
 pub use request::{Call, Listed, Markers, Reply, Request};
 pub use transaction::{Producer, Transaction, TransactionState, TransactionVersion};

@@ -16,7 +16,9 @@ declare! {
         Core "kafka_network_socketserver_networkprocessoravgidlepercent",
         Jmx "kafka_network_socketserver_networkprocessoravgidle_percent",
         Jmx "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
-        Confluent "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_oneminuterate";
+        Confluent "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_oneminuterate",
+        Legacy "kafka_network_processor_value".fixed(&[("name", "IdlePercent"), ("networkProcessor", "0")]),
+        Legacy "kafka_server_kafkarequesthandlerpool_oneminuterate".fixed(&[("name", "RequestHandlerAvgIdlePercent")]);
     /// Nanoseconds that the process left unused, per available processor.
     IDLE_NANOS: Counter [] = Reporter "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_total";
     /// Share of time that the machine's processors were busy in the last minute, from 0 to 1.

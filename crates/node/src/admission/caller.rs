@@ -1,6 +1,13 @@
 //! [`Caller`]: the connection and the identity behind a request.
 
-use std::{ops::Deref, sync::LazyLock, time::Duration};
+use std::{
+    ops::Deref,
+    sync::{
+        LazyLock,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use ottla_security::{Identity, quota::Client};
 use ottla_types::Mono;
@@ -19,6 +26,8 @@ pub struct Caller<'a> {
     pub identity: &'a Identity,
     /// Set if the connection can be muted: it has a [`Session`](crate::Session), and the request is not forwarded.
     pub(crate) throttle: Option<&'a Throttle>,
+    /// The flag behind [`Session::is_internal_request`](crate::Session::is_internal_request).
+    pub(crate) is_internal: Option<&'a AtomicBool>,
 }
 
 impl<'a> Caller<'a> {
@@ -29,6 +38,7 @@ impl<'a> Caller<'a> {
             facts,
             identity,
             throttle: None,
+            is_internal: None,
         }
     }
 
@@ -41,6 +51,13 @@ impl<'a> Caller<'a> {
     /// The client whose quotas apply to a request with this client id.
     pub(crate) fn as_client(self, client_id: &'a str) -> Client<'a> {
         Client::new(self.identity.principal.name(), client_id)
+    }
+
+    /// Records whether the current request is the variant of its API that only nodes send.
+    pub(crate) fn set_internal(self, is_internal: bool) {
+        if let Some(flag) = self.is_internal {
+            flag.store(is_internal, Ordering::Relaxed);
+        }
     }
 
     pub(crate) fn mute(self, now: Mono, time: Duration) {

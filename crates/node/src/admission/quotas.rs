@@ -96,6 +96,20 @@ fn name_in<'e>(entity: &'e QuotaEntity, entity_type: &str) -> Name<'e> {
     }
 }
 
+/// The recent usage of the clients that share a quota.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct QuotaUsage {
+    /// The user; empty if the quota is not per user.
+    pub user: String,
+    /// The client id; empty if the quota is not per client id.
+    pub client_id: String,
+    /// The rate, in the unit of the quota.
+    pub per_second: f64,
+    /// The mean throttle time of the throttled requests.
+    pub throttle: Duration,
+}
+
 /// One kind of quota.
 #[derive(Debug)]
 pub(crate) struct Quota<U> {
@@ -141,8 +155,33 @@ impl Quota<Rate> {
     pub(crate) fn charge(&self, now: Mono, client: Client<'_>, amount: f64) -> Duration {
         let throttle = self.with(now, client, |rate, window, quota| {
             rate.record(now, window, amount);
-            rate.throttle(now, window, quota, 0.0)
+            let throttle = rate.throttle(now, window, quota, 0.0);
+            rate.note_throttle(throttle);
+            throttle
         });
         throttle.unwrap_or_default()
+    }
+
+    /// Records usage that throttles only the client's next request.
+    pub(crate) fn record(&self, now: Mono, client: Client<'_>, amount: f64) {
+        self.with(now, client, |rate, window, _| {
+            rate.record(now, window, amount)
+        });
+    }
+
+    /// The usage of the clients that were active in the window.
+    pub(crate) fn usage(&self, now: Mono) -> Vec<QuotaUsage> {
+        let limiter = self.limiter.lock();
+        let window = limiter.window();
+        let active = limiter
+            .named()
+            .filter(|(.., rate)| !rate.is_idle(now, window));
+        let usage = active.map(|(user, client_id, rate)| QuotaUsage {
+            user: user.to_owned(),
+            client_id: client_id.to_owned(),
+            per_second: rate.per_second(now, window),
+            throttle: rate.mean_throttle(now, window),
+        });
+        usage.collect()
     }
 }

@@ -30,6 +30,9 @@ const KNOWS_FENCED: i16 = 2;
 type Outcomes = Vec<(TopicPartition, ErrorCode)>;
 
 pub(crate) fn handle(call: &mut Call<'_>, request: AddPartitionsToTxnRequest<'_>) -> Reply {
+    let only_verifies =
+        call.version() >= FOR_BROKERS && request.transactions.iter().all(|it| it.verify_only);
+    call.connection.set_internal(only_verifies);
     let transactions = if call.version() >= FOR_BROKERS {
         if call.access().broker(()).is_err() {
             return call.respond(AddPartitionsToTxnResponse {

@@ -87,6 +87,7 @@ struct PartitionResult {
 
 pub(crate) fn handle(call: &mut Call<'_>, request: FetchRequest<'_>) -> Reply {
     let replica_id = replica_id(&request, call.version());
+    call.connection.set_internal(replica_id >= 0);
     call.meter_fetch(replica_id >= 0 || call.is_controller_listener());
     if call.is_controller_listener() {
         return raft::fetch(call, request);
@@ -368,6 +369,7 @@ fn read_one(
         Some(_) => partition.read_offsets(&request),
         None => partition.read(&request, call.out),
     };
+    partition.count_read(reader.replica_id >= 0, read.as_ref().err().copied());
     if request.follower.is_some() {
         call.node
             .partitions()
@@ -422,6 +424,9 @@ fn respond(call: &mut Call<'_>, state: &FetchState, mut parts: Vec<PartitionResu
     for ((asked, mut part), selected) in state.plan.partitions.iter().zip(parts).zip(selected) {
         if !selected {
             continue;
+        }
+        if let (Some(partition), Some(read)) = (&part.partition, &part.read) {
+            partition.count_sent(!state.is_consumer(), read.size);
         }
         part.leader = part.leader.filter(|_| call.version() >= WITH_LEADERS);
         leaders.extend(part.leader.map(|(leader, _)| leader));

@@ -301,6 +301,7 @@ impl<'a> ProduceRequests<'a> {
             .map_err(|refusal| refused_by(&partition, refusal))?;
         let append = Append {
             batch,
+            sent_bytes: bytes_of(data).len(),
             acks,
             token: origin.token,
             verification,

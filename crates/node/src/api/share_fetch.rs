@@ -371,6 +371,9 @@ fn partition_data(
     partition: PartitionState,
     acknowledge_code: ErrorCode,
 ) -> PartitionData<'static> {
+    if let (Some(shared), Some(acquired)) = (&partition.shared, &partition.acquired) {
+        shared.partition().count_sent(false, acquired.records.len());
+    }
     let (records, ranges) = match partition.acquired {
         Some(Acquired { records, ranges }) => (vec![records], ranges),
         None => (Vec::new(), Vec::new()),

@@ -12,9 +12,9 @@ use std::{
 };
 
 use ottla_groups::{
-    Call, Coordinator, GroupReply, GroupRequest, Output, OwnSettings, RegexJob, RegexMatches,
-    ShareCallId, ShareStateCall, ShareStateRequest, ShareStateResult, TopicFilter, Topics,
-    Transaction, WriteId,
+    Call, Coordinator, GroupCounts, GroupReply, GroupRequest, Output, OwnSettings, RegexJob,
+    RegexMatches, ShareCallId, ShareStateCall, ShareStateRequest, ShareStateResult, TopicFilter,
+    Topics, Transaction, WriteId,
 };
 use ottla_metadata::CreateTopics;
 use ottla_protocol::{
@@ -233,6 +233,7 @@ impl Machine for Groups {
     type Reply = GroupAnswer;
     type Event = GroupEvent;
     type Write = GroupWrite;
+    type Summary = GroupCounts;
 
     fn new(settings: &Arc<GroupSettings>, place: CoordinatorPlace, seed: u64) -> Self {
         Self {
@@ -390,6 +391,10 @@ impl Machine for Groups {
             );
         }
         self.outputs.pop_front()
+    }
+
+    fn summary(&self) -> GroupCounts {
+        self.coordinator.group_counts()
     }
 
     fn unload(&mut self) {

@@ -53,6 +53,7 @@ impl Machine for Shares {
     /// These topics were deleted, and so is the state of their share partitions.
     type Event = Arc<[TopicId]>;
     type Write = WriteId;
+    type Summary = ();
 
     fn new(settings: &ShareSettings, _: CoordinatorPlace, _: u64) -> Self {
         Self {

@@ -15,7 +15,7 @@ use ottla_transactions::{
     Call, Coordinator, Output, Producer, Reply, Request, TransactionConfig, TransactionVersion,
     WriteId,
 };
-use ottla_types::{ErrorCode, Mono, Now, RequestToken, Saturate, TopicPartition};
+use ottla_types::{ErrorCode, Mono, Now, RequestToken, Saturate, TopicPartition, WallMs};
 use tracing::warn;
 
 use super::{CoordinatorPlace, Loaded, Machine, MachineOutput, Unreadable};
@@ -23,6 +23,7 @@ use crate::{
     coordinators::producer_ids::ProducerIds,
     messages::{MarkerOrder, Message},
     partitions::{InternalRecords, Output as NodeOutput},
+    support::Counter,
     topics::TRANSACTION_TOPIC,
 };
 
@@ -34,6 +35,16 @@ pub(crate) struct Transactions {
     outputs: VecDeque<Output>,
     version: Arc<AtomicI16>,
     producer_ids: Arc<ProducerIds>,
+    counters: Arc<TransactionCounters>,
+}
+
+/// The totals of all transaction coordinators of the node.
+#[derive(Debug, Default)]
+pub(crate) struct TransactionCounters {
+    pub(crate) timeouts: Counter,
+    pub(crate) commits: Counter,
+    pub(crate) commit_ms: Counter,
+    pub(crate) failed_appends: Counter,
 }
 
 /// The settings of the transaction coordinators, and what they share.
@@ -43,6 +54,7 @@ pub(crate) struct TransactionSettings {
     /// The cluster's level of the feature `transaction.version`.
     version: Arc<AtomicI16>,
     producer_ids: Arc<ProducerIds>,
+    pub(crate) counters: Arc<TransactionCounters>,
 }
 
 impl TransactionSettings {
@@ -59,6 +71,7 @@ impl TransactionSettings {
             },
             version: Arc::default(),
             producer_ids,
+            counters: Arc::default(),
         }
     }
 
@@ -76,6 +89,15 @@ pub(crate) struct MarkersWritten {
     pub(crate) partitions: Vec<TopicPartition>,
 }
 
+impl Transactions {
+    fn count_events(&mut self) {
+        let tally = self.coordinator.take_tally();
+        self.counters.timeouts.add(tally.timeouts);
+        self.counters.commits.add(tally.commits);
+        self.counters.commit_ms.add(tally.commit_ms);
+    }
+}
+
 impl Machine for Transactions {
     const TOPIC: &'static str = TRANSACTION_TOPIC;
     const NAME: &'static str = "transaction coordinators";
@@ -85,6 +107,8 @@ impl Machine for Transactions {
     type Reply = Reply;
     type Event = MarkersWritten;
     type Write = WriteId;
+    /// The number of transactional ids, and the start of the oldest open transaction.
+    type Summary = (usize, Option<WallMs>);
 
     fn new(settings: &TransactionSettings, place: CoordinatorPlace, _: u64) -> Self {
         let version = TransactionVersion(settings.version.load(Ordering::Relaxed));
@@ -94,6 +118,7 @@ impl Machine for Transactions {
             outputs: VecDeque::new(),
             version: Arc::clone(&settings.version),
             producer_ids: Arc::clone(&settings.producer_ids),
+            counters: Arc::clone(&settings.counters),
         }
     }
 
@@ -167,15 +192,18 @@ impl Machine for Transactions {
 
     fn committed(&mut self, now: Now, write: WriteId) {
         self.coordinator.committed(now, write);
+        self.count_events();
     }
 
     fn failed(&mut self, now: Now, write: WriteId, code: ErrorCode) {
+        self.counters.failed_appends.add(1);
         self.coordinator
             .failed(now, write, code.to_coordinator_error());
     }
 
     fn tick(&mut self, now: Now) {
         self.coordinator.tick(now);
+        self.count_events();
     }
 
     fn next_deadline(&self) -> Option<Mono> {
@@ -206,6 +234,13 @@ impl Machine for Transactions {
                 MachineOutput::Order(NodeOutput::Message(order))
             }
         })
+    }
+
+    fn summary(&self) -> Self::Summary {
+        (
+            self.coordinator.transactional_id_count(),
+            self.coordinator.oldest_open_transaction(),
+        )
     }
 
     fn unload(&mut self) {

@@ -13,6 +13,7 @@ mod checkpoints;
 mod clean_shutdown;
 mod cordoned;
 mod cuts;
+mod metrics;
 mod moving;
 mod placing;
 mod removal;
@@ -47,7 +48,9 @@ use ottla_types::{
 use parking_lot::Mutex;
 use tracing::warn;
 
-use self::{checkpoints::Checkpoints, cuts::Cuts, unclaimed::UnclaimedReplicas};
+use self::{
+    checkpoints::Checkpoints, cuts::Cuts, metrics::DirectoryCounters, unclaimed::UnclaimedReplicas,
+};
 use super::{
     log_config::log_config,
     map::Partitions,
@@ -55,6 +58,7 @@ use super::{
 };
 use crate::support::Random;
 
+pub use metrics::DirectoryMetrics;
 pub(crate) use moving::CaughtUpCopy;
 pub(crate) use placing::Plan;
 pub(crate) use unclaimed::is_replica;
@@ -144,6 +148,7 @@ pub struct Directory {
     /// Number of partition directories found at the start.
     logs_found: usize,
     journal: Arc<Journal>,
+    counters: DirectoryCounters,
 }
 
 /// The contents of a log directory at the start.
@@ -346,6 +351,7 @@ impl Directories {
             let was_clean = clean_shutdown_epoch.is_some();
             let dir_index = all.len();
             let found_here = partitions.len();
+            let counters = DirectoryCounters::new(&partitions);
             unclaimed.list(dir_index, partitions);
             let id = handle
                 .meta_properties()
@@ -355,6 +361,7 @@ impl Directories {
             all.push(Directory {
                 id,
                 journal: Arc::new(journal),
+                counters,
                 fault,
                 was_clean,
                 checkpoints: Mutex::new(checkpoints),

@@ -16,7 +16,7 @@ use ottla_types::{BrokerEpoch, ErrorCode, Now, PartitionIndex, Saturate, TopicId
 use parking_lot::Mutex;
 use tracing::warn;
 
-use super::{HostedPartitions, output::Output, partition::Partition};
+use super::{HostedPartitions, counters::IsrChange, output::Output, partition::Partition};
 
 type PartitionId = (TopicId, PartitionIndex);
 
@@ -31,9 +31,9 @@ pub(crate) struct IsrProposals {
 
 #[derive(Debug, Default)]
 struct State {
-    pending: BTreeMap<PartitionId, IsrProposal>,
+    pending: BTreeMap<PartitionId, (IsrProposal, IsrChange)>,
     /// Proposals of the request that the controller has not answered yet.
-    in_flight: BTreeMap<PartitionId, IsrProposal>,
+    in_flight: BTreeMap<PartitionId, (IsrProposal, IsrChange)>,
 }
 
 impl HostedPartitions {
@@ -47,8 +47,9 @@ impl HostedPartitions {
     ) {
         if let Some(proposal) = partition.propose_isr(now.mono, out) {
             let id = (partition.topic_id(), partition.index());
+            let change = partition.isr_change(&proposal);
             let mut state = self.isr_proposals.state.lock();
-            state.pending.insert(id, proposal);
+            state.pending.insert(id, (proposal, change));
             drop(state);
             self.send_proposals(out);
         }
@@ -113,7 +114,7 @@ impl HostedPartitions {
         });
         let outcomes = outcomes.iter().map(|it| ((it.topic_id, it.partition), it));
         let outcomes: BTreeMap<_, _> = outcomes.collect();
-        for (id, proposal) in in_flight {
+        for (id, (proposal, change)) in in_flight {
             let Some(partition) = partitions.by_id(id.0, id.1.0) else {
                 continue;
             };
@@ -121,9 +122,13 @@ impl HostedPartitions {
             let outcome = outcome.map_or(Err(ErrorCode::UNKNOWN_SERVER_ERROR), |outcome| {
                 outcome.outcome.as_ref().map_err(|code| *code)
             });
+            match outcome {
+                Ok(_) => self.counters.isr_changed(change),
+                Err(_) => self.counters.failed_isr_updates.add(1),
+            }
             if let Some(again) = partition.isr_decided(&proposal, outcome, out) {
                 let mut state = self.isr_proposals.state.lock();
-                state.pending.entry(id).or_insert(again);
+                state.pending.entry(id).or_insert((again, change));
             }
             self.watermark_moved(now, partition, out);
         }
@@ -144,21 +149,22 @@ impl HostedPartitions {
         {
             state.in_flight.insert(id, proposal);
         }
-        let proposal = |((topic_id, partition), proposal): (&PartitionId, &IsrProposal)| Proposal {
-            topic_id: *topic_id,
-            partition: *partition,
-            leader_epoch: proposal.leader_epoch,
-            partition_epoch: PartitionEpoch(proposal.partition_epoch),
-            isr: proposal
-                .isr
-                .iter()
-                .map(|(broker, epoch)| IsrMember {
-                    broker: *broker,
-                    epoch: *epoch,
-                })
-                .collect(),
-            leader_recovery_state: 0,
-        };
+        let proposal =
+            |((topic_id, partition), (proposal, _)): (&PartitionId, &(IsrProposal, _))| Proposal {
+                topic_id: *topic_id,
+                partition: *partition,
+                leader_epoch: proposal.leader_epoch,
+                partition_epoch: PartitionEpoch(proposal.partition_epoch),
+                isr: proposal
+                    .isr
+                    .iter()
+                    .map(|(broker, epoch)| IsrMember {
+                        broker: *broker,
+                        epoch: *epoch,
+                    })
+                    .collect(),
+                leader_recovery_state: 0,
+            };
         let command = MetadataCommand::AlterPartitions(AlterPartitions {
             broker: self.context.node_id(),
             broker_epoch,

@@ -80,7 +80,10 @@ impl HostedPartitions {
         for (partition, end) in partitions.iter().zip(ends) {
             match end {
                 Some(end) => self.synced(now, partition, end, out),
-                None => out.push(Output::Flush(Arc::clone(partition))),
+                None => {
+                    log_dir.counters().journal_bypasses.add(1);
+                    out.push(Output::Flush(Arc::clone(partition)));
+                }
             }
         }
         if journal.is_half_full() {
@@ -149,6 +152,7 @@ impl HostedPartitions {
                 }
                 let next = bytes.min(left);
                 written += next;
+                log_dir.counters().written_back.add(next);
                 next
             });
         };

@@ -501,6 +501,7 @@ impl HostedPartitions {
             topic_id: topic.id,
             index,
             local: self.context.node_id(),
+            counters: self.counters.of_topic(topic.id),
         };
         let start = (now, &assigned, opened.high_watermark);
         let partition = Partition::new(identity, opened.log, config, start, lag_time_max);

@@ -24,6 +24,7 @@ mod directory_requests;
 mod directory_space;
 mod following;
 mod in_sync;
+mod metrics;
 mod produce;
 mod produce_refusal;
 mod progress;
@@ -57,12 +58,13 @@ use tracing::warn;
 use self::{
     directory_requests::DirectoryRequest, progress::Progress, role::Role, sync_turn::SyncTurn,
 };
-use super::{fetch_wait::FetchWait, output::Output};
+use super::{counters::TopicCounters, fetch_wait::FetchWait, output::Output};
 use crate::support::with_causes;
 
 pub(crate) use directory_requests::DirectoryRequests;
 pub(crate) use directory_space::DirectorySpace;
 pub(crate) use following::{CopyError, Fetched, Truncation};
+pub use metrics::{LeaderMetrics, ReplicaMetrics};
 pub(crate) use produce::{
     Acks, Append, BatchFormat, InternalRecords, Produced, ProducerMarker, timestamp_type,
 };
@@ -72,7 +74,7 @@ pub(crate) use read::{FoundOffset, OffsetQuery, ReadBound, ReadOutcome, ReadRequ
 pub(crate) use role::LeaderAndIsr;
 pub(crate) use share_read::SharedRead;
 
-/// Names of a partition, and the id of this broker.
+/// Names of a partition, the id of this broker, and the counters of the topic.
 #[derive(Clone, Debug)]
 pub(crate) struct PartitionIdentity {
     pub(crate) topic: Arc<str>,
@@ -80,6 +82,7 @@ pub(crate) struct PartitionIdentity {
     pub(crate) index: PartitionIndex,
     /// This broker.
     pub(crate) local: BrokerId,
+    pub(crate) counters: Arc<TopicCounters>,
 }
 
 /// The log of a partition and the log directory it is in. Replaced when the partition is moved to another

@@ -14,7 +14,11 @@ mod fetcher;
 mod paused;
 mod stalls;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 
 use ottla_config::BrokerConfig;
 use ottla_links::{
@@ -209,6 +213,13 @@ impl ReplicaFetchers {
             fetcher.fail(now.mono, self.settings.backoff, &cause);
             return;
         };
+        *node
+            .partitions()
+            .counters()
+            .fetches
+            .lock()
+            .entry(fetcher_id)
+            .or_default() += 1;
         let out_of_range = fetcher.on_response(node, now, &self.settings, &answer, out);
         let bytes = fetcher.take_throttled_bytes();
         if throttled_rate(node).is_some() {
@@ -344,6 +355,11 @@ impl PeerClient for ReplicaFetchers {
             fetcher.stalls.report(now.mono, *leader);
             !fetcher.is_idle()
         });
+        let failing = self.fetchers.values().map(|it| it.stalls.count()).sum();
+        node.partitions()
+            .counters()
+            .failing_fetches
+            .store(failing, Ordering::Relaxed);
         self.links.take_orders()
     }
 
@@ -375,7 +391,7 @@ fn throttled_rate(node: &Node) -> Option<u64> {
 }
 
 /// The number of a partition's fetcher, below `per_leader`. The partitions of a topic are spread evenly.
-fn fetcher_number((topic, index): Id, per_leader: i32) -> i32 {
+pub(crate) fn fetcher_number((topic, index): Id, per_leader: i32) -> i32 {
     let [.., a, b, c, d] = topic.0;
     let topic = i32::from_be_bytes([a, b, c, d]);
     topic.wrapping_add(index.0).rem_euclid(per_leader.max(1))

@@ -123,6 +123,9 @@ impl Call<'_> {
         let Ok(mut frame) = encode(&response) else {
             return Reply::Close;
         };
+        self.node
+            .error_counts()
+            .count(self.connection.id, version, &response);
         let throttle_time_ms = self
             .count(frame.len())
             .max(self.close_metering(frame.len(), throttle));

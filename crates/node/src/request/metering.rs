@@ -63,7 +63,9 @@ impl Node {
             self.quotas()
                 .request_time
                 .with(now, caller.as_client(id), |rate, window, quota| {
-                    rate.throttle(now, window, quota, 0.0).min(window.sample())
+                    let throttle = rate.throttle(now, window, quota, 0.0).min(window.sample());
+                    rate.note_throttle(throttle);
+                    throttle
                 })
         });
         if let Some(connection) = caller.throttle {
@@ -154,7 +156,9 @@ impl Call<'_> {
                 } else {
                     bytes
                 };
-                rate.throttle(now, window, quota, extra)
+                let throttle = rate.throttle(now, window, quota, extra);
+                rate.note_throttle(throttle);
+                throttle
             });
         let Some(throttle) = throttle.filter(|it| !it.is_zero()) else {
             return false;

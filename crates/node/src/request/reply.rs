@@ -1,5 +1,6 @@
 //! The results of handling a request.
 
+use ottla_protocol::ApiKey;
 use ottla_security::Identity;
 use ottla_types::{Mono, RequestToken};
 use ottla_wire::Frame;
@@ -51,6 +52,12 @@ impl Parked {
     #[must_use]
     pub const fn deadline(&self) -> Option<Mono> {
         self.deadline
+    }
+
+    /// The API of the request.
+    #[must_use]
+    pub const fn api_key(&self) -> ApiKey {
+        self.context.api.key
     }
 
     /// Whether later requests of the connection must not be handled before this one is resumed, even if they follow

@@ -179,7 +179,7 @@ impl Login {
             response.error_code = ErrorCode::UNSUPPORTED_SASL_MECHANISM;
             let name: String = request.mechanism.chars().take(40).collect();
             let reason = format_args!("the mechanism {name:?} is not in sasl.enabled.mechanisms");
-            return turn.fail(reason, encode(header, &response));
+            return turn.fail(reason, turn.encode(header, &response));
         };
         self.state = match &self.granted {
             Some((previous, _)) if *previous != exchange.mechanism() => State::OtherMechanism,
@@ -234,7 +234,9 @@ impl Login {
         });
         response.error_code = ErrorCode::SASL_AUTHENTICATION_FAILED;
         response.error_message = Some(message.into());
-        let frame = encode(&header, &response).filter(|_| !rejection.is_retriable);
+        let frame = turn
+            .encode(&header, &response)
+            .filter(|_| !rejection.is_retriable);
         turn.fail(format_args!("{mechanism}: {rejection}"), frame)
     }
 
@@ -286,10 +288,19 @@ const MAX_LIFETIME: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 impl Turn<'_> {
     fn answer(&self, header: &RequestHeader<'_>, response: &impl Response) -> LoginReply {
-        match encode(header, response) {
+        match self.encode(header, response) {
             Some(frame) => LoginReply::Continue(Some(frame)),
             None => self.close("its SASL response cannot be encoded"),
         }
+    }
+
+    /// Encodes a response, and counts its error code.
+    fn encode(&self, header: &RequestHeader<'_>, response: &impl Response) -> Option<Frame> {
+        let version = header.request_api_version;
+        self.node
+            .error_counts()
+            .count(self.facts.id, version, response);
+        encode(header, response)
     }
 
     fn close(&self, reason: impl Display) -> LoginReply {

@@ -22,7 +22,7 @@ impl Node {
             session.throttle.with_timed_client(|client_id| {
                 let (now, client) = (clock(), session.caller().as_client(client_id));
                 let percent = now.since(started).as_secs_f64() * 100.0;
-                self.quotas().request_time.charge(now, client, percent);
+                self.quotas().request_time.record(now, client, percent);
             });
         }
         session.throttle.muted_until(started)

@@ -45,6 +45,12 @@ fn a_first_follower_that_stalls_leaves_the_isr_and_both_brokers_say_so() {
     cluster.produce("t", &["a"]);
     cluster.run_for(Duration::from_secs(40));
     assert_eq!(cluster.isr("t"), [1]);
+    let metrics = |cluster: &Cluster, id| cluster.node(id).node().metrics(cluster.node(id).now());
+    let leader = metrics(&cluster, 1);
+    assert_eq!((leader.isr_expands, leader.isr_shrinks), (1, 1));
+    let replication = leader.topics[0].replicas[0].leader.expect("it leads");
+    assert!(replication.is_under_replicated());
+    assert_eq!(metrics(&cluster, 2).failing_fetches, 1);
     let logged = lines.take();
     for text in [
         "broker 2 left because it did not catch up",
@@ -57,6 +63,8 @@ fn a_first_follower_that_stalls_leaves_the_isr_and_both_brokers_say_so() {
     cluster.heal();
     cluster.wait_until("it is back", |it| it.isr("t") == [1, 2]);
     lines.check(&["(t-0) no longer waits for broker 1"]);
+    assert_eq!(metrics(&cluster, 1).isr_expands, 2);
+    assert_eq!(metrics(&cluster, 2).failing_fetches, 0);
 }
 
 #[test]

@@ -507,3 +507,35 @@ fn transactional_records_without_a_transactional_id_are_refused() {
         other => panic!("{other:?}"),
     }
 }
+
+#[test]
+fn metrics_count_transactions_and_groups() {
+    let (_disk, mut node) = node();
+    let metrics = |node: &TestNode| node.node().metrics(node.now());
+    let mut producer = init(&mut node, 5000).expect("a producer");
+    assert_eq!(produce(&mut node, ADDS, &mut producer, "a"), OK);
+    assert_eq!(end(&mut node, &mut producer, true), OK);
+    assert_eq!(produce(&mut node, ADDS, &mut producer, "b"), OK);
+    node.advance(Duration::from_secs(2));
+    let open = metrics(&node).transactions;
+    assert_eq!((open.ids, open.commits, open.timeouts), (1, 1, 0));
+    assert_eq!(open.longest_open, Duration::from_secs(2));
+
+    node.advance(Duration::from_secs(30));
+    assert_eq!(node.commit("g", TOPIC, 0, 1), OK);
+    let before = metrics(&node);
+    assert_eq!(before.transactions.timeouts, 1);
+    assert_eq!(before.transactions.longest_open, Duration::ZERO);
+    assert_eq!((before.groups.classic(), before.groups.empty), (1, 1));
+    let topic = before.topics.iter().find(|it| &*it.name == TOPIC);
+    assert_eq!(
+        topic.expect("a topic").traffic.messages_in,
+        4,
+        "with the markers"
+    );
+
+    assert_eq!(node.delete_topic(TOPIC), OK);
+    let after = metrics(&node);
+    assert!(after.topics.iter().all(|it| &*it.name != TOPIC));
+    assert!(after.traffic.messages_in >= before.traffic.messages_in);
+}

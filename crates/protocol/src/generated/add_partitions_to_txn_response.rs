@@ -110,6 +110,28 @@ impl Response for AddPartitionsToTxnResponse<'_> {
     fn set_throttle_time_ms(&mut self, milliseconds: i32) {
         self.throttle_time_ms = milliseconds;
     }
+
+    fn for_each_error_code(&self, version: i16, visit: &mut impl FnMut(ErrorCode)) {
+        if (4..=5).contains(&version) {
+            visit(self.error_code);
+        }
+        if (4..=5).contains(&version) {
+            for part in &self.results_by_transaction {
+                for part in &part.topic_results {
+                    for part in &part.results_by_partition {
+                        visit(ErrorCode(part.partition_error_code));
+                    }
+                }
+            }
+        }
+        if (0..=3).contains(&version) {
+            for part in &self.results_by_topic_v3_and_below {
+                for part in &part.results_by_partition {
+                    visit(ErrorCode(part.partition_error_code));
+                }
+            }
+        }
+    }
 }
 
 /// A struct within [`AddPartitionsToTxnResponse`].

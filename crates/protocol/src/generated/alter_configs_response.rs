@@ -89,6 +89,12 @@ impl Response for AlterConfigsResponse<'_> {
     fn set_throttle_time_ms(&mut self, milliseconds: i32) {
         self.throttle_time_ms = milliseconds;
     }
+
+    fn for_each_error_code(&self, _: i16, visit: &mut impl FnMut(ErrorCode)) {
+        for part in &self.responses {
+            visit(part.error_code);
+        }
+    }
 }
 
 /// A struct within [`AlterConfigsResponse`].

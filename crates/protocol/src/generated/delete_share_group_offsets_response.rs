@@ -101,6 +101,13 @@ impl Response for DeleteShareGroupOffsetsResponse<'_> {
     fn set_throttle_time_ms(&mut self, milliseconds: i32) {
         self.throttle_time_ms = milliseconds;
     }
+
+    fn for_each_error_code(&self, _: i16, visit: &mut impl FnMut(ErrorCode)) {
+        visit(self.error_code);
+        for part in &self.responses {
+            visit(part.error_code);
+        }
+    }
 }
 
 /// A struct within [`DeleteShareGroupOffsetsResponse`].

@@ -97,6 +97,15 @@ impl Response for DescribeLogDirsResponse<'_> {
     fn set_throttle_time_ms(&mut self, milliseconds: i32) {
         self.throttle_time_ms = milliseconds;
     }
+
+    fn for_each_error_code(&self, version: i16, visit: &mut impl FnMut(ErrorCode)) {
+        if (3..=5).contains(&version) {
+            visit(self.error_code);
+        }
+        for part in &self.results {
+            visit(part.error_code);
+        }
+    }
 }
 
 /// A struct within [`DescribeLogDirsResponse`].

@@ -102,6 +102,15 @@ impl Response for DescribeQuorumResponse<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         DescribeQuorumResponse::encode(self, w, version)
     }
+
+    fn for_each_error_code(&self, _: i16, visit: &mut impl FnMut(ErrorCode)) {
+        visit(self.error_code);
+        for part in &self.topics {
+            for part in &part.partitions {
+                visit(part.error_code);
+            }
+        }
+    }
 }
 
 /// A struct within [`DescribeQuorumResponse`].

@@ -99,6 +99,17 @@ impl Response for ElectLeadersResponse<'_> {
     fn set_throttle_time_ms(&mut self, milliseconds: i32) {
         self.throttle_time_ms = milliseconds;
     }
+
+    fn for_each_error_code(&self, version: i16, visit: &mut impl FnMut(ErrorCode)) {
+        if (1..=2).contains(&version) {
+            visit(self.error_code);
+        }
+        for part in &self.replica_election_results {
+            for part in &part.partition_result {
+                visit(part.error_code);
+            }
+        }
+    }
 }
 
 /// A struct within [`ElectLeadersResponse`].

@@ -95,4 +95,8 @@ impl Response for ExpireDelegationTokenResponse<'_> {
     fn set_throttle_time_ms(&mut self, milliseconds: i32) {
         self.throttle_time_ms = milliseconds;
     }
+
+    fn for_each_error_code(&self, _: i16, visit: &mut impl FnMut(ErrorCode)) {
+        visit(self.error_code);
+    }
 }

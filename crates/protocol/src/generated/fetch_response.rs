@@ -124,6 +124,17 @@ impl Response for FetchResponse<'_> {
     fn set_throttle_time_ms(&mut self, milliseconds: i32) {
         self.throttle_time_ms = milliseconds;
     }
+
+    fn for_each_error_code(&self, version: i16, visit: &mut impl FnMut(ErrorCode)) {
+        if (7..=18).contains(&version) {
+            visit(self.error_code);
+        }
+        for part in &self.responses {
+            for part in &part.partitions {
+                visit(part.error_code);
+            }
+        }
+    }
 }
 
 /// A struct within [`FetchResponse`].

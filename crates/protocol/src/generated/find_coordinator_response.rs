@@ -140,6 +140,17 @@ impl Response for FindCoordinatorResponse<'_> {
     fn set_throttle_time_ms(&mut self, milliseconds: i32) {
         self.throttle_time_ms = milliseconds;
     }
+
+    fn for_each_error_code(&self, version: i16, visit: &mut impl FnMut(ErrorCode)) {
+        if (0..=3).contains(&version) {
+            visit(self.error_code);
+        }
+        if (4..=6).contains(&version) {
+            for part in &self.coordinators {
+                visit(part.error_code);
+            }
+        }
+    }
 }
 
 /// A struct within [`FindCoordinatorResponse`].

@@ -79,6 +79,14 @@ impl Response for InitializeShareGroupStateResponse<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         InitializeShareGroupStateResponse::encode(self, w, version)
     }
+
+    fn for_each_error_code(&self, _: i16, visit: &mut impl FnMut(ErrorCode)) {
+        for part in &self.results {
+            for part in &part.partitions {
+                visit(part.error_code);
+            }
+        }
+    }
 }
 
 /// A struct within [`InitializeShareGroupStateResponse`].

@@ -101,6 +101,15 @@ impl Response for LeaveGroupResponse<'_> {
     fn set_throttle_time_ms(&mut self, milliseconds: i32) {
         self.throttle_time_ms = milliseconds;
     }
+
+    fn for_each_error_code(&self, version: i16, visit: &mut impl FnMut(ErrorCode)) {
+        visit(self.error_code);
+        if (3..=5).contains(&version) {
+            for part in &self.members {
+                visit(part.error_code);
+            }
+        }
+    }
 }
 
 /// A struct within [`LeaveGroupResponse`].

@@ -128,6 +128,18 @@ impl Response for MetadataResponse<'_> {
     fn set_throttle_time_ms(&mut self, milliseconds: i32) {
         self.throttle_time_ms = milliseconds;
     }
+
+    fn for_each_error_code(&self, version: i16, visit: &mut impl FnMut(ErrorCode)) {
+        for part in &self.topics {
+            visit(part.error_code);
+            for part in &part.partitions {
+                visit(part.error_code);
+            }
+        }
+        if (13..=13).contains(&version) {
+            visit(self.error_code);
+        }
+    }
 }
 
 /// A struct within [`MetadataResponse`].

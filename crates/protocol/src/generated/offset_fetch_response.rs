@@ -112,6 +112,29 @@ impl Response for OffsetFetchResponse<'_> {
     fn set_throttle_time_ms(&mut self, milliseconds: i32) {
         self.throttle_time_ms = milliseconds;
     }
+
+    fn for_each_error_code(&self, version: i16, visit: &mut impl FnMut(ErrorCode)) {
+        if (1..=7).contains(&version) {
+            for part in &self.topics {
+                for part in &part.partitions {
+                    visit(part.error_code);
+                }
+            }
+        }
+        if (2..=7).contains(&version) {
+            visit(self.error_code);
+        }
+        if (8..=10).contains(&version) {
+            for part in &self.groups {
+                for part in &part.topics {
+                    for part in &part.partitions {
+                        visit(part.error_code);
+                    }
+                }
+                visit(part.error_code);
+            }
+        }
+    }
 }
 
 /// A struct within [`OffsetFetchResponse`].

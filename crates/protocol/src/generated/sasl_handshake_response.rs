@@ -69,4 +69,8 @@ impl Response for SaslHandshakeResponse<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         SaslHandshakeResponse::encode(self, w, version)
     }
+
+    fn for_each_error_code(&self, _: i16, visit: &mut impl FnMut(ErrorCode)) {
+        visit(self.error_code);
+    }
 }

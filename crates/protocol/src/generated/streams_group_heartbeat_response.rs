@@ -155,6 +155,10 @@ impl Response for StreamsGroupHeartbeatResponse<'_> {
     fn set_throttle_time_ms(&mut self, milliseconds: i32) {
         self.throttle_time_ms = milliseconds;
     }
+
+    fn for_each_error_code(&self, _: i16, visit: &mut impl FnMut(ErrorCode)) {
+        visit(self.error_code);
+    }
 }
 
 /// A struct within [`StreamsGroupHeartbeatResponse`].

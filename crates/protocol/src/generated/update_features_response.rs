@@ -103,6 +103,15 @@ impl Response for UpdateFeaturesResponse<'_> {
     fn set_throttle_time_ms(&mut self, milliseconds: i32) {
         self.throttle_time_ms = milliseconds;
     }
+
+    fn for_each_error_code(&self, version: i16, visit: &mut impl FnMut(ErrorCode)) {
+        visit(self.error_code);
+        if (0..=1).contains(&version) {
+            for part in &self.results {
+                visit(part.error_code);
+            }
+        }
+    }
 }
 
 /// A struct within [`UpdateFeaturesResponse`].

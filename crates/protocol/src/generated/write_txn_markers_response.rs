@@ -79,6 +79,16 @@ impl Response for WriteTxnMarkersResponse<'_> {
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         WriteTxnMarkersResponse::encode(self, w, version)
     }
+
+    fn for_each_error_code(&self, _: i16, visit: &mut impl FnMut(ErrorCode)) {
+        for part in &self.markers {
+            for part in &part.topics {
+                for part in &part.partitions {
+                    visit(part.error_code);
+                }
+            }
+        }
+    }
 }
 
 /// A struct within [`WriteTxnMarkersResponse`].

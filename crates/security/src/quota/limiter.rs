@@ -12,6 +12,11 @@ use super::{Client, Limits, Window, limits::Sharers};
 /// Number of buckets from which the new client ids of a user share one.
 pub(super) const MAX_BUCKETS: usize = 100_000;
 
+/// Number of buckets whose names are kept for [`Limiter::named`].
+const MAX_NAMED: usize = 1000;
+/// The longest user name or client id that is kept, in bytes.
+const MAX_NAME_BYTES: usize = 255;
+
 /// A measure of what a client has used.
 pub trait Usage: Default {
     /// Whether past usage no longer counts, so that the value can be dropped.
@@ -28,6 +33,8 @@ pub struct Limiter<U> {
     seed: u64,
     limits: Limits,
     buckets: BTreeMap<u64, U>,
+    /// The user and the client id of some buckets.
+    names: BTreeMap<u64, [Box<str>; 2]>,
     next_sweep: Mono,
 }
 
@@ -40,6 +47,7 @@ impl<U: Usage> Limiter<U> {
             seed,
             limits: Limits::default(),
             buckets: BTreeMap::new(),
+            names: BTreeMap::new(),
             next_sweep: Mono(0),
         }
     }
@@ -54,6 +62,7 @@ impl<U: Usage> Limiter<U> {
     pub fn set_limits(&mut self, limits: Limits) {
         if limits.is_empty() {
             self.buckets.clear();
+            self.names.clear();
         }
         self.limits = limits;
     }
@@ -63,13 +72,29 @@ impl<U: Usage> Limiter<U> {
         if now >= self.next_sweep {
             self.next_sweep = now + self.window.length();
             self.buckets.retain(|_, it| !it.is_idle(now, self.window));
+            self.names.retain(|key, _| self.buckets.contains_key(key));
         }
-        let (quota, sharers) = self.limits.find(client)?;
+        let (quota, mut sharers) = self.limits.find(client)?;
         let mut key = self.key(sharers);
         if self.buckets.len() >= MAX_BUCKETS && !self.buckets.contains_key(&key) {
-            key = self.key((Some(client.user), None));
+            sharers = (Some(client.user), None);
+            key = self.key(sharers);
         }
-        Some((quota, self.buckets.entry(key).or_default()))
+        let usage = self.buckets.entry(key).or_insert_with(|| {
+            let names = [sharers.0, sharers.1].map(Option::unwrap_or_default);
+            if self.names.len() < MAX_NAMED && names.iter().all(|it| it.len() <= MAX_NAME_BYTES) {
+                self.names.insert(key, names.map(Box::from));
+            }
+            U::default()
+        });
+        Some((quota, usage))
+    }
+
+    /// The user, the client id and the usage of each bucket, for monitoring. A name is empty if the bucket is not
+    /// specific to it. Has at most 1,000 buckets, and none with a name of more than 255 bytes.
+    pub fn named(&self) -> impl Iterator<Item = (&str, &str, &U)> {
+        let names = self.names.iter();
+        names.filter_map(|(key, [user, id])| Some((&**user, &**id, self.buckets.get(key)?)))
     }
 
     fn key(&self, sharers: Sharers<'_>) -> u64 {

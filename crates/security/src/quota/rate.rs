@@ -18,6 +18,9 @@ struct Sample {
     start: Mono,
     last_event: Mono,
     amount: f64,
+    /// The number of times that the client was throttled, and the sum of these pauses.
+    throttles: u32,
+    throttled: Duration,
 }
 
 impl Sample {
@@ -39,6 +42,8 @@ impl Rate {
                 start: now,
                 last_event: now,
                 amount,
+                throttles: 0,
+                throttled: Duration::ZERO,
             }),
         }
     }
@@ -46,8 +51,42 @@ impl Rate {
     /// The pause that brings the usage, and `extra` on top of it, down to an average of `quota` per second.
     #[must_use]
     pub fn throttle(&self, now: Mono, window: Window, quota: f64, extra: f64) -> Duration {
+        let (used, period) = self.usage(now, window);
+        throttle_time((used + extra) / quota - period)
+    }
+
+    /// The average usage per second.
+    #[must_use]
+    pub fn per_second(&self, now: Mono, window: Window) -> f64 {
+        let (used, period) = self.usage(now, window);
+        used / period.max(window.sample.as_secs_f64())
+    }
+
+    /// Records that the client was throttled for `time`, unless that is zero.
+    pub fn note_throttle(&mut self, time: Duration) {
+        if let Some(sample) = self.samples.back_mut().filter(|_| !time.is_zero()) {
+            sample.throttles = sample.throttles.saturating_add(1);
+            sample.throttled = sample.throttled.saturating_add(time);
+        }
+    }
+
+    /// The mean of the recorded throttle times in the window; zero if there are none.
+    #[must_use]
+    pub fn mean_throttle(&self, now: Mono, window: Window) -> Duration {
+        let live = self.samples.iter().filter(|it| it.is_live(now, window));
+        let (count, sum) = live.fold((0_u32, Duration::ZERO), |(count, sum), it| {
+            (
+                count.saturating_add(it.throttles),
+                sum.saturating_add(it.throttled),
+            )
+        });
+        sum.checked_div(count).unwrap_or_default()
+    }
+
+    /// The usage in the window, and the seconds over which it is averaged.
+    fn usage(&self, now: Mono, window: Window) -> (f64, f64) {
         let live = || self.samples.iter().filter(|it| it.is_live(now, window));
-        let used = live().map(|sample| sample.amount).sum::<f64>() + extra;
+        let used = live().map(|sample| sample.amount).sum::<f64>();
         let age = live()
             .next()
             .map_or(Duration::ZERO, |it| now.since(it.start));
@@ -56,7 +95,7 @@ impl Rate {
         if age < window.shortest() {
             period = window.shortest().as_secs_f64() + period % window.sample.as_secs_f64();
         }
-        throttle_time(used / quota - period)
+        (used, period)
     }
 }
 

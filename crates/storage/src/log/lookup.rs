@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use ottla_records::Decompressor;
-use ottla_types::{LeaderEpoch, Offset, ProducerId};
+use ottla_types::{LeaderEpoch, Offset, ProducerId, WallMs};
 
 use super::{
     Log, View,
@@ -109,6 +109,13 @@ impl Log {
     /// watermark moves, on followers too. Takes no lock if the log has no transaction.
     pub fn release_transactions(&self, high_watermark: Offset) {
         self.first_unstable_offset(high_watermark);
+    }
+
+    /// Whether a transaction is open whose producer's last record is older than `time`.
+    #[must_use]
+    pub fn has_transaction_idle_since(&self, time: WallMs) -> bool {
+        self.producers.is_unstable.load(Ordering::Acquire)
+            && self.producers.lock().has_open_before(time.0)
     }
 
     fn first_unstable_offset(&self, high_watermark: Offset) -> Option<Offset> {

@@ -284,6 +284,12 @@ impl Producers {
             .map(Offset)
     }
 
+    /// Whether a producer with an open transaction has a last timestamp before `time`.
+    pub(crate) fn has_open_before(&self, time: i64) -> bool {
+        let mut open = self.open.values().filter_map(|id| self.get(*id));
+        open.any(|state| state.last_timestamp < time)
+    }
+
     /// Whether every transaction is over, and its marker replicated.
     pub(crate) fn is_stable(&self) -> bool {
         self.open.is_empty() && self.unreplicated.is_empty()

@@ -170,11 +170,12 @@ impl<'a> ProduceState<'a> {
     }
 }
 
-/// The error of a partition of which this node has a replica.
+/// Counts and returns the error of a partition of which this node has a replica.
 pub(super) fn refused_by(
     partition: &Partition,
     refusal: ProduceRefusal,
 ) -> PartitionProduceResponse<'static> {
+    partition.count_refused_append(refusal.code);
     let leader =
         (refusal.code == ErrorCode::NOT_LEADER_OR_FOLLOWER).then(|| partition.leader_and_epoch());
     refused(refusal, leader)

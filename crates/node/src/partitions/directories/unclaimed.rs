@@ -184,6 +184,7 @@ impl Directories {
         }
         let marked = log_dir.handle.mark_stray(directory, self.unique.uuid());
         self.report_error(log_dir, marked)
+            .inspect(|stray| log_dir.counters.add_stray(&stray.path))
     }
 
     /// Keeps only the directory in the log directory that the metadata assigns, and marks the others as strays.

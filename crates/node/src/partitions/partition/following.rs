@@ -124,6 +124,9 @@ impl Partition {
         if appended.is_some() {
             let outcome = log.append_as_follower(now, fetched.records, epoch);
             outcome.map_err(|error| self.copy_error(error, fetched))?;
+            self.counters()
+                .replication_bytes_in
+                .add(fetched.records.len().saturate());
         }
         let start = fetched.log_start.min(log.log_end_offset());
         // The state machine must learn of the append even if the deletion fails.

@@ -44,6 +44,8 @@ impl Acks {
 #[derive(Debug)]
 pub(crate) struct Append<'a> {
     pub(crate) batch: ValidatedBatch<'a>,
+    /// The size of the batch in the request, before any recompression.
+    pub(crate) sent_bytes: usize,
     pub(crate) acks: Acks,
     /// The request to wake when the batch is committed; 0 for none.
     pub(crate) token: RequestToken,
@@ -57,6 +59,8 @@ struct AppendFacts {
     acks: Acks,
     token: RequestToken,
     bytes: i64,
+    sent_bytes: u64,
+    is_converted: bool,
 }
 
 impl AppendFacts {
@@ -65,6 +69,8 @@ impl AppendFacts {
             acks: append.acks,
             token: append.token,
             bytes: append.batch.size_in_bytes().saturate(),
+            sent_bytes: append.sent_bytes.saturate(),
+            is_converted: append.batch.payload_as_sent().is_none(),
         }
     }
 }
@@ -144,6 +150,11 @@ impl Partition {
         let rules = rules(&self.config.load(), produce_version);
         validate_produce_batch(records, &rules, now.wall, decompressor)
             .map_err(|refusal| ProduceRefusal::of_batch(&refusal, self))
+            .inspect_err(|refusal| {
+                if refusal.code == ErrorCode::MESSAGE_TOO_LARGE {
+                    self.counters().bytes_rejected.add(records.len().saturate());
+                }
+            })
     }
 
     /// Appends records of a coordinator, if this node still leads in `leader_epoch`.
@@ -213,6 +224,8 @@ impl Partition {
             acks: Acks::All,
             token,
             bytes: batch.bytes.len().saturate(),
+            sent_bytes: batch.bytes.len().saturate(),
+            is_converted: false,
         };
         let mut epoch = LeaderEpoch::NONE;
         let write = |terms: AppendTerms| {
@@ -277,6 +290,7 @@ impl Partition {
         };
         let was_good = self.log().fault().is_none();
         let written = write(terms);
+        self.count_appends(appends.clone(), &written);
         let (outcomes, wants_sync) = self.record_each(terms, appends, written, out);
         drop(appending);
         self.finish_role_change(now, out);
@@ -322,6 +336,30 @@ impl Partition {
                 .map_err(|error| ProduceRefusal::of_append(&error, self))
         };
         appends.map(&mut take).collect()
+    }
+
+    /// Adds the accepted batches to the counters of the topic. A duplicate adds no records.
+    fn count_appends(
+        &self,
+        appends: impl Iterator<Item = AppendFacts>,
+        written: &[Result<Appended, ProduceRefusal>],
+    ) {
+        let (mut accepted, mut records, mut bytes, mut converted) = (0, 0, 0, 0);
+        for (append, appended) in appends.zip(written) {
+            let Ok(appended) = appended else { continue };
+            accepted += 1;
+            if !appended.duplicate {
+                let count: u64 = (appended.last_offset.0 - appended.first_offset.0 + 1).saturate();
+                records += count;
+                bytes += append.sent_bytes;
+                converted += if append.is_converted { count } else { 0 };
+            }
+        }
+        let counters = self.counters();
+        counters.appends.add(accepted);
+        counters.messages_in.add(records);
+        counters.bytes_in.add(bytes);
+        counters.conversions.add(converted);
     }
 
     /// Reports each append to the leader state machine, and registers those with `acks=all` as waiting.

@@ -70,6 +70,11 @@ pub(super) struct Stalls {
 }
 
 impl Stalls {
+    /// The number of partitions whose last fetch has failed.
+    pub(super) fn count(&self) -> usize {
+        self.failing.len()
+    }
+
     pub(super) fn failed(&mut self, now: Mono, partition: &Partition, cause: &Cause) {
         let entry = self
             .failing

@@ -1,0 +1,138 @@
+//! The counters of the hosted partitions, for monitoring.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, atomic::AtomicUsize},
+};
+
+use ottla_types::{BrokerId, TopicId};
+use parking_lot::Mutex;
+
+use crate::support::Counter;
+
+macro_rules! traffic {
+    ($($(#[$doc:meta])+ $field:ident,)+) => {
+        /// The counters that the partitions of a topic share.
+        #[derive(Debug, Default)]
+        pub(crate) struct TopicCounters {
+            $(pub(crate) $field: Counter,)+
+        }
+
+        impl TopicCounters {
+            pub(crate) fn get(&self) -> Traffic {
+                Traffic { $($field: self.$field.get(),)+ }
+            }
+        }
+
+        /// The totals of one topic or of all topics since the node started.
+        #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+        #[non_exhaustive]
+        pub struct Traffic {
+            $($(#[$doc])+ pub $field: u64,)+
+        }
+
+        impl Traffic {
+            const fn add(&mut self, other: &Self) {
+                $(self.$field += other.$field;)+
+            }
+        }
+    };
+}
+
+traffic! {
+    /// Batches that were offered to a leader, including the refused ones.
+    appends,
+    /// Records appended as the leader.
+    messages_in,
+    /// The bytes of their batches, as they were sent.
+    bytes_in,
+    /// Those of the records whose batch was rewritten.
+    conversions,
+    /// Batches that were refused for an unexpected reason.
+    failed_appends,
+    /// The bytes of batches that were too large.
+    bytes_rejected,
+    /// Bytes appended as a follower.
+    replication_bytes_in,
+    /// Reads of a leader for consumers.
+    leader_reads,
+    /// Reads of a follower for consumers.
+    reads_from_follower,
+    /// Reads for followers.
+    follower_reads,
+    /// Reads that failed for an unexpected reason.
+    failed_reads,
+    /// The bytes of records sent to consumers.
+    bytes_out,
+    /// The bytes of records sent to followers.
+    replication_bytes_out,
+}
+
+/// The effect of a proposal on an in-sync set.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct IsrChange {
+    pub(crate) shrinks: bool,
+    pub(crate) expands: bool,
+}
+
+/// The counters of all hosted partitions.
+#[derive(Debug, Default)]
+pub(crate) struct ReplicaCounters {
+    topics: Mutex<Topics>,
+    pub(crate) isr_shrinks: Counter,
+    pub(crate) isr_expands: Counter,
+    pub(crate) failed_isr_updates: Counter,
+    /// The responses to each replica fetcher, by leader and number.
+    pub(crate) fetches: Mutex<BTreeMap<(BrokerId, i32), u64>>,
+    /// The partitions whose last fetch has failed.
+    pub(crate) failing_fetches: AtomicUsize,
+}
+
+#[derive(Debug, Default)]
+struct Topics {
+    hosted: BTreeMap<TopicId, Arc<TopicCounters>>,
+    /// The sum of the topics that are no longer hosted.
+    departed: Traffic,
+    /// The size of `hosted` after the last sweep.
+    swept_len: usize,
+}
+
+impl ReplicaCounters {
+    /// The counters for a new partition of a topic.
+    pub(crate) fn of_topic(&self, id: TopicId) -> Arc<TopicCounters> {
+        let mut topics = self.topics.lock();
+        if topics.hosted.len() > 2 * topics.swept_len {
+            topics.sweep();
+        }
+        Arc::clone(topics.hosted.entry(id).or_default())
+    }
+
+    /// The totals of the node. They do not fall when a topic is deleted.
+    pub(crate) fn total(&self) -> Traffic {
+        let mut topics = self.topics.lock();
+        topics.sweep();
+        let mut total = topics.departed;
+        topics.hosted.values().for_each(|it| total.add(&it.get()));
+        total
+    }
+
+    pub(crate) fn isr_changed(&self, change: IsrChange) {
+        self.isr_shrinks.add(change.shrinks.into());
+        self.isr_expands.add(change.expands.into());
+    }
+}
+
+impl Topics {
+    /// Drops the counters that no partition uses.
+    fn sweep(&mut self) {
+        self.hosted
+            .retain(|_, counters| match Arc::get_mut(counters) {
+                Some(unused) => {
+                    self.departed.add(&unused.get());
+                    false
+                }
+                None => true,
+            });
+        self.swept_len = self.hosted.len();
+    }
+}
