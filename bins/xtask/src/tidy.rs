@@ -1,8 +1,9 @@
 //! `cargo xtask tidy`: checks that the compiler does not make.
 //!
-//! They find dependencies between crates or modules that `docs/edges.txt` does not allow, outdated generated files,
-//! marks of unfinished work, and files that are too long. Reports all findings.
+//! They find dependencies between crates or modules that `docs/edges.txt` does not allow, heavy libraries in crates that
+//! must do without them, outdated generated files, marks of unfinished work, and files that are too long. Reports all findings.
 
+mod footprint;
 mod layers;
 
 use std::{
@@ -78,6 +79,7 @@ fn lines(findings: &[Finding]) -> String {
 pub fn run(root: &Path) -> Result<(), TidyError> {
     let edges = read(&root.join(EDGES))?;
     let mut findings = check_edges(&edges, &manifests(root)?);
+    findings.extend(footprint::check(root)?);
     let layers = Layers::parse(&edges, &mut findings);
     for (name, text) in codegen::generate(root)? {
         let path = root.join("crates/protocol/src/generated").join(&name);

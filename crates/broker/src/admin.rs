@@ -205,6 +205,7 @@ fn spawn(
     sites: Vec<Site>,
     failed: Failure,
 ) -> std::io::Result<(watch::Sender<()>, JoinHandle<()>)> {
+    let failure = failed.clone();
     let (stop, stopping) = watch::channel(());
     let (report, started) = crossbeam_channel::bounded(1);
     // The runtime lives on this thread, since it may be neither blocked on nor dropped in the caller's async code.
@@ -235,14 +236,14 @@ fn spawn(
     };
     let thread = thread::Builder::new()
         .name("admin".to_owned())
-        .spawn(move || match run() {
+        .spawn(failure.catch_thread(move || match run() {
             Ok((runtime, servers)) => {
                 drop(report);
                 runtime.block_on(servers.join_all());
                 runtime.shutdown_timeout(STOP_TIMEOUT);
             }
             Err(error) => report.send(error).unwrap_or_default(),
-        })?;
+        }))?;
     match started.recv() {
         Ok(error) => Err(error),
         Err(crossbeam_channel::RecvError) => Ok((stop, thread)),

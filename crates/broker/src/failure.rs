@@ -3,7 +3,8 @@
 //! The `ottla` binary aborts at a panic, but a program that embeds a broker usually unwinds. The state that a panic
 //! leaves may be inconsistent, so the whole node halts, as if its process had ended.
 //!
-//! F1  every thread and task of a node runs under [`Failure::catch`] or [`Failure::catch_task`]
+//! F1  the panic of every thread and task reaches [`Failure`], except in the requests of the admin listener, which
+//!     change no state of the node
 //! F2  a node that has halted starts no further request or disk job, and never marks its directories as clean
 
 use std::{

@@ -37,7 +37,10 @@
 //! broker.stop()?;
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
+//!
+//! The default features `tls`, `kerberos` and `console` can be turned off. A setting that needs one then stops the start.
 
+#[cfg_attr(not(feature = "console"), path = "no_admin.rs")]
 mod admin;
 mod admin_defaults;
 mod broker;
@@ -61,6 +64,7 @@ mod new_logs;
 mod peer_clients;
 mod peers;
 mod platform;
+#[cfg(feature = "console")]
 mod process;
 mod publisher;
 mod rate;
@@ -70,6 +74,7 @@ mod sasl;
 mod service;
 mod sockets;
 mod threads;
+#[cfg_attr(not(feature = "tls"), path = "no_tls.rs")]
 mod tls;
 mod worker_pool;
 
@@ -80,3 +85,8 @@ pub use error::StartError;
 pub use metrics::NodeMetrics;
 pub use ottla_config::SecurityProtocol;
 pub use ottla_node::{LogLevel, Loggers};
+
+/// Runs the code in the manual as doctests.
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/embedding.md")]
+struct Manual;

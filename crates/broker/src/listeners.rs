@@ -102,7 +102,7 @@ impl Servers {
             self.broker.clone()
         };
         for listener in listeners {
-            let (server, tls) = (server.clone(), self.tls.server(listener.name()));
+            let (server, tls) = (server.clone(), Arc::clone(&self.tls));
             let failure = self.failure.clone();
             let (running, stop) = self.of(controllers);
             let mut stop = stop.subscribe();
@@ -110,11 +110,7 @@ impl Servers {
                 let stopped = async move {
                     drop(stop.wait_for(|stop| *stop).await);
                 };
-                let served = match tls {
-                    Some(tls) => server.serve_tls(listener, tls, stopped).await,
-                    None => server.serve(listener, stopped).await,
-                };
-                if let Err(fault) = served {
+                if let Err(fault) = tls.serve(&server, listener, stopped).await {
                     warn!("A listener has failed: {fault}");
                 }
             };

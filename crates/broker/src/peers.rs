@@ -12,7 +12,6 @@ use std::{collections::BTreeMap, fmt, io, sync::Arc, time::Duration};
 use ottla_config::BrokerConfig;
 use ottla_links::{Address, LinkEvent, LinkId, LinkOrder};
 use ottla_protocol::{Frame, FrameSplitter};
-use ottla_tls::SharedContext;
 use ottla_types::Saturate;
 use parking_lot::Mutex;
 use tokio::{
@@ -35,6 +34,7 @@ use self::{
 use crate::{
     failure,
     sockets::{self, names},
+    tls::SharedContext,
 };
 
 /// The largest response to ApiVersions, the first request. Later responses may have any size that the protocol allows,

@@ -35,7 +35,6 @@ use crate::{
     metadata::{MetadataMessage, Started},
     new_logs::NewLogs,
     sockets::quota_limits,
-    tls,
 };
 
 /// How often the creation of logs is tried again while the disk is full.
@@ -68,7 +67,7 @@ impl Publisher {
         logs_created: Receiver<()>,
         started: Started,
     ) -> Result<(Self, JoinHandle<()>), StartError> {
-        tls::report_misplaced_keys(&node.config());
+        report_misplaced_keys(&node.config());
         let (messages, received) = unbounded();
         let published = Arc::new(AtomicI64::new(Offset::NONE.0));
         let failure = dispatch.failed.clone();
@@ -213,7 +212,7 @@ impl PublisherThread {
             own.as_ref().map(Arc::as_ptr) != self.own_config.as_ref().map(Arc::as_ptr);
         if is_rewritten || !Arc::ptr_eq(&config, &self.tls_config) {
             if config.misplaced_tls_keys() != self.tls_config.misplaced_tls_keys() {
-                tls::report_misplaced_keys(&config);
+                report_misplaced_keys(&config);
             }
             self.dispatch.tls.reload(&config, self.started.is_some());
             (self.tls_config, self.own_config) = (config, own);
@@ -260,6 +259,17 @@ impl PublisherThread {
                 }
             }
         }
+    }
+}
+
+/// Warns of TLS settings for listeners that do not use TLS.
+fn report_misplaced_keys(config: &BrokerConfig) {
+    let keys = config.misplaced_tls_keys();
+    if !keys.is_empty() {
+        warn!(target: "ottla_broker::tls",
+            "These settings have no effect, since they name no SSL or SASL_SSL listener in lower case: {}",
+            keys.join(", ").escape_debug()
+        );
     }
 }
 

@@ -2,13 +2,14 @@
 
 mod expiry;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, io, sync::Arc, time::Duration};
 
 use ottla_config::{BrokerConfig, ConfigMap, SecurityProtocol};
-use ottla_net::TlsOptions;
+use ottla_net::{Listener, Server, Service, TlsOptions};
 use ottla_node::ConfigCheck;
 use ottla_security::{MappingRules, Principal};
-use ottla_tls::{ConfigError, Context, RotationRules, Settings, SharedContext};
+use ottla_tls::{ConfigError, Context, RotationRules, Settings};
+pub(crate) use ottla_tls::{SharedContext, TlsError};
 use tracing::{error, info, warn};
 
 use crate::{StartError, clock::Clock};
@@ -63,10 +64,20 @@ impl Tls {
         })
     }
 
-    /// The options for serving a listener, if it uses TLS.
-    pub(crate) fn server(&self, listener: &str) -> Option<TlsOptions> {
-        let context = self.client(listener)?;
-        Some(TlsOptions::new(context, self.handshake_timeout))
+    /// Serves a listener until `stopped` completes, with TLS if it uses that.
+    pub(crate) async fn serve(
+        &self,
+        server: &Server<impl Service>,
+        listener: Listener,
+        stopped: impl Future<Output = ()>,
+    ) -> io::Result<()> {
+        match self.client(listener.name()) {
+            Some(context) => {
+                let options = TlsOptions::new(context, self.handshake_timeout);
+                server.serve_tls(listener, options, stopped).await
+            }
+            None => server.serve(listener, stopped).await,
+        }
     }
 
     /// The context for connections to this listener of other nodes, if it uses TLS.
@@ -254,15 +265,4 @@ fn describe(listener: &str, context: &Context, clock: Clock) {
         warn!("Listener {listener}: {warning}");
     }
     expiry::report(listener, context, clock.now().wall);
-}
-
-/// Warns of TLS settings for listeners that do not use TLS.
-pub(crate) fn report_misplaced_keys(config: &BrokerConfig) {
-    let keys = config.misplaced_tls_keys();
-    if !keys.is_empty() {
-        warn!(
-            "These settings have no effect, since they name no SSL or SASL_SSL listener in lower case: {}",
-            keys.join(", ").escape_debug()
-        );
-    }
 }

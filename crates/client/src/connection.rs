@@ -86,7 +86,7 @@ impl Reply {
 /// The protections of a client's connections.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Security {
-    pub(crate) tls: Option<Arc<ottla_tls::Context>>,
+    pub(crate) tls: Option<Arc<transport::Context>>,
     pub(crate) sasl: Option<sasl::Client>,
 }
 

@@ -2,8 +2,6 @@
 
 mod properties;
 
-use std::sync::Arc;
-
 use ottla_security::sasl::{self, Mechanism};
 
 use crate::{
@@ -44,13 +42,14 @@ impl Connector {
     ///
     /// # Errors
     /// [`ClientError::Config`] if a store cannot be read, or a key does not match its certificate.
+    #[cfg(feature = "tls")]
     pub fn with_tls(mut self, settings: &ottla_tls::Settings) -> Result<Self, ClientError> {
         let context = ottla_tls::Context::load(settings).map_err(invalid)?;
         for warning in context.warnings() {
             self.config
                 .warn("org.apache.kafka.common.security.ssl.SslFactory", warning);
         }
-        self.security.tls = Some(Arc::new(context));
+        self.security.tls = Some(context.into());
         Ok(self)
     }
 

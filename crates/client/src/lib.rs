@@ -143,6 +143,8 @@
 //! # }
 //! ```
 //!
+//! The default features `tls` and `kerberos` can be turned off. Properties that need one are then refused.
+//!
 //! [`Admin`] also manages [ACLs](admin::acls), [SCRAM users](admin::credentials), [quotas](admin::quotas) and
 //! [delegation tokens](admin::tokens).
 //!
@@ -206,6 +208,7 @@ pub use ottla_security::Secret;
 /// SASL mechanisms and credentials, for [`Connector::with_sasl`].
 pub use ottla_security::sasl;
 /// Key stores and trust stores, for [`Connector::with_tls`].
+#[cfg(feature = "tls")]
 pub use ottla_tls as tls;
 pub use ottla_types::{ErrorCode, LeaderEpoch, Offset, PartitionIndex, TopicPartition, Uuid};
 pub use producer::{

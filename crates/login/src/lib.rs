@@ -11,9 +11,14 @@
 //! let client = ottla_login::client(&properties.map(|(key, value)| (key.into(), value.into())).into())?;
 //! # Ok::<(), ottla_security::sasl::ConfigError>(())
 //! ```
+//!
+//! The default features `tls` and `kerberos` add the HTTP client for OAuth providers and GSSAPI. Without them, a
+//! configuration that needs one is refused.
 
+#[cfg(feature = "tls")]
 mod http;
 mod java_options;
+#[cfg(feature = "kerberos")]
 mod kerberos;
 
 use std::{
@@ -77,6 +82,12 @@ impl System {
     }
 }
 
+#[cfg(not(all(feature = "kerberos", feature = "tls")))]
+fn missing_feature(name: &str) -> io::Error {
+    let reason = format!("this program was built without the Cargo feature `{name}`");
+    io::Error::new(io::ErrorKind::Unsupported, reason)
+}
+
 impl Host for System {
     fn system_property(&self, name: &str) -> Option<String> {
         self.properties.get(name).map(|it| it.expose().to_owned())
@@ -100,10 +111,27 @@ impl Host for System {
         WallMs(since_epoch.unwrap_or_default().as_millis().saturate())
     }
 
+    #[cfg(feature = "tls")]
     fn http(&self, request: &HttpRequest) -> io::Result<String> {
         http::send(request)
     }
 
+    #[cfg(not(feature = "tls"))]
+    fn http(&self, _: &HttpRequest) -> io::Result<String> {
+        Err(missing_feature("tls"))
+    }
+
+    #[cfg(not(feature = "tls"))]
+    fn check_http(&self) -> io::Result<()> {
+        Err(missing_feature("tls"))
+    }
+
+    #[cfg(not(feature = "kerberos"))]
+    fn gssapi(&self) -> io::Result<Arc<dyn Gssapi>> {
+        Err(missing_feature("kerberos"))
+    }
+
+    #[cfg(feature = "kerberos")]
     fn gssapi(&self) -> io::Result<Arc<dyn Gssapi>> {
         if self.unused_kerberos_config().is_some() {
             return Err(io::Error::other(

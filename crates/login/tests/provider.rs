@@ -1,4 +1,5 @@
 //! A client that gets its token from a provider on loopback.
+#![cfg(feature = "tls")]
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::{

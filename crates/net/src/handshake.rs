@@ -13,7 +13,8 @@ use std::{
     time::Duration,
 };
 
-use ottla_tls::{SharedContext, TlsError, TlsStream};
+pub(crate) use ottla_tls::TlsStream;
+use ottla_tls::{SharedContext, TlsError};
 use parking_lot::Mutex;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},

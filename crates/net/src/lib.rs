@@ -79,6 +79,7 @@
 
 mod answers;
 mod connection;
+#[cfg_attr(not(feature = "tls"), path = "no_tls.rs")]
 mod handshake;
 mod inbox;
 mod limits;
@@ -99,6 +100,7 @@ mod transport;
 mod wakers;
 mod workers;
 
+#[cfg(feature = "tls")]
 pub use handshake::TlsOptions;
 pub use limits::Limits;
 pub use listener::{BindOptions, Listener, ListenerRole, prepare_connection};

@@ -15,7 +15,7 @@ use tokio::{
 
 use crate::{
     connection::{Connection, Parts},
-    handshake::{Handshakes, TlsOptions},
+    handshake::Handshakes,
     limits::Limits,
     listener::{Acceptor, Listener, ListenerRole},
     outages::{Ongoing, Outages},
@@ -127,10 +127,11 @@ impl<S: Service> Server<S> {
     /// # Errors
     ///
     /// The runtime could not take over the listener's socket.
+    #[cfg(feature = "tls")]
     pub async fn serve_tls<F>(
         &self,
         listener: Listener,
-        tls: TlsOptions,
+        tls: crate::TlsOptions,
         shutdown: F,
     ) -> io::Result<()>
     where

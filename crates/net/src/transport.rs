@@ -7,10 +7,9 @@ use std::{
 };
 
 use bytes::BufMut;
-use ottla_tls::TlsStream;
 use tokio::{io::AsyncReadExt, net::TcpStream};
 
-use crate::answers::Answers;
+use crate::{answers::Answers, handshake::TlsStream};
 
 pub(crate) enum Transport {
     Plain(TcpStream),

@@ -20,6 +20,11 @@ pub trait Host: fmt::Debug + Send + Sync {
     /// Sends a request, and returns the body of a successful response.
     fn http(&self, request: &HttpRequest) -> io::Result<String>;
 
+    /// Fails if [`Self::http`] can never succeed, so that a configuration with an HTTP endpoint is refused at once.
+    fn check_http(&self) -> io::Result<()> {
+        Ok(())
+    }
+
     /// The Kerberos library.
     fn gssapi(&self) -> io::Result<Arc<dyn Gssapi>>;
 }

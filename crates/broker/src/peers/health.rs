@@ -3,8 +3,9 @@
 use std::{io, sync::Arc, time::Duration};
 
 use ottla_protocol::FrameError;
-use ottla_tls::TlsError;
 use tokio::time::Instant;
+
+use crate::tls::TlsError;
 
 /// How long a peer may be unreachable without a warning: the nodes of a cluster never start at the same instant.
 const GRACE: Duration = Duration::from_secs(4);

@@ -2,13 +2,18 @@
 
 use std::io;
 
-use ottla_tls::{Context, TlsError};
 use tokio::{
     io::{AsyncRead, AsyncWrite},
     net::TcpStream,
 };
 
 use crate::ClientError;
+
+#[cfg(feature = "tls")]
+pub(crate) type Context = ottla_tls::Context;
+/// Has no values, so no connection can use TLS.
+#[cfg(not(feature = "tls"))]
+pub(crate) type Context = std::convert::Infallible;
 
 pub(super) type ReadHalf = Box<dyn AsyncRead + Send + Unpin>;
 pub(super) type WriteHalf = Box<dyn AsyncWrite + Send + Unpin>;
@@ -24,16 +29,40 @@ pub(super) async fn split(
         let (read, write) = socket.into_split();
         return Ok((Box::new(read), Box::new(write)));
     };
+    split_encrypted(socket, host, tls).await
+}
+
+#[cfg(feature = "tls")]
+async fn split_encrypted(
+    socket: TcpStream,
+    host: &str,
+    tls: &Context,
+) -> io::Result<(ReadHalf, WriteHalf)> {
     let (read, write) = tokio::io::split(tls.connect(host, socket).await?);
     Ok((Box::new(read), Box::new(write)))
 }
 
+#[cfg(not(feature = "tls"))]
+async fn split_encrypted(
+    _: TcpStream,
+    _: &str,
+    tls: &Context,
+) -> io::Result<(ReadHalf, WriteHalf)> {
+    match *tls {}
+}
+
 /// The error for a failure of the stream before the first response.
+#[cfg(feature = "tls")]
 pub(super) fn setup_error(error: &io::Error) -> ClientError {
-    match TlsError::of(error) {
+    match ottla_tls::TlsError::of(error) {
         Some(reason) => ClientError::Tls(format!("SSL handshake failed: {reason}").into()),
         None => ClientError::Disconnected,
     }
+}
+
+#[cfg(not(feature = "tls"))]
+pub(super) const fn setup_error(_: &io::Error) -> ClientError {
+    ClientError::Disconnected
 }
 
 /// The error for a broker whose first bytes are a TLS alert, not the length of a response.

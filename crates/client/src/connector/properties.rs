@@ -42,6 +42,13 @@ impl Connector {
                 )));
             }
         };
+        #[cfg(not(feature = "tls"))]
+        if uses_tls {
+            return Err(invalid(format_args!(
+                "security.protocol {protocol} cannot be used: this program was built without the Cargo feature `tls`"
+            )));
+        }
+        #[cfg(feature = "tls")]
         if uses_tls {
             let settings = ottla_tls::Settings::from_properties(|key| properties.get(key).copied());
             self = self.with_tls(&settings.map_err(invalid)?)?;

@@ -3,6 +3,7 @@
 pub(super) mod client;
 mod endpoint;
 mod jwt;
+#[cfg_attr(not(feature = "tls"), path = "oauth/no_keys.rs")]
 mod keys;
 mod message;
 pub(super) mod server;

@@ -8,6 +8,7 @@
 mod exchanges;
 mod fuzzed;
 mod names;
+#[cfg(feature = "tls")]
 mod oauth;
 #[path = "../../../../fuzz/replay.rs"]
 mod replay;

@@ -42,6 +42,8 @@ impl Endpoint {
                 rest.strip_prefix("//").unwrap_or(rest).to_owned(),
             )),
             "http" | "https" => {
+                host.check_http()
+                    .map_err(|error| invalid(&format!("The URL cannot be used: {error}")))?;
                 let ssl = module.options().filter(|(key, _)| key.starts_with("ssl."));
                 let timeout = |key| {
                     let timeout = millis(properties, key, 0)?;

@@ -9,6 +9,10 @@ pub(super) struct Jwt<'t> {
     pub(super) header: Map<String, Value>,
     pub(super) claims: Map<String, Value>,
     /// The encoded header and claims, which the signature covers.
+    #[cfg_attr(
+        not(feature = "tls"),
+        expect(dead_code, reason = "no signature is verified")
+    )]
     pub(super) signed: &'t str,
     pub(super) signature: &'t str,
 }

@@ -13,7 +13,7 @@ use ottla_types::{Saturate as _, WallMs};
 use serde_json::Value;
 use tracing::warn;
 
-use super::{endpoint::Endpoint, jwt::Jwt};
+use super::{endpoint::Endpoint, jwt::Jwt, signed::URL_KEY};
 use crate::{
     config_error::ConfigError,
     host::Host,
@@ -24,7 +24,6 @@ use crate::{
     },
 };
 
-pub(super) const URL_KEY: &str = "sasl.oauthbearer.jwks.endpoint.url";
 /// The age at which a file is read again.
 const FILE_REFRESH: Duration = Duration::from_secs(1);
 

@@ -6,7 +6,7 @@ use ottla_types::WallMs;
 
 use super::{
     jwt::{Jwt, Valid},
-    keys::{Keys, URL_KEY},
+    keys::Keys,
 };
 use crate::{
     config_error::ConfigError,
@@ -14,6 +14,8 @@ use crate::{
     jaas::Module,
     sasl::settings::{Properties, class, flag, list, number, text},
 };
+
+pub(super) const URL_KEY: &str = "sasl.oauthbearer.jwks.endpoint.url";
 
 /// The counterpart of `OAuthBearerValidatorCallbackHandler`.
 #[derive(Debug)]

@@ -1,0 +1,52 @@
+//! Replaces `admin.rs` without the feature `console`: a configuration with an admin listener is refused.
+
+use std::sync::Arc;
+
+use ottla_config::BrokerConfig;
+use ottla_node::Node;
+
+use crate::{
+    AdminDefaults, StartError, clock::Clock, failure::Failure, metrics::NodeMetrics, sasl::Sasl,
+    tls::Tls,
+};
+
+pub(crate) struct Parts;
+
+impl Parts {
+    pub(crate) const fn new(_: &Sasl, _: &Tls, _: &NodeMetrics, _: Clock, _: &Failure) -> Self {
+        Self
+    }
+}
+
+/// Proves that no HTTP port is configured.
+#[derive(Debug)]
+pub(crate) struct AdminListener(());
+
+impl AdminListener {
+    pub(crate) fn start(
+        config: &BrokerConfig,
+        defaults: &AdminDefaults,
+        _: Parts,
+    ) -> Result<Self, StartError> {
+        let wanted = match config.admin.listener.as_deref() {
+            Some(address) if !address.is_empty() => "ottla.admin.listener",
+            None if defaults.address.is_some() => "The default address of the admin listener",
+            _ if defaults.java_options.contains("-javaagent:") => "The port of a Java agent",
+            _ => return Ok(Self(())),
+        };
+        let reason = format!(
+            "{wanted} cannot be used: this program was built without the Cargo feature `console`"
+        );
+        Err(StartError::Admin { reason })
+    }
+
+    pub(crate) const fn url(&self) -> Option<&str> {
+        None
+    }
+
+    pub(crate) const fn attach(&self, _: &Arc<Node>) {}
+
+    pub(crate) const fn set_serving(&self) {}
+
+    pub(crate) const fn set_stopping(&self) {}
+}

@@ -1,0 +1,101 @@
+//! Replaces `tls.rs` without the feature `tls`: a configuration with a TLS listener is refused.
+
+use std::{convert::Infallible, io, sync::Arc};
+
+use ottla_config::{BrokerConfig, SecurityProtocol};
+use ottla_net::{Listener, Server, Service};
+use ottla_node::ConfigCheck;
+use ottla_security::Principal;
+use tokio::net::TcpStream;
+
+use crate::{StartError, clock::Clock};
+
+/// Proves that no listener uses TLS.
+#[derive(Debug)]
+pub(crate) struct Tls(());
+
+/// Has no values.
+#[derive(Clone, Debug)]
+pub(crate) enum SharedContext {}
+
+/// Has no values.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error(transparent)]
+pub(crate) struct TlsError(Infallible);
+
+impl Tls {
+    pub(crate) fn load(config: &BrokerConfig, _: Clock) -> Result<Self, StartError> {
+        let listeners = &config.listeners;
+        let own = listeners.listeners.iter().map(|it| &it.listener);
+        let inter_broker = config
+            .identity
+            .roles
+            .broker
+            .then_some(&listeners.inter_broker);
+        let mut used = own
+            .chain(listeners.controller_names.first())
+            .chain(inter_broker);
+        let admin = config.admin.tls.then(|| "admin".to_owned());
+        let found = used.find(|name| {
+            listeners
+                .protocol_of(name)
+                .is_some_and(SecurityProtocol::uses_tls)
+        });
+        match found.cloned().or(admin) {
+            Some(listener) => Err(StartError::Tls {
+                listener,
+                reason:
+                    "TLS cannot be used: this program was built without the Cargo feature `tls`"
+                        .to_owned(),
+            }),
+            None => Ok(Self(())),
+        }
+    }
+
+    pub(crate) async fn serve(
+        &self,
+        server: &Server<impl Service>,
+        listener: Listener,
+        stopped: impl Future<Output = ()>,
+    ) -> io::Result<()> {
+        server.serve(listener, stopped).await
+    }
+
+    pub(crate) const fn client(&self, _listener: &str) -> Option<SharedContext> {
+        None
+    }
+
+    pub(crate) fn principal(
+        &self,
+        _listener: &str,
+        _subject: &str,
+    ) -> Result<Option<Principal>, String> {
+        Err("no listener uses TLS".to_owned())
+    }
+
+    pub(crate) const fn reload(&self, _: &BrokerConfig, _is_starting: bool) {}
+
+    pub(crate) async fn watch_expiry(self: Arc<Self>) {}
+}
+
+impl ConfigCheck for Tls {
+    fn check(&self, _: &BrokerConfig, _keys: &[&str]) -> Result<(), String> {
+        Ok(())
+    }
+}
+
+impl SharedContext {
+    pub(crate) const fn current(&self) -> &Self {
+        self
+    }
+
+    pub(crate) async fn connect(&self, _host: &str, _: TcpStream) -> io::Result<TcpStream> {
+        match *self {}
+    }
+}
+
+impl TlsError {
+    pub(crate) const fn of(_: &io::Error) -> Option<&Self> {
+        None
+    }
+}
