@@ -278,6 +278,10 @@ impl Broker {
         })
     }
 
+    pub(crate) fn shut_down_broker(&self) {
+        self.running.shut_down_broker();
+    }
+
     pub(crate) fn node(&self) -> &Node {
         &self.running.dispatch.node
     }

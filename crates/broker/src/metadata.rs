@@ -39,6 +39,9 @@ pub(crate) enum MetadataMessage {
     Link(LinkId, LinkEvent),
     /// Do a controlled shutdown, then end the thread.
     ShutDown,
+    /// Do the controlled shutdown of the broker, but stay a member of the quorum. The sender is dropped when it is
+    /// complete.
+    ShutDownBroker(Sender<()>),
     /// End the thread at once.
     End,
 }
@@ -107,6 +110,7 @@ impl MetadataThread {
             has_started: false,
             is_shutting_down: false,
             must_end: false,
+            awaits_shutdown: None,
             ends_at: None,
             register_by: identity.roles.broker.then(|| clock.mono() + timeout),
         };
@@ -139,6 +143,7 @@ struct QuorumThread {
     has_started: bool,
     is_shutting_down: bool,
     must_end: bool,
+    awaits_shutdown: Option<Sender<()>>,
     /// Set after the controlled shutdown: when the thread must end even if voters have not received the resignation.
     ends_at: Option<Mono>,
     /// When the start fails, until the broker is registered.
@@ -201,6 +206,8 @@ impl QuorumThread {
             if self.register_by.is_some_and(|by| now.mono >= by) {
                 return Err(self.not_registered());
             }
+            self.awaits_shutdown
+                .take_if(|_| self.quorum.is_shut_down(now));
             if self.ends_at.is_some() || self.is_shutting_down && self.quorum.is_shut_down(now) {
                 // A leader resigns before it ends, so that the other voters elect a successor immediately.
                 match self.ends_at {
@@ -257,6 +264,11 @@ impl QuorumThread {
             MetadataMessage::ShutDown => {
                 self.quorum.shut_down(self.clock.now());
                 self.is_shutting_down = true;
+                Ok(())
+            }
+            MetadataMessage::ShutDownBroker(done) => {
+                self.quorum.shut_down(self.clock.now());
+                self.awaits_shutdown = Some(done);
                 Ok(())
             }
             MetadataMessage::End => {

@@ -54,6 +54,19 @@ impl Running {
         }
     }
 
+    /// Waits until the controller has approved the shutdown of the broker. The node stays a voter, so that the last broker
+    /// of a cluster gets that approval too.
+    pub(crate) fn shut_down_broker(&self) {
+        let (done, is_done) = crossbeam_channel::bounded(0);
+        // If the thread has ended or ends first, the message is dropped with its sender.
+        drop(
+            self.dispatch
+                .metadata
+                .send(MetadataMessage::ShutDownBroker(done)),
+        );
+        is_done.recv().unwrap_or_default();
+    }
+
     /// Ends all threads except those of the runtime. Only the first call has an effect.
     pub(crate) fn end(&mut self, ending: Ending) -> Result<(), StartError> {
         if std::mem::replace(&mut self.has_ended, true) {

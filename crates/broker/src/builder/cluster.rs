@@ -192,16 +192,19 @@ impl EmbeddedCluster {
     }
 
     fn end_all(&mut self, is_clean: bool) -> Result<(), StartError> {
-        let running = self.members.iter().filter(|it| it.broker.is_some());
-        let ids: Vec<i32> = running.map(|it| it.id).collect();
+        // The next start would otherwise wait for the sessions of these brokers to expire.
+        if is_clean && self.is_majority(self.running()) {
+            let brokers = self.members.iter().filter_map(|it| it.broker.as_ref());
+            brokers.for_each(Broker::shut_down_broker);
+        }
+        let ending = if is_clean {
+            Ending::Uncontrolled
+        } else {
+            Ending::Abrupt
+        };
         let mut outcome = Ok(());
-        for id in ids {
-            let ending = if is_clean {
-                self.clean_ending()
-            } else {
-                Ending::Abrupt
-            };
-            outcome = first_error(outcome, self.end_node(id, ending));
+        for broker in self.members.iter_mut().filter_map(|it| it.broker.take()) {
+            outcome = first_error(outcome, broker.end(ending).map(drop));
         }
         outcome
     }

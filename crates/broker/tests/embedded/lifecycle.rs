@@ -136,25 +136,26 @@ async fn a_cluster_keeps_records_and_offsets_through_restarts() {
     assert_eq!(racks, [None, Some("b"), None]);
     round_trip(&client, "all nodes").await;
 
+    kafka.kill_node(3).unwrap();
+    assert!(!is_clean(&kafka.directory().join("node-3")));
+    kafka.start_node(3).unwrap();
+    assert_eq!(partition().await.isr.len(), 3);
+
     let leader = partition().await.leader.unwrap();
     kafka.stop_node(leader).unwrap();
     assert!(TcpStream::connect(kafka.address(leader).unwrap()).is_err());
-    assert_eq!(partition().await.isr.len(), 2);
+    assert_ne!(partition().await.leader, Some(leader));
     round_trip(&client, "two nodes").await;
     kafka.start_node(leader).unwrap();
     assert_eq!(partition().await.isr.len(), 3);
 
-    // Node 1 starts elections sooner than the others, which keeps this test short.
-    kafka.kill_node(3).unwrap();
-    assert!(!is_clean(&kafka.directory().join("node-3")));
-    kafka.start_node(3).unwrap();
-    produce(&client, "after a kill").await;
+    produce(&client, "before the restart").await;
+    kafka.restart().unwrap();
+    assert_eq!(consume(&client, 1).await, ["before the restart"]);
 
-    (1..=3).for_each(|id| kafka.stop_node(id).unwrap());
+    (1..=3).for_each(|id| kafka.kill_node(id).unwrap());
     let error = kafka.start_node(1).unwrap_err();
     assert!(error.to_string().contains("a majority"), "{error}");
-    kafka.restart().unwrap();
-    assert_eq!(consume(&client, 1).await, ["after a kill"]);
     kafka.stop().unwrap();
 }
 
