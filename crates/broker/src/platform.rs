@@ -1,6 +1,7 @@
 //! Limits, statistics and memory management of the process, which differ between operating systems.
 
 mod cgroup;
+#[cfg(feature = "console")]
 pub(crate) mod procfs;
 
 use std::path::Path;
