@@ -220,7 +220,7 @@ fn denials_are_explained_and_the_suggested_commands_end_them() {
         (None, "a describe-configs cluster", "no-acl"),
         (None, "a create-tokens user:User:b", "no-acl"),
         (
-            Some("--allow-principal User:b --operation write --group g"),
+            Some("--allow-principal User:b --operation describe --group g"),
             "b read group:g",
             "other-operation",
         ),

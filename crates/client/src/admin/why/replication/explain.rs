@@ -232,10 +232,18 @@ impl<'a> View<'a> {
             )
         };
         let finding = match cause {
-            Cause::BrokerDown => about(format!(
-                "Broker {broker} is down or fenced. It has replicas of {names}. Start it, or read its log if it is running."
-            ))
-            .step("Plan to move its replicas, if it is gone for good", "drain {}", &[&id]),
+            Cause::BrokerDown => {
+                let finding = about(format!(
+                    "Broker {broker} is down or fenced. It has replicas of {names}. Start it, or read its log if it \
+                     is running."
+                ))
+                .step("List the partitions", "topics --describe --under-replicated-partitions", &[]);
+                // A partition without a leader cannot be copied.
+                match partitions().all(|(_, it)| self.facts.running.contains_key(&it.leader)) {
+                    true => finding.step("Plan to move its replicas, if it is gone for good", "drain {}", &[&id]),
+                    false => finding,
+                }
+            }
             Cause::BrokerUnreachable => about(format!(
                 "Broker {broker} is not fenced, but does not answer at {}, and is out of sync in {names}. Check the \
                  process, its advertised.listeners and the network.",
