@@ -42,10 +42,10 @@ pub use controller::{
     CreatePartitions, CreateTopics, CreatedTopic, Decision, DeleteAcls, DeleteTopics, DeletedTopic,
     DirectoryAssignment, Draft, ElectLeaders, ElectedLeaders, ElectionKind, FeatureUpdate,
     FeatureUpdateKind, HeartbeatReply, IncrementalAlterConfigs, IsrMember, IsrOutcome, IsrProposal,
-    LostContact, MAX_RECORDS_PER_DECISION, ManualAssignment, Moment, MorePartitions, NewTopic,
-    PRODUCER_ID_BLOCK_LEN, ProducerIdBlock, ReassignPartitions, Reassignment, RegisterBroker,
-    RegisterController, Tick, TopicOutcome, TopicSelector, UnregisterBroker, UpdateFeatures,
-    check_topic_name, quota_entity,
+    ListReassignments, LostContact, MAX_RECORDS_PER_DECISION, ManualAssignment, Moment,
+    MorePartitions, NewTopic, PRODUCER_ID_BLOCK_LEN, ProducerIdBlock, ReassignPartitions,
+    Reassignment, RegisterBroker, RegisterController, Tick, TopicOutcome, TopicSelector,
+    UnregisterBroker, UpdateFeatures, check_topic_name, quota_entity,
 };
 pub use fault::ReplayFault;
 pub use features::{

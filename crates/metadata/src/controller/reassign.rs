@@ -4,6 +4,8 @@
 //!
 //! Spec: KIP-455, KIP-860 (changes of the replication factor).
 
+use std::collections::BTreeSet;
+
 use ottla_types::{BrokerId, ErrorCode, PartitionIndex};
 
 use super::{
@@ -11,7 +13,7 @@ use super::{
     elections::{BrokerChange, ElectedLeaders},
     partition_change::PartitionChange,
 };
-use crate::{Partition, Refusal, VersionedRecord};
+use crate::{Partition, Refusal, Topic, VersionedRecord};
 
 /// Starts or cancels reassignments. Reply: each topic with the outcome per partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,6 +26,53 @@ pub struct ReassignPartitions {
 
 /// A partition and its target replicas, the preferred leader first.
 pub type Reassignment = (PartitionIndex, Option<Vec<BrokerId>>);
+
+/// Lists the reassignments that are under way, and changes nothing. Reply: each topic that has any, with those
+/// partitions.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ListReassignments {
+    topics: Option<Vec<(String, Vec<PartitionIndex>)>>,
+}
+
+impl ListReassignments {
+    /// Lists the given partitions of each topic, or all partitions. Unknown ones are skipped.
+    #[must_use]
+    pub const fn new(topics: Option<Vec<(String, Vec<PartitionIndex>)>>) -> Self {
+        Self { topics }
+    }
+}
+
+impl Command for ListReassignments {
+    type Reply = Vec<(String, Vec<(PartitionIndex, Partition)>)>;
+
+    fn decide(self, controller: &mut Controller, _: &mut Draft) -> Self::Reply {
+        let topics = controller.image.topics();
+        let Some(asked) = self.topics else {
+            let all = topics.iter();
+            return all
+                .filter_map(|topic| ongoing(topic, topic.partitions.indexes()))
+                .collect();
+        };
+        let asked = asked.into_iter().filter_map(|(name, indexes)| {
+            ongoing(
+                topics.by_name(&name)?,
+                BTreeSet::from_iter(indexes).into_iter(),
+            )
+        });
+        asked.collect()
+    }
+}
+
+fn ongoing(
+    topic: &Topic,
+    indexes: impl Iterator<Item = PartitionIndex>,
+) -> Option<(String, Vec<(PartitionIndex, Partition)>)> {
+    let partitions = indexes.filter_map(|index| Some((index, topic.partition(index)?)));
+    let partitions = partitions.filter(|(_, partition)| partition.is_reassigning());
+    let partitions =
+        Vec::from_iter(partitions.map(|(index, partition)| (index, partition.clone())));
+    (!partitions.is_empty()).then(|| (topic.name.to_string(), partitions))
+}
 
 impl Command for ReassignPartitions {
     type Reply = Vec<ElectedLeaders>;

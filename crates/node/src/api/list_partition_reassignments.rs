@@ -1,17 +1,18 @@
 //! ListPartitionReassignments (key 46), version 0: the partitions that are being reassigned.
 //!
-//! KIPs: 455. Answered from the metadata image. The response leaves out partitions that do not exist or are
-//! not being reassigned.
+//! KIPs: 455. The controller answers, since a broker's image may lack a reassignment that has just begun, and tools
+//! take a missing one for complete. The response leaves out partitions that do not exist or are not being reassigned.
 
-use std::{borrow::Cow, collections::BTreeSet};
+use std::borrow::Cow;
 
-use ottla_metadata::{Partition, Topic};
+use ottla_metadata::{ListReassignments, Partition};
 use ottla_protocol::messages::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
     list_partition_reassignments_response::{
         OngoingPartitionReassignment, OngoingTopicReassignment,
     },
 };
+use ottla_quorum::MetadataCommand;
 use ottla_types::{ErrorCode, PartitionIndex};
 
 use crate::{
@@ -32,41 +33,38 @@ pub(crate) fn handle(
     call: &mut Call<'_>,
     request: Admitted<ListPartitionReassignmentsRequest<'_>>,
 ) -> Reply {
-    let image = call.node.image();
-    let topics = match &request.topics {
-        None => image
-            .topics()
-            .iter()
-            .filter_map(|topic| ongoing(topic, topic.partitions.indexes()))
-            .collect(),
-        Some(asked) => asked
-            .iter()
-            .filter_map(|asked| {
-                let topic = image.topics().by_name(&asked.name)?;
-                let once: BTreeSet<_> = asked.partition_indexes.iter().collect();
-                ongoing(topic, once.into_iter().copied().map(PartitionIndex))
-            })
-            .collect(),
-    };
-    call.respond(ListPartitionReassignmentsResponse {
-        topics,
-        ..ListPartitionReassignmentsResponse::default()
-    })
-}
-
-fn ongoing(
-    topic: &Topic,
-    partitions: impl Iterator<Item = PartitionIndex>,
-) -> Option<OngoingTopicReassignment<'static>> {
-    let partitions: Vec<_> = partitions
-        .filter_map(|index| Some((index, topic.partition(index)?)))
-        .filter(|(_, partition)| partition.is_reassigning())
-        .map(|(index, partition)| describe(index, partition))
-        .collect();
-    (!partitions.is_empty()).then(|| OngoingTopicReassignment {
-        name: Cow::Owned(topic.name.to_string()),
-        partitions,
-        ..OngoingTopicReassignment::default()
+    let asked = request.topics.as_ref().map(|topics| {
+        let topics = topics.iter().map(|topic| {
+            let indexes = topic.partition_indexes.iter().copied().map(PartitionIndex);
+            (topic.name.to_string(), indexes.collect())
+        });
+        topics.collect()
+    });
+    let (command, timeout_ms) = (
+        MetadataCommand::generic(ListReassignments::new(asked)),
+        request.timeout_ms,
+    );
+    let request = request.map(ListPartitionReassignmentsRequest::into_owned);
+    call.forward(request, command, timeout_ms, |call, reply| {
+        let listed = reply.into_generic::<ListReassignments>();
+        let error_code = listed.as_ref().err().copied().unwrap_or(ErrorCode::NONE);
+        let topics =
+            listed
+                .into_iter()
+                .flatten()
+                .map(|(name, partitions)| OngoingTopicReassignment {
+                    name: Cow::Owned(name),
+                    partitions: partitions
+                        .iter()
+                        .map(|(index, it)| describe(*index, it))
+                        .collect(),
+                    ..OngoingTopicReassignment::default()
+                });
+        call.respond(ListPartitionReassignmentsResponse {
+            error_code,
+            topics: topics.collect(),
+            ..ListPartitionReassignmentsResponse::default()
+        })
     })
 }
 

@@ -34,9 +34,9 @@ macro_rules! forwardable {
             }
         })*
 
-        /// Whether an Envelope may contain requests of this API. Only Apache Kafka's brokers forward the last two.
+        /// Whether an Envelope may contain requests of this API. Only Apache Kafka's brokers forward the last one.
         pub(crate) fn is_forwardable(key: ApiKey) -> bool {
-            [$(messages::$request::API_KEY,)* ApiKey::LIST_PARTITION_REASSIGNMENTS, ApiKey::ALLOCATE_PRODUCER_IDS]
+            [$(messages::$request::API_KEY,)* ApiKey::ALLOCATE_PRODUCER_IDS]
                 .contains(&key)
         }
     };
@@ -58,6 +58,7 @@ forwardable! {
     ElectLeadersRequest => ElectLeadersResponse,
     ExpireDelegationTokenRequest => ExpireDelegationTokenResponse,
     IncrementalAlterConfigsRequest => IncrementalAlterConfigsResponse,
+    ListPartitionReassignmentsRequest => ListPartitionReassignmentsResponse,
     RemoveRaftVoterRequest => RemoveRaftVoterResponse,
     RenewDelegationTokenRequest => RenewDelegationTokenResponse,
     UnregisterBrokerRequest => UnregisterBrokerResponse,

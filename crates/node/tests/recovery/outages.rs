@@ -2,7 +2,11 @@
 
 use std::time::Duration;
 
+use ottla_protocol::messages::{
+    ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
+};
 use ottla_testkit::world::Cluster;
+use ottla_types::ErrorCode;
 
 use crate::capture;
 
@@ -47,4 +51,27 @@ fn a_new_controller_fences_only_unreachable_voters_early() {
         cluster.run_for(Duration::from_secs(20));
         assert_eq!(cluster.leader("t"), leader);
     }
+}
+
+#[test]
+fn only_the_controller_lists_reassignments() {
+    let list = |cluster: &mut Cluster| {
+        let request = ListPartitionReassignmentsRequest {
+            timeout_ms: 1000,
+            ..ListPartitionReassignmentsRequest::default()
+        };
+        let response = cluster.ask(1, 0, &request);
+        let response = response.read(ListPartitionReassignmentsResponse::decode);
+        let partitions = response.topics.iter().flat_map(|it| &it.partitions);
+        let adding = partitions.flat_map(|it| it.adding_replicas.clone());
+        (response.error_code, Vec::from_iter(adding))
+    };
+    let mut cluster = Cluster::separate(2, 1, &[]);
+    cluster.create_topic("t", &[1], &[]);
+    cluster.stall_fetchers(2);
+    cluster.reassign("t", &[2]);
+    assert_eq!(list(&mut cluster), (ErrorCode::NONE, vec![2]));
+    // The broker's image may be stale, and an empty list would mean that all moves are complete.
+    cluster.kill(3);
+    assert_eq!(list(&mut cluster), (ErrorCode::REQUEST_TIMED_OUT, vec![]));
 }
