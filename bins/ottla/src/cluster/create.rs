@@ -3,7 +3,7 @@
 use std::{
     ffi::OsString,
     fs, io,
-    net::{Ipv4Addr, TcpListener},
+    net::{Ipv4Addr, TcpListener, TcpStream},
     path::Path,
 };
 
@@ -65,6 +65,9 @@ fn free_ports(first: u16, nodes: u16) -> Result<Ports, String> {
         let unavailable = |error| format!("Port {port} cannot be used: {error}");
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map_err(unavailable)?;
         let bound = listener.local_addr().map_err(unavailable);
+        if port == 0 {
+            reserve(&listener).map_err(unavailable)?;
+        }
         held.push(listener);
         bound.map(|address| address.port())
     };
@@ -75,6 +78,13 @@ fn free_ports(first: u16, nodes: u16) -> Result<Ports, String> {
         Ok((broker, controller, admin))
     };
     (0..nodes).map(of_node).collect()
+}
+
+/// Keeps the kernel from choosing the port of `listener` for another socket before a node binds it. A connection
+/// that the listener's side closes first stays in TIME_WAIT for a minute, which blocks all but explicit binds.
+fn reserve(listener: &TcpListener) -> io::Result<()> {
+    let _client = TcpStream::connect(listener.local_addr()?)?;
+    listener.accept().map(drop)
 }
 
 fn write_nodes(directory: &Path, ports: &Ports, is_secure: bool) -> io::Result<()> {

@@ -4,6 +4,7 @@
 use std::{
     fs,
     io::{BufRead as _, BufReader, Lines},
+    net::{SocketAddr, TcpListener, TcpStream},
     path::Path,
     process::{Child, ChildStderr, Command, Output, Stdio},
     sync::mpsc::{Receiver, Sender, channel},
@@ -11,6 +12,15 @@ use std::{
 };
 
 use tempfile::TempDir;
+
+/// A free loopback address. It is left in TIME_WAIT, so that only an explicit bind gets it for the next minute.
+pub(crate) fn free_address() -> SocketAddr {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    let _client = TcpStream::connect(address).unwrap();
+    drop(listener.accept().unwrap());
+    address
+}
 
 /// A running server and its directory.
 pub(crate) struct Server {

@@ -2,7 +2,6 @@
 
 use std::{
     fs,
-    net::TcpListener,
     path::Path,
     process::{Child, Stdio},
     time::Duration,
@@ -83,9 +82,7 @@ impl Drop for Controller {
 #[test]
 fn a_controller_replaces_the_leader_of_a_dynamic_quorum() {
     let directory = TempDir::new().unwrap();
-    let addresses = [(); 2]
-        .map(|()| TcpListener::bind("127.0.0.1:0").unwrap())
-        .map(|listener| listener.local_addr().unwrap().to_string());
+    let addresses = [(); 2].map(|()| crate::server::free_address().to_string());
     let _first = Controller::start(directory.path(), 0, &addresses, "--standalone");
     let second = Controller::start(directory.path(), 1, &addresses, "--no-initial-controllers");
     let quorum = |line: &str| {

@@ -3,7 +3,6 @@
 use std::{
     fs,
     io::Write as _,
-    net::TcpListener,
     path::Path,
     process::{Command, Stdio},
     thread,
@@ -92,8 +91,7 @@ fn start(id: usize, controllers: &[String]) -> Server {
 
 #[test]
 fn three_nodes_log_in_to_each_other_and_replicate() {
-    let free = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-    let controllers = &free.map(|listener| listener.local_addr().unwrap().to_string());
+    let controllers = &[(); 3].map(|()| crate::server::free_address().to_string());
     let nodes = thread::scope(|scope| {
         let starts = [0, 1, 2].map(|id| scope.spawn(move || start(id, controllers)));
         starts.map(|start| start.join().unwrap())
