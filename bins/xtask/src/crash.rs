@@ -31,7 +31,7 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), CrashError> {
 pub fn simulate(root: &Path, args: &[String]) -> Result<(), CrashError> {
     cargo(
         root,
-        "test --test world --test power_cut -- --ignored",
+        "test --test world --test crash --test power_cut -- --ignored",
         args,
     )
 }

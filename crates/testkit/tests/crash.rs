@@ -21,6 +21,7 @@ fn no_power_cut_breaks_a_promise() {
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn no_disk_error_breaks_a_promise() {
     for scenario in scenarios_of_storage() {
         let progress = Progress::default();
@@ -33,6 +34,7 @@ fn no_disk_error_breaks_a_promise() {
 
 /// These scenarios once lost a partition after a failed sync of `partition.metadata`, a restart and a power cut.
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn no_disk_error_before_a_restart_breaks_a_promise() {
     for (name, seed) in [("journal", 16), ("random", 17)] {
         let mut all = scenarios(seed);
@@ -51,6 +53,7 @@ fn no_disk_error_before_a_restart_breaks_a_promise() {
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn a_missing_sync_is_found() {
     let names = [
         "log-sync-skipped",
