@@ -25,7 +25,6 @@ const PATH: &str = "/reassignments";
 pub(super) fn routes() -> Router {
     Router::new()
         .route(PATH, get(overview::show))
-        .route("/reassignments/why", get(overview::why))
         .route("/reassignments/move", get(moves::form).post(moves::start))
         .route("/reassignments/cancel", post(moves::cancel))
         .route("/reassignments/elect", post(election::elect))

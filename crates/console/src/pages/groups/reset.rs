@@ -191,14 +191,21 @@ fn describe(plan: &ResetPlan) -> Change {
             .filter_map(|it| Some((it.offset - it.current?) * direction));
         shifts.filter(|it| *it > 0).fold(0, i64::saturating_add)
     };
+    let offsets = |count: i64| format::plural(count, "offset");
+    let consequence = match (total(1), total(-1)) {
+        (0, 0) => "The group will continue at the new offsets.".to_owned(),
+        (skipped, 0) => format!("The group will skip {}.", offsets(skipped)),
+        (0, repeated) => format!("The group will read {} again.", offsets(repeated)),
+        (skipped, repeated) => format!(
+            "The group will skip {} and read {} again.",
+            offsets(skipped),
+            offsets(repeated)
+        ),
+    };
     Change::new(Section::Groups, "Reset offsets", links::group(&plan.group))
         .fact("Group", &plan.group)
         .table(&["Partition", "Offset now", "New offset", "Effect"], rows)
-        .destructive(format!(
-            "The group will skip {} and read {} again.",
-            format::plural(total(1), "offset"),
-            format::count(total(-1))
-        ))
+        .destructive(consequence)
 }
 
 fn effect(planned: &PlannedOffset) -> String {

@@ -14,6 +14,9 @@ use crate::{
 /// The start of the name of a field with the offset of one partition: `at:orders:3`.
 pub(super) const OFFSET_FIELD: &str = "at:";
 
+/// The most partitions that a list may name.
+const MAX_LISTED: usize = 10_000;
+
 /// The offset before a reset and after it, by partition.
 pub(super) type Steps = BTreeMap<TopicPartition, (Option<i64>, i64)>;
 
@@ -81,6 +84,11 @@ fn index(text: &str) -> Result<i32> {
 /// The partitions of `topic` in a list such as `0, 2`.
 pub(super) fn partitions(topic: &str, list: &str) -> Result<Vec<TopicPartition>> {
     let words = list.split([',', ' ']).filter(|it| !it.is_empty());
+    if words.clone().count() > MAX_LISTED {
+        return Err(Error::invalid(format!(
+            "List at most {MAX_LISTED} partitions, or none for the whole topic."
+        )));
+    }
     words
         .map(|it| Ok(TopicPartition::new(topic, index(it)?)))
         .collect()
@@ -168,6 +176,19 @@ mod tests {
         ] {
             assert_eq!(parse(query), None, "{query}");
         }
+    }
+
+    #[test]
+    fn a_list_of_partitions_is_bounded() {
+        assert_eq!(
+            partitions("a", "2, 0").ok(),
+            Some(vec![
+                TopicPartition::new("a", 2),
+                TopicPartition::new("a", 0)
+            ])
+        );
+        assert!(partitions("a", "1-3").is_err());
+        assert!(partitions("a", &"0,".repeat(MAX_LISTED + 1)).is_err());
     }
 
     #[test]

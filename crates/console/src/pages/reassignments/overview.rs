@@ -10,7 +10,7 @@ use axum::{Extension, response::Response};
 use futures_util::future::join3;
 use ottla_client::{
     Admin, ClusterMetadata, TopicPartition,
-    admin::{balance::Run, partitions::OngoingReassignment, why},
+    admin::{balance::Run, partitions::OngoingReassignment},
 };
 
 use super::{
@@ -22,7 +22,7 @@ use crate::{
     command::CommandLine,
     error::{Error, Result},
     format, links,
-    ui::{Explanation, Frame, Listing, Section, SortKey, render},
+    ui::{Frame, Listing, Section, SortKey, render},
     visit::Visit,
 };
 
@@ -75,19 +75,26 @@ struct BrokerRow {
 }
 
 impl Spread {
-    fn of(metadata: &ClusterMetadata) -> Self {
+    /// A partition that is moving gets its preferred leader later, so it counts only in the rows of brokers.
+    fn of(metadata: &ClusterMetadata, is_moving: impl Fn(&TopicPartition) -> bool) -> Self {
         let mut spread = Self::default();
         for (id, node) in &metadata.brokers {
             let row = spread.brokers.entry(*id).or_default();
             row.is_running = true;
             row.rack.clone_from(&node.rack);
         }
-        for partition in metadata.topics.values().flat_map(|it| &it.partitions) {
+        let topics = metadata.topics.iter();
+        for (topic, partition) in
+            topics.flat_map(|(name, it)| it.partitions.iter().map(move |it| (name, it)))
+        {
             for (place, id) in partition.replicas.iter().enumerate() {
                 let row = spread.brokers.entry(*id).or_default();
                 row.replicas += 1;
                 row.leaders += usize::from(*id == partition.leader);
                 row.preferred += usize::from(place == 0);
+            }
+            if is_moving(&TopicPartition::new(Arc::clone(topic), partition.index)) {
+                continue;
             }
             spread.not_preferred +=
                 usize::from(partition.replicas.first() != Some(&partition.leader));
@@ -109,6 +116,9 @@ pub(super) async fn show(visit: Visit, Extension(runs): Extension<Arc<Runs>>) ->
     .await;
     let metadata = metadata?;
     let mut list = visit.listing("name");
+    let spread = Spread::of(&metadata, |it| {
+        ongoing.as_ref().is_ok_and(|all| all.contains_key(it))
+    });
     let move_count = ongoing.as_ref().map_or(0, BTreeMap::len);
     let moves = match ongoing {
         Ok(ongoing) => {
@@ -137,7 +147,7 @@ pub(super) async fn show(visit: Visit, Extension(runs): Extension<Arc<Runs>>) ->
         list,
         moves,
         move_count,
-        spread: Spread::of(&metadata),
+        spread,
     })
 }
 
@@ -182,23 +192,6 @@ fn copied(sizes: &BTreeMap<i32, i64>, adding: &[i32]) -> Option<(i64, i64)> {
         let size = sizes.get(id).map_or(0, |size| full.min(*size));
         (done.saturating_add(size), all.saturating_add(full))
     }))
-}
-
-#[derive(Template)]
-#[template(path = "reassignments/why.html")]
-struct WhyPage {
-    frame: Frame,
-    explanation: Explanation,
-    command: CommandLine,
-}
-
-pub(super) async fn why(visit: Visit) -> Result<Response> {
-    let diagnosis = why::under_replicated(visit.admin(), why::REPLICATION_INTERVAL).await?;
-    render(&WhyPage {
-        frame: visit.frame(Section::Reassignments, "Under-replicated partitions"),
-        explanation: Explanation::new(&visit, diagnosis),
-        command: visit.command("why under-replicated"),
-    })
 }
 
 #[cfg(test)]
