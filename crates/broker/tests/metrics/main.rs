@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_broker::{Broker, EmbeddedCluster, Topic};
+use ottla_broker::{Broker, Builder, EmbeddedCluster, Topic};
 use ottla_metrics::catalog;
 use ottla_protocol::{
     Request, encode_request,
@@ -87,6 +87,11 @@ impl Client {
     }
 }
 
+/// The records of these tests have old timestamps.
+fn builder() -> Builder {
+    Broker::builder().set("log.retention.ms", -1)
+}
+
 fn three_records() -> [(i32, Vec<u8>); 1] {
     [(0, batch(WallMs(1), &["a", "bb", "ccc"], None))]
 }
@@ -94,7 +99,7 @@ fn three_records() -> [(i32, Vec<u8>); 1] {
 #[test]
 fn counters_equal_the_workload() {
     let topic = Topic::new("t", 2).set("max.message.bytes", 1000);
-    let cluster = Broker::builder()
+    let cluster = builder()
         .set("ottla.journal.bytes", 0)
         .topic_with(topic)
         .start()
@@ -169,7 +174,7 @@ fn counters_equal_the_workload() {
 
 #[test]
 fn clients_names_stay_label_values_and_leave_with_them() {
-    let cluster = Broker::builder()
+    let cluster = builder()
         .set("quota.window.num", 1000)
         .topic("t", 1)
         .start()
@@ -211,7 +216,7 @@ fn clients_names_stay_label_values_and_leave_with_them() {
 
 #[test]
 fn the_journal_reports_its_commits() {
-    let cluster = Broker::builder()
+    let cluster = builder()
         .set("ottla.journal.bytes", 1 << 20)
         .topic("t", 1)
         .start()
@@ -244,7 +249,8 @@ fn the_journal_reports_its_commits() {
 
 #[test]
 fn a_cluster_serves_every_name_and_shows_a_stopped_node() {
-    let builder = Broker::builder().nodes(3).set("quota.window.num", 1000);
+    // With `__consumer_offsets`, there are two topics of three partitions.
+    let builder = builder().nodes(3).set("quota.window.num", 1000);
     let mut cluster = builder.topic("t", 3).start().unwrap();
     let batches = three_records();
     let sum = |cluster: &EmbeddedCluster, name: &str| -> f64 {
@@ -254,6 +260,7 @@ fn a_cluster_serves_every_name_and_shows_a_stopped_node() {
             .sum()
     };
     let wait_for = |cluster: &EmbeddedCluster, name: &str, expected: f64| {
+        println!("waiting for {name} to be {expected}");
         Samples::when(cluster.node(1).unwrap(), |_| sum(cluster, name) == expected);
     };
     let mut clients = [1, 2, 3].map(|id| Client::of(&cluster, id));
@@ -277,14 +284,14 @@ fn a_cluster_serves_every_name_and_shows_a_stopped_node() {
     for (name, expected) in [
         ("server_brokertopicmetrics_messagesin_total", 3.0),
         ("server_brokertopicmetrics_bytesout_total", 0.0),
-        ("server_replicamanager_partitioncount", 9.0),
-        ("server_replicamanager_leadercount", 3.0),
+        ("server_replicamanager_partitioncount", 18.0),
+        ("server_replicamanager_leadercount", 6.0),
         ("server_replicamanager_underreplicatedpartitions", 0.0),
         ("server_kafkaserver_brokerstate", 9.0),
         ("controller_kafkacontroller_activecontrollercount", 1.0),
         ("controller_kafkacontroller_activebrokercount", 3.0),
-        ("controller_kafkacontroller_globaltopiccount", 1.0),
-        ("controller_kafkacontroller_globalpartitioncount", 3.0),
+        ("controller_kafkacontroller_globaltopiccount", 2.0),
+        ("controller_kafkacontroller_globalpartitioncount", 6.0),
     ] {
         wait_for(&cluster, &format!("kafka_{name}"), expected);
     }
@@ -311,13 +318,13 @@ fn a_cluster_serves_every_name_and_shows_a_stopped_node() {
 
     cluster.stop_node(3).unwrap();
     for (name, expected) in [
-        ("server_replicamanager_underreplicatedpartitions", 3.0),
-        ("server_replicamanager_leadercount", 3.0),
+        ("server_replicamanager_underreplicatedpartitions", 6.0),
+        ("server_replicamanager_leadercount", 6.0),
         ("controller_kafkacontroller_fencedbrokercount", 1.0),
         ("controller_kafkacontroller_offlinepartitionscount", 0.0),
         (
             "controller_kafkacontroller_preferredreplicaimbalancecount",
-            1.0,
+            2.0,
         ),
     ] {
         wait_for(&cluster, &format!("kafka_{name}"), expected);
@@ -326,7 +333,7 @@ fn a_cluster_serves_every_name_and_shows_a_stopped_node() {
 
 #[test]
 fn strays_count_until_they_are_removed() {
-    let builder = Broker::builder().set("log.segment.delete.delay.ms", 1000);
+    let builder = builder().set("log.segment.delete.delay.ms", 1000);
     let mut cluster = builder.start().unwrap();
     let samples = Samples::of(cluster.node(1).unwrap());
     let log_dir = &samples.0["ottla_journal_ready"].keys().next().unwrap()["log_dir"];

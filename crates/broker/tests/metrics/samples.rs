@@ -49,14 +49,14 @@ impl Samples {
 
     /// Scrapes until `condition` holds. A request is counted only after its response was sent.
     pub(crate) fn when(broker: &Broker, condition: impl Fn(&Self) -> bool) -> Self {
-        for _ in 0..3000 {
+        for _ in 0..1200 {
             let samples = Self::of(broker);
             if condition(&samples) {
                 return samples;
             }
-            std::thread::park_timeout(Duration::from_millis(20));
+            std::thread::park_timeout(Duration::from_millis(50));
         }
-        panic!("the condition never held: {:#?}", Self::of(broker));
+        panic!("the condition never held: {:?}", Self::of(broker));
     }
 
     /// The value of the series with exactly these labels.
