@@ -94,6 +94,11 @@ impl Name {
         }
     }
 
+    /// Whether the name has exactly the labels of its metric.
+    pub(crate) const fn has_plain_labels(&self) -> bool {
+        self.fixed.is_empty() && self.labels.is_none()
+    }
+
     /// Adds labels with fixed values. Metrics may share a name if these values differ.
     #[must_use]
     pub const fn fixed(mut self, labels: &'static [(&'static str, &'static str)]) -> Self {

@@ -61,6 +61,8 @@ pub struct Scrape {
     /// The index in `families` of each name. The format requires the lines of a name to be adjacent.
     by_name: BTreeMap<&'static str, usize>,
     families: Vec<String>,
+    /// A buffer for the part of a line after the name.
+    tail: String,
 }
 
 impl Scrape {
@@ -71,6 +73,7 @@ impl Scrape {
             selection,
             by_name: BTreeMap::new(),
             families: Vec::new(),
+            tail: String::new(),
         }
     }
 
@@ -109,6 +112,7 @@ impl Scrape {
             metric,
             names: names.collect(),
             families: &mut self.families,
+            tail: &mut self.tail,
         }
     }
 
@@ -135,6 +139,7 @@ pub struct Series<'a> {
     metric: &'static Metric,
     names: Vec<(&'static Name, usize)>,
     families: &'a mut Vec<String>,
+    tail: &'a mut String,
 }
 
 impl Series<'_> {
@@ -168,22 +173,33 @@ impl Series<'_> {
 
     fn write(&mut self, suffix: &str, values: &[&str], last: Option<(&str, &str)>, value: Value) {
         debug_assert!(values.len() <= self.metric.labels.len());
+        // Most names of a metric have the same labels, and share the rest of the line.
+        let mut is_tail_plain = false;
         for &(name, index) in &self.names {
             if name.omits_total && values.iter().all(|value| value.is_empty()) {
                 continue;
+            }
+            let is_plain = name.has_plain_labels();
+            if !(is_plain && is_tail_plain) {
+                let labels = self.metric.labels_of(name).iter().copied();
+                let labels = labels.zip(values.iter().copied());
+                self.tail.clear();
+                self.tail.push_str(suffix);
+                write_labels(
+                    self.tail,
+                    name.fixed.iter().copied().chain(labels).chain(last),
+                );
+                self.tail.push(' ');
+                value.write(self.tail);
+                self.tail.push('\n');
+                is_tail_plain = is_plain;
             }
             let text = &mut self.families[index];
             if text.is_empty() {
                 write_header(text, self.metric, name);
             }
             text.push_str(name.name);
-            text.push_str(suffix);
-            let labels = self.metric.labels_of(name).iter().copied();
-            let labels = labels.zip(values.iter().copied());
-            write_labels(text, name.fixed.iter().copied().chain(labels).chain(last));
-            text.push(' ');
-            value.write(text);
-            text.push('\n');
+            text.push_str(self.tail);
         }
     }
 }
