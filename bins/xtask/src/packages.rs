@@ -58,8 +58,14 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
         work: work.path(),
     };
     let names = check.package(verify)?;
+    let mut missing = Vec::new();
     for name in &names {
-        check.unpack(name)?;
+        let files = check.unpack(name)?;
+        missing.extend(files.iter().map(|file| format!("{name} lacks {file}")));
+    }
+    if !missing.is_empty() {
+        missing.push("A symbolic link brings a file into a package.".to_owned());
+        return Err(StepError::Check(missing.join("\n")));
     }
     eprintln!("{} packages are complete", names.len());
     if run_examples {
@@ -84,11 +90,12 @@ impl Check<'_> {
 
     /// Packages all crates that could be published, and returns their names.
     fn package(&self, verify: bool) -> Result<Vec<String>, StepError> {
+        eprintln!("packaging the workspace");
         let mut cargo = self.cargo(self.root);
         cargo.args(["package", "--workspace", "--locked", "--allow-dirty"]);
-        // There is no repository URL yet, which Cargo would warn about for each package.
+        // Cargo would warn about each excluded test, and about the lack of a repository URL.
         cargo
-            .arg("--no-metadata")
+            .arg("--quiet")
             .args((!verify).then_some("--no-verify"));
         let mut names = Vec::new();
         for package in steps::packages(self.root, &["--no-deps"])? {
@@ -107,8 +114,8 @@ impl Check<'_> {
         self.work.join(format!("{name}-{VERSION}"))
     }
 
-    /// Unpacks a package, and checks that it has all the files that it needs.
-    fn unpack(&self, name: &str) -> Result<(), StepError> {
+    /// Unpacks a package, and returns the files that it needs but does not contain.
+    fn unpack(&self, name: &str) -> Result<Vec<String>, StepError> {
         let archive = format!("target/package/{name}-{VERSION}.crate");
         steps::run(
             Command::new("tar")
@@ -123,13 +130,7 @@ impl Check<'_> {
                 .filter(|file| !directory.join(file).is_file())
                 .map(str::to_owned),
         );
-        if missing.is_empty() {
-            return Ok(());
-        }
-        Err(StepError::Check(format!(
-            "the package {name} lacks {}. A symbolic link brings a file into a package",
-            missing.join(", ")
-        )))
+        Ok(missing)
     }
 
     fn examples_against_packages(&self, names: &[String]) -> Result<(), StepError> {
