@@ -11,10 +11,6 @@ use std::{
     process::{Command, Stdio},
 };
 
-use rustix::{
-    event::{PollFd, PollFlags, poll},
-    process::{Pid, PidfdFlags, pidfd_open},
-};
 use tempfile::TempDir;
 
 const ANY_PORT: &str = "127.0.0.1:0";
@@ -100,7 +96,13 @@ fn start_script(installation: &Path) -> Command {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
 fn the_option_daemon_starts_a_server_in_the_background() {
+    use rustix::{
+        event::{PollFd, PollFlags, poll},
+        process::{Pid, PidfdFlags, pidfd_open},
+    };
+
     let installation = TempDir::new().unwrap();
     let output = start_script(installation.path()).output().unwrap();
     let said = String::from_utf8(output.stdout).unwrap();
