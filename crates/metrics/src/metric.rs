@@ -78,6 +78,7 @@ pub struct Name {
     pub fixed: &'static [(&'static str, &'static str)],
     /// Whether the series without labels, which is the total of the node, is left out.
     pub omits_total: bool,
+    pub(crate) keeps_empty: bool,
     kind: Option<Kind>,
     labels: Option<&'static [&'static str]>,
 }
@@ -89,6 +90,7 @@ impl Name {
             name,
             fixed: &[],
             omits_total: false,
+            keeps_empty: false,
             kind: None,
             labels: None,
         }
@@ -96,7 +98,7 @@ impl Name {
 
     /// Whether the name has exactly the labels of its metric.
     pub(crate) const fn has_plain_labels(&self) -> bool {
-        self.fixed.is_empty() && self.labels.is_none()
+        !self.keeps_empty && self.fixed.is_empty() && self.labels.is_none()
     }
 
     /// Adds labels with fixed values. Metrics may share a name if these values differ.
@@ -117,6 +119,13 @@ impl Name {
     #[must_use]
     pub const fn kind(mut self, kind: Kind) -> Self {
         self.kind = Some(kind);
+        self
+    }
+
+    /// Writes labels even if their values are empty, as the original exporter does.
+    #[must_use]
+    pub const fn with_empty_labels(mut self) -> Self {
+        self.keeps_empty = true;
         self
     }
 

@@ -146,7 +146,7 @@ impl Series<'_> {
     /// Adds a sample under all selected names.
     ///
     /// `labels` are the values of the declared labels, in their order, and may hold any text. A
-    /// label whose value is empty or missing is left out.
+    /// label whose value is empty or missing is left out, except with [`Name::with_empty_labels`].
     pub fn add(&mut self, labels: &[&str], value: impl Into<Value>) {
         self.write("", labels, None, value.into());
     }
@@ -185,10 +185,9 @@ impl Series<'_> {
                 let labels = labels.zip(values.iter().copied());
                 self.tail.clear();
                 self.tail.push_str(suffix);
-                write_labels(
-                    self.tail,
-                    name.fixed.iter().copied().chain(labels).chain(last),
-                );
+                let labels = name.fixed.iter().copied().chain(labels).chain(last);
+                let labels = labels.filter(|(_, value)| name.keeps_empty || !value.is_empty());
+                write_labels(self.tail, labels);
                 self.tail.push(' ');
                 value.write(self.tail);
                 self.tail.push('\n');
@@ -218,7 +217,7 @@ fn write_header(text: &mut String, metric: &Metric, name: &Name) {
 
 fn write_labels<'a>(text: &mut String, labels: impl Iterator<Item = (&'a str, &'a str)>) {
     let mut separator = '{';
-    for (label, value) in labels.filter(|(_, value)| !value.is_empty()) {
+    for (label, value) in labels {
         text.push(separator);
         text.push_str(label);
         text.push_str("=\"");

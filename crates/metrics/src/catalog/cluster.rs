@@ -12,9 +12,9 @@ declare! {
     /// Always 1, for each broker that is not fenced.
     BROKER_INFO: Gauge ["address", "id"] = Cluster "kafka_broker_info";
     /// Always 1, for each broker that is not fenced. `is_controller` is true for the active controller.
-    BROKER_DETAILS: Gauge ["address", "broker_id", "port", "rack_id", "is_controller"] = Kminion "kminion_kafka_broker_info";
+    BROKER_DETAILS: Gauge ["address", "broker_id", "port", "rack_id", "is_controller"] = Kminion "kminion_kafka_broker_info".with_empty_labels();
     /// Bytes of all replicas on the broker.
-    BROKER_BYTES: Gauge ["address", "broker_id", "port", "rack_id"] = Kminion "kminion_kafka_broker_log_dir_size_total_bytes";
+    BROKER_BYTES: Gauge ["address", "broker_id", "port", "rack_id"] = Kminion "kminion_kafka_broker_log_dir_size_total_bytes".with_empty_labels();
     /// Always 1. `cluster_version` is the Kafka release of the cluster's `metadata.version`.
     CLUSTER_INFO: Gauge ["broker_count", "cluster_id", "cluster_version", "controller_id"] = Kminion "kminion_kafka_cluster_info";
 
@@ -54,7 +54,7 @@ declare! {
     /// Members of the group that have no partition.
     GROUP_EMPTY_MEMBERS: Gauge ["group_id"] = Kminion "kminion_kafka_consumer_group_empty_members";
     /// 1 while the group is stable, else 0.
-    GROUP_INFO: Gauge ["coordinator_id", "group_id", "protocol", "protocol_type", "state"] = Kminion "kminion_kafka_consumer_group_info";
+    GROUP_INFO: Gauge ["coordinator_id", "group_id", "protocol", "protocol_type", "state"] = Kminion "kminion_kafka_consumer_group_info".with_empty_labels();
     /// Members of the group that have partitions of the topic.
     GROUP_TOPIC_MEMBERS: Gauge ["group_id", "topic_name"] = Kminion "kminion_kafka_consumer_group_topic_members";
     /// Partitions of the topic that are assigned to members of the group.
