@@ -48,3 +48,29 @@ fn a_client_of_another_protocol_is_told_with_its_address() {
     );
     server.stop();
 }
+
+#[test]
+fn json_lines_have_the_url_of_the_admin_listener() {
+    let settings = [
+        "ottla.log.format=json",
+        "ottla.admin.listener=127.0.0.1:0",
+        "no\"such\nkey=1",
+    ];
+    let log = server::Server::start_with(tempfile::TempDir::new().unwrap(), &settings).into_log();
+    let lines = log
+        .lines()
+        .map(|line| serde_json::from_str::<serde_json::Value>(line).expect(line));
+    let messages: Vec<_> = lines
+        .map(|line| line["message"].as_str().unwrap().to_owned())
+        .collect();
+    for part in [
+        "The console is at http://127.0.0.1:",
+        "such",
+        "shut down completed",
+    ] {
+        assert!(
+            messages.iter().any(|it| it.contains(part)),
+            "{part} in {log}"
+        );
+    }
+}

@@ -19,6 +19,8 @@
 
 mod idle;
 mod server;
+#[cfg(test)]
+mod tests;
 
 use std::{
     net::{IpAddr, SocketAddr},
