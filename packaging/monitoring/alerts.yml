@@ -1,0 +1,99 @@
+# Alert rules for Ottla. They expect one job per cluster for /metrics, and job names that begin with "ottla".
+groups:
+  - name: ottla-availability
+    rules:
+      - alert: OttlaTargetDown
+        expr: up{job=~"ottla.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer the scrapes of {{ $labels.job }}."
+
+      - alert: OttlaNoActiveController
+        expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount{job=~"ottla.*"}) != 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} active controllers instead of one."
+          description: "Leaders and topics cannot change until a majority of the controllers runs."
+
+      - alert: OttlaOfflinePartitions
+        expr: max by (job) (kafka_controller_kafkacontroller_offlinepartitionscount{job=~"ottla.*"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} have no leader."
+          description: "Run: ottla topics --describe --unavailable-partitions"
+
+      - alert: OttlaUnderMinIsr
+        expr: sum by (job) (kafka_server_replicamanager_underminisrpartitioncount{job=~"ottla.*"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} refuse writes with acks=all."
+          description: "Run: ottla why under-replicated"
+
+      - alert: OttlaUnderReplicatedPartitions
+        expr: sum by (job) (kafka_server_replicamanager_underreplicatedpartitions{job=~"ottla.*"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} have a replica that is not in sync."
+          description: "Run: ottla why under-replicated"
+
+      - alert: OttlaUncleanLeaderElection
+        expr: sum by (job) (increase(kafka_controller_controllerstats_uncleanleaderelections_total{job=~"ottla.*"}[15m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A replica of {{ $labels.job }} that was not in sync has become leader. Records may be lost."
+
+      - alert: OttlaLogDirectoryOffline
+        expr: kafka_log_logmanager_offlinelogdirectorycount{job=~"ottla.*"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A log directory of {{ $labels.instance }} has failed. The node's log has the cause."
+
+  - name: ottla-performance
+    rules:
+      - alert: OttlaSlowJournal
+        expr: >
+          histogram_quantile(0.99, sum by (job, instance, log_dir, le)
+            (rate(ottla_journal_commit_duration_seconds_bucket{job=~"ottla.*"}[5m]))) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Durable writes to {{ $labels.log_dir }} on {{ $labels.instance }} take up to {{ $value | humanizeDuration }}."
+
+      - alert: OttlaCpuSaturated
+        expr: kafka_network_socketserver_networkprocessoravgidlepercent{job=~"ottla.*"} < 0.2
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} leaves only {{ $value | humanizePercentage }} of its processors idle."
+
+      - alert: OttlaFileDescriptorsLow
+        # Connections may use three quarters of the limit.
+        expr: process_open_fds{job=~"ottla.*"} / process_max_fds > 0.7
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors."
+
+      - alert: OttlaHangingTransactions
+        expr: kafka_server_replicamanager_partitionswithlatetransactionscount{job=~"ottla.*"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Overdue transactions block read_committed consumers in {{ $value }} partitions on {{ $labels.instance }}."
+          description: "Run: ottla transactions find-hanging --broker-id ID"
+
+      - alert: OttlaConsumerLag
+        # Groups without members are left out, since they may have been retired.
+        expr: >
+          max by (job, consumergroup) (kafka_consumer_lag_millis{job=~"ottla.*"}) / 1000 > 600
+            and on (job, consumergroup) kafka_consumergroup_members > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The group {{ $labels.consumergroup }} is about {{ $value | humanizeDuration }} behind."
+          description: "Run: ottla why lag GROUP"
