@@ -35,12 +35,12 @@ def eventually(check: Callable[[], T]) -> T:
 
 
 def free_ports(nodes: int) -> int:
-    """The first port of a cluster. `ottla cluster up` also uses the ports 100 and 200 above it."""
+    """The first port of a cluster. `ottla cluster up` also needs the ports 100 above it."""
     while True:
         first = random.randrange(12_000, 30_000)
         try:
             with ExitStack() as stack:
-                for port in (first + block + node for block in (0, 100, 200) for node in range(nodes)):
+                for port in (first + block + node for block in (0, 100) for node in range(nodes)):
                     stack.enter_context(socket.socket()).bind(("127.0.0.1", port))
             return first
         except OSError:

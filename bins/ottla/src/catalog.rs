@@ -5,7 +5,7 @@ use std::{ffi::OsString, fmt::Write as _};
 use clap::{Arg, ArgAction, Command, CommandFactory as _, ValueHint, builder::styling::Style};
 use ottla_cli::{TOOLS, closest};
 
-use crate::{cluster, links, manual, stop};
+use crate::{cluster, console, links, manual, stop};
 
 const ABOUT: &str = "A Kafka server and its tools in one binary";
 
@@ -21,6 +21,7 @@ fn commands() -> Vec<(&'static str, Command)> {
     let mut commands = vec![
         ("Server", server_start()),
         ("Server", stop::Arguments::command()),
+        ("Server", console::Arguments::command()),
     ];
     commands.extend(TOOLS.iter().map(|tool| match tool.name {
         "cluster" => (tool.section(), with_local_cluster(tool.command())),

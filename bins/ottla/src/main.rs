@@ -4,6 +4,7 @@
 mod arguments;
 mod catalog;
 mod cluster;
+mod console;
 mod container;
 mod daemon;
 mod environment;
@@ -67,6 +68,7 @@ fn run(typed: &str, script: Option<&str>, mut arguments: Vec<OsString>) -> ExitC
         "cluster" if typed == name && catalog::is_local_cluster(&arguments, io.interactive) => {
             return cluster::run(&arguments, &io);
         }
+        "console" => console::run(&parse(arguments), &io),
         "links" => links::run(&parse(arguments), &io),
         "completions" => manual::completions(&parse(arguments), &io),
         "man" => manual::man(&parse(arguments), &io),

@@ -28,6 +28,21 @@ pub enum InteropError {
 
 /// Runs the suite with the given arguments. Prints a message and succeeds if there is no Python.
 pub fn run(root: &Path, args: &[String]) -> Result<(), InteropError> {
+    let is_quick = args.iter().any(|arg| arg == "--quick");
+    run_script(root, "interop/run.py", args, is_quick)
+}
+
+/// Runs the browser tests of the console with a debug build, like [`run`].
+pub fn console(root: &Path, args: &[String]) -> Result<(), InteropError> {
+    run_script(root, "interop/console/run.py", args, true)
+}
+
+fn run_script(
+    root: &Path,
+    script: &str,
+    args: &[String],
+    is_quick: bool,
+) -> Result<(), InteropError> {
     let Some(python) = ["python3", "python"]
         .into_iter()
         .find(|name| is_python(name))
@@ -36,11 +51,9 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), InteropError> {
         return Ok(());
     };
     let mut suite = Command::new(python);
-    suite.arg(root.join("interop/run.py")).args(args);
+    suite.arg(root.join(script)).args(args);
     if starts_ottla(args) {
-        suite
-            .arg("--ottla")
-            .arg(build(root, args.iter().any(|arg| arg == "--quick"))?);
+        suite.arg("--ottla").arg(build(root, is_quick)?);
     }
     let status = suite
         .status()

@@ -15,6 +15,8 @@ usage: cargo xtask codegen           write crates/protocol/src/generated and doc
        cargo xtask dist [--binary PATH] [--no-deb] [--test [--help]]
                                      builds the archive and the Debian package in target/dist, and tests them
        cargo xtask interop [--help]  real Kafka clients and data directories against a live broker
+       cargo xtask console [PYTEST OPTIONS]
+                                     tests the web console in a browser
        cargo xtask crash [--long] [--plant-bug NAME|all] [--scenario NAME [--state STATE]] [--seed N]
                                      tests 20,000 (or a million) states that a power cut can leave
        cargo xtask simulate [FILTER] the simulations that are too slow for `cargo test`
@@ -37,6 +39,7 @@ fn main() -> ExitCode {
         Some(("platforms", rest)) => exit(xtask::platforms::run(&root, rest)),
         Some(("dist", rest)) => exit(xtask::dist::run(&root, rest)),
         Some(("interop", rest)) => exit(xtask::interop::run(&root, rest)),
+        Some(("console", rest)) => exit(xtask::interop::console(&root, rest)),
         Some(("crash", rest)) => exit(xtask::crash::run(&root, rest)),
         Some(("simulate", rest)) => exit(xtask::crash::simulate(&root, rest)),
         Some(("bad-input", rest)) => exit(xtask::bad_input::run(&root, rest)),

@@ -8,6 +8,7 @@ use ottla_client::{Connector, sasl::Mechanism};
 use crate::{
     assets,
     error::Error,
+    exporter::Exporter,
     guard::{self, Gate},
     pages,
     settings::Settings,
@@ -23,6 +24,7 @@ const API_TIMEOUT: Duration = Duration::from_secs(10);
 #[must_use]
 pub struct Console {
     settings: Settings,
+    serves_metrics: bool,
 }
 
 impl Console {
@@ -47,6 +49,7 @@ impl Console {
                 https: false,
                 needs_command_config: false,
             },
+            serves_metrics: false,
         }
     }
 
@@ -99,11 +102,22 @@ impl Console {
         self
     }
 
+    /// Serves `/metrics/cluster` with an [`Exporter`], unless there is a [`login`](Self::login). It then shows only what
+    /// every visitor can see. Default: `false`.
+    pub const fn cluster_metrics(mut self, serves_metrics: bool) -> Self {
+        self.serves_metrics = serves_metrics;
+        self
+    }
+
     /// The console's routes, with a fallback for unknown paths. They must be served at the root of the site.
     ///
     /// With [`ottla_http::serve`], failed logins are counted per client address, and [`https`](Self::https) is implied
     /// by a connection with TLS.
     pub fn router(self) -> Router {
+        let mut public = assets::routes();
+        if self.serves_metrics && self.settings.mechanisms.is_none() {
+            public = public.merge(Exporter::new(self.settings.connector.clone()).router());
+        }
         let gate = Arc::new(Gate::new(self.settings));
         pages::routes()
             .fallback(async || Error::not_found("This page does not exist."))
@@ -112,7 +126,7 @@ impl Console {
                 Arc::clone(&gate),
                 guard::admit,
             ))
-            .merge(assets::routes())
+            .merge(public)
             .layer(middleware::from_fn_with_state(gate, guard::protect))
     }
 }

@@ -5,6 +5,8 @@ mod credentials;
 mod login;
 mod origin;
 mod sessions;
+#[cfg(test)]
+mod tests;
 mod token;
 
 use std::{sync::Arc, time::Duration};
