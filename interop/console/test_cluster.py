@@ -136,7 +136,7 @@ def test_19_which_topics_take_the_disk(page: Page, cluster: Cluster, screenshot:
     expect(page.locator("#topics tbody tr").first).to_contain_text(re.compile("bulky.* MiB", re.S))
     page.goto("/brokers/1")
     expect(page.locator("#directories tbody tr")).to_contain_text(["Online"])
-    expect(page.locator("#settings tbody tr").first).to_contain_text("Broker's file")
+    expect(row(page, "settings", "log.dirs")).to_contain_text("Broker's file")
     screenshot(page, "broker")
 
 

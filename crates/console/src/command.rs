@@ -40,6 +40,7 @@ impl CommandLine {
         Self::verbatim(format!("printf '%s\\n' {} | {}", quote(input), self.text))
     }
 
+    #[cfg(test)]
     pub(crate) fn text(&self) -> &str {
         &self.text
     }

@@ -4,8 +4,8 @@
 //!
 //! 1. Give the area's module a `pub(super) fn routes() -> Router`, and merge it in [`routes`].
 //! 2. A handler takes a [`Visit`](crate::visit::Visit), a [`Name`](crate::links::Name) if the path has one, and
-//!    [`Fields`](crate::form::Fields) for a posted form. It talks to the cluster only through `visit.admin()` or
-//!    `visit.connector()`, and returns `Result<Response>`; `?` turns a `ClientError` into the error page.
+//!    [`Fields`](crate::form::Fields) for a posted form. It talks to the cluster only through `visit.admin()`,
+//!    and returns `Result<Response>`; `?` turns a `ClientError` into the error page.
 //! 3. Its template extends `layout.html`, fills the block `content` (and `head`, for a script or stylesheet that is
 //!    listed in `assets.rs`), and has the field `frame: visit.frame(section, title)`. `ui::render` makes the response.
 //!    A tab of a topic begins with a [`TopicHeader`](crate::ui::TopicHeader).

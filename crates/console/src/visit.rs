@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use axum::{extract::FromRequestParts, http::request::Parts};
-use ottla_client::{Admin, Connector};
+use ottla_client::Admin;
 
 use crate::{
     command::CommandLine,
@@ -13,7 +13,6 @@ use crate::{
     session::Session,
     settings::Settings,
     snapshot::Snapshot,
-    ui::{Frame, Listing, Section},
 };
 
 /// The visitor and the URL of a request that has passed the guard. Every handler extracts one.
@@ -31,11 +30,6 @@ impl Visit {
     /// The visitor's own connections.
     pub(crate) fn admin(&self) -> &Admin {
         &self.session.admin
-    }
-
-    /// The visitor's credentials, for producers and consumers.
-    pub(crate) fn connector(&self) -> &Connector {
-        self.admin().cluster().connector()
     }
 
     /// The visitor's own history.
@@ -59,27 +53,6 @@ impl Visit {
             return Err(Error::forbidden("This console is read-only."));
         }
         Ok(())
-    }
-
-    /// The data of `layout.html`.
-    pub(crate) fn frame(&self, section: Section, title: impl Into<String>) -> Frame {
-        Frame {
-            title: title.into(),
-            section: Some(section),
-            cluster: self.settings.bootstrap_servers(),
-            user: self.session.user.clone(),
-            csrf: self.session.csrf.clone(),
-            read_only: self.settings.read_only,
-            receipt: self
-                .query
-                .get("done")
-                .and_then(|id| self.session.receipt(id)),
-        }
-    }
-
-    /// The search, order and page that the URL asks for. `default_order` is a column, with `-` before it to descend.
-    pub(crate) fn listing(&self, default_order: &str) -> Listing {
-        Listing::new(&self.path, &self.query, default_order)
     }
 
     /// `ottla TOOL --bootstrap-server ...`, for this cluster.

@@ -51,6 +51,12 @@ impl Row {
             .filter(|_| unit(name) == unit(&self.entry.name))
     }
 
+    /// The inherited value, if the resource's own differs from it.
+    fn overridden(&self) -> Option<&str> {
+        self.inherited()
+            .filter(|it| self.is_own && *it != self.value())
+    }
+
     fn source(&self) -> &'static str {
         match ConfigEntry::source_name(self.entry.source) {
             "DYNAMIC_TOPIC_CONFIG" => "This topic",

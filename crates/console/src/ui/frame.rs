@@ -2,7 +2,7 @@
 
 use askama::Template;
 
-use crate::session::Receipt;
+use crate::{session::Receipt, visit::Visit};
 
 /// An entry of the navigation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -90,6 +90,24 @@ pub(crate) struct Frame {
     /// Whether buttons that change something must be hidden.
     pub(crate) read_only: bool,
     pub(crate) receipt: Option<Receipt>,
+}
+
+impl Visit {
+    /// The data of `layout.html`.
+    pub(crate) fn frame(&self, section: Section, title: impl Into<String>) -> Frame {
+        Frame {
+            title: title.into(),
+            section: Some(section),
+            cluster: self.settings.bootstrap_servers(),
+            user: self.session.user.clone(),
+            csrf: self.session.csrf.clone(),
+            read_only: self.settings.read_only,
+            receipt: self
+                .query
+                .get("done")
+                .and_then(|id| self.session.receipt(id)),
+        }
+    }
 }
 
 /// See [`Frame::csrf_field`].

@@ -8,6 +8,7 @@ use crate::{
     form::Fields,
     format::{self, Number},
     links,
+    visit::Visit,
 };
 
 const ROWS_PER_PAGE: usize = 50;
@@ -47,6 +48,13 @@ pub(crate) enum SortKey<'a> {
 impl SortKey<'_> {
     pub(crate) fn number(number: impl Number) -> Self {
         Self::Number(number.value())
+    }
+}
+
+impl Visit {
+    /// The search, order and page that the URL asks for. `default_order` is a column, with `-` before it to descend.
+    pub(crate) fn listing(&self, default_order: &str) -> Listing {
+        Listing::new(&self.path, &self.query, default_order)
     }
 }
 
