@@ -86,7 +86,8 @@ def test_revoked_credentials_end_the_session(visit: Callable[..., Page], secure_
     cluster = secure_console.cluster
     cluster.add_user("leaver")
     page = visit(secure_console, "leaver")
-    cluster.run("configs", "--alter", "--entity-type", "users", "--entity-name", "leaver", "--delete-config", "SCRAM-SHA-512")
+    user = ["--entity-type", "users", "--entity-name", "leaver"]
+    cluster.run("configs", "--alter", *user, "--delete-config", "SCRAM-SHA-512")
     eventually(lambda: post(page, "/create-topic", name="parting-gift").status == 401)
     page.goto("/topics")
     expect(page.get_by_role("heading", name="Log in")).to_be_visible()

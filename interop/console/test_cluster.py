@@ -105,7 +105,8 @@ def test_13_17_18_28_create_and_configure_a_topic(page: Page, cluster: Cluster, 
     screenshot(page, "topic-partitions")
 
     page.get_by_role("link", name="Settings").click()
-    expect(page.locator("#settings tbody tr").first).to_contain_text(re.compile("retention.ms.*2 days.*This topic", re.S))
+    first = page.locator("#settings tbody tr").first
+    expect(first).to_contain_text(re.compile("retention.ms.*2 days.*This topic", re.DOTALL))
     page.get_by_role("link", name="Edit retention.ms").click()
     page.locator("[name=value]").fill("1h")
     screenshot(page, "topic-settings")
@@ -133,7 +134,7 @@ def test_19_which_topics_take_the_disk(page: Page, cluster: Cluster, screenshot:
     cluster.produce("bulky", ((str(n), os.urandom(25_000).hex()) for n in range(100)))
     page.goto("/")
     page.get_by_role("link", name=re.compile("^On disk")).click()
-    expect(page.locator("#topics tbody tr").first).to_contain_text(re.compile("bulky.* MiB", re.S))
+    expect(page.locator("#topics tbody tr").first).to_contain_text(re.compile("bulky.* MiB", re.DOTALL))
     page.goto("/brokers/1")
     expect(page.locator("#directories tbody tr")).to_contain_text(["Online"])
     expect(row(page, "settings", "log.dirs")).to_contain_text("Broker's file")
