@@ -130,6 +130,7 @@ def compare_sizes(ottla: Path, work: Path, sizes: list[int]) -> None:
     print("\nOne request, median of three: server CPU ms, elapsed ms, KB. The CPU time includes the broker's answers.")
     for first, count in zip([0, *sizes], sizes):
         filler.fill(range(first, count))
+        time.sleep(CACHE_S)
         lags = fetch(f"{url}/metrics/cluster").count("\nkafka_consumergroup_lag{")
         if lags != count * PARTITIONS_PER_TOPIC:
             raise process.Failure(f"/metrics/cluster has {lags} lags for {count} groups")
