@@ -188,6 +188,10 @@ def test_skipping_a_poisonous_record(page: Page, cluster: Cluster, screenshot: S
     """Thing 15."""
     stage(cluster, "poisoned")
     page.goto("/groups/poisoned")
+    page.get_by_role("link", name="Next record").click()
+    expect(page.locator("main")).to_contain_text("value 5")
+    expect(page.locator("main")).not_to_contain_text("value 4")
+    page.go_back()
     page.get_by_role("link", name="Skip it").click()
     expect(page.locator("input[name=offset]")).to_have_value("6")
     screenshot(page, "reset")
