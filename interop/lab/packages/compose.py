@@ -100,7 +100,7 @@ def own_file(network: Network, image: Image) -> str:
         node.wait_until_healthy(*service["healthcheck"]["test"][1:])
     client = image.host_client(network, "localhost:19092,localhost:29092,localhost:39092")
     client.round_trip(replicas=3)
-    expect(network.http_status("localhost:19644", "/") == 200, "the console is published")
+    expect(network.http_status("localhost:19644", "/groups") == 200, "the console is published")
     nodes[0].server.stop()
     client.check_records()
     nodes[1].client("kafka-2:9092").round_trip("inside", replicas=2)

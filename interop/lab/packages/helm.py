@@ -65,7 +65,7 @@ def cluster(network: Network, image: Image, controllers: int, brokers: int) -> s
     alone.container.server.wait_for(STARTED)
     for pod in pods:
         pod.wait_for("readinessProbe")
-    expect(first.get(9644, "/metrics") == 200 and first.get(9644, "/") == 404, "the metrics are on, and the console is off")
+    expect(first.get(9644, "/metrics") == 200 and first.get(9644, "/groups") == 404, "the metrics are on, and the console is off")
 
     client = Container(network, image, "application", {}).client(f"{others[0].host}:9092")
     client.round_trip(replicas=3)

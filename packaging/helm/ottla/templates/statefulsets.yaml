@@ -1,5 +1,6 @@
 {{- $name := include "ottla.name" . }}
 {{- $host := printf "$(POD_NAME).%s" (include "ottla.domain" .) }}
+{{- $scheme := ternary "HTTPS" "HTTP" (eq "true" (get .Values.config "ottla.admin.tls" | toString | lower)) }}
 {{- $voters := toString .Values.controller.replicaCount }}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-controller" $name) }}
 {{- if ne $voters (dig "metadata" "annotations" "ottla/voters" $voters $installed) }}
@@ -95,16 +96,16 @@ spec:
             - {name: admin, containerPort: 9644}
           # Allows an hour for recovery after a crash.
           startupProbe:
-            httpGet: {path: /livez, port: admin}
+            httpGet: {path: /livez, port: admin, scheme: {{ $scheme }}}
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 720
           livenessProbe:
-            httpGet: {path: /livez, port: admin}
+            httpGet: {path: /livez, port: admin, scheme: {{ $scheme }}}
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: admin}
+            httpGet: {path: /readyz, port: admin, scheme: {{ $scheme }}}
             periodSeconds: 5
             timeoutSeconds: 5
           resources: {{- toYaml $nodes.resources | nindent 12 }}
