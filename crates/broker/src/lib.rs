@@ -88,5 +88,5 @@ pub use ottla_node::{LogLevel, Loggers};
 
 /// Runs the code in the manual as doctests.
 #[cfg(doctest)]
-#[doc = include_str!("../../../docs/embedding.md")]
+#[doc = include_str!("../docs/embedding.md")]
 struct Manual;

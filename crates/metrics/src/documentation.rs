@@ -59,7 +59,7 @@ fn quoted(labels: &[&str]) -> String {
 mod tests {
     #[test]
     fn committed_page_is_current() {
-        let committed = include_str!("../../../docs/metrics.md");
+        let committed = include_str!("../docs/metrics.md");
         let hint = "run: cargo run -p ottla-metrics --example metrics_page > docs/metrics.md";
         assert!(committed == super::documentation(), "{hint}");
     }
