@@ -53,7 +53,13 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
 
     let target_dir = env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
     cargo.env("CARGO_TARGET_DIR", root.join(target_dir).join("platforms"));
-    cargo.args(["check", "--locked", "--keep-going", "--all-targets"]);
+    // A target's library may be available only for a toolchain that is slightly older than the workspace's.
+    cargo.args([
+        "check",
+        "--locked",
+        "--ignore-rust-version",
+        "--all-targets",
+    ]);
     // The benchmarks measure with Linux's own interfaces.
     cargo.args(["--workspace", "--exclude", "ottla-benches"]);
     let packages = steps::packages(root, &[])?;
