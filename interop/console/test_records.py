@@ -11,7 +11,16 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from harness import PATIENCE, Cluster, Console, confirm, eventually, overflows, post, run
+from harness import (
+    PATIENCE,
+    Cluster,
+    Console,
+    confirm,
+    eventually,
+    overflows,
+    post,
+    run,
+)
 from playwright.sync_api import Locator, Page, expect
 
 Screenshot = Callable[[Page, str], None]
@@ -243,7 +252,7 @@ def test_dead_letters_are_sent_back(page: Page, cluster: Cluster, screenshot: Sc
     write(page, "records-dlq", value="poison", headers=spring)
 
     page.goto("/topics/records-dlq/records/0/0")
-    expect(page.locator("#origin")).to_contain_text("A dead letter of Spring from records-jobs: Timeout")
+    expect(page.locator("#origin")).to_contain_text("A Spring dead letter from records-jobs: Timeout")
     screenshot(page, "records-dead-letter")
     page.goto("/topics/records-dlq/records")
     screenshot(page, "records-dead-letters")

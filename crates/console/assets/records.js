@@ -66,19 +66,20 @@ async function* lines(response) {
 }
 
 function search(next) {
-  const problems = new Set();
-  let earlier = { passed: 0, bytes: 0 };
+  let problems = new Set();
+  let earlier = { passed: 0, bytes: 0, problems };
   let running = null;
 
   function show(event) {
     body.append(...event.rows.map(row));
-    event.problems.forEach((problem) => problems.add(problem));
+    problems = new Set([...earlier.problems, ...event.problems]);
     showProblems(problems);
     const [passed, total] = [earlier.passed + event.passed, earlier.passed + event.total];
-    const megabytes = ((earlier.bytes + event.bytes) / 2 ** 20).toFixed(1);
+    const kibibytes = Math.ceil((earlier.bytes + event.bytes) / 1024);
+    const size = kibibytes < 1024 ? `${kibibytes} KiB` : `${(kibibytes / 1024).toFixed(1)} MiB`;
     byId("progress").value = total ? passed / total : 1;
     byId("counts").textContent =
-      `${count(body.rows.length, "match", "matches")} in ${passed.toLocaleString("en-US")} of ${count(total, "offset")}, ${megabytes} MiB read`;
+      `${count(body.rows.length, "match", "matches")} in ${passed.toLocaleString("en-US")} of ${count(total, "offset")}, ${size} read`;
     report({ status: "Searching", action: "Cancel", isRunning: true });
   }
 
@@ -98,7 +99,7 @@ function search(next) {
       showProblems(problems, signal.aborted ? null : error.message);
       report({ status: signal.aborted ? "Cancelled" : "Search failed", action: "Continue" });
     }
-    if (last) earlier = { passed: earlier.passed + last.passed, bytes: earlier.bytes + last.bytes };
+    if (last) earlier = { passed: earlier.passed + last.passed, bytes: earlier.bytes + last.bytes, problems };
     running = null;
   }
 

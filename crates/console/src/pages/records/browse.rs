@@ -11,7 +11,7 @@ use axum::{
 use super::{
     commands,
     context::Context,
-    dead_letter::Origin,
+    dead_letter::has_error_headers,
     filter::KINDS,
     read::{Bounds, Budget, Direction, Outcome, Scan, Stop},
     record::{Keep, Record},
@@ -170,7 +170,7 @@ async fn read(context: &Context, selection: &Selection) -> Result<List> {
         is_log_empty: offsets == 0 && warnings.is_empty(),
         warnings,
         summary,
-        has_dead_letters: records.iter().any(|it| Origin::of(&it.content).is_some()),
+        has_dead_letters: records.iter().any(|it| has_error_headers(&it.content)),
         pager,
         commands: read_commands(context, selection, &records),
     })

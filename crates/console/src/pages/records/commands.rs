@@ -7,6 +7,9 @@ use crate::{command::CommandLine, visit::Visit};
 const MAX_LINE_BYTES: usize = 4096;
 const NULL_MARKER: &str = "(null)";
 
+pub(super) const NO_EQUIVALENT: &str =
+    "None. One is shown for a few short records of text whose keys choose their partitions.";
+
 /// Prints new records of `topic`.
 pub(super) fn follow(visit: &Visit, topic: &str, shows_aborted: bool) -> CommandLine {
     let isolation = if shows_aborted {

@@ -82,14 +82,23 @@ impl Origin {
     }
 }
 
+/// Whether a header describes a failure. Unlike [`Origin::of`], this works on the first headers alone.
+pub(super) fn has_error_headers(content: &Content) -> bool {
+    content
+        .headers
+        .iter()
+        .any(|(name, _)| is_error_header(name))
+}
+
 /// Removes the headers that describe the failure.
 pub(super) fn strip_headers(content: &mut Content) {
-    let is_error = |name: &[u8]| {
-        DIALECTS
-            .iter()
-            .any(|it| name.starts_with(it.prefix.as_bytes()))
-    };
-    content.headers.retain(|(name, _)| !is_error(name));
+    content.headers.retain(|(name, _)| !is_error_header(name));
+}
+
+fn is_error_header(name: &[u8]) -> bool {
+    DIALECTS
+        .iter()
+        .any(|it| name.starts_with(it.prefix.as_bytes()))
 }
 
 pub(super) fn is_topic_name(name: &str) -> bool {

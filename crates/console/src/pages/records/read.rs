@@ -6,6 +6,7 @@
 
 mod batches;
 mod lane;
+mod problems;
 mod scan;
 mod source;
 #[cfg(test)]
@@ -13,6 +14,7 @@ mod tests;
 mod topic;
 
 pub(super) use lane::{Direction, Range};
+pub(super) use problems::Problems;
 pub(super) use scan::{Budget, Outcome, Plan, Scan, Step, Stop};
 pub(super) use source::Source;
 pub(super) use topic::{Bounds, Topic};

@@ -26,6 +26,7 @@ use super::{
     record::{Keep, Record, Transaction},
     selection::{self, Selection, Start},
     syntax::cursor::Cursor,
+    text::Shown,
     write,
 };
 use crate::{
@@ -298,8 +299,14 @@ impl Shipment {
                  partition,
              }| {
                 let source = format!("{}:{}", record.partition, record.offset);
-                let size = format::bytes(record.key_len + record.value_len);
-                vec![source, size, topic.clone(), partition.to_string()]
+                let [key, value] = [&record.content.key, &record.content.value]
+                    .map(|it| Shown::excerpt(it.as_deref()));
+                vec![
+                    source,
+                    key,
+                    value,
+                    format!("{topic}, partition {partition}"),
+                ]
             },
         );
         let headers = if form.has("strip") {
@@ -312,7 +319,7 @@ impl Shipment {
             .fact("To", format::list(self.topics.keys()))
             .fact("Keys and values", "Unchanged")
             .fact("Headers", headers)
-            .table(&["Record", "Size", "To topic", "To partition"], rows)
+            .table(&["Record", "Key", "Value", "To"], rows)
             .warning("Consumers will receive these records, and that cannot be undone. The originals stay where they are.");
         if self.strays > 0 {
             let strays = format::plural(self.strays, "record");
@@ -339,7 +346,10 @@ impl Shipment {
         };
         let few = (self.letters.len() <= MAX_COMMANDS).then_some(&self.letters);
         let commands = few.and_then(|it| it.iter().map(command).collect::<Option<Vec<_>>>());
-        commands.into_iter().flatten().fold(change, Change::command)
+        match commands {
+            Some(commands) => commands.into_iter().fold(change, Change::command),
+            None => change.fact("Command line", commands::NO_EQUIVALENT),
+        }
     }
 
     /// Sends the records in order, moves `position` past each, and stops at the first failure.

@@ -8,7 +8,7 @@ use ottla_types::Saturate;
 
 use super::{
     filter::{Filter, KINDS},
-    read::{Bounds, Direction, Plan, Range, Topic},
+    read::{Bounds, Direction, Plan, Problems, Range, Topic},
     record::Keep,
     syntax::cursor::{Cursor, MAX_PARTITIONS},
     text::VIEWS,
@@ -223,6 +223,15 @@ impl Selection {
 
     /// The selection in words.
     pub(super) fn describe(&self) -> String {
+        if let (Some(partitions), Some(after), Some(before)) =
+            (&self.partitions, &self.after, &self.before)
+            && let partition = *partitions.start()
+            && partition == *partitions.end()
+            && let Some(offset) = after.get(partition)
+            && before.get(partition) == offset.checked_add(1)
+        {
+            return format!("The record in partition {partition} at offset {offset}");
+        }
         let mut words = match &self.partitions {
             None => "Records".to_owned(),
             Some(it) if it.start() == it.end() => format!("Records of partition {}", it.start()),
@@ -290,10 +299,13 @@ impl Selection {
         let origin = errors
             .iter()
             .filter_map(|it| Some((it.0, origin?.get(it.0)?)));
-        let mut problems: Vec<_> = errors.iter().map(|it| (it.0, it.1.to_string())).collect();
+        let mut problems = Problems::default();
         if self.partitions.is_none() && topic.partition_count() > MAX_PARTITIONS {
             let text = "Not read, nor are those after it. Choose them as a range of partitions.";
-            problems.insert(0, (MAX_PARTITIONS.saturate(), text.to_owned()));
+            problems.add(MAX_PARTITIONS.saturate(), text.to_owned());
+        }
+        for (partition, error) in &errors {
+            problems.add(*partition, error.to_string());
         }
         let plan = Plan {
             ranges,

@@ -25,6 +25,7 @@ const MAX_PIECES: usize = 20_000;
 const MAX_HEADER_PIECES: usize = 500;
 const MAX_PREVIEW_PIECES: usize = 80;
 const MAX_PREVIEW_TEXT: usize = 240;
+const MAX_EXCERPT: usize = 48;
 const MAX_PREVIEW_HEX: usize = 64;
 
 /// A run of text. Escapes have a style of their own, so that they differ from text that looks like one.
@@ -129,6 +130,19 @@ impl Shown {
     /// `bytes` as text on one line.
     pub(super) fn line(bytes: &[u8]) -> Self {
         Self::preview(Some(bytes), bytes.len(), "text")
+    }
+
+    /// The first bytes of a key or value as a string, for places that take no markup.
+    pub(super) fn excerpt(bytes: Option<&[u8]>) -> String {
+        let len = bytes.map_or(0, <[u8]>::len);
+        let head = bytes.map(|bytes| &bytes[..len.min(MAX_EXCERPT)]);
+        let Self { pieces, note } = Self::preview(head, len, "auto");
+        let text: String = pieces.into_iter().map(|piece| piece.text).collect();
+        match (text.is_empty(), note.is_empty()) {
+            (true, _) => format!("({note})"),
+            (false, false) => text + "…",
+            (false, true) => text,
+        }
     }
 
     fn absent(bytes: Option<&[u8]>) -> Self {
@@ -242,6 +256,7 @@ mod tests {
         assert_eq!(flat(&Shown::preview(None, 0, "auto")), "(null)");
         assert_eq!(preview(b"", "auto"), "(empty)");
         assert_eq!(preview(b"null", "auto"), "null");
+        assert_eq!(Shown::excerpt(None), "(null)");
     }
 
     #[test]

@@ -11,6 +11,7 @@ use ottla_types::Saturate;
 
 use super::{
     batches::{self, MAX_BATCH_BYTES, Transactions},
+    problems::Problems,
     source::{Fetched, Want},
 };
 use crate::pages::records::{
@@ -50,7 +51,7 @@ pub(super) struct Shared {
     pub(super) decompressor: Decompressor,
     /// Bytes decoded so far, after decompression.
     pub(super) bytes: u64,
-    pub(super) problems: Vec<(i32, String)>,
+    pub(super) problems: Problems,
 }
 
 /// Matching records in the order of their offsets.
@@ -190,7 +191,7 @@ impl Lane {
             Fetched::GapUntil(offset) => *offset,
             Fetched::DeletedUntil(start) => {
                 let text = format!("Records before offset {start} were deleted during the read.");
-                shared.problems.push((want.partition, text));
+                shared.problems.add(want.partition, text);
                 self.rest.low = self.rest.low.max(*start).min(self.rest.high);
                 self.window = None;
                 return true;
@@ -257,7 +258,7 @@ impl Lane {
                 Ok(known) => known,
                 Err(error) => {
                     let text = format!("The log cannot be read from offset {reached}: {error}.");
-                    shared.problems.push((want.partition, text));
+                    shared.problems.add(want.partition, text);
                     self.has_failed = true;
                     break;
                 }
@@ -321,7 +322,7 @@ impl Lane {
         if let Err(reason) = result {
             let last = batch.header().last_offset();
             let text = format!("The batch that ends at offset {last} was skipped: {reason}.");
-            shared.problems.push((self.rest.partition, text));
+            shared.problems.add(self.rest.partition, text);
             // The decompressor may have worked up to its limit.
             size = MAX_BATCH_BYTES;
         }

@@ -14,6 +14,7 @@ use tokio::time::{Instant, timeout_at};
 use super::{
     batches::MAX_BATCH_BYTES,
     lane::{Direction, Lane, Range, Shared},
+    problems::Problems,
     source::{Source, Want},
 };
 use crate::pages::records::{
@@ -28,7 +29,6 @@ const MAX_HELD_BYTES: usize = 32 << 20;
 const MAX_ROUND_BYTES: u64 = 64 << 20;
 /// Attempts at a partition that keeps failing with retriable errors.
 const ATTEMPTS: u32 = 4;
-const MAX_PROBLEMS: usize = 20;
 
 /// The limits of a scan.
 #[derive(Clone, Copy, Debug)]
@@ -47,7 +47,7 @@ pub(crate) struct Plan {
     pub(crate) keep: Keep,
     pub(crate) shows_aborted: bool,
     /// The partitions that cannot be read, with the reasons.
-    pub(crate) problems: Vec<(i32, String)>,
+    pub(crate) problems: Problems,
     /// Positions to keep in the cursor for those partitions.
     pub(crate) origin: Cursor,
 }
@@ -98,7 +98,6 @@ pub(crate) struct Scan<S> {
     returned: usize,
     rounds: u64,
     offsets: u64,
-    omitted_problems: usize,
 }
 
 impl<S: Source> Scan<S> {
@@ -132,7 +131,6 @@ impl<S: Source> Scan<S> {
             returned: 0,
             rounds: 0,
             offsets: 0,
-            omitted_problems: 0,
         };
         scan.offsets = scan.offsets_left();
         scan.reorder();
@@ -228,14 +226,7 @@ impl<S: Source> Scan<S> {
 
     /// Sentences about the records that could not be read.
     pub(crate) fn problems(&self) -> Vec<String> {
-        let problems = self.shared.problems.iter();
-        let mut texts: Vec<_> = problems
-            .map(|(partition, text)| format!("Partition {partition}: {text}"))
-            .collect();
-        if self.omitted_problems > 0 {
-            texts.push(format!("{} more problems.", self.omitted_problems));
-        }
-        texts
+        self.shared.problems.sentences()
     }
 
     fn offsets_left(&self) -> u64 {
@@ -271,10 +262,6 @@ impl<S: Source> Scan<S> {
     fn reorder(&mut self) {
         let ranks = (0..self.lanes.len()).filter_map(|index| self.rank(index));
         self.order = ranks.collect();
-        let problems = &mut self.shared.problems;
-        problems.dedup();
-        self.omitted_problems += problems.len().saturating_sub(MAX_PROBLEMS);
-        problems.truncate(MAX_PROBLEMS);
     }
 
     /// Fetches once for each lane that has no record. It can be cancelled at any `await`.
@@ -307,8 +294,8 @@ impl<S: Source> Scan<S> {
                 }
                 Err(error) => {
                     lane.has_failed = true;
-                    let text = format!("Reading stopped at offset {}. {error}", want.offset);
-                    self.shared.problems.push((want.partition, text));
+                    let text = format!("Reading stopped. {error}");
+                    self.shared.problems.add(want.partition, text);
                 }
             }
             self.held_bytes += lane.held_bytes();

@@ -143,7 +143,7 @@ impl Broker {
             filter: Filter::All,
             keep: Keep::Whole,
             shows_aborted: false,
-            problems: Vec::new(),
+            problems: Problems::default(),
             origin: Cursor::default(),
         }
     }

@@ -83,7 +83,7 @@ impl Topic {
         let known = place.map(|place| &partitions[place]);
         let known = known.map_err(|_| ClientError::api(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))?;
         if known.leader < 0 {
-            let text = "The partition is offline: it has no leader.";
+            let text = "Offline, without a leader.";
             let code = ErrorCode::LEADER_NOT_AVAILABLE;
             return Err(ClientError::api_with(code, Some(text)));
         }

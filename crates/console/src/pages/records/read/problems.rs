@@ -1,0 +1,62 @@
+//! The reasons why a scan has left records out.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::format;
+
+const MAX_REASONS: usize = 10;
+/// The most partitions that a sentence names.
+const MAX_NAMED: usize = 8;
+
+/// The partitions for each reason. A broker that is down gives many partitions the same one.
+#[derive(Debug, Default)]
+pub(crate) struct Problems {
+    reasons: BTreeMap<String, BTreeSet<i32>>,
+    has_more: bool,
+}
+
+impl Problems {
+    pub(crate) fn add(&mut self, partition: i32, reason: String) {
+        if self.reasons.len() < MAX_REASONS || self.reasons.contains_key(&reason) {
+            self.reasons.entry(reason).or_default().insert(partition);
+        } else {
+            self.has_more = true;
+        }
+    }
+
+    pub(super) fn sentences(&self) -> Vec<String> {
+        let sentences = self.reasons.iter().map(|(reason, partitions)| {
+            let named = format::list(partitions.iter().take(MAX_NAMED));
+            match partitions.len() {
+                1 => format!("Partition {named}: {reason}"),
+                ..=MAX_NAMED => format!("Partitions {named}: {reason}"),
+                count => format!(
+                    "Partitions {named} and {} more: {reason}",
+                    count - MAX_NAMED
+                ),
+            }
+        });
+        let more = self.has_more.then(|| "There are more problems.".to_owned());
+        sentences.chain(more).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn problems_are_grouped_and_bounded() {
+        let mut problems = Problems::default();
+        for partition in 0..100 {
+            problems.add(partition, "Offline.".into());
+            problems.add(partition, format!("Unreadable at {partition}."));
+        }
+        let sentences = problems.sentences();
+        assert_eq!(
+            sentences[0],
+            "Partitions 0, 1, 2, 3, 4, 5, 6, 7 and 92 more: Offline."
+        );
+        assert_eq!(sentences[MAX_REASONS..], ["There are more problems."]);
+    }
+}
