@@ -56,7 +56,7 @@ const SCRIPTS: [(&str, Explanation); 6] = [
     (
         "kafka-jmx.sh",
         refusal(
-            "Ottla does not run on a JVM, so it has no JMX. `ottla top` shows throughput and lag.",
+            "Ottla does not run on a JVM, so it has no JMX. Its metrics are at /metrics on the admin listener, by default http://127.0.0.1:9644.",
         ),
     ),
 ];
