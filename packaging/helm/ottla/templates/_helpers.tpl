@@ -47,7 +47,9 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 {{- $replicas := min 3 (add .Values.controller.replicaCount .Values.broker.replicaCount) -}}
 {{- $inSync := max 1 (sub $replicas 1) -}}
+{{- /* Pods wait an hour for a quorum. If they exited after Kafka's minute, Kubernetes' restart delays could keep a majority from ever running at once. */ -}}
 {{- $settings := dict
+  "initial.broker.registration.timeout.ms" 3600000
   "listener.security.protocol.map" "CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT"
   "default.replication.factor" $replicas
   "min.insync.replicas" $inSync
