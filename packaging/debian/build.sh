@@ -40,6 +40,7 @@ install -D -m 644 "$here/ottla.default" $root/etc/default/ottla
 
 install -D -m 644 -t $share/doc/ottla "$here/copyright" "$notices" "$source"/docs/*.md
 install -D -m 644 -t $share/doc/ottla/examples "$source"/config/*.properties
+sed -i 's|^log.dirs=/var/lib/ottla$|&/data|' $share/doc/ottla/examples/cluster-node.properties
 printf 'ottla (%s) unstable; urgency=medium\n\n  * Package Ottla %s.\n\n -- %s  %s\n' \
   "$version" "$version" "$maintainer" "$(date -uR ${SOURCE_DATE_EPOCH:+"--date=@$SOURCE_DATE_EPOCH"})" >debian/changelog
 cp debian/changelog $share/doc/ottla
