@@ -180,3 +180,22 @@ async fn clients_can_be_made_to_log_in() {
     let refused = Admin::new(client("wrong")).brokers().await.unwrap_err();
     assert!(refused.is_authentication_failure(), "{refused}");
 }
+
+#[test]
+fn a_node_that_has_lost_its_meta_properties_is_not_formatted_again() {
+    let directory = tempfile::tempdir().unwrap();
+    let builder = Broker::builder().directory(directory.path());
+    let kafka = builder.clone().start().unwrap();
+    let cluster_id = kafka.cluster_id().to_owned();
+    kafka.stop().unwrap();
+    let path = directory.path().join("node-1/meta.properties");
+    let saved = std::fs::read(&path).unwrap();
+    std::fs::remove_file(&path).unwrap();
+
+    let error = builder.clone().start().unwrap_err().to_string();
+    assert!(error.contains("but no meta.properties"), "{error}");
+    assert!(!path.exists());
+
+    std::fs::write(&path, saved).unwrap();
+    assert_eq!(builder.start().unwrap().cluster_id(), cluster_id);
+}

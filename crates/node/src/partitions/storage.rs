@@ -5,6 +5,8 @@
 //! S2  a first start that finds partitions which the bootstrap records do not name fails without changing
 //!     anything
 //! S3  a node writes itself as the only voter only if its configuration names no other controller
+//! S4  a directory whose metadata log has records is never formatted. New ids would make the node a stranger to its
+//!     own cluster and voter set
 
 mod unknown_partitions;
 
@@ -65,6 +67,13 @@ pub enum FormatError {
          format with --no-initial-controllers."
     )]
     UnknownVoters,
+    /// The directory has the metadata log of earlier starts, but its `meta.properties` is gone.
+    #[error(
+        "{} has a metadata log but no meta.properties. Nothing was changed. Restore that file, or write it again \
+         as described under 'Lost meta.properties' in operations.md.",
+        .0.display()
+    )]
+    LostMetaProperties(PathBuf),
     /// A `meta.properties` without a node id, since it was not written completely.
     #[error("Error: node ID not found in {}", .0.display())]
     NoNodeId(PathBuf),
@@ -130,7 +139,8 @@ pub struct OpenedStorage {
 ///
 /// # Errors
 /// When the metadata log's directory cannot be used, when a directory belongs to another node or cluster, when
-/// none is formatted and this node may not create a cluster, or when a first start finds unknown partitions (S2).
+/// none is formatted and this node may not create a cluster, when a first start finds unknown partitions (S2), or
+/// when the metadata log has lost its `meta.properties` (S4).
 pub fn open_storage(
     fs: &Arc<dyn FileSystem>,
     config: &BrokerConfig,
@@ -156,12 +166,7 @@ pub fn open_storage(
                 continue;
             }
         };
-        if handle
-            .meta_properties()
-            .is_some_and(|properties| properties.node_id.is_none())
-        {
-            return Err(FormatError::NoNodeId(path.to_owned()));
-        }
+        check_meta_properties(&handle, path == metadata_path)?;
         handles.push(handle);
     }
     unknown_partitions::check(&**fs, config, &handles)?;
@@ -236,6 +241,18 @@ pub fn open_storage(
         bootstrap,
         journals,
     })
+}
+
+/// Refuses a directory whose `meta.properties` is incomplete, or lost (S4).
+fn check_meta_properties(handle: &LogDirectory, is_metadata: bool) -> Result<(), FormatError> {
+    let path = handle.path().to_owned();
+    match handle.meta_properties() {
+        Some(properties) if properties.node_id.is_none() => Err(FormatError::NoNodeId(path)),
+        None if is_metadata && handle.has_metadata_records()? => {
+            Err(FormatError::LostMetaProperties(path))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Formats an empty directory beside formatted ones. Returns its id.
