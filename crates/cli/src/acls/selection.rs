@@ -7,6 +7,7 @@ use std::{
 
 use ottla_client::admin::acls::{
     Acl, AclFilter, AclOperation as Op, CLUSTER_NAME, PatternType, Permission, ResourceType,
+    supported_operations,
 };
 
 use crate::{
@@ -268,41 +269,4 @@ fn entries(parsed: &Parsed, operations: &[Op]) -> Result<BTreeSet<Entry>, Failur
         }
     }
     Ok(entries)
-}
-
-fn supported_operations(resource_type: ResourceType) -> &'static [Op] {
-    match resource_type {
-        ResourceType::TOPIC => &[
-            Op::ALL,
-            Op::READ,
-            Op::WRITE,
-            Op::CREATE,
-            Op::DELETE,
-            Op::ALTER,
-            Op::DESCRIBE,
-            Op::DESCRIBE_CONFIGS,
-            Op::ALTER_CONFIGS,
-        ],
-        ResourceType::GROUP => &[
-            Op::ALL,
-            Op::READ,
-            Op::DELETE,
-            Op::DESCRIBE,
-            Op::DESCRIBE_CONFIGS,
-            Op::ALTER_CONFIGS,
-        ],
-        ResourceType::CLUSTER => &[
-            Op::ALL,
-            Op::CREATE,
-            Op::ALTER,
-            Op::DESCRIBE,
-            Op::CLUSTER_ACTION,
-            Op::DESCRIBE_CONFIGS,
-            Op::ALTER_CONFIGS,
-            Op::IDEMPOTENT_WRITE,
-        ],
-        ResourceType::TRANSACTIONAL_ID => &[Op::ALL, Op::WRITE, Op::DESCRIBE, Op::TWO_PHASE_COMMIT],
-        ResourceType::DELEGATION_TOKEN => &[Op::ALL, Op::DESCRIBE],
-        _ => &[Op::ALL, Op::CREATE_TOKENS, Op::DESCRIBE_TOKENS],
-    }
 }

@@ -26,6 +26,46 @@ pub use ottla_security::acl::{
 use super::{Admin, configs::unless_controller_changed};
 use crate::ClientError;
 
+/// The operations that apply to a type of resource, beginning with `ALL`.
+#[must_use]
+pub const fn supported_operations(resource_type: ResourceType) -> &'static [AclOperation] {
+    use AclOperation as Op;
+    match resource_type {
+        ResourceType::TOPIC => &[
+            Op::ALL,
+            Op::READ,
+            Op::WRITE,
+            Op::CREATE,
+            Op::DELETE,
+            Op::ALTER,
+            Op::DESCRIBE,
+            Op::DESCRIBE_CONFIGS,
+            Op::ALTER_CONFIGS,
+        ],
+        ResourceType::GROUP => &[
+            Op::ALL,
+            Op::READ,
+            Op::DELETE,
+            Op::DESCRIBE,
+            Op::DESCRIBE_CONFIGS,
+            Op::ALTER_CONFIGS,
+        ],
+        ResourceType::CLUSTER => &[
+            Op::ALL,
+            Op::CREATE,
+            Op::ALTER,
+            Op::DESCRIBE,
+            Op::CLUSTER_ACTION,
+            Op::DESCRIBE_CONFIGS,
+            Op::ALTER_CONFIGS,
+            Op::IDEMPOTENT_WRITE,
+        ],
+        ResourceType::TRANSACTIONAL_ID => &[Op::ALL, Op::WRITE, Op::DESCRIBE, Op::TWO_PHASE_COMMIT],
+        ResourceType::DELEGATION_TOKEN => &[Op::ALL, Op::DESCRIBE],
+        _ => &[Op::ALL, Op::CREATE_TOKENS, Op::DESCRIBE_TOKENS],
+    }
+}
+
 impl Admin {
     /// The ACLs that `filter` matches.
     ///
