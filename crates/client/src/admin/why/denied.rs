@@ -7,8 +7,8 @@ mod tests;
 use std::{collections::BTreeSet, net::Ipv4Addr};
 
 use ottla_security::acl::{
-    Acl, AclFilter, AclIndex, AclOperation, Action, Authorizer, Client, Decision, PatternType,
-    Permission, ResourceType,
+    Acl, AclFilter, AclIndex, AclOperation, Action, Authorizer, CLUSTER_NAME, Client, Decision,
+    PatternType, Permission, ResourceType,
 };
 use ottla_types::ErrorCode;
 
@@ -58,14 +58,19 @@ fn explain(acls: &[Acl], access: &Access) -> Diagnosis {
             };
             let mut diagnosis =
                 Diagnosis::new(format!("{who} is not allowed to {what}."), vec![finding]);
-            let exception = match acls.iter().any(|acl| access.is_on(acl)) {
-                true => "",
-                false => ", or if allow.everyone.if.no.acl.found is true",
+            let (exception, risk) = match acls.iter().any(|acl| access.is_on(acl)) {
+                true => ("", ""),
+                false => (
+                    ", or if allow.everyone.if.no.acl.found is true",
+                    " With that setting, the first ACL on the resource locks all other principals out.",
+                ),
             };
             let note = format!(
                 "The request is still allowed if the principal is in super.users{exception}."
             );
-            diagnosis.notes.push(note + " Brokers do not reveal that.");
+            diagnosis
+                .notes
+                .push(note + " Brokers do not reveal that." + risk);
             diagnosis
         }
     };
@@ -96,7 +101,21 @@ fn client(access: &Access) -> Client<'_> {
 }
 
 fn decide<'a>(index: &'a AclIndex, access: &Access) -> Decision<'a> {
-    Authorizer::default().decide(index, client(access), access.action())
+    let (authorizer, client) = (Authorizer::default(), client(access));
+    let own = authorizer.decide(index, client, access.action());
+    // For these requests, brokers accept a second permission, even against a DENY of the first.
+    let other = match (access.operation, access.resource_type) {
+        _ if own.is_allowed() => own,
+        (AclOperation::CREATE, ResourceType::TOPIC) => {
+            let action = Action::new(access.operation, ResourceType::CLUSTER, CLUSTER_NAME);
+            authorizer.decide(index, client, action)
+        }
+        (AclOperation::IDEMPOTENT_WRITE, ResourceType::CLUSTER) => {
+            authorizer.decide_for_any(index, client, AclOperation::WRITE, ResourceType::TOPIC)
+        }
+        _ => own,
+    };
+    if other.is_allowed() { other } else { own }
 }
 
 /// The ACL that would allow `access` if it differed in one respect.
@@ -154,12 +173,16 @@ fn near_miss(acls: &[Acl], access: &Access) -> Finding {
             ),
         )
     };
-    with_acl_step(
-        Finding::new(cause, text),
-        "Allow it",
-        "--add",
-        &access.action().allowing(&access.principal),
-    )
+    let mut remedy = access.action().allowing(&access.principal);
+    let purpose = match (cause, access.host) {
+        (Cause::OtherHost, Some(_)) => {
+            remedy.host = client(access).host_text().to_string();
+            "Allow it from this address"
+        }
+        (Cause::OtherHost, None) => "Allow it from every address",
+        _ => "Allow it",
+    };
+    with_acl_step(Finding::new(cause, text), purpose, "--add", &remedy)
 }
 
 /// The name of a principal in lower case, without its type, Kerberos realm or certificate attributes.

@@ -7,6 +7,8 @@ use ottla_security::{
     acl::{Acl, AclFilter, AclOperation, Action, CLUSTER_NAME, PatternType, ResourceType},
 };
 
+use crate::admin::acls::supported_operations;
+
 const TYPES: [(&str, ResourceType); 6] = [
     ("topic", ResourceType::TOPIC),
     ("group", ResourceType::GROUP),
@@ -40,7 +42,7 @@ impl Access {
     ///   `transactional-id`, `delegation-token` or `user`.
     ///
     /// # Errors
-    /// If a name is empty, or the operation or the type is unknown.
+    /// If a name is empty, the operation or the type is unknown, or the operation does not apply to the type.
     pub fn parse(principal: &str, operation: &str, resource: &str) -> Result<Self, InvalidAccess> {
         let principal = Principal::parse(principal).unwrap_or_else(|| Principal::user(principal));
         let is_same = |text: &str, name: &str| {
@@ -68,6 +70,15 @@ impl Access {
                 "{kind:?} is not a resource type. The types are {names}."
             )));
         };
+        let supported = supported_operations(resource_type);
+        if !supported.contains(&operation) {
+            let names = supported.iter().filter(|it| **it != AclOperation::ALL);
+            return Err(InvalidAccess(format!(
+                "{operation} does not apply to a {}. Its operations are {}.",
+                type_name(resource_type),
+                Vec::from_iter(names.map(AclOperation::to_string)).join(", ")
+            )));
+        }
         let name = if resource_type == ResourceType::CLUSTER {
             CLUSTER_NAME
         } else {

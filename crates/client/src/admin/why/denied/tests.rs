@@ -62,6 +62,32 @@ fn a_deny_for_one_host_needs_the_address() {
 }
 
 #[test]
+fn the_remedy_for_another_host_stays_bound_to_a_host() {
+    let acls = [allow("User:alice", "10.0.0.1", READ, "orders")];
+    let text = explain(&acls, &reading().with_host("::1".parse().ok())).to_string();
+    assert!(text.contains("--allow-host 0:0:0:0:0:0:0:1 "), "{text}");
+}
+
+#[test]
+fn permissions_that_brokers_accept_instead_count() {
+    let on_cluster = |operation| {
+        let pattern = (ResourceType::CLUSTER, CLUSTER_NAME, PatternType::LITERAL);
+        Acl::new(pattern, ("User:alice", "*"), operation, Permission::ALLOW)
+    };
+    let writer = allow("User:alice", "*", AclOperation::WRITE, "orders");
+    for (acl, operation, resource, expected) in [
+        (on_cluster(AclOperation::CREATE), "create", "orders", true),
+        (on_cluster(AclOperation::CREATE), "delete", "orders", false),
+        (on_cluster(AclOperation::ALL), "write", "orders", false),
+        (writer, "IdempotentWrite", "cluster", true),
+    ] {
+        let access = Access::parse("alice", operation, resource).unwrap();
+        let summary = explain(&[acl], &access).summary;
+        assert_eq!(summary.contains("is allowed to"), expected, "{summary}");
+    }
+}
+
+#[test]
 fn arguments_are_parsed_leniently_and_mistakes_are_named() {
     let parsed =
         |operation, resource| Access::parse("User:a:b", operation, resource).map(|it| it.what());
@@ -81,6 +107,7 @@ fn arguments_are_parsed_leniently_and_mistakes_are_named() {
         ("any", "t", "READ, WRITE"),
         ("read", "tpoic:t", "topic, group"),
         ("read", "group:", "a name"),
+        ("write", "group:g", "are READ, DELETE"),
     ] {
         assert!(
             parsed(operation, resource)
