@@ -57,8 +57,10 @@ impl Facts {
         let group = &self.now.group;
         let lagging = self.now.partitions.values().filter(|it| it.lag > Some(0));
         let lag = match self.now.total() {
-            None => "has no known lag".to_owned(),
-            Some(0) => "has no lag".to_owned(),
+            Some(0) if self.now.partitions.values().all(|it| it.error.is_none()) => {
+                "has no lag".to_owned()
+            }
+            None | Some(0) => "has no known lag".to_owned(),
             Some(total) => format!(
                 "is {} behind, in {} of {}",
                 counted(total, "record"),
@@ -167,10 +169,10 @@ impl Facts {
                 .step("Find the cause", "why under-replicated", &[]),
             Cause::NoMembers => show(
                 about(format!(
-                    "The group has no members, so nothing reads {names}. Start its consumers. If they are running, \
-                     check their group.id and their logs."
+                    "The group has no members, so nothing reads {names}, unless its consumers assign their partitions \
+                     themselves. Start them. If they are running, check their group.id and their logs."
                 )),
-                "See whether they have joined",
+                "See whether they join or commit",
                 "--describe",
             ),
             Cause::Rebalancing => show(about(self.rebalance()), "List the members", "--describe --members"),
@@ -218,13 +220,22 @@ impl Facts {
                     "console-consumer --topic {} --partition {} --offset {} --max-messages 1",
                     &[topic, &worst.id.partition.to_string(), &offset],
                 );
-                match self.now.group.kind {
+                let finding = match self.now.group.kind {
                     GroupKind::Share => finding,
                     _ => finding.step(
                         "Preview skipping it, once the consumers are stopped",
                         &reset("--shift-by 1"),
                         &[group, &scope],
                     ),
+                };
+                // Kafka Streams commits every 30 seconds by default.
+                match self.seconds() < 35.0 {
+                    true => finding.step(
+                        "Watch for longer, if the consumer commits rarely",
+                        "why lag --interval-ms 35000 {connection} -- {}",
+                        &[group],
+                    ),
+                    false => finding,
                 }
             }
             _ => self.pace(worst, all, &names),
@@ -340,6 +351,14 @@ impl Facts {
             (produced + gained).max(0.0)
         );
         let lag = all.iter().filter_map(|it| it.position.lag).sum::<i64>() as f64;
+        // The commits of a consumer that keeps up trail by one commit interval.
+        if pairs().all(|(before, now)| now.committed >= before.end) {
+            let text = format!(
+                "{rates} It keeps up: the lag consists of records that arrived in the last {}.",
+                roughly(self.seconds())
+            );
+            return Finding::new(Cause::KeepingUp, text);
+        }
         if gained > 0.0 {
             let text = format!(
                 "{rates} At this pace it catches up in about {}.",
@@ -350,14 +369,6 @@ impl Facts {
                 &describe,
                 &[&group.id],
             );
-        }
-        // The commits of a consumer that keeps up trail by one commit interval.
-        if pairs().all(|(before, now)| now.committed >= before.end) {
-            let text = format!(
-                "{rates} It keeps up: the lag consists of records that arrived in the last {}.",
-                roughly(self.seconds())
-            );
-            return Finding::new(Cause::KeepingUp, text);
         }
         let owned = worst.member.map_or(0, |it| it.assignment.len());
         let advice = if group.kind == GroupKind::Share || owned > 1 {

@@ -77,6 +77,12 @@ fn rates_tell_a_slow_group_from_one_that_recovers() {
         &[Cause::KeepingUp],
         "keeps up",
     );
+    // The lag of such a group rises and falls with the time of its commits.
+    check(
+        &watched(&[(70, 100)], &[(195, 200)]),
+        &[Cause::KeepingUp],
+        "",
+    );
     check(
         &watched(&[(0, 900)], &[(10, 1000)]),
         &[Cause::TooSlow],

@@ -62,6 +62,10 @@ pub(super) fn explain(facts: &Facts) -> Diagnosis {
             }
         }
     }
+    // Lists name only their first partitions, and those of internal topics say least.
+    for all in causes.values_mut().chain([&mut offline]) {
+        all.sort_by_key(|it| it.topic.starts_with("__"));
+    }
     let findings = causes
         .iter()
         .filter_map(|((cause, broker), all)| view.finding(*cause, *broker, all));
@@ -238,8 +242,9 @@ impl<'a> View<'a> {
                      is running."
                 ))
                 .step("List the partitions", "topics --describe --under-replicated-partitions", &[]);
-                // A partition without a leader cannot be copied.
-                match partitions().all(|(_, it)| self.facts.running.contains_key(&it.leader)) {
+                // A copy needs a leader, and a broker that has no replica yet.
+                let running = &self.facts.running;
+                match partitions().all(|(_, it)| running.contains_key(&it.leader) && it.replicas.len() <= running.len()) {
                     true => finding.step("Plan to move its replicas, if it is gone for good", "drain {}", &[&id]),
                     false => finding,
                 }

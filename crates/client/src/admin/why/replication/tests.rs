@@ -119,6 +119,15 @@ fn faults_of_the_follower_are_named() {
 }
 
 #[test]
+fn a_drain_is_suggested_only_if_a_broker_can_take_the_replicas() {
+    let mut facts = facts(directory(0));
+    let node = facts.running.remove(&2).unwrap();
+    assert!(!explain(&facts).to_string().contains("drain"));
+    facts.running.insert(3, node);
+    check(&facts, Cause::BrokerDown, "ottla drain 2");
+}
+
+#[test]
 fn a_rate_throttles_only_the_listed_replicas() {
     let mut facts = facts(directory(2048));
     let mut set = |resource, key: &str, value: &str| {
