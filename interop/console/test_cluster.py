@@ -6,9 +6,19 @@ import os
 import re
 import subprocess
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
-from harness import PATIENCE, Cluster, Console, confirm, eventually, overflows, post
+from harness import (
+    PATIENCE,
+    Cluster,
+    Console,
+    confirm,
+    eventually,
+    overflows,
+    post,
+    run,
+)
 from playwright.sync_api import Locator, Page, expect
 
 Screenshot = Callable[[Page, str], None]
@@ -157,6 +167,21 @@ def test_27_purge_and_delete_need_the_name(page: Page, cluster: Cluster, screens
     page.get_by_role("button", name="Delete topic").click()
     confirm(page, "doomed")
     eventually(lambda: "doomed" not in cluster.topics())
+
+
+def test_a_confirmation_does_not_apply_to_a_recreated_topic(page: Page, cluster: Cluster) -> None:
+    cluster.create_topic("reborn")
+    page.goto("/topics/reborn/manage")
+    page.get_by_role("button", name="Delete topic").click()
+    page.locator("input[name=phrase]").fill("reborn")
+    cluster.run("topics", "--delete", "--topic", "reborn")
+    cluster.create_topic("reborn", 2)
+    for node in range(cluster.nodes):
+        describe = [cluster.ottla, "topics", "--describe", "--bootstrap-server", f"localhost:{cluster.port + node}"]
+        eventually(partial(lambda command: re.search("reborn.*PartitionCount: 2", run(command)), describe))
+    page.locator("#confirm").click()
+    expect(page.locator("main")).to_contain_text("deleted and created again")
+    assert "reborn" in cluster.topics()
 
 
 def test_the_shown_command_makes_the_same_change(page: Page, cluster: Cluster, tmp_path: Path) -> None:

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_client::{
-    Admin, ClientError, ErrorCode, Isolation, PartitionMetadata, TopicPartition, TopicResult,
+    Admin, ClientError, ErrorCode, Isolation, PartitionMetadata, TopicPartition, TopicResult, Uuid,
     admin::OffsetQuery,
 };
 
@@ -19,6 +19,7 @@ const MAX_NAME_BYTES: usize = 249;
 /// A topic that exists and that the visitor may describe.
 pub(super) struct Described {
     pub(super) name: Arc<str>,
+    pub(super) id: Uuid,
     pub(super) is_internal: bool,
     /// The partitions, in order.
     pub(super) partitions: Vec<PartitionMetadata>,
@@ -41,6 +42,7 @@ impl Described {
         topic.partitions.sort_by_key(|it| it.index);
         Ok(Self {
             name,
+            id: topic.id,
             is_internal: topic.is_internal,
             partitions: topic.partitions,
         })

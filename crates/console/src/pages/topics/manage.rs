@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use askama::Template;
 use axum::response::Response;
-use ottla_client::NewPartitions;
+use ottla_client::{Admin, NewPartitions};
 use serde_json::json;
 
 use super::describe::{Described, all_succeeded};
@@ -40,13 +40,28 @@ pub(super) async fn page(visit: Visit, Name(name): Name) -> Result<Response> {
     })
 }
 
+/// The topic that `form` changes. A confirmation does not apply to a new topic of the same name.
+async fn target(admin: &Admin, name: &str, form: &Fields) -> Result<Described> {
+    let topic = Described::load(admin, name).await?;
+    if form
+        .get("topic_id")
+        .is_some_and(|it| it != topic.id.to_string())
+    {
+        return Err(Error::invalid(format!(
+            "Nothing was changed: since the preview, {name} was deleted and created again."
+        )));
+    }
+    Ok(topic)
+}
+
 fn change_of(topic: &Described, title: &str) -> Change {
     let change = Change::new(
         Section::Topics,
         title,
         links::topic(&topic.name) + "/manage",
     )
-    .fact("Topic", &topic.name);
+    .fact("Topic", &topic.name)
+    .pin("topic_id", topic.id);
     if topic.is_internal {
         return change.warning("The brokers keep their own state in this topic. Changing it can lose offsets or transactions.");
     }
@@ -59,7 +74,7 @@ pub(super) async fn add_partitions(
     form: Fields,
 ) -> Result<Response> {
     let admin = visit.admin();
-    let topic = Described::load(admin, &name).await?;
+    let topic = target(admin, &name, &form).await?;
     let (now, total) = (topic.partitions.len(), form.required::<i32>("partitions")?);
     if !usize::try_from(total).is_ok_and(|it| it > now) {
         return Err(Error::invalid(format!(
@@ -141,7 +156,7 @@ fn purge_targets(
 
 pub(super) async fn purge(visit: Visit, Name(name): Name, form: Fields) -> Result<Response> {
     let admin = visit.admin();
-    let topic = Described::load(admin, &name).await?;
+    let topic = target(admin, &name, &form).await?;
     let ranges = topic.ranges(admin).await;
     let targets = purge_targets(&form, &ranges)?;
     if targets.is_empty() {
@@ -206,7 +221,7 @@ pub(super) async fn purge(visit: Visit, Name(name): Name, form: Fields) -> Resul
 
 pub(super) async fn delete(visit: Visit, Name(name): Name, form: Fields) -> Result<Response> {
     let admin = visit.admin();
-    let topic = Described::load(admin, &name).await?;
+    let topic = target(admin, &name, &form).await?;
     let (ranges, snapshot) = tokio::join!(topic.ranges(admin), visit.snapshot());
     let snapshot = snapshot?;
     let records = total(
