@@ -117,9 +117,11 @@ impl Snapshot {
             };
             for partition in &described.partitions {
                 let leader = partition.leader;
-                topic.under_replicated +=
-                    usize::from(partition.isr.len() < partition.replicas.len());
-                topic.offline += usize::from(!metadata.brokers.contains_key(&leader));
+                if !metadata.brokers.contains_key(&leader) {
+                    topic.offline += 1;
+                } else if partition.isr.len() < partition.replicas.len() {
+                    topic.under_replicated += 1;
+                }
                 topic.positions.insert(
                     partition.index,
                     Position {
