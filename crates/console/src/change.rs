@@ -176,8 +176,11 @@ impl Change {
     ) -> Result<Response> {
         let result = action.await;
         visit.session.sampler.invalidate();
-        let Done { message, next } = result?;
         let user = visit.session.user.as_deref();
+        // A change that fails may have taken effect in part.
+        let Done { message, next } = result.inspect_err(|error| {
+            tracing::warn!(?user, path = ?visit.path, error = ?error.message, "Console: {} failed", self.title);
+        })?;
         tracing::info!(?user, path = ?visit.path, result = ?message, "Console: {}", self.title);
         let commands = self.commands.clone();
         let id = visit.session.keep(Receipt { message, commands })?;

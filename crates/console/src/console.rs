@@ -23,7 +23,7 @@ const API_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Console {
-    settings: Settings,
+    pub(crate) settings: Settings,
     serves_metrics: bool,
 }
 

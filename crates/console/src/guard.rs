@@ -148,7 +148,8 @@ async fn run(
     mut request: Request,
     next: Next,
 ) -> Result<Response> {
-    if !matches!(*request.method(), Method::GET | Method::HEAD) {
+    let is_change = !matches!(*request.method(), Method::GET | Method::HEAD);
+    if is_change {
         visit.check_writable()?;
         request = token::check(request, &visit.session.csrf, MAX_BODY_BYTES).await?;
         if let Some(login) = login {
@@ -157,7 +158,13 @@ async fn run(
     }
     visit.session.note_visit();
     request.extensions_mut().insert(visit.clone());
-    let mut response = next.run(request).await;
+    // In a task of its own, a change does not stop halfway and unlogged if the browser goes away.
+    let mut response = match is_change {
+        true => tokio::spawn(next.run(request))
+            .await
+            .map_err(Error::internal)?,
+        false => next.run(request).await,
+    };
     response
         .extensions_mut()
         .remove::<Error>()

@@ -1,15 +1,20 @@
 //! Requests that the guard refuses. None of them reaches a cluster.
 
+use std::sync::Arc;
+
 use axum::{
     Router,
     body::{Body, to_bytes},
     http::{Request, Response, StatusCode},
+    middleware::from_fn_with_state,
+    routing::post,
 };
 use ottla_client::{ClientConfig, sasl::Mechanism};
+use tokio::sync::{Notify, mpsc};
 use tower::ServiceExt as _;
 
-use super::MAX_BODY_BYTES;
-use crate::Console;
+use super::{Gate, MAX_BODY_BYTES, admit};
+use crate::{Console, error::Error};
 
 /// A page that needs no broker: a POST that passes the guard gets 404.
 const PAGE: &str = "/nowhere";
@@ -153,6 +158,31 @@ async fn read_only_mode_refuses_every_post() {
         (response.status(), &**response.body()),
         (StatusCode::FORBIDDEN, "This console is read-only.")
     );
+}
+
+#[tokio::test]
+async fn a_change_completes_after_its_visitor_has_left() {
+    let [began, may_end] = [(); 2].map(|()| Arc::new(Notify::new()));
+    let (report, mut ended) = mpsc::unbounded_channel();
+    let signals = (Arc::clone(&began), Arc::clone(&may_end));
+    let change = async move || {
+        signals.0.notify_one();
+        signals.1.notified().await;
+        report.send(()).expect("a receiver");
+    };
+    let gate = Arc::new(Gate::new(console().settings));
+    let router = Router::new()
+        .route("/change", post(change))
+        .fallback(async || Error::not_found("No page."))
+        .layer(from_fn_with_state(gate, admit));
+    let token = token(&router, PAGE).await;
+    tokio::select! {
+        _ = send(&router, "/change", &[], Some(&token)) => panic!("the change has not waited"),
+        () = began.notified() => {}
+    }
+    drop(router);
+    may_end.notify_one();
+    assert_eq!(ended.recv().await, Some(()));
 }
 
 #[tokio::test]

@@ -120,21 +120,17 @@ fn show(
 
 pub(super) async fn submit(context: Context, form: Fields) -> Result<Response> {
     let mut selection = parse(&form)?;
-    // In a task of its own, sending does not stop halfway and unlogged if the browser goes away.
-    let task = tokio::spawn(async move {
-        let _slot = context.slots.long().await?;
-        let result = match form.has("confirmed") {
-            true => confirm(&context, &form, &mut selection).await,
-            false => preview(&context, &form, &selection).await,
-        };
-        match result {
-            Err(error) if error.status != StatusCode::UNAUTHORIZED => {
-                show(&context, &form, &selection, Some(error))
-            }
-            result => result,
+    let _slot = context.slots.long().await?;
+    let result = match form.has("confirmed") {
+        true => confirm(&context, &form, &mut selection).await,
+        false => preview(&context, &form, &selection).await,
+    };
+    match result {
+        Err(error) if error.status != StatusCode::UNAUTHORIZED => {
+            show(&context, &form, &selection, Some(error))
         }
-    });
-    task.await.map_err(Error::internal)?
+        result => result,
+    }
 }
 
 async fn read(context: &Context, selection: &Selection, factor: u8) -> Result<Outcome> {
