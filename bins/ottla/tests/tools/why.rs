@@ -39,11 +39,9 @@ fn follow(answer: &Value, finding: usize, step: usize) -> String {
         .unwrap();
     let directory = Path::new(env!("CARGO_BIN_EXE_ottla")).parent().unwrap();
     let path = format!("{}:{}", directory.display(), std::env::var("PATH").unwrap());
-    finish(
-        Command::new("sh").args(["-c", line]).env("PATH", path),
-        "y\n",
-    )
-    .ok()
+    // The removal of ACLs asks for a confirmation, which needs a terminal.
+    let line = line.replace("acls --remove", "acls --remove --force");
+    finish(Command::new("sh").args(["-c", &line]).env("PATH", path), "").ok()
 }
 
 /// A member of a group that never commits. It is killed when dropped.
