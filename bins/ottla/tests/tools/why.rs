@@ -3,7 +3,6 @@
 use std::{
     fs,
     io::{BufRead as _, BufReader},
-    path::Path,
     process::{Child, Command, Stdio},
     time::{Duration, Instant},
 };
@@ -18,6 +17,10 @@ use crate::{
 
 /// The answer to `question`, once its causes are `expected`. Metadata takes a moment to reach every broker.
 #[track_caller]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the limit only ends a test that fails"
+)]
 fn diagnosed(cluster: &Cluster, question: &str, expected: &[&str]) -> Value {
     let mut answer = Value::Null;
     let start = Instant::now();
@@ -37,11 +40,14 @@ fn follow(answer: &Value, finding: usize, step: usize) -> String {
     let line = answer["findings"][finding]["steps"][step]["command"]
         .as_str()
         .unwrap();
-    let directory = Path::new(env!("CARGO_BIN_EXE_ottla")).parent().unwrap();
-    let path = format!("{}:{}", directory.display(), std::env::var("PATH").unwrap());
     // The removal of ACLs asks for a confirmation, which needs a terminal.
     let line = line.replace("acls --remove", "acls --remove --force");
-    finish(Command::new("sh").args(["-c", &line]).env("PATH", path), "").ok()
+    let script = format!("ottla() {{ \"$PROGRAM\" \"$@\"; }}; {line}");
+    let mut shell = Command::new("sh");
+    shell
+        .args(["-c", &script])
+        .env("PROGRAM", env!("CARGO_BIN_EXE_ottla"));
+    finish(&mut shell, "").ok()
 }
 
 /// A member of a group that never commits. It is killed when dropped.
