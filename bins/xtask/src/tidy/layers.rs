@@ -103,7 +103,11 @@ fn tokens(text: &str) -> impl Iterator<Item = &str> {
         line.split_inclusive(move |c| !is_word(c))
             .flat_map(move |piece| {
                 let word = piece.trim_end_matches(|c| !is_word(c));
-                <[&str; 2]>::from(piece.split_at(word.len()))
+                match piece.split_at(word.len()) {
+                    // These begin no path in `pub(crate)`, or in a string such as "super.users".
+                    ("crate" | "super", after) if after != ":" => ["", after],
+                    parts => parts.into(),
+                }
             })
     })
     .filter(|token| !token.trim().is_empty() && *token != ":")
@@ -118,8 +122,6 @@ fn first_segments<'t>(tokens: &mut impl Iterator<Item = &'t str>) -> Vec<&'t str
             "{" => nesting += 1,
             "}" => nesting -= 1,
             "," => is_first = nesting == 1,
-            // `pub(crate)` or `pub(super)`.
-            ")" => {}
             name if is_first => {
                 names.push(name);
                 is_first = false;
@@ -188,6 +190,10 @@ mod tests {
                 "pub(super) fn f() {}\n#[cfg(test)]\nmod tests {\n    use super::*;\n}",
             ),
             ("node/src/middle/inner.rs", "use super::high;"),
+            (
+                "node/src/middle.rs",
+                "warn!(\"super.users lists the super users\");",
+            ),
             ("node/src/lib.rs", "pub use crate::high::Thing;"),
             ("node/tests/low.rs", "use crate::high;"),
             ("wire/src/low.rs", "use crate::high;"),
