@@ -80,7 +80,8 @@ fn build(root: &Path, quick: bool) -> Result<PathBuf, InteropError> {
     let mut build = Command::new(&cargo);
     build.current_dir(root).args(["build", "--bin", "ottla"]);
     if quick {
-        build.arg("--workspace");
+        // With a test among the targets, the dependencies get the features that they have for the tests.
+        build.args(["--workspace", "--test", "signals"]);
     } else {
         build.args(["--package", "ottla", "--release"]);
         // The suite checks the histories of clients with it.
