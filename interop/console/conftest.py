@@ -17,7 +17,7 @@ from typing import Any
 
 import pytest
 from harness import PATIENCE, Cluster, Console, Visitor, log_in
-from playwright.sync_api import Browser, Page, expect, sync_playwright
+from playwright.sync_api import Browser, Locator, Page, expect, sync_playwright
 
 expect.set_options(timeout=PATIENCE * 1000)
 
@@ -148,6 +148,22 @@ def visit(browser: Browser) -> Iterator[Callable[..., Page]]:
     for visitor in visitors:
         visitor.context.close()
     assert [fault for visitor in visitors for fault in visitor.faults] == []
+
+
+@pytest.fixture(autouse=True)
+def act_after_load(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Lets each action wait for the page's scripts. Playwright acts as soon as the element exists."""
+
+    def after_load(action: Callable[..., Any]) -> Callable[..., Any]:
+        def act(locator: Locator, *arguments: Any, **options: Any) -> Any:
+            locator.wait_for(state="attached")
+            locator.page.wait_for_load_state()
+            return action(locator, *arguments, **options)
+
+        return act
+
+    for name in ("check", "click", "fill", "press", "select_option", "uncheck"):
+        monkeypatch.setattr(Locator, name, after_load(getattr(Locator, name)))
 
 
 @pytest.fixture
