@@ -63,7 +63,7 @@ pub(crate) fn print<const N: usize>(
     out.text(text);
 }
 
-/// Like [`print`], after an empty line.
+/// Like [`print()`], after an empty line.
 pub(crate) fn print_spaced<const N: usize>(
     out: &Sink,
     columns: [(&str, Width); N],
