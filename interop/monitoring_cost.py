@@ -8,6 +8,7 @@ import re
 import socket
 import statistics
 import struct
+import subprocess
 import tempfile
 import time
 from pathlib import Path
@@ -124,6 +125,21 @@ def cost_of_page(node: servers.Node, url: str) -> tuple[float, float, int]:
     return (precise_cpu(node) - cpu) * 1000, (time.monotonic() - start_time) * 1000, size
 
 
+def first_topic_list_ms(ottla: Path, node: servers.Node) -> float:
+    """The time of the topic list in a new console. A running one answers from its cache on large clusters."""
+    port = process.free_port()
+    argv = [ottla, "console", "--bootstrap-server", node.bootstrap, "--listen", f"127.0.0.1:{port}"]
+    console = process.start(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    while str(port).encode() not in (line := console.stdout.readline()):
+        if not line:
+            raise process.Failure("ottla console ended before it listened")
+    start_time = time.monotonic()
+    fetch(f"http://127.0.0.1:{port}/topics")
+    elapsed = time.monotonic() - start_time
+    process.end(console)
+    return elapsed * 1000
+
+
 def compare_sizes(ottla: Path, work: Path, sizes: list[int]) -> None:
     node, url = start(ottla, work / "sizes")
     filler = Filler(node)
@@ -134,7 +150,7 @@ def compare_sizes(ottla: Path, work: Path, sizes: list[int]) -> None:
         lags = fetch(f"{url}/metrics/cluster").count("\nkafka_consumergroup_lag{")
         if lags != count * PARTITIONS_PER_TOPIC:
             raise process.Failure(f"/metrics/cluster has {lags} lags for {count} groups")
-        paths = ("/metrics", "/metrics/cluster", "/topics")
+        paths = ("/metrics", "/metrics/cluster")
         runs = []
         for _ in range(3):
             time.sleep(CACHE_S)
@@ -143,6 +159,8 @@ def compare_sizes(ottla: Path, work: Path, sizes: list[int]) -> None:
         for path in paths:
             cpu, elapsed, size = (statistics.median(values) for values in zip(*(run[path] for run in runs)))
             print(f"  {path:28} {cpu:6.1f} {elapsed:6.1f} {size / 1000:8.0f}")
+        topic_list = statistics.median(first_topic_list_ms(ottla, node) for _ in range(3))
+        print(f"  {'/topics, uncached':28} {'':6} {topic_list:6.1f}")
     node.kill()
 
 
