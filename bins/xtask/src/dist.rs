@@ -63,9 +63,9 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), DistError> {
     let binary = match options.binary {
         Some(path) => PathBuf::from(path),
         None => {
-            let build = ["build", "--locked", "--package=ottla", "--profile=dist"];
+            let build = ["build", "--locked", "--package=ottla", "--release"];
             execute(cargo(root).args(build))?;
-            dist.join("ottla")
+            dist.with_file_name("release").join("ottla")
         }
     };
     let binary = binary.canonicalize().map_err(io_error(&binary))?;
