@@ -1,6 +1,6 @@
 //! `cargo xtask tidy`: checks that the compiler does not make.
 //!
-//! They find dependencies between crates or modules that `docs/edges.txt` does not allow, heavy libraries in crates that
+//! The checks find dependencies between crates or modules that `docs/edges.txt` does not allow, heavy libraries in crates that
 //! must do without them, outdated generated files, marks of unfinished work, and files that are too long. Reports all findings.
 
 mod footprint;

@@ -1,6 +1,6 @@
 //! The admin listener: metrics, health checks and the console over HTTP.
 //!
-//! It has its own threads, so it answers while the node recovers its logs or shuts down, and its work never occupies
+//! The listener has its own threads, so it answers while the node recovers its logs or shuts down, and its work never occupies
 //! a thread that serves Kafka's clients. The rest of the crate uses only [`AdminListener`].
 //!
 //! A1  the console uses neither the node's key nor its login, and admits only visitors whom a Kafka listener would

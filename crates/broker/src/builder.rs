@@ -129,7 +129,7 @@ impl Builder {
 
     /// Starts the nodes. Returns when each of them knows all others, the topics have leaders, and groups can commit.
     ///
-    /// It blocks the calling thread, and may be called from async code.
+    /// The call blocks the calling thread, and may be made from async code.
     ///
     /// # Errors
     /// When an argument or a setting is invalid, a node does not start, a topic cannot be created, or the

@@ -21,7 +21,7 @@ pub(crate) enum Ending {
     Controlled,
     /// Its logs are closed and marked as clean without asking the controller.
     Uncontrolled,
-    /// It halts, and its files stay as after a crash.
+    /// The node halts, and its files stay as after a crash.
     Abrupt,
 }
 

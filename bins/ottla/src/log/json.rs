@@ -5,7 +5,7 @@ use tracing::Level;
 
 use super::LINE_MAX;
 
-/// One object on one line. The message has the same bound as in a text line.
+/// A log event as a JSON object on one line. The message has the same bound as in a text line.
 pub(super) fn line(time: Timestamp, level: Level, message: &str, logger: &str) -> String {
     let end = message.floor_char_boundary(LINE_MAX);
     let rest = if end < message.len() { "..." } else { "" };

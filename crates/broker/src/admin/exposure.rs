@@ -1,4 +1,4 @@
-//! What a node's listeners demand of clients, and which of them the console may use.
+//! The security requirements of a node's listeners, and the choice of a listener for the console.
 
 use ottla_config::{BrokerConfig, Endpoint, SecurityProtocol};
 use ottla_security::sasl::Mechanism;

@@ -66,7 +66,7 @@ struct Row {
 #[derive(Debug, Default)]
 #[repr(align(128))]
 struct Shard {
-    /// Those of Produce and Fetch. The rows of all other APIs are in the first shard, to save memory.
+    /// The rows of Produce and Fetch. The rows of all other APIs are in the first shard, to save memory.
     rows: Mutex<BTreeMap<Kind, Box<Row>>>,
     parked: [AtomicI64; PURGATORIES.len()],
 }

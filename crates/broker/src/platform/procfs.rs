@@ -96,7 +96,7 @@ pub(crate) fn open_descriptors() -> Option<u64> {
     let size = fs::metadata("/proc/self/fd").ok().map(|it| it.len());
     size.filter(|size| *size > 0).or_else(|| {
         let entries = fs::read_dir("/proc/self/fd").or_else(|_| fs::read_dir("/dev/fd"));
-        // One of them is the directory itself.
+        // The count includes the descriptor that reads this directory.
         Some(entries.ok()?.count().saturating_sub(1) as u64)
     })
 }
