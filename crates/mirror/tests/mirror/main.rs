@@ -6,5 +6,6 @@ mod copy;
 mod corpus;
 mod fuzzed;
 mod harness;
+mod proxy;
 mod running;
 mod sync;
