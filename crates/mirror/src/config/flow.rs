@@ -213,6 +213,11 @@ impl Flow {
         self.policy.remote_topic(self.source(), topic)
     }
 
+    /// Whether the settings sync overwrites or removes the value of `key` in remote topics.
+    pub(crate) fn syncs_setting(&self, key: &str) -> bool {
+        self.topics.sync_configs.is_some() && !self.topics.excluded_configs.matches(key)
+    }
+
     pub(crate) const fn side(&self, location: Location) -> &Side {
         match location {
             Location::Source => &self.source,

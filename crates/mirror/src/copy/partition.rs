@@ -358,7 +358,7 @@ impl Partition {
             return;
         }
         let target = format!("{} on {}", self.target, flow.target());
-        match refusal::remedy(error, &self.target.topic, batch.size_in_bytes()) {
+        match refusal::remedy(&flow, error, &self.target.topic, batch.size_in_bytes()) {
             Some(remedy) => {
                 let cause = error.to_string();
                 let cause = cause.trim_end_matches('.');

@@ -121,31 +121,70 @@ pub(super) fn cut_at_oversized(flow: &Flow, plan: &mut Plan, from: Cursor) {
 }
 
 /// The advice for a record of `size` bytes that `topic` has refused; `None` if the error may pass by itself.
-pub(super) fn remedy(error: &ClientError, topic: &str, size: usize) -> Option<String> {
-    Some(match error.code()? {
-        ErrorCode::MESSAGE_TOO_LARGE => {
-            format!("Raise max.message.bytes of {topic}: the record takes {size} bytes.")
-        }
-        ErrorCode::RECORD_LIST_TOO_LARGE => {
-            format!("Raise segment.bytes of {topic}: the record takes {size} bytes.")
-        }
-        ErrorCode::INVALID_TIMESTAMP => format!(
-            "Raise message.timestamp.before.max.ms or message.timestamp.after.max.ms of {topic} (before Kafka 3.6: \
-             message.timestamp.difference.max.ms)."
+pub(super) fn remedy(flow: &Flow, error: &ClientError, topic: &str, size: usize) -> Option<String> {
+    let (advice, keys): (_, &[&str]) = match error.code()? {
+        ErrorCode::MESSAGE_TOO_LARGE => (
+            format!("Raise max.message.bytes of {topic}: the record takes {size} bytes."),
+            &["max.message.bytes"],
         ),
-        ErrorCode::INVALID_RECORD | ErrorCode::CORRUPT_MESSAGE => {
-            format!("If the record has no key, remove compact from cleanup.policy of {topic}.")
-        }
+        ErrorCode::RECORD_LIST_TOO_LARGE => (
+            format!("Raise segment.bytes of {topic}: the record takes {size} bytes."),
+            &["segment.bytes"],
+        ),
+        ErrorCode::INVALID_TIMESTAMP => (
+            format!(
+                "Raise message.timestamp.before.max.ms or message.timestamp.after.max.ms of {topic} (before Kafka 3.6: \
+                 message.timestamp.difference.max.ms)."
+            ),
+            &[
+                "message.timestamp.before.max.ms",
+                "message.timestamp.after.max.ms",
+                "message.timestamp.difference.max.ms",
+            ],
+        ),
+        ErrorCode::INVALID_RECORD | ErrorCode::CORRUPT_MESSAGE => (
+            format!("If the record has no key, remove compact from cleanup.policy of {topic}."),
+            &["cleanup.policy"],
+        ),
+        ErrorCode::UNSUPPORTED_FOR_MESSAGE_FORMAT => (
+            format!("Raise message.format.version of {topic}."),
+            &["message.format.version"],
+        ),
         ErrorCode::TOPIC_AUTHORIZATION_FAILED => {
-            format!("Allow the mirror's user to write to {topic}.")
+            (format!("Allow the mirror's user to write to {topic}."), &[])
         }
-        ErrorCode::UNSUPPORTED_COMPRESSION_TYPE => {
-            "Set the producer's compression.type to a codec that the target accepts.".to_owned()
-        }
-        ErrorCode::UNSUPPORTED_FOR_MESSAGE_FORMAT => {
-            format!("Raise message.format.version of {topic}.")
-        }
+        ErrorCode::UNSUPPORTED_COMPRESSION_TYPE => (
+            "Set the producer's compression.type to a codec that the target accepts.".to_owned(),
+            &[],
+        ),
         _ if error.is_retriable() => return None,
-        _ => format!("Check the settings of {topic}, and the log of its leader."),
-    })
+        _ => {
+            let caveat = flow.topics.sync_configs.map_or("", |_| {
+                " The settings sync undoes the change of a setting that is not in config.properties.exclude."
+            });
+            (
+                format!("Check the settings of {topic}, and the log of its leader.{caveat}"),
+                &[],
+            )
+        }
+    };
+    let synced: Vec<_> = keys
+        .iter()
+        .copied()
+        .filter(|key| flow.syncs_setting(key))
+        .collect();
+    if synced.is_empty() {
+        return Some(advice);
+    }
+    // A value in the file replaces the default list, so the advice has the whole list.
+    let excluded = flow.topics.excluded_configs.items.iter();
+    let excluded: Vec<_> = excluded
+        .map(|it| it.replace('\\', r"\\"))
+        .chain(synced.into_iter().map(str::to_owned))
+        .collect();
+    Some(format!(
+        "{advice} The settings sync would undo that change, so first restart all mirror processes with this line: \
+         {flow}.config.properties.exclude={}",
+        excluded.join(",")
+    ))
 }

@@ -2,7 +2,7 @@
 
 use ottla_broker::{Broker, SecurityProtocol, Topic};
 use ottla_client::{
-    Admin, Compression, Connector, ProduceRecord,
+    Admin, Compression, ConfigResource, Connector, ProduceRecord,
     admin::acls::{Acl, AclOperation, PatternType, Permission, ResourceType},
     sasl::Mechanism,
 };
@@ -12,7 +12,7 @@ use super::{
     expect, failures::use_transaction_version_1, mirror, numbers, record, set, until_position,
     write_batch,
 };
-use crate::harness::{Clusters, client, stop, until_status, write};
+use crate::harness::{Clusters, admin, client, stop, until, until_status, write};
 
 fn reason(flow: &FlowSnapshot, topic: &str) -> Option<String> {
     flow.topic(topic)?.stopped().next()?.stopped.clone()
@@ -80,6 +80,7 @@ async fn a_refused_record_stops_its_partition_until_the_setting_is_fixed() {
             reason.starts_with(&start) && reason.contains(key),
             "{reason}"
         );
+        assert!(!reason.contains("settings sync"), "it is off: {reason}");
         until_position(&running, topic, 137).await;
         expect(&clusters, &format!("A.{topic}"), 0, &numbers(0..137)).await;
     }
@@ -102,6 +103,64 @@ async fn a_refused_record_stops_its_partition_until_the_setting_is_fixed() {
             reason(&until_position(&running, topic, 200).await, topic),
             None
         );
+    }
+    stop(running).await;
+}
+
+#[tokio::test]
+async fn the_settings_sync_does_not_undo_the_advice() {
+    let (size, age) = ("max.message.bytes", "message.timestamp.before.max.ms");
+    // Each topic, the setting that refuses its record, and a value that does not.
+    let cases = [
+        ("large", size, "100000"),
+        ("old", age, "9223372036854775807"),
+        ("keyless", "cleanup.policy", "delete"),
+    ];
+    let source = cases
+        .iter()
+        .fold(Broker::builder(), |all, it| all.topic(it.0, 1));
+    let clusters = Clusters::of(source, Broker::builder());
+    let (a, b) = (&clusters.a, &clusters.b);
+    write(a, "large", 0, ["x".repeat(2000)]).await;
+    write(a, "keyless", 0, ["0"]).await;
+    let old = ProduceRecord {
+        timestamp: Some(5),
+        ..record("old", "0")
+    };
+    write_batch(a, Compression::None, &[old]).await;
+    // The source has become stricter since it accepted these records.
+    set(a, "large", size, "1000").await;
+    set(a, "old", age, "86400000").await;
+    set(a, "keyless", "cleanup.policy", "compact").await;
+    let value = async |topic: &str, key: &str| {
+        let described = admin(b)
+            .describe_configs(&[ConfigResource::topic(topic)])
+            .await;
+        let mut entries = described.unwrap().remove(0).1.into_iter();
+        entries.find(|it| it.name == key).unwrap().value.unwrap()
+    };
+
+    let syncing = "sync.topic.configs.enabled = true";
+    let mut running = mirror(&clusters, syncing);
+    for (topic, key, lenient) in cases {
+        let reason = until_stopped(&running, topic).await;
+        let (_, line) = reason.split_once("with this line: ").expect(&reason);
+        assert!(
+            line.contains("min.insync.replicas"),
+            "the defaults stay excluded: {line}"
+        );
+        stop(running).await;
+        running = mirror(&clusters, &format!("{syncing}\n{line}"));
+        let remote = format!("A.{topic}");
+        set(b, &remote, key, lenient).await;
+        until_position(&running, topic, 1).await;
+
+        set(a, topic, "flush.ms", "12345").await;
+        until("a sync", async || {
+            (value(&remote, "flush.ms").await == "12345").then_some(())
+        })
+        .await;
+        assert_eq!(value(&remote, key).await, lenient);
     }
     stop(running).await;
 }
