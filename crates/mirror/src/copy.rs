@@ -32,10 +32,11 @@ mod reader;
 mod slot;
 mod start_group;
 mod store;
+mod survey;
 mod syncs;
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::Arc,
     time::{SystemTime, UNIX_EPOCH},
 };
@@ -57,6 +58,8 @@ struct Shared {
     topics: watch::Receiver<MirroredTopics>,
     /// The time until which the group cannot have removed this process.
     lease: watch::Sender<Option<Instant>>,
+    /// The slots that this process owns.
+    slots: Mutex<BTreeSet<i32>>,
     store: store::Store,
     syncs: syncs::Outbox,
     ends: lag::Ends,
@@ -75,6 +78,7 @@ pub(crate) async fn run(
         syncs: syncs::Outbox::default(),
         ends: lag::Ends::default(),
         lease: watch::Sender::new(None),
+        slots: Mutex::default(),
         recreated: Mutex::default(),
         context,
         topics,
@@ -82,6 +86,7 @@ pub(crate) async fn run(
     tokio::select! {
         () = group::run(&shared, is_leader) => {}
         never = peers::run(&shared) => match never {},
+        never = survey::run(&shared) => match never {},
         never = shared.syncs.run(&shared.context) => match never {},
         never = shared.ends.run(&shared.context) => match never {},
     }

@@ -14,7 +14,9 @@
 //! let mirror = Mirror::start(&config);
 //! tokio::time::sleep(Duration::from_secs(60)).await;
 //! for flow in mirror.status().flows {
-//!     println!("{}->{} is {} records behind", flow.source, flow.target, flow.lag());
+//!     if let Some(lag) = flow.flow_lag {
+//!         println!("{}->{} is {lag} offsets behind", flow.source, flow.target);
+//!     }
 //! }
 //! mirror.stop(Duration::from_secs(30)).await?;
 //! # Ok(())

@@ -37,6 +37,9 @@ fn add_flow(scrape: &mut Scrape, flow: &FlowSnapshot) {
     let labels = [&*flow.source, &flow.target];
     scrape.add(&declared::SLOTS, &labels, flow.slots);
     scrape.add(&declared::FAILING, &labels, flow.problems.len());
+    if let Some(lag) = flow.flow_lag {
+        scrape.add(&declared::FLOW_LAG, &labels, lag);
+    }
     for (metric, value) in [
         (&declared::COMMITS, flow.counts.commits),
         (&declared::HEARTBEATS, flow.counts.heartbeats),
@@ -57,6 +60,11 @@ fn add_topic(scrape: &mut Scrape, flow: &FlowSnapshot, topic: &TopicSnapshot) {
         &labels,
         topic.stopped().count(),
     );
+    scrape.add(
+        &declared::BLOCKED_PARTITIONS,
+        &labels,
+        topic.blocked().count(),
+    );
     for (metric, value) in [
         (&declared::RECORDS, topic.counts.records),
         (&declared::BYTES, topic.counts.bytes),
@@ -73,7 +81,7 @@ fn add_topic(scrape: &mut Scrape, flow: &FlowSnapshot, topic: &TopicSnapshot) {
         scrape.add(&declared::LAST_LATENCY, &labels, latency.as_secs_f64());
     }
     let mut lags = scrape.series(&declared::LAG);
-    for partition in &topic.partitions {
+    for partition in topic.all_partitions() {
         if let Some(lag) = partition.lag() {
             lags.add(
                 &[

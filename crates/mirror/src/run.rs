@@ -9,7 +9,7 @@ use crate::{
     context::Context,
     error::MirrorError,
     probe::{self, Probe},
-    status::{FlowStatus, Snapshot},
+    status::{FlowStatus, Snapshot, TopicSnapshot},
     stop::Stop,
 };
 
@@ -136,7 +136,15 @@ impl Monitor {
     #[must_use]
     pub fn status(&self) -> Snapshot {
         let flows = self.flows.iter().map(|Context { flow, status, .. }| {
-            status.snapshot(&flow.source.name, &flow.target.name, flow.enabled)
+            let mut snapshot = status.snapshot(&flow.source.name, &flow.target.name, flow.enabled);
+            // The partitions of this process are more recent than the survey.
+            let topics = snapshot
+                .topics
+                .iter()
+                .filter(|it| !flow.policy.is_heartbeats(&it.name));
+            let own = topics.map(TopicSnapshot::lag).fold(0, u64::saturating_add);
+            snapshot.flow_lag = snapshot.flow_lag.map(|lag| lag.max(own));
+            snapshot
         });
         Snapshot {
             clusters: self.probes.iter().map(|probe| probe.snapshot()).collect(),

@@ -11,6 +11,7 @@ use std::{
     time::Duration,
 };
 
+use ottla_client::TopicPartition;
 use ottla_metrics::Histogram;
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -19,6 +20,9 @@ pub use self::snapshot::{
     ClusterSnapshot, FlowCounts, FlowSnapshot, PartitionSnapshot, Snapshot, TopicCounts,
     TopicSnapshot,
 };
+
+/// The age at which an end offset or a [`Survey`] no longer counts as current.
+const MAX_AGE: Duration = Duration::from_secs(15);
 
 /// The live status of one flow in this process.
 #[derive(Debug)]
@@ -35,6 +39,7 @@ struct State {
     counts: FlowCounts,
     slots: usize,
     topics: BTreeMap<Arc<str>, Topic>,
+    survey: Option<Survey>,
     /// The last error of each activity that is failing.
     problems: BTreeMap<String, String>,
     /// The recently logged failures, by kind of activity and error.
@@ -45,8 +50,78 @@ struct State {
 struct Topic {
     counts: TopicCounts,
     latency: Option<Duration>,
-    /// The partitions that this process copies, each with the id of its [`PartitionStatus`].
-    partitions: BTreeMap<i32, (u64, PartitionSnapshot)>,
+    /// The partitions that this process copies.
+    partitions: BTreeMap<i32, Partition>,
+}
+
+#[derive(Debug)]
+struct Partition {
+    /// The id of its [`PartitionStatus`].
+    owner: u64,
+    shown: PartitionSnapshot,
+    /// The time at which the position was last set.
+    position_at: Instant,
+    /// The time at which the leader last reported the end; `None` if a request has failed since.
+    end_at: Option<Instant>,
+}
+
+/// The result of comparing all selected source partitions with their stored positions.
+#[derive(Debug)]
+pub(crate) struct Survey {
+    /// The time before the first request to the source.
+    pub(crate) at: Instant,
+    /// See [`FlowSnapshot::flow_lag`].
+    pub(crate) lag: Option<u64>,
+    /// The partitions in the slots of this process that are not being copied, or whose position belongs to a deleted
+    /// topic.
+    pub(crate) pending: BTreeMap<TopicPartition, PartitionSnapshot>,
+}
+
+impl State {
+    fn topic_snapshots(&self) -> Vec<TopicSnapshot> {
+        let mut topics = BTreeMap::new();
+        for (name, topic) in &self.topics {
+            let partitions = topic.partitions.values().map(|it| PartitionSnapshot {
+                is_stale: it.end_at.is_none_or(|at| at.elapsed() > MAX_AGE),
+                ..it.shown.clone()
+            });
+            let snapshot = TopicSnapshot {
+                name: name.to_string(),
+                counts: topic.counts,
+                latency: topic.latency,
+                partitions: partitions.collect(),
+                waiting: Vec::new(),
+            };
+            topics.insert(name, snapshot);
+        }
+        let Some(survey) = &self.survey else {
+            return topics.into_values().collect();
+        };
+        for (source, pending) in &survey.pending {
+            let topic = topics
+                .entry(&source.topic)
+                .or_insert_with(|| TopicSnapshot {
+                    name: source.topic.to_string(),
+                    ..TopicSnapshot::default()
+                });
+            let is_stale = survey.at.elapsed() > MAX_AGE;
+            let Ok(index) = topic
+                .partitions
+                .binary_search_by_key(&pending.index, |it| it.index)
+            else {
+                topic.waiting.push(PartitionSnapshot {
+                    is_stale,
+                    ..pending.clone()
+                });
+                continue;
+            };
+            // An idle slot takes minutes to notice that a topic was deleted.
+            if self.topics[&source.topic].partitions[&pending.index].position_at < survey.at {
+                topic.partitions[index].position = pending.position;
+            }
+        }
+        topics.into_values().collect()
+    }
 }
 
 /// Records that have been committed on the target.
@@ -87,6 +162,18 @@ impl FlowStatus {
         self.state.lock().slots = slots;
     }
 
+    /// Replaces the survey.
+    pub(crate) fn set_survey(&self, survey: Survey) {
+        self.state.lock().survey = Some(survey);
+    }
+
+    /// Makes the lag of the flow unknown until the next survey.
+    pub(crate) fn survey_failed(&self) {
+        if let Some(survey) = &mut self.state.lock().survey {
+            survey.lag = None;
+        }
+    }
+
     /// Counts that the source topic was deleted and created again.
     pub(crate) fn topic_recreated(&self, topic: &str) {
         let mut state = self.state.lock();
@@ -118,13 +205,18 @@ impl FlowStatus {
     pub(crate) fn partition(self: &Arc<Self>, topic: &str, index: i32) -> PartitionStatus {
         let topic: Arc<str> = topic.into();
         let owner = self.next_owner.fetch_add(1, Ordering::Relaxed);
-        let partition = PartitionSnapshot {
-            index,
-            ..PartitionSnapshot::default()
+        let partition = Partition {
+            owner,
+            shown: PartitionSnapshot {
+                index,
+                ..PartitionSnapshot::default()
+            },
+            position_at: Instant::now(),
+            end_at: None,
         };
         let mut state = self.state.lock();
         let partitions = &mut state.topics.entry(topic.clone()).or_default().partitions;
-        partitions.insert(index, (owner, partition));
+        partitions.insert(index, partition);
         PartitionStatus {
             flow: Arc::clone(self),
             topic,
@@ -135,19 +227,18 @@ impl FlowStatus {
 
     pub(crate) fn snapshot(&self, source: &str, target: &str, is_enabled: bool) -> FlowSnapshot {
         let state = self.state.lock();
-        let topics = state.topics.iter().map(|(name, topic)| TopicSnapshot {
-            name: name.to_string(),
-            counts: topic.counts,
-            latency: topic.latency,
-            partitions: topic.partitions.values().map(|it| it.1.clone()).collect(),
-        });
+        let survey = state
+            .survey
+            .as_ref()
+            .filter(|it| it.at.elapsed() <= MAX_AGE);
         FlowSnapshot {
             source: source.to_owned(),
             target: target.to_owned(),
             is_enabled,
             slots: state.slots,
             counts: state.counts,
-            topics: topics.collect(),
+            topics: state.topic_snapshots(),
+            flow_lag: survey.and_then(|it| it.lag),
             problems: state.problems.clone().into_iter().collect(),
         }
     }
@@ -167,17 +258,32 @@ pub(crate) struct PartitionStatus {
 impl PartitionStatus {
     /// Sets the source offset below which everything has been committed on the target, or needs no copy.
     pub(crate) fn set_position(&self, next_offset: i64) {
-        self.change(|partition| partition.position = Some(next_offset));
+        self.change(|it| (it.shown.position, it.position_at) = (Some(next_offset), Instant::now()));
     }
 
-    /// Sets the offset up to which the source can be read: the last stable offset, or the high watermark.
-    pub(crate) fn set_end(&self, end_offset: i64) {
-        self.change(|partition| partition.end = Some(end_offset));
+    /// Sets the high watermark that the leader had at the time `at`.
+    pub(crate) fn set_end(&self, end_offset: i64, at: Instant) {
+        self.change(|it| (it.shown.end, it.end_at) = (Some(end_offset), Some(at)));
+    }
+
+    /// Takes in the high watermark of a follower, which may be far behind the leader's.
+    pub(crate) fn raise_end(&self, end_offset: i64) {
+        self.change(|it| it.shown.end = it.shown.end.max(Some(end_offset)));
+    }
+
+    /// Marks the end as outdated until it is set again.
+    pub(crate) fn set_stale(&self) {
+        self.change(|it| it.end_at = None);
+    }
+
+    /// Sets the first offset of the open transaction for which the partition waits, or clears it.
+    pub(crate) fn set_blocked_at(&self, offset: Option<i64>) {
+        self.change(|it| it.shown.blocked_at = offset);
     }
 
     /// Sets the reason for which the partition is stopped, or clears it.
     pub(crate) fn set_stopped(&self, reason: Option<String>) {
-        self.change(|partition| partition.stopped = reason);
+        self.change(|it| it.shown.stopped = reason);
     }
 
     pub(crate) fn copied(&self, copied: Copied) {
@@ -197,9 +303,9 @@ impl PartitionStatus {
         self.change_topic(|topic| topic.counts.lost = topic.counts.lost.saturating_add(offsets));
     }
 
-    fn change(&self, change: impl FnOnce(&mut PartitionSnapshot)) {
+    fn change(&self, change: impl FnOnce(&mut Partition)) {
         self.change_topic(|topic| match topic.partitions.get_mut(&self.index) {
-            Some((owner, partition)) if *owner == self.owner => change(partition),
+            Some(partition) if partition.owner == self.owner => change(partition),
             _ => {}
         });
     }
@@ -214,9 +320,43 @@ impl PartitionStatus {
 impl Drop for PartitionStatus {
     fn drop(&mut self) {
         self.change_topic(|topic| {
-            if topic.partitions.get(&self.index).map(|it| it.0) == Some(self.owner) {
+            if topic.partitions.get(&self.index).map(|it| it.owner) == Some(self.owner) {
                 topic.partitions.remove(&self.index);
             }
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_outdated_end_or_survey_never_gives_a_lag_of_zero() {
+        let status = FlowStatus::new("A->B");
+        let partition = status.partition("t", 0);
+        partition.set_position(7);
+        let now = Instant::now();
+        let (recent, old) = (now + Duration::from_secs(3600), now - MAX_AGE * 2);
+        let lag = || status.snapshot("A", "B", true).topics[0].partitions[0].lag();
+        for (end, at, expected) in [
+            (7, recent, Some(0)),
+            (6, recent, None),
+            (9, old, Some(2)),
+            (7, old, None),
+        ] {
+            partition.set_end(end, at);
+            assert_eq!(lag(), expected, "{end}");
+        }
+        // A follower's end neither confirms nor lowers the leader's.
+        for (end, expected) in [(7, None), (9, Some(2)), (7, Some(2))] {
+            partition.raise_end(end);
+            assert_eq!(lag(), expected, "{end}");
+        }
+        for (at, expected) in [(recent, Some(0)), (old, None)] {
+            let (lag, pending) = (Some(0), BTreeMap::new());
+            status.set_survey(Survey { at, lag, pending });
+            assert_eq!(status.snapshot("A", "B", true).flow_lag, expected);
+        }
     }
 }

@@ -63,6 +63,9 @@ fn terminal_rows() -> Option<usize> {
 fn log_flows(period: &Period<'_>) {
     for flow in period.after.flows.iter().filter(|it| it.is_enabled) {
         info!("{}", period.summary(flow));
+        if let Some(warning) = period.long_transactions(flow) {
+            warn!("{warning}");
+        }
         let partitions = flow.topics.iter().flat_map(|topic| &topic.partitions);
         let mut reasons = partitions.filter_map(|it| it.stopped.as_ref());
         if let Some(first) = reasons.next() {

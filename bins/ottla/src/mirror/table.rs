@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 
-use ottla_mirror::{FlowSnapshot, Snapshot, TopicSnapshot};
+use ottla_mirror::{FlowSnapshot, PartitionSnapshot, Snapshot, TopicSnapshot};
 
 /// The widest column of names. Longer names are cut.
 const MAX_NAME: usize = 40;
@@ -25,10 +25,12 @@ pub(super) struct Period<'a> {
 struct Figures {
     partitions: usize,
     stopped: usize,
+    blocked: usize,
+    waiting: usize,
     records: u64,
     records_per_second: u64,
     megabytes_per_second: f64,
-    /// `None` until the source has reported the end of a partition, and while it is unreachable.
+    /// `None` while the source is unreachable, and in place of 0 if the lag of a partition is unknown.
     lag: Option<u64>,
     lost: u64,
     recreations: u64,
@@ -52,6 +54,12 @@ impl Period<'_> {
         behind.sort_by_key(|it| Reverse(it.lag()));
         let named = behind.iter().take(LOGGED_TOPICS);
         parts.extend(named.map(|it| format!("{} {}", it.name, count(it.lag()))));
+        let notes = [
+            (total.blocked, "behind open transactions"),
+            (total.waiting, "not started"),
+        ];
+        let notes = notes.iter().filter(|it| it.0 > 0);
+        parts.extend(notes.map(|(number, what)| format!("{number} partitions {what}")));
         let down = [&flow.source, &flow.target]
             .into_iter()
             .filter(|it| self.is_down(it));
@@ -65,13 +73,31 @@ impl Period<'_> {
         format!("[{}->{}] {}", flow.source, flow.target, parts.join(", "))
     }
 
+    /// The warning about partitions that have waited for the same open transaction at both ends of the period.
+    pub(super) fn long_transactions(&self, flow: &FlowSnapshot) -> Option<String> {
+        let before: BTreeSet<_> = blocked(self.before.flow(&flow.source, &flow.target)?).collect();
+        let mut lasting = blocked(flow).filter(|it| before.contains(it));
+        let (topic, index, offset) = lasting.next()?;
+        let (source, target, all) = (&flow.source, &flow.target, 1 + lasting.count());
+        Some(format!(
+            "[{source}->{target}] Partitions behind open transactions: {all}. {topic}-{index} has waited at offset \
+             {offset} for over {} s. No later record is copied until the transaction ends. If it outlasts its timeout, \
+             run `ottla transactions find-hanging` on {source}.",
+            self.length.as_secs()
+        ))
+    }
+
     fn is_down(&self, alias: &str) -> bool {
         let mut clusters = self.after.clusters.iter();
         clusters.any(|it| it.alias == alias && it.error.is_some())
     }
 
     fn total(&self, flow: &FlowSnapshot) -> Figures {
-        self.figures(flow, &flow.topics)
+        let mut total = self.figures(flow, &flow.topics);
+        // Only the lag of the whole flow can show that nothing is left to copy.
+        let whole = flow.flow_lag.filter(|_| !self.is_down(&flow.source));
+        total.lag = total.lag.filter(|lag| *lag > 0).max(whole);
+        total
     }
 
     fn figures(&self, flow: &FlowSnapshot, topics: &[TopicSnapshot]) -> Figures {
@@ -92,11 +118,16 @@ impl Period<'_> {
             sum.records += topic.counts.records;
             sum.lost = sum.lost.saturating_add(topic.counts.lost);
             sum.recreations += topic.counts.recreations;
-            if topic.partitions.iter().any(|it| it.lag().is_some()) {
-                sum.lag = Some(sum.lag.unwrap_or(0).saturating_add(topic.lag()));
-            }
+            sum.blocked += topic.blocked().count();
+            sum.waiting += topic.waiting.len();
         }
-        sum.lag = sum.lag.filter(|_| !self.is_down(&flow.source));
+        let lag = topics
+            .iter()
+            .map(TopicSnapshot::lag)
+            .fold(0, u64::saturating_add);
+        let mut partitions = topics.iter().flat_map(TopicSnapshot::all_partitions);
+        let is_known = lag > 0 || partitions.all(|it| it.lag().is_some());
+        sum.lag = (is_known && !self.is_down(&flow.source)).then_some(lag);
         let millis = u64::try_from(self.length.as_millis())
             .unwrap_or(u64::MAX)
             .max(1);
@@ -119,7 +150,7 @@ impl Period<'_> {
             let mut topics: Vec<_> = flow
                 .topics
                 .iter()
-                .filter(|it| !it.partitions.is_empty())
+                .filter(|it| it.all_partitions().next().is_some())
                 .collect();
             let all = topics.len();
             if all > room {
@@ -200,6 +231,8 @@ impl Figures {
     fn cells(&self) -> [String; 6] {
         let notes = [
             (self.stopped as u64, "stopped"),
+            (self.blocked as u64, "behind a transaction"),
+            (self.waiting as u64, "not started"),
             (self.lost, "lost"),
             (self.recreations, "recreated"),
         ];
@@ -218,6 +251,14 @@ impl Figures {
     }
 }
 
+/// The topic, index and offset of each partition that waits for an open transaction.
+fn blocked(flow: &FlowSnapshot) -> impl Iterator<Item = (&str, i32, i64)> {
+    flow.topics.iter().flat_map(|topic| {
+        let place = |it: &PartitionSnapshot| Some((&*topic.name, it.index, it.blocked_at?));
+        topic.partitions.iter().filter_map(place)
+    })
+}
+
 /// `1,234,567`.
 fn count(number: u64) -> String {
     match number {
@@ -228,7 +269,7 @@ fn count(number: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use ottla_mirror::{ClusterSnapshot, PartitionSnapshot};
+    use ottla_mirror::ClusterSnapshot;
 
     use super::*;
 
@@ -261,7 +302,15 @@ mod tests {
             (period.summary(&status.flows[0]), period.errors().len())
         };
         let mut status = snapshot(&[("a", 3, 0, false)]);
-        assert!(output(&status).0.ends_with("3 records copied, lag 0"));
+        // The partition of this process is copied, but those of other processes may not be.
+        for (flow_lag, end) in [
+            (None, "lag unknown"),
+            (Some(5), "lag 5"),
+            (Some(0), "lag 0"),
+        ] {
+            status.flows[0].flow_lag = flow_lag;
+            assert!(output(&status).0.ends_with(end), "{end}");
+        }
 
         let mut source = ClusterSnapshot::default();
         (source.alias, source.error) = ("A".into(), Some("refused".into()));
@@ -278,6 +327,35 @@ mod tests {
             "{line}"
         );
         assert_eq!(errors, 1);
+    }
+
+    #[test]
+    fn a_transaction_that_stays_open_is_named() {
+        let blocked_at = |offset| {
+            let mut status = snapshot(&[("a", 3, 100, false)]);
+            status.flows[0].topics[0].partitions[0].blocked_at = Some(offset);
+            status
+        };
+        let after = blocked_at(7);
+        for (earlier, is_named) in [(7, true), (3, false)] {
+            let period = Period {
+                before: &blocked_at(earlier),
+                after: &after,
+                length: Duration::from_secs(60),
+            };
+            let summary = period.summary(&after.flows[0]);
+            assert!(
+                summary.ends_with("lag 100, a 100, 1 partitions behind open transactions"),
+                "{summary}"
+            );
+            let warning = period
+                .long_transactions(&after.flows[0])
+                .unwrap_or_default();
+            assert_eq!(
+                warning.contains("a-0 has waited at offset 7 for over 60 s"),
+                is_named
+            );
+        }
     }
 
     #[test]

@@ -59,6 +59,8 @@ pub struct FetchOutcome {
     pub batches: Option<PartitionBatches>,
     /// The offset up to which the partition can be read at the configured isolation level.
     pub end: Option<i64>,
+    /// The high watermark. With `read_committed`, it is above `end` while a transaction is open.
+    pub high_watermark: Option<i64>,
     /// Set if the log was truncated below the position: the last epoch that the log shares with
     /// the position, and the end offset of that epoch.
     pub divergence: Option<(LeaderEpoch, i64)>,
@@ -148,6 +150,7 @@ impl BatchFetcher {
         Ok(FetchOutcome {
             batches: PartitionBatches::of(reply, data, partition, position.offset, &self.config),
             end: Some(end).filter(|end| *end >= 0),
+            high_watermark: Some(data.high_watermark).filter(|end| *end >= 0),
             divergence: (diverging.end_offset >= 0)
                 .then_some((LeaderEpoch(diverging.epoch), diverging.end_offset)),
             preferred_replica: Some(data.preferred_read_replica).filter(|replica| *replica >= 0),

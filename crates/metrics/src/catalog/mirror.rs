@@ -5,7 +5,7 @@ use crate::metric::declare;
 declare! {
     title: "Mirroring",
     introduction: "Served by `ottla mirror-maker --metrics-listener`. Each process reports the partitions that it copies, \
-        so add up the processes of a flow. `topic` is the name on the source.",
+        so add up the processes of a flow, except for `ottla_mirror_flow_lag`. `topic` is the name on the source.",
 
     /// 1 if a broker of the cluster responded to the last check, else 0.
     CLUSTER_UP: Gauge ["cluster"] = Ottla "ottla_mirror_cluster_up";
@@ -15,7 +15,11 @@ declare! {
     PARTITIONS: Gauge ["source", "target", "topic"] = Ottla "ottla_mirror_partitions";
     /// Partitions that are stopped by an error, such as a record that the target refuses.
     STOPPED_PARTITIONS: Gauge ["source", "target", "topic"] = Ottla "ottla_mirror_stopped_partitions";
-    /// Source offsets that remain to be copied, as of the source's last response. Left out while it is unknown.
+    /// Partitions whose next records are behind an open transaction on the source.
+    BLOCKED_PARTITIONS: Gauge ["source", "target", "topic"] = Ottla "ottla_mirror_blocked_partitions";
+    /// Source offsets that all processes together have yet to copy, in all selected topics except heartbeats. At most 15 s old. Left out while the lag of any partition is unknown, and in place of 0 while a remote partition is missing.
+    FLOW_LAG: Gauge ["source", "target"] = Ottla "ottla_mirror_flow_lag";
+    /// Source offsets up to the high watermark that are not committed on the target. Left out while it is unknown. While the partition's leader does not respond, it is a lower bound, and left out in place of 0.
     LAG: Gauge ["source", "target", "topic", "partition"] = Ottla "ottla_mirror_lag";
     /// Records committed on the target.
     RECORDS: Counter ["source", "target", "topic"] = Ottla "ottla_mirror_records_total";

@@ -138,5 +138,6 @@ async fn adopt(shared: &Arc<Shared>, running: &mut BTreeMap<i32, Running>, owned
             Running { stop, task }
         });
     }
+    shared.slots.lock().clone_from(owned);
     shared.context.status.set_slots(running.len());
 }

@@ -1,5 +1,5 @@
-//! The end offsets of partitions that are not being fetched, so that their lag keeps growing while they are stopped or
-//! the target is unavailable.
+//! The end offsets of partitions that are not being fetched from their leaders, so that their lag keeps growing while
+//! they are stopped or the target is unavailable.
 
 use std::{
     collections::BTreeMap,
@@ -11,13 +11,23 @@ use std::{
     time::Duration,
 };
 
-use ottla_client::{Admin, TopicPartition, admin::OffsetQuery};
+use ottla_client::{Admin, Connector, Isolation, TopicPartition, admin::OffsetQuery};
 use parking_lot::Mutex;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::{context::Context, status::PartitionStatus};
 
 const INTERVAL: Duration = Duration::from_secs(2);
+
+/// The time for which a partition without a leader delays the results of the others.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// A client whose calls give up after [`PATIENCE`].
+pub(super) fn impatient(connector: &Connector) -> Admin {
+    let mut connector = connector.clone();
+    connector.config.api_timeout = connector.config.api_timeout.min(PATIENCE);
+    Admin::new(connector)
+}
 
 /// The status of a partition whose end offset is kept up to date.
 #[derive(Debug)]
@@ -28,9 +38,10 @@ pub(super) struct Watched {
 }
 
 impl Watched {
+    /// Takes in the high watermark in a Fetch response of the leader.
     pub(super) fn fetched(&self, end: i64) {
         self.is_fresh.store(true, Ordering::Relaxed);
-        self.status.set_end(end);
+        self.status.set_end(end, Instant::now());
     }
 }
 
@@ -55,13 +66,14 @@ impl Ends {
 
     pub(super) async fn run(&self, context: &Context) -> Infallible {
         let source = &context.flow.source;
-        let admin = Admin::new(source.consumer.connector.clone());
+        let admin = impatient(&source.consumer.connector);
         let mut retry = context.retry(format!("Reading the end offsets of {}", source.alias));
         loop {
             sleep(INTERVAL).await;
             let (queries, mut failure) = (self.stale(), None);
+            let asked_at = Instant::now();
             for (partition, end) in admin
-                .partition_offsets(&queries, source.consumer.config.isolation)
+                .partition_offsets(&queries, Isolation::ReadUncommitted)
                 .await
             {
                 let watched = self.0.lock().get(&partition).and_then(Weak::upgrade);
@@ -69,13 +81,19 @@ impl Ends {
                     watched.filter(|it| !it.is_fresh.load(Ordering::Relaxed)),
                     end,
                 ) {
-                    (Some(watched), Ok(Some(end))) => watched.status.set_end(end.offset),
-                    (Some(_), Err(error)) => failure = Some(format!("{partition}: {error}")),
+                    (Some(watched), Ok(Some(end))) => watched.status.set_end(end.offset, asked_at),
+                    (Some(watched), Err(error)) => {
+                        watched.status.set_stale();
+                        failure = Some(format!("{partition}: {error}"));
+                    }
                     _ => {}
                 }
             }
             match failure {
-                Some(failure) => retry.failed(&failure).await,
+                // A longer pause would let the ends of the other partitions become stale.
+                Some(failure) => {
+                    retry.report(&failure);
+                }
                 None => retry.succeeded(),
             }
         }

@@ -47,8 +47,13 @@ pub struct FlowSnapshot {
     pub slots: usize,
     /// Totals since the start.
     pub counts: FlowCounts,
-    /// The source topics that this process copies or has copied, by name.
+    /// The source topics that this process copies, has copied or has yet to copy, by name.
     pub topics: Vec<TopicSnapshot>,
+    /// The number of source offsets that remain to be copied by all processes, in all selected topics except
+    /// heartbeats. It includes partitions that are not being copied yet, and is at most 15 s old.
+    ///
+    /// `None` if the lag of a partition is unknown. It is never 0 while a remote topic or partition is missing.
+    pub flow_lag: Option<u64>,
     /// The activities that are failing, each with its last error.
     pub problems: Vec<(String, String)>,
 }
@@ -60,7 +65,7 @@ impl FlowSnapshot {
         self.topics.iter().find(|topic| topic.name == name)
     }
 
-    /// The sum of the known lags of all partitions.
+    /// The sum of the known lags in this process. Use [`Self::flow_lag`] to find out whether everything is copied.
     #[must_use]
     pub fn lag(&self) -> u64 {
         let lags = self.topics.iter().map(TopicSnapshot::lag);
@@ -98,13 +103,26 @@ pub struct TopicSnapshot {
     pub latency: Option<Duration>,
     /// The partitions that this process copies now, by index.
     pub partitions: Vec<PartitionSnapshot>,
+    /// The partitions in the slots of this process that wait for the next refresh of the topics, or for their remote
+    /// partition.
+    pub waiting: Vec<PartitionSnapshot>,
 }
 
 impl TopicSnapshot {
+    /// The partitions that are being copied, followed by those that are waiting.
+    pub fn all_partitions(&self) -> impl Iterator<Item = &PartitionSnapshot> {
+        self.partitions.iter().chain(&self.waiting)
+    }
+
+    /// The partitions whose next records are behind an open transaction on the source.
+    pub fn blocked(&self) -> impl Iterator<Item = &PartitionSnapshot> {
+        self.partitions.iter().filter(|it| it.blocked_at.is_some())
+    }
+
     /// The sum of the known lags of the partitions.
     #[must_use]
     pub fn lag(&self) -> u64 {
-        let lags = self.partitions.iter().filter_map(PartitionSnapshot::lag);
+        let lags = self.all_partitions().filter_map(PartitionSnapshot::lag);
         lags.fold(0, u64::saturating_add)
     }
 
@@ -138,16 +156,24 @@ pub struct PartitionSnapshot {
     pub index: i32,
     /// The source offset below which everything has been copied.
     pub position: Option<i64>,
-    /// The offset up to which the source could be read when it last responded.
+    /// The high watermark on the source when it last responded.
     pub end: Option<i64>,
+    /// Whether `end` may be outdated, because the last request has failed or the leader has not responded for 15 s.
+    pub is_stale: bool,
+    /// The first offset of an open transaction on the source, if copying waits for that transaction to end.
+    pub blocked_at: Option<i64>,
     /// The reason for which the partition is not being copied.
     pub stopped: Option<String>,
 }
 
 impl PartitionSnapshot {
     /// The number of source offsets that remain to be copied, if it is known.
+    ///
+    /// If the end [is stale](Self::is_stale), the result is a lower bound, and `None` in place of 0. It is also `None`
+    /// if the position is beyond the end, as after the source was truncated.
     #[must_use]
     pub fn lag(&self) -> Option<u64> {
-        Some(u64::try_from(self.end?.saturating_sub(self.position?)).unwrap_or(0))
+        let lag = u64::try_from(self.end?.saturating_sub(self.position?)).ok()?;
+        (lag > 0 || !self.is_stale).then_some(lag)
     }
 }

@@ -137,6 +137,13 @@ impl Known {
             };
             self.topics.insert(Arc::clone(name), topic);
         }
+        for name in before.keys().filter(|it| !listed.contains_key(*it)) {
+            tracing::warn!(
+                "[{flow}] {} no longer lists the topic {name}: it was deleted, or the mirror's user may not describe \
+                 it. It is not copied, and does not count towards the lag.",
+                flow.source.name
+            );
+        }
     }
 
     /// Whether the source has no topic to copy, apart from heartbeats that the filters do not select.

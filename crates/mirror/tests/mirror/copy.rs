@@ -1,6 +1,7 @@
 //! The data path: records, batches and positions.
 
 mod failures;
+mod lag;
 mod lost_responses;
 mod refusals;
 mod reports;

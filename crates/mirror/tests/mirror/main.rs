@@ -6,6 +6,7 @@ mod copy;
 mod corpus;
 mod fuzzed;
 mod harness;
+mod logged;
 mod proxy;
 mod running;
 mod sync;

@@ -152,7 +152,7 @@ impl Partition {
             }) if question.is_for_follower => {
                 self.unreadable(&ClientError::api(ErrorCode::OFFSET_OUT_OF_RANGE));
             }
-            Answer::Fetched(outcome) => self.take(outcome, question.position.offset),
+            Answer::Fetched(outcome) => self.take(outcome, question),
             Answer::OutOfRange { start, end } => self.out_of_range(question, start, end),
             Answer::Failed(error) => self.unreadable(&error),
         }
@@ -182,8 +182,8 @@ impl Partition {
         self.publish_position();
     }
 
-    fn take(&mut self, outcome: FetchOutcome, next: i64) {
-        let flow = &self.shared.context.flow;
+    fn take(&mut self, outcome: FetchOutcome, question: &Question) {
+        let (flow, next) = (&self.shared.context.flow, question.position.offset);
         if let Some((epoch, end)) = outcome.divergence {
             if end < next {
                 tracing::warn!(
@@ -214,9 +214,15 @@ impl Partition {
             self.follower = Some((replica, Instant::now() + age));
             return;
         }
-        if let Some(end) = outcome.end {
-            self.watched.fetched(end);
+        match outcome.high_watermark {
+            Some(end) if question.is_for_follower => self.watched.status.raise_end(end),
+            Some(end) => self.watched.fetched(end),
+            None => {}
         }
+        let is_blocked = |end: &i64| *end <= next && Some(next) < outcome.high_watermark;
+        self.watched
+            .status
+            .set_blocked_at(outcome.end.filter(is_blocked));
         let Some(batches) = outcome.batches else {
             if outcome.end.is_none_or(|end| end <= next) {
                 self.health.recover(&self.source);
@@ -271,6 +277,7 @@ impl Partition {
     pub(in crate::copy) fn unreadable(&mut self, error: &ClientError) {
         let (source, cluster) = (&self.source, self.shared.context.flow.source());
         self.follower = None;
+        self.watched.status.set_stale();
         if error.code() == Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) {
             self.health.stop(format!(
                 "{source} is stopped: {cluster} denies access to it. Allow the mirror's user to read {}.",
