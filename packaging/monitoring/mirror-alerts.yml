@@ -57,6 +57,13 @@ groups:
         annotations:
           summary: "{{ $labels.source }} has deleted records of {{ $labels.topic }} before they were copied."
 
+      - alert: OttlaMirrorShorterRetention
+        expr: ottla_mirror_retention_warnings > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} copies on {{ $labels.target }} may lose records sooner than their sources. The mirror's log names them."
+
       - alert: OttlaMirrorActivityFailing
         expr: ottla_mirror_failing_activities > 0
         for: 5m

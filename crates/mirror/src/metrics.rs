@@ -37,6 +37,11 @@ fn add_flow(scrape: &mut Scrape, flow: &FlowSnapshot) {
     let labels = [&*flow.source, &flow.target];
     scrape.add(&declared::SLOTS, &labels, flow.slots);
     scrape.add(&declared::FAILING, &labels, flow.problems.len());
+    scrape.add(
+        &declared::RETENTION_WARNINGS,
+        &labels,
+        flow.retention_warnings.len(),
+    );
     if let Some(lag) = flow.flow_lag {
         scrape.add(&declared::FLOW_LAG, &labels, lag);
     }

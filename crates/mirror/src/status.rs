@@ -42,6 +42,7 @@ struct State {
     survey: Option<Survey>,
     /// The last error of each activity that is failing.
     problems: BTreeMap<String, String>,
+    retention_warnings: Vec<(String, String)>,
     /// The recently logged failures, by kind of activity and error.
     logged: BTreeMap<(String, String), Instant>,
 }
@@ -68,7 +69,7 @@ struct Partition {
 /// The result of comparing all selected source partitions with their stored positions.
 #[derive(Debug)]
 pub(crate) struct Survey {
-    /// The time before the first request to the source.
+    /// The time before its first request.
     pub(crate) at: Instant,
     /// See [`FlowSnapshot::flow_lag`].
     pub(crate) lag: Option<u64>,
@@ -174,6 +175,11 @@ impl FlowStatus {
         }
     }
 
+    /// See [`FlowSnapshot::retention_warnings`].
+    pub(crate) fn set_retention_warnings(&self, warnings: Vec<(String, String)>) {
+        self.state.lock().retention_warnings = warnings;
+    }
+
     /// Counts that the source topic was deleted and created again.
     pub(crate) fn topic_recreated(&self, topic: &str) {
         let mut state = self.state.lock();
@@ -240,6 +246,7 @@ impl FlowStatus {
             topics: state.topic_snapshots(),
             flow_lag: survey.and_then(|it| it.lag),
             problems: state.problems.clone().into_iter().collect(),
+            retention_warnings: state.retention_warnings.clone(),
         }
     }
 }

@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | [`topics`] | every process | remote topics and partitions, if the process owns slot 0 |
 //! | [`settings`], [`acls`] | the owner of slot 0 | settings and ACLs of remote topics |
+//! | [`retention`] | the owner of slot 0 | nothing: it warns of copies that expire sooner than their sources |
 //! | [`heartbeats`] | the owner of slot 0; every process if the flow is not enabled | heartbeats |
 //! | [`checkpoints`], [`group_offsets`] | the owner of slot 0 | checkpoints, and offsets of groups on the target |
 //!
@@ -21,15 +22,17 @@ mod log;
 mod loops;
 mod mirrored;
 mod remote;
+mod retention;
 mod schedule;
 mod settings;
 mod topics;
 mod translate;
+mod unknown;
 
 use std::sync::Arc;
 
 use ottla_client::Admin;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 pub(crate) use self::mirrored::{MirroredTopic, MirroredTopics};
 use crate::context::Context;
@@ -41,6 +44,7 @@ struct Shared {
     source: Admin,
     target: Admin,
     topics: watch::Sender<MirroredTopics>,
+    skipped: unknown::Skipped,
 }
 
 impl Shared {
@@ -73,6 +77,7 @@ pub(crate) async fn run(
         target,
         context,
         topics,
+        skipped: unknown::Skipped::default(),
     };
     let discovery = topics::run(&shared, is_owner.clone());
     stop.or(async { tokio::join!(discovery, run_while_owner(&shared, is_owner)) })
@@ -82,16 +87,16 @@ pub(crate) async fn run(
 async fn run_while_owner(shared: &Shared, mut is_owner: watch::Receiver<bool>) {
     while is_owner.wait_for(|is_owner| *is_owner).await.is_ok() {
         let (translated, to_commit) = watch::channel(Arc::default());
+        let settings_synced = Notify::new();
         let jobs = async {
             tokio::join!(
                 heartbeats::run(&shared.context, &shared.target),
-                settings::run(shared),
+                settings::run(shared, &settings_synced),
+                retention::run(shared, &settings_synced),
                 acls::run(shared),
                 checkpoints::run(shared, translated),
                 group_offsets::run(shared, to_commit),
             );
-            // All jobs are turned off.
-            std::future::pending::<()>().await;
         };
         let lost = async { drop(is_owner.wait_for(|is_owner| !*is_owner).await) };
         tokio::select! {

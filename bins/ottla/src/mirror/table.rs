@@ -70,6 +70,10 @@ impl Period<'_> {
                 flow.problems.len()
             ));
         }
+        if let Some((topic, _)) = flow.retention_warnings.first() {
+            let all = flow.retention_warnings.len();
+            parts.push(format!("retention warnings: {all} (first: {topic})"));
+        }
         format!("[{}->{}] {}", flow.source, flow.target, parts.join(", "))
     }
 
@@ -218,6 +222,8 @@ impl Period<'_> {
             lines.extend(
                 problems.map(|(activity, error)| format!("[{name}] {activity} fails: {error}")),
             );
+            let warnings = flow.retention_warnings.iter();
+            lines.extend(warnings.map(|(_, warning)| format!("[{name}] {warning}")));
         }
         if lines.len() > MAX_ERRORS {
             let more = lines.split_off(MAX_ERRORS - 1).len();

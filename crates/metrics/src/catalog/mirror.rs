@@ -29,6 +29,8 @@ declare! {
     PASSED_THROUGH_BYTES: Counter ["source", "target", "topic"] = Ottla "ottla_mirror_passed_through_bytes_total";
     /// Offsets that the source deleted before they were copied.
     LOST: Counter ["source", "target", "topic"] = Ottla "ottla_mirror_lost_offsets_total";
+    /// Topics whose copy may lose records sooner than the source does, or whose retention cannot be read. The log names them.
+    RETENTION_WARNINGS: Gauge ["source", "target"] = Ottla "ottla_mirror_retention_warnings";
     /// Times that the source topic was found to be deleted and created again.
     RECREATIONS: Counter ["source", "target", "topic"] = Ottla "ottla_mirror_topic_recreations_total";
     /// Time from a record's timestamp to its commit on the target, for the newest record of each partition in a commit.

@@ -56,6 +56,9 @@ pub struct FlowSnapshot {
     pub flow_lag: Option<u64>,
     /// The activities that are failing, each with its last error.
     pub problems: Vec<(String, String)>,
+    /// The source topics whose copies may lose records sooner than they do, or for which that cannot be checked, each
+    /// with the logged warning. Only the process that owns slot 0 checks this.
+    pub retention_warnings: Vec<(String, String)>,
 }
 
 impl FlowSnapshot {

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_client::{ClientError, ErrorCode, NewPartitions, NewTopic, TopicResult};
 
-use super::{Shared, failures::Errors, internal::factor_advice, settings};
+use super::{Shared, failures::Errors, internal::factor_advice, settings, unknown};
 
 /// The limit of one request, counted in partitions plus [`RECORDS_PER_TOPIC`] for each topic. A controller refuses a
 /// request that writes over 10,000 metadata records.
@@ -56,7 +56,8 @@ fn batches<'a>(wanted: impl Iterator<Item = &'a Wanted>) -> Vec<Vec<&'a Wanted>>
     batches
 }
 
-/// Creates topics with the settings of their sources. Those whose settings cannot be read go to `errors`.
+/// Creates topics with the settings of their sources, except those that the target does not know. Topics whose settings
+/// cannot be read go to `errors`.
 async fn create(
     shared: &Shared,
     batch: &[&Wanted],
@@ -65,30 +66,70 @@ async fn create(
     let rules = &shared.context.flow.topics;
     let names: Vec<_> = batch.iter().map(|it| &*it.source).collect();
     let described = settings::describe(&shared.source, &names).await;
-    let mut topics = Vec::new();
-    for (wanted, entries) in batch.iter().zip(described) {
-        let entries = match entries {
-            Ok(entries) => entries,
+    let mut drafts = BTreeMap::new();
+    for (wanted, entries) in batch.iter().zip(&described) {
+        match entries {
+            Ok(entries) => {
+                let settings = settings::copied(rules, entries).into_iter();
+                let settings = settings.filter_map(|(key, value)| Some((key, value?)));
+                let draft = Draft {
+                    partitions: wanted.partitions,
+                    settings: settings.collect(),
+                    skipped: Vec::new(),
+                };
+                drafts.insert(&*wanted.remote, draft);
+            }
             Err(error) => {
                 let error = format!("Its settings cannot be read: {error}");
                 errors.insert(Arc::clone(&wanted.source), error);
-                continue;
-            }
-        };
-        let mut topic = NewTopic::new(&*wanted.remote)
-            .partitions(wanted.partitions)
-            .replication_factor(rules.replication_factor);
-        for (key, value) in settings::copied(rules, &entries) {
-            if let Some(value) = value {
-                topic = topic.config(key, value);
             }
         }
-        topics.push(topic);
     }
-    if topics.is_empty() {
-        return Ok(Vec::new());
+    // The target names one unknown key at a time. A topic is tried again only after it has lost a setting.
+    let mut results = Vec::new();
+    while !drafts.is_empty() {
+        let topics = drafts
+            .iter()
+            .map(|(name, it)| it.topic(name, rules.replication_factor));
+        let topics: Vec<_> = topics.collect();
+        let mut tried = std::mem::take(&mut drafts);
+        for created in shared.target.create_topics(&topics).await? {
+            let Some((name, mut draft)) = tried.remove_entry(&*created.name) else {
+                continue;
+            };
+            let key = created.result.as_ref().err().and_then(unknown::key_of);
+            if let Some((key, _)) = key.and_then(|key| draft.settings.remove_entry(key)) {
+                draft.skipped.push(key);
+                drafts.insert(name, draft);
+                continue;
+            }
+            if created.result.is_ok() {
+                shared
+                    .skipped
+                    .report(&shared.context.flow, name, draft.skipped);
+            }
+            results.push(created);
+        }
     }
-    shared.target.create_topics(&topics).await
+    Ok(results)
+}
+
+/// A remote topic that is about to be created.
+struct Draft<'a> {
+    partitions: i32,
+    settings: BTreeMap<&'a str, &'a str>,
+    /// The keys that were taken out of `settings`, because the target does not know them.
+    skipped: Vec<&'a str>,
+}
+
+impl Draft<'_> {
+    fn topic(&self, name: &str, replication_factor: i16) -> NewTopic {
+        let topic = NewTopic::new(name)
+            .partitions(self.partitions)
+            .replication_factor(replication_factor);
+        let settings = self.settings.iter();
+        settings.fold(topic, |topic, (key, value)| topic.config(*key, *value))
+    }
 }
 
 async fn grow(shared: &Shared, batch: &[&Wanted]) -> Result<Vec<TopicResult>, ClientError> {

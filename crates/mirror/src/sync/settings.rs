@@ -1,8 +1,12 @@
 //! Keeps the settings of remote topics equal to those of their sources.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use ottla_client::{Admin, AlterConfig, ClientError, ConfigEntry, ConfigResource, ErrorCode};
+use tokio::sync::Notify;
 
 use super::{
     Shared,
@@ -14,14 +18,15 @@ use crate::config::Topics;
 
 /// The number of topics whose settings are in memory at a time. Each can change some 40 metadata records, of which a
 /// request may have 10,000.
-const TOPICS_PER_REQUEST: usize = 200;
+pub(super) const TOPICS_PER_REQUEST: usize = 200;
 
 /// The [`ConfigEntry::source`] of a value that is set on the topic.
 const TOPIC_SOURCE: i8 = 1;
 /// The [`ConfigEntry::source`] of a value from the broker's file.
 const STATIC_BROKER_SOURCE: i8 = 4;
 
-pub(super) async fn run(shared: &Shared) {
+/// `synced` is notified after each round that covers all topics, or changes one.
+pub(super) async fn run(shared: &Shared, synced: &Notify) {
     let Some(interval) = shared.context.flow.topics.sync_configs else {
         return;
     };
@@ -38,16 +43,21 @@ pub(super) async fn run(shared: &Shared) {
             }
         }
         errors.clear();
+        let mut has_changed = false;
         for batch in topics.chunks(TOPICS_PER_REQUEST) {
-            copy(shared, batch, &mut errors).await;
+            has_changed |= copy(shared, batch, &mut errors).await;
+        }
+        if is_full || has_changed {
+            synced.notify_one();
         }
         failures.set(&errors);
         schedule.wait(errors.is_empty()).await;
     }
 }
 
-/// Changes the settings that differ. `topics` has the names on the source and on the target.
-async fn copy(shared: &Shared, topics: &[(&str, &str)], errors: &mut Errors) {
+/// Changes the settings that differ, and returns whether it has changed any. `topics` has the names on the source and
+/// on the target.
+async fn copy(shared: &Shared, topics: &[(&str, &str)], errors: &mut Errors) -> bool {
     let flow = &shared.context.flow;
     let (names, remote_names): (Vec<_>, Vec<_>) = topics.iter().copied().unzip();
     let (sources, targets) = tokio::join!(
@@ -58,7 +68,20 @@ async fn copy(shared: &Shared, topics: &[(&str, &str)], errors: &mut Errors) {
     for (&(name, remote), described) in topics.iter().zip(sources.into_iter().zip(targets)) {
         let error = match described {
             (Ok(source), Ok(target)) => {
-                let changes = changes(copied(&flow.topics, &source), &target);
+                // A description has every key that the broker knows.
+                let known: BTreeSet<_> = target.iter().map(|it| &*it.name).collect();
+                let (wanted, unknown): (Vec<_>, Vec<_>) = copied(&flow.topics, &source)
+                    .into_iter()
+                    .partition(|(key, _)| known.contains(key));
+                let copied = unknown.iter().filter(|it| it.1.is_some()).map(|it| it.0);
+                // The default exclusions have a key that Kafka 4 has removed.
+                let own = source
+                    .iter()
+                    .filter(|it| it.source == TOPIC_SOURCE)
+                    .map(|it| &*it.name);
+                let unknown = copied.chain(own.filter(|key| !known.contains(key)));
+                shared.skipped.report(flow, remote, unknown);
+                let changes = changes(wanted, &target);
                 if !changes.is_empty() {
                     all.insert(ConfigResource::topic(remote), changes);
                 }
@@ -83,6 +106,7 @@ async fn copy(shared: &Shared, topics: &[(&str, &str)], errors: &mut Errors) {
             None => {}
         }
     }
+    results.values().any(Result::is_ok)
 }
 
 pub(super) async fn describe(

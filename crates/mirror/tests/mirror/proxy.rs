@@ -27,6 +27,8 @@ pub(crate) struct Proxy {
     pub(crate) address: SocketAddr,
     broker: SocketAddr,
     pub(crate) fault: Mutex<Option<Fault>>,
+    /// Keys that DescribeConfigs responses have under another name, which must be of the same length.
+    pub(crate) renamed: Mutex<Vec<(&'static str, &'static str)>>,
 }
 
 impl Proxy {
@@ -36,6 +38,7 @@ impl Proxy {
             address: listener.local_addr().unwrap(),
             broker,
             fault: Mutex::default(),
+            renamed: Mutex::default(),
         });
         let shared = Arc::clone(&proxy);
         tokio::spawn(async move {
@@ -64,6 +67,11 @@ impl Proxy {
                 Some(Fault::Lost(_)) => return Ok(()),
                 Some(Fault::CommitDenied) => response[END_TXN_ERROR]
                     .copy_from_slice(&ErrorCode::UNKNOWN_SERVER_ERROR.0.to_be_bytes()),
+                None if api == ApiKey::DESCRIBE_CONFIGS => {
+                    for (from, to) in &*self.renamed.lock() {
+                        replace(&mut response, from.as_bytes(), to.as_bytes());
+                    }
+                }
                 None => self.replace_address(&mut response),
             }
             send(&mut client, &response).await?;
@@ -76,9 +84,13 @@ impl Proxy {
             let port = i32::from(it.port()).to_be_bytes();
             [it.ip().to_string().as_bytes(), &port].concat()
         });
-        while let Some(at) = response.windows(from.len()).position(|it| it == from) {
-            response[at..at + to.len()].copy_from_slice(&to);
-        }
+        replace(response, &from, &to);
+    }
+}
+
+fn replace(response: &mut [u8], from: &[u8], to: &[u8]) {
+    while let Some(at) = response.windows(from.len()).position(|it| it == from) {
+        response[at..at + from.len()].copy_from_slice(to);
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod groups;
 mod heartbeats;
+mod retention;
 mod topics;
 
 use ottla_broker::{Broker, Builder, EmbeddedCluster};

@@ -10,7 +10,11 @@ use ottla_client::{
 use ottla_mirror::Mirror;
 
 use super::{create_acls, topic_acl, until_problem, with_authorizer};
-use crate::harness::{Clusters, admin, read, stop, until, until_status, until_topic_exists, write};
+use crate::{
+    harness::{Clusters, admin, read, stop, until, until_status, until_topic_exists, write},
+    logged,
+    proxy::Proxy,
+};
 
 const IDENTITY: &str =
     "replication.policy.class = org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
@@ -49,7 +53,7 @@ async fn settings(cluster: &EmbeddedCluster, topic: &str) -> Vec<String> {
     own
 }
 
-async fn alter(cluster: &EmbeddedCluster, topic: &str, changes: &[AlterConfig]) {
+pub(super) async fn alter(cluster: &EmbeddedCluster, topic: &str, changes: &[AlterConfig]) {
     let resource = ConfigResource::topic(topic);
     admin(cluster)
         .alter_configs(&resource, changes)
@@ -131,6 +135,51 @@ async fn defaults_of_the_source_are_copied_on_request() {
         "{copied:?}"
     );
     assert!(!copied.iter().any(|it| it.starts_with("segment")));
+    stop(mirror).await;
+}
+
+#[tokio::test]
+async fn settings_that_the_target_does_not_know_are_skipped_and_named() {
+    logged::start();
+    // With the proxy, the source has keys of Kafka 3.9 and of a vendor.
+    let renamed = [
+        ("compression.gzip.level", "message.format.version"),
+        ("file.delete.delay.ms", "vendor.special.value"),
+    ];
+    let topic = |name| {
+        let topic = Topic::new(name, 1).set("retention.ms", 3_600_000);
+        renamed
+            .iter()
+            .fold(topic, |topic, (key, _)| topic.set(*key, 3))
+    };
+    let source = Broker::builder()
+        .topic_with(topic("new"))
+        .topic_with(topic("existing"));
+    let clusters = Clusters::of(source, Broker::builder().topic("A.existing", 1));
+    let (a, b) = (&clusters.a, &clusters.b);
+    let proxy = Proxy::start(a.address(1).unwrap()).await;
+    *proxy.renamed.lock() = renamed.into();
+    write(a, "new", 0, ["copied"]).await;
+    let mirror = clusters.mirror(&format!(
+        "A->B.enabled = true\nA.bootstrap.servers = {}",
+        proxy.address
+    ));
+
+    assert_eq!(read(b, "A.new", 0, 1).await[0].text(), "copied");
+    assert_eq!(settings(b, "A.new").await, ["retention.ms=3600000"]);
+    for name in ["new", "existing"] {
+        alter(a, name, &[AlterConfig::set("retention.ms", "7200000")]).await;
+        let remote = format!("A.{name}");
+        let is_synced =
+            async || (settings(b, &remote).await == ["retention.ms=7200000"]).then_some(());
+        until("the known setting", is_synced).await;
+        let lines = logged::with(&format!("{remote} is mirrored without"));
+        assert_eq!(lines.len(), 1, "{lines:?}");
+        assert!(
+            lines[0].ends_with(": message.format.version, vendor.special.value"),
+            "{lines:?}"
+        );
+    }
     stop(mirror).await;
 }
 
