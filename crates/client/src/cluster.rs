@@ -2,10 +2,11 @@
 
 mod connections;
 mod controllers;
+mod newest;
 
 use std::{
     net::{IpAddr, SocketAddr},
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
@@ -23,6 +24,7 @@ use crate::{
     ClientConfig, ClientError, ClusterMetadata, Connection, Connector, clock, connection::Stage,
 };
 use connections::Connections;
+use newest::Newest;
 
 const METADATA_LOGGER: &str = "org.apache.kafka.clients.Metadata";
 const NETWORK_LOGGER: &str = "org.apache.kafka.clients.NetworkClient";
@@ -37,6 +39,7 @@ pub struct Cluster {
     /// By node id; bootstrap addresses have the ids -1, -2 and so on, as in Apache's clients.
     connections: Connections,
     metadata: Mutex<Arc<ClusterMetadata>>,
+    newest: Mutex<Newest>,
     is_for_controllers: bool,
 }
 
@@ -64,6 +67,7 @@ impl Cluster {
             connector: config.into(),
             connections: Connections::default(),
             metadata: Mutex::new(Arc::default()),
+            newest: Mutex::default(),
             is_for_controllers: false,
         }
     }
@@ -90,7 +94,8 @@ impl Cluster {
         &self.connector
     }
 
-    /// Brokers and topics as the latest metadata response described them; empty before the first.
+    /// Brokers and topics as the latest metadata response described them; empty before the first. A partition
+    /// keeps its earlier state if that had a higher leader epoch under the same topic id.
     pub fn metadata(&self) -> Arc<ClusterMetadata> {
         Arc::clone(&self.metadata.lock().unwrap_or_else(PoisonError::into_inner))
     }
@@ -190,10 +195,32 @@ impl Cluster {
         auto_create: bool,
         deadline: Instant,
     ) -> Result<Arc<ClusterMetadata>, ClientError> {
-        let connection = self
-            .any_node(deadline, "fetchMetadata", Order::OpenFirst)
-            .await?;
+        let connection = self.metadata_source(deadline).await?;
         self.refresh_from(&connection, topics, auto_create).await
+    }
+
+    /// Like [`refresh`](Self::refresh), but leaves it to the caller to [`store`](Self::store) the result.
+    pub(crate) async fn describe(
+        &self,
+        topics: Topics<'_>,
+        auto_create: bool,
+        deadline: Instant,
+    ) -> Result<ClusterMetadata, ClientError> {
+        let connection = self.metadata_source(deadline).await?;
+        self.describe_from(&connection, topics, auto_create).await
+    }
+
+    async fn metadata_source(&self, deadline: Instant) -> Result<Arc<Connection>, ClientError> {
+        let order = if self.newest().take_doubt() {
+            Order::Random
+        } else {
+            Order::OpenFirst
+        };
+        self.any_node(deadline, "fetchMetadata", order).await
+    }
+
+    fn newest(&self) -> MutexGuard<'_, Newest> {
+        self.newest.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Like [`refresh`](Self::refresh), from the broker at the other end of `connection`.
@@ -209,6 +236,16 @@ impl Cluster {
             }
             return self.discover_controllers(connection).await;
         }
+        let metadata = self.describe_from(connection, topics, auto_create).await?;
+        Ok(self.store(metadata))
+    }
+
+    async fn describe_from(
+        &self,
+        connection: &Connection,
+        topics: Topics<'_>,
+        auto_create: bool,
+    ) -> Result<ClusterMetadata, ClientError> {
         let version = connection.version_of(ApiKey::METADATA)?;
         let request = MetadataRequest {
             topics: match topics {
@@ -224,10 +261,14 @@ impl Cluster {
         let response = reply.decode(MetadataResponse::decode)?;
         ClientError::check(response.error_code, None)?;
         self.report_topics(&response, connection);
-        Ok(self.store(ClusterMetadata::of(&response)))
+        let (mut metadata, stored) = (ClusterMetadata::of(&response), self.metadata());
+        let has_all_topics = matches!(topics, Topics::All);
+        self.newest().merge(&mut metadata, &stored, has_all_topics);
+        Ok(metadata)
     }
 
-    fn store(&self, metadata: ClusterMetadata) -> Arc<ClusterMetadata> {
+    /// Makes `metadata` the result of [`metadata`](Self::metadata).
+    pub(crate) fn store(&self, metadata: ClusterMetadata) -> Arc<ClusterMetadata> {
         let metadata = Arc::new(metadata);
         *self.metadata.lock().unwrap_or_else(PoisonError::into_inner) = Arc::clone(&metadata);
         metadata
