@@ -207,6 +207,11 @@ impl Connection {
         !self.shared.has_ended()
     }
 
+    /// Waits until the connection has ended. The future does not keep it open.
+    pub(crate) fn ended(&self) -> impl Future<Output = ()> + use<> {
+        Arc::clone(&self.shared).ended()
+    }
+
     /// Closes the socket, and fails all requests that wait for a response.
     pub(crate) fn close(&self) {
         self.shared.end();

@@ -4,6 +4,7 @@ mod accumulator;
 mod batch;
 pub(crate) mod batch_producer;
 mod delivery;
+mod leaders;
 mod ledger;
 mod partitioner;
 pub(crate) mod prepared;
@@ -21,12 +22,16 @@ use tokio::{
 
 use accumulator::{Accumulator, Append};
 pub use delivery::{Delivery, RecordMetadata, run::DeliveryRun};
+use leaders::Leaders;
 pub use partitioner::partition_for_key;
 pub use transaction::TransactionConfig;
 use transaction::Transactions;
 
 use crate::{ClientError, Cluster, Connector, clock, cluster::Topics};
 use ottla_types::ErrorCode;
+
+/// The number of a producer's last batches that a partition recognizes as duplicates.
+const MAX_IDEMPOTENT_IN_FLIGHT: usize = 5;
 
 /// The brokers that must have a record before it counts as written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -75,7 +80,7 @@ pub struct ProducerConfig {
     /// [`Acks::All`].
     pub acks: Acks,
     /// `enable.idempotence`: whether a record is written only once even if its request is repeated.
-    /// Needs [`Acks::All`]. Default: true.
+    /// Applies only with [`Acks::All`]. Default: true.
     pub idempotent: bool,
     /// `compression.type`: the codec for batches. Default: none.
     pub compression: Compression,
@@ -93,9 +98,10 @@ pub struct ProducerConfig {
     /// `max.request.size`: size of the largest record that is accepted, in bytes. Default: 1 MiB.
     pub max_request_size: usize,
     /// `max.in.flight.requests.per.connection`: how many requests a broker may have that it has not
-    /// responded to. Default: 5.
+    /// responded to. An idempotent producer uses at most 5. Default: 5.
     pub max_in_flight: usize,
-    /// `retries`: how often a batch is sent again after transient errors. Default: no limit.
+    /// `retries`: how often a batch is sent again after transient errors. Failures to connect and refused
+    /// sequence numbers do not count. Default: no limit.
     pub retries: u32,
     /// `delivery.timeout.ms`: how long the producer tries to write a record. Default: 2 minutes.
     pub delivery_timeout: Duration,
@@ -112,6 +118,17 @@ impl ProducerConfig {
     #[must_use]
     pub fn on_failure(mut self, hook: impl Fn(&FailedRecord<'_>) + Send + Sync + 'static) -> Self {
         self.on_failure = Some(Arc::new(hook));
+        self
+    }
+
+    /// The settings that a producer runs with: idempotence only where it can work.
+    fn effective(mut self) -> Self {
+        // With fewer acknowledgements, any change of the leader can leave a gap in the sequence numbers.
+        self.idempotent &= self.acks == Acks::All;
+        self.max_in_flight = self.max_in_flight.max(1);
+        if self.idempotent {
+            self.max_in_flight = self.max_in_flight.min(MAX_IDEMPOTENT_IN_FLIGHT);
+        }
         self
     }
 }
@@ -173,6 +190,9 @@ struct Shared {
     transactions: Option<Transactions>,
     config: ProducerConfig,
     accumulator: Accumulator,
+    leaders: Leaders,
+    /// Wakes the sender task when batches wait for a new producer id.
+    identity_wanted: Notify,
     /// Wakes the sender task when there are batches to send, or a response has arrived.
     work: Notify,
     /// Wakes the callers of [`Producer::send`] that wait for memory, and those of
@@ -185,6 +205,10 @@ struct Shared {
 /// The producer collects records in batches, which a task of its own sends. It can be used by many
 /// tasks at the same time. Call [`close`](Self::close) or [`flush`](Self::flush) before the program
 /// ends: records that have not been sent are lost.
+///
+/// A partition without a leader delays only its own records, until they fill the buffer. If a topic is deleted and
+/// created again, the producer continues in the new topic. Records that were already assigned to a partition that the
+/// new topic lacks fail after `delivery.timeout.ms`.
 pub struct Producer {
     shared: Arc<Shared>,
     sender: JoinHandle<()>,
@@ -219,6 +243,7 @@ impl Producer {
         config: ProducerConfig,
         transactions: Option<TransactionConfig>,
     ) -> Self {
+        let config = config.effective();
         let cluster = Arc::new(Cluster::new(client));
         let accumulator = Accumulator::new(&config);
         if transactions.is_some() {
@@ -229,6 +254,8 @@ impl Producer {
             cluster,
             accumulator,
             config,
+            leaders: Leaders::default(),
+            identity_wanted: Notify::new(),
             work: Notify::new(),
             progress: Notify::new(),
         });
@@ -283,7 +310,7 @@ impl Producer {
                 Append::TopicUnknown => {
                     let deadline = *deadline
                         .get_or_insert_with(|| Instant::now() + self.shared.config.max_block);
-                    self.learn_topic(record.topic, deadline).await?;
+                    self.learn_topic(record, deadline).await?;
                 }
                 Append::Full => {
                     let deadline = *deadline
@@ -297,18 +324,18 @@ impl Producer {
         }
     }
 
-    /// Sends all batches at once, and waits until every record is written or has failed.
+    /// Sends all batches at once, and waits until their records are written or have failed. It does not wait for
+    /// batches that other tasks start meanwhile. Cancel safe.
     pub async fn flush(&self) {
-        self.shared.accumulator.set_flushing(true);
+        let mut flush = self.shared.accumulator.start_flush();
         self.shared.work.notify_one();
         loop {
             let progress = self.shared.progress.notified();
-            if self.shared.accumulator.is_empty() {
-                break;
+            if self.shared.accumulator.is_flushed(&mut flush) {
+                return;
             }
             progress.await;
         }
-        self.shared.accumulator.set_flushing(false);
     }
 
     /// Like [`flush`](Self::flush), then ends the producer. An open transaction is aborted.
@@ -320,12 +347,19 @@ impl Producer {
         drop((&mut self.sender).await);
     }
 
-    /// Requests the metadata of a topic until its partitions are known. The request itself makes
+    /// Requests the metadata of the record's topic until its partition is known. The request itself makes
     /// brokers create the topic, if they are configured to.
-    async fn learn_topic(&self, topic: &str, deadline: Instant) -> Result<(), ClientError> {
+    async fn learn_topic(
+        &self,
+        record: &ProduceRecord<'_>,
+        deadline: Instant,
+    ) -> Result<(), ClientError> {
         let config = self.shared.cluster.config();
+        let (topic, index) = (record.topic, record.partition.unwrap_or(0));
         let names = [Arc::from(topic)];
+        let mut subject = format!("Topic {topic}");
         loop {
+            let asked_at = Instant::now();
             let refreshed = self
                 .shared
                 .cluster
@@ -345,15 +379,22 @@ impl Producer {
                         return Err(ClientError::api_with(known.error, Some(&text)));
                     }
                     Some(known) if known.error.is_none() && !known.partitions.is_empty() => {
-                        self.shared.accumulator.learn(topic, known);
-                        return Ok(());
+                        self.shared.accumulator.learn(topic, known, asked_at);
+                        self.shared.work.notify_one();
+                        let count = known.partitions.len();
+                        if usize::try_from(index).is_ok_and(|index| index < count) {
+                            return Ok(());
+                        }
+                        subject = format!(
+                            "Partition {index} of topic {topic} with partition count {count} is"
+                        );
                     }
                     _ => {}
                 }
             }
             if Instant::now() >= deadline {
                 let millis = self.shared.config.max_block.as_millis();
-                let text = format!("Topic {topic} not present in metadata after {millis} ms.");
+                let text = format!("{subject} not present in metadata after {millis} ms.");
                 return Err(ClientError::Timeout(text.into()));
             }
             sleep(config.retry_backoff).await;

@@ -16,7 +16,7 @@ use ottla_types::Saturate;
 use ottla_wire::{Chunk, Frame};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
-    sync::{mpsc, oneshot},
+    sync::{Notify, mpsc, oneshot},
     time::{Instant, sleep_until, timeout},
 };
 
@@ -69,6 +69,7 @@ pub(super) struct Shared {
     waiters: Mutex<VecDeque<Waiter>>,
     /// Set while `waiters` is locked.
     has_ended: AtomicBool,
+    on_end: Notify,
     /// The reason for the end, unless it is a disconnect.
     failure: OnceLock<ClientError>,
     /// The end of the last throttle time.
@@ -85,6 +86,15 @@ impl Shared {
         let mut waiters = self.waiters();
         self.has_ended.store(true, Ordering::Release);
         waiters.clear();
+        self.on_end.notify_waiters();
+    }
+
+    /// Waits until the connection has ended.
+    pub(super) async fn ended(self: Arc<Self>) {
+        let on_end = self.on_end.notified();
+        if !self.has_ended() {
+            on_end.await;
+        }
     }
 
     /// The error for the requests of a connection that has ended.

@@ -19,7 +19,6 @@ use super::{
     Delivery, ProducerConfig,
     batch::{Identity, PendingBatch, upper_bound},
     ledger::{Ledger, Phase},
-    partitioner::Sticky,
 };
 use crate::{ClientError, ClusterMetadata, TopicMetadata};
 use queues::{Partition, Topic};
@@ -47,19 +46,31 @@ pub(super) struct Drained {
 pub(super) struct Drain {
     /// The batches to send now, by leader.
     pub(super) by_leader: BTreeMap<i32, Vec<Drained>>,
-    /// When the next batch will be ready.
+    /// When the next batch will be ready, or expire.
     pub(super) next: Option<Instant>,
-    /// Topics with batches whose leader is unknown.
-    pub(super) stale: Vec<Arc<str>>,
+    /// Whether the leader of a partition has to be looked up.
+    pub(super) needs_metadata: bool,
     /// Whether the producer is closed and all batches are done.
     pub(super) finished: bool,
     /// Whether batches wait for a producer id.
     pub(super) needs_identity: bool,
     /// Partitions whose batches wait until the coordinator has added them to the transaction.
     pub(super) unadded: Vec<TopicPartition>,
-    /// Batches that could not be built, by topic and partition. They count as in flight.
-    pub(super) unbuilt: Vec<(Arc<str>, i32, PendingBatch, ClientError)>,
+    /// Batches that could not be built.
+    pub(super) unbuilt: Vec<Failed>,
 }
+
+impl Drain {
+    fn wake_at(&mut self, at: Instant) {
+        self.next = Some(self.next.map_or(at, |next| next.min(at)));
+    }
+}
+
+/// A batch to give up, with its topic, partition and error. It counts as in flight until it is released.
+pub(super) type Failed = (Arc<str>, i32, PendingBatch, ClientError);
+
+/// The batches that a flush waits for: for each partition, those below a number.
+pub(super) struct Flush(Vec<(Arc<str>, i32, u64)>);
 
 pub(super) struct Accumulator {
     config: ProducerConfig,
@@ -69,12 +80,9 @@ pub(super) struct Accumulator {
 struct State {
     topics: BTreeMap<Arc<str>, Topic>,
     memory: usize,
-    flushing: bool,
     closed: bool,
+    /// The latest producer id. Partitions without a gap keep an earlier one.
     identity: Option<Identity>,
-    /// Whether batches were given up, so that their sequence numbers are missing. A new producer id
-    /// is necessary then, as soon as no request is in flight.
-    renumber: bool,
     /// Requests without a response yet, by leader.
     in_flight: BTreeMap<i32, usize>,
     /// Leaders that are being connected to. They are sent nothing more until then, so that the
@@ -92,10 +100,8 @@ impl Accumulator {
             state: Mutex::new(State {
                 topics: BTreeMap::new(),
                 memory: 0,
-                flushing: false,
                 closed: false,
                 identity: None,
-                renumber: false,
                 in_flight: BTreeMap::new(),
                 connecting: BTreeSet::new(),
                 is_transactional: false,
@@ -128,9 +134,7 @@ impl Accumulator {
             return Ok(Append::TopicUnknown);
         };
         let name = Arc::clone(name);
-        if let Some(index) = partition
-            && usize::try_from(index).map_or(true, |index| index >= known.partitions.len())
-        {
+        if !usize::try_from(partition.unwrap_or(0)).is_ok_and(|index| index < known.count) {
             return Ok(Append::TopicUnknown);
         }
         if state.memory.saturating_add(size) > self.config.buffer_memory && state.memory > 0 {
@@ -159,17 +163,19 @@ impl Accumulator {
         ClientError::api_with(ErrorCode::MESSAGE_TOO_LARGE, Some(&text))
     }
 
-    /// Adopts the partitions and leaders of a topic.
-    pub(super) fn learn(&self, name: &str, metadata: &TopicMetadata) {
-        self.lock().learn(name, metadata);
+    /// Adopts the partitions and leaders of a topic, from a metadata request that was sent at `asked_at`.
+    pub(super) fn learn(&self, name: &str, metadata: &TopicMetadata, asked_at: Instant) {
+        let mut state = self.lock();
+        let topic = state.topics.entry(Arc::from(name)).or_default();
+        topic.learn(metadata, asked_at);
     }
 
-    /// Adopts the leaders in `metadata`, for the topics that the producer uses.
-    pub(super) fn refresh(&self, metadata: &ClusterMetadata) {
+    /// Like [`learn`](Self::learn), for all topics in `metadata` that the producer uses.
+    pub(super) fn refresh(&self, metadata: &ClusterMetadata, asked_at: Instant) {
         let mut state = self.lock();
-        for (name, topic) in &metadata.topics {
-            if topic.error.is_none() && state.topics.contains_key(name) {
-                state.learn(name, topic);
+        for (name, told) in &metadata.topics {
+            if let Some(topic) = state.topics.get_mut(name) {
+                topic.learn(told, asked_at);
             }
         }
     }
@@ -178,8 +184,37 @@ impl Accumulator {
         self.lock().topics.keys().cloned().collect()
     }
 
-    pub(super) fn set_flushing(&self, flushing: bool) {
-        self.lock().flushing = flushing;
+    /// The topics that no longer exist, and have batches waiting.
+    pub(super) fn missing_topics(&self) -> Vec<Arc<str>> {
+        let state = self.lock();
+        let missing = state.topics.iter().filter(|(_, topic)| {
+            topic.count == 0 && topic.partitions.iter().any(|it| !it.queue.is_empty())
+        });
+        missing.map(|(name, _)| Arc::clone(name)).collect()
+    }
+
+    /// Ends the linger time of all present batches, and returns them for [`is_flushed`](Self::is_flushed).
+    pub(super) fn start_flush(&self) -> Flush {
+        let mut pending = Vec::new();
+        for (name, topic) in &mut self.lock().topics {
+            for (index, partition) in (0i32..).zip(&mut topic.partitions) {
+                partition.flush_before = partition.next_number;
+                if partition.oldest() < partition.next_number {
+                    pending.push((Arc::clone(name), index, partition.next_number));
+                }
+            }
+        }
+        Flush(pending)
+    }
+
+    /// Whether all batches of `flush` are written or have failed.
+    pub(super) fn is_flushed(&self, flush: &mut Flush) -> bool {
+        let mut state = self.lock();
+        flush.0.retain(|(topic, index, end)| {
+            let partition = state.partition_mut(topic, *index);
+            partition.is_some_and(|it| it.oldest() < *end)
+        });
+        flush.0.is_empty()
     }
 
     pub(super) fn close(&self) {
@@ -191,22 +226,39 @@ impl Accumulator {
         self.lock().is_empty()
     }
 
-    /// Whether there are batches for partitions whose leader is unknown.
-    pub(super) fn has_stale(&self) -> bool {
-        self.lock()
-            .topics
-            .values()
-            .flat_map(|topic| &topic.partitions)
-            .any(|partition| {
-                !partition.queue.is_empty() && (partition.stale || partition.leader.is_none())
-            })
+    /// Whether the leader of a partition has to be looked up.
+    pub(super) fn needs_metadata(&self) -> bool {
+        self.lock().partitions().any(Partition::needs_metadata)
+    }
+
+    /// Holds back the batches of a partition until its leader has been looked up.
+    pub(super) fn mark_stale(&self, topic: &str, partition: i32) {
+        if let Some(partition) = self.lock().partition_mut(topic, partition) {
+            partition.stale_since = Some(Instant::now());
+        }
+    }
+
+    /// Like [`mark_stale`](Self::mark_stale), for all partitions of `leader`.
+    pub(super) fn mark_leader_stale(&self, leader: i32) {
+        let mut state = self.lock();
+        let now = Instant::now();
+        for partition in state.topics.values_mut().flat_map(|it| &mut it.partitions) {
+            if partition.leader == Some(leader) {
+                partition.stale_since = Some(now);
+            }
+        }
+    }
+
+    /// Whether batches wait for a new producer id.
+    pub(super) fn needs_identity(&self) -> bool {
+        let state = self.lock();
+        let mut waiting = state.partitions().filter(|it| !it.queue.is_empty());
+        waiting.any(|partition| partition.needs_identity(state.identity))
     }
 
     /// Sets the producer id for partitions that have none yet, or have a gap.
     pub(super) fn set_identity(&self, identity: Identity) {
-        let mut state = self.lock();
-        state.identity = Some(identity);
-        state.renumber = false;
+        self.lock().identity = Some(identity);
     }
 
     /// Takes out the batches to send now.
@@ -216,7 +268,7 @@ impl Accumulator {
         let mut drain = Drain {
             by_leader: BTreeMap::new(),
             next: None,
-            stale: Vec::new(),
+            needs_metadata: false,
             finished: state.closed && state.is_empty(),
             needs_identity: false,
             unadded: Vec::new(),
@@ -226,14 +278,20 @@ impl Accumulator {
             return drain;
         }
         let must_add = state.is_transactional && !state.ledger.is_version_2;
-        let hurry = state.flushing
-            || state.ledger.phase == Phase::Flushing
+        let hurry = state.ledger.phase == Phase::Flushing
             || state.closed
             || state.memory.saturating_mul(10) > self.config.buffer_memory.saturating_mul(9);
-        let blocked = self.config.idempotent && (state.identity.is_none() || state.renumber);
-        let nothing_in_flight = state.in_flight.values().all(|count| *count == 0);
+        let has_own_identity = self.config.idempotent && !state.is_transactional;
         for (name, topic) in &mut state.topics {
             for (index, partition) in (0i32..).zip(&mut topic.partitions) {
+                drain.needs_metadata |= partition.needs_metadata();
+                if let Some(first) = partition.queue.front()
+                    && let Some(expiry) = first.created.checked_add(self.config.delivery_timeout)
+                {
+                    drain.wake_at(expiry);
+                }
+                // The broker checks the first sequence number of a transaction.
+                partition.is_known_to_log |= state.is_transactional;
                 let Some(ready_at) = partition.ready_at(&self.config, hurry, now) else {
                     continue;
                 };
@@ -244,17 +302,14 @@ impl Accumulator {
                     continue;
                 }
                 if ready_at > now {
-                    drain.next = Some(drain.next.map_or(ready_at, |next| next.min(ready_at)));
+                    drain.wake_at(ready_at);
                     continue;
                 }
-                let Some(leader) = partition.leader.filter(|_| !partition.stale) else {
-                    if drain.stale.last() != Some(name) {
-                        drain.stale.push(Arc::clone(name));
-                    }
+                let Some(leader) = partition.leader.filter(|_| !partition.needs_metadata()) else {
                     continue;
                 };
-                if blocked {
-                    drain.needs_identity |= nothing_in_flight;
+                if has_own_identity && partition.needs_identity(state.identity) {
+                    drain.needs_identity = true;
                     continue;
                 }
                 if state.connecting.contains(&leader) {
@@ -271,7 +326,6 @@ impl Accumulator {
                 };
                 batch.is_transactional = state.is_transactional;
                 state.ledger.is_started |= state.is_transactional;
-                partition.in_flight = partition.in_flight.saturating_add(1);
                 match batch.bytes(partition.identity) {
                     Ok(bytes) => {
                         *in_flight = in_flight.saturating_add(started);
@@ -308,63 +362,51 @@ impl Accumulator {
         }
     }
 
-    /// Releases the memory of a batch that is done. `gap` says whether it failed, so that its
-    /// sequence numbers are missing.
-    pub(super) fn release(&self, topic: &str, partition: i32, batch: &PendingBatch, gap: bool) {
+    /// Releases the memory of a batch that is written or has failed.
+    pub(super) fn release(&self, topic: &str, partition: i32, batch: &PendingBatch, failed: bool) {
         let mut state = self.lock();
         state.memory = state.memory.saturating_sub(batch.memory);
-        state.renumber |= gap && self.config.idempotent;
         if let Some(partition) = state.partition_mut(topic, partition) {
-            partition.in_flight = partition.in_flight.saturating_sub(1);
-            partition.has_gap |= gap && self.config.idempotent;
-            if partition.in_flight == 0 && !gap {
+            partition.land(batch);
+            partition.has_gap |= failed && batch.sequence.is_some();
+            partition.is_known_to_log |= !failed;
+            if partition.in_flight.is_empty() && !failed {
                 partition.retry_at = None;
             }
         }
     }
 
     /// Puts a batch back, or the parts into which it was split, to be sent again after `backoff`.
-    /// `refresh` says whether to look up the leader first.
     pub(super) fn requeue(
         &self,
         topic: &str,
         partition: i32,
         batches: impl IntoIterator<Item = PendingBatch>,
         backoff: Duration,
-        refresh: bool,
     ) {
         let mut state = self.lock();
         let Some(partition) = state.partition_mut(topic, partition) else {
             return;
         };
-        partition.in_flight = partition.in_flight.saturating_sub(1);
         partition.retry_at = Some(Instant::now() + backoff);
-        partition.stale |= refresh;
-        let batches: Vec<_> = batches.into_iter().collect();
-        // Batches with lower sequence numbers that were put back already stay in front.
-        let place = match batches.first().and_then(|batch| batch.sequence) {
-            Some(sequence) => partition
-                .queue
-                .iter()
-                .take_while(|other| {
-                    other
-                        .sequence
-                        .is_some_and(|other| sequence.wrapping_sub(other) > 0)
-                })
-                .count(),
-            None => 0,
-        };
-        for (offset, batch) in batches.into_iter().enumerate() {
-            partition.queue.insert(place + offset, batch);
+        for (index, batch) in batches.into_iter().enumerate() {
+            if index == 0 {
+                partition.land(&batch);
+            }
+            // No earlier batch is left that could fill the gap, so the log has lost acknowledged ones.
+            partition.has_gap |= batch.out_of_sequence && batch.was_first;
+            let queue = &mut partition.queue;
+            let place = queue.partition_point(|other| other.order() < batch.order());
+            queue.insert(place, batch);
         }
     }
 
     /// Takes out the batches that are older than `delivery.timeout.ms`, or whose transaction has
     /// failed, each with its error.
-    pub(super) fn expired(&self, now: Instant) -> Vec<(Arc<str>, PendingBatch, ClientError)> {
+    pub(super) fn expired(&self, now: Instant) -> Vec<Failed> {
         let mut state = self.lock();
         let limit = self.config.delivery_timeout;
-        let mut expired = state.remove(&self.config, |topic, index, batch| {
+        let mut expired = state.remove(|topic, index, batch| {
             (now.saturating_duration_since(batch.created) >= limit).then(|| {
                 let (count, millis) = (batch.count(), limit.as_millis());
                 let text = format!(
@@ -374,18 +416,14 @@ impl Accumulator {
             })
         });
         if let Some(failure) = state.ledger.failure.clone() {
-            expired.extend(state.remove(&self.config, |_, _, _| Some(failure.cause.clone())));
+            expired.extend(state.remove(|_, _, _| Some(failure.cause.clone())));
         }
         expired
     }
 
     /// Takes out the waiting batches of the topics for which `error_of` has an error.
-    pub(super) fn refused(
-        &self,
-        error_of: impl Fn(&str) -> Option<ClientError>,
-    ) -> Vec<(Arc<str>, PendingBatch, ClientError)> {
-        self.lock()
-            .remove(&self.config, |topic, _, _| error_of(topic))
+    pub(super) fn refused(&self, error_of: impl Fn(&str) -> Option<ClientError>) -> Vec<Failed> {
+        self.lock().remove(|topic, _, _| error_of(topic))
     }
 }
 
@@ -393,9 +431,8 @@ impl State {
     /// Takes batches from the front of each queue for as long as `error_of` has an error for them.
     fn remove(
         &mut self,
-        config: &ProducerConfig,
         error_of: impl Fn(&str, i32, &PendingBatch) -> Option<ClientError>,
-    ) -> Vec<(Arc<str>, PendingBatch, ClientError)> {
+    ) -> Vec<Failed> {
         let mut removed = Vec::new();
         for (name, topic) in &mut self.topics {
             for (index, partition) in (0i32..).zip(&mut topic.partitions) {
@@ -405,50 +442,26 @@ impl State {
                     .and_then(|it| error_of(name, index, it))
                     && let Some(batch) = partition.queue.pop_front()
                 {
-                    partition.has_gap |= batch.sequence.is_some();
-                    self.renumber |= batch.sequence.is_some() && config.idempotent;
-                    self.memory = self.memory.saturating_sub(batch.memory);
+                    partition.in_flight.push(batch.number);
                     self.ledger.fail_write(&error);
-                    removed.push((Arc::clone(name), batch, error));
+                    removed.push((Arc::clone(name), index, batch, error));
                 }
             }
         }
         removed
     }
 
+    fn partitions(&self) -> impl Iterator<Item = &Partition> {
+        self.topics.values().flat_map(|topic| &topic.partitions)
+    }
+
     fn is_empty(&self) -> bool {
-        self.topics
-            .values()
-            .flat_map(|topic| &topic.partitions)
-            .all(|partition| partition.queue.is_empty() && partition.in_flight == 0)
+        self.partitions()
+            .all(|partition| partition.queue.is_empty() && partition.in_flight.is_empty())
     }
 
     fn partition_mut(&mut self, topic: &str, index: i32) -> Option<&mut Partition> {
         let partitions = &mut self.topics.get_mut(topic)?.partitions;
         partitions.get_mut(usize::try_from(index).ok()?)
-    }
-
-    fn learn(&mut self, name: &str, metadata: &TopicMetadata) {
-        let topic = self.topics.entry(Arc::from(name)).or_insert_with(|| Topic {
-            id: metadata.id,
-            partitions: Vec::new(),
-            available: Vec::new(),
-            sticky: Sticky::default(),
-        });
-        topic.id = metadata.id;
-        let known = metadata.partitions.len();
-        let count = topic.partitions.len().max(known);
-        topic.partitions.resize_with(count, Partition::default);
-        for (partition, told) in topic.partitions.iter_mut().zip(&metadata.partitions) {
-            partition.leader = (told.leader >= 0).then_some(told.leader);
-            partition.stale = false;
-        }
-        topic.available = topic
-            .partitions
-            .iter()
-            .enumerate()
-            .filter(|(_, partition)| partition.leader.is_some())
-            .map(|(index, _)| index)
-            .collect();
     }
 }

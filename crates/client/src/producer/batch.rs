@@ -39,6 +39,8 @@ pub(super) struct PendingBatch {
     /// Bytes of the buffer that the batch takes.
     pub(super) memory: usize,
     pub(super) created: Instant,
+    /// The position among the batches of the partition, from 0. The parts of a split batch share it.
+    pub(super) number: u64,
     pub(super) attempts: u32,
     pub(super) sequence: Option<i32>,
     /// Whether the last attempt was refused for its sequence number, so the batch is not in the log.
@@ -62,6 +64,7 @@ impl PendingBatch {
             count: 0,
             memory: 0,
             created: now,
+            number: 0,
             attempts: 0,
             sequence: None,
             out_of_sequence: false,
@@ -74,6 +77,11 @@ impl PendingBatch {
 
     pub(super) const fn count(&self) -> usize {
         self.count
+    }
+
+    /// The key by which the batches of a partition are in the order of their records.
+    pub(super) const fn order(&self) -> (u64, usize) {
+        (self.number, self.first_index)
     }
 
     pub(super) const fn is_open(&self) -> bool {
@@ -180,6 +188,7 @@ impl PendingBatch {
             count: 0,
             memory: 0,
             created: self.created,
+            number: self.number,
             attempts: self.attempts,
             sequence: None,
             out_of_sequence: false,

@@ -17,8 +17,12 @@ use tokio::{
     time::{Instant, sleep, sleep_until, timeout},
 };
 
-use super::{Acks, Shared, accumulator::Drained, batch::PendingBatch};
-use crate::{ClientError, Cluster, Connection, cluster::Topics, connection::Reply};
+use super::{
+    Acks, Shared,
+    accumulator::{Drained, Failed},
+    leaders,
+};
+use crate::{ClientError, Cluster, Connection, clock, connection::Reply};
 
 const LOGGER: &str = "org.apache.kafka.clients.producer.internals.Sender";
 
@@ -30,37 +34,27 @@ pub(super) const LAST_OF_VERSION_1: i16 = 11;
 pub(super) async fn run(shared: Arc<Shared>) {
     tokio::select! {
         () = send_batches(Arc::clone(&shared)) => {}
-        () = refresh_periodically(&shared) => {}
-    }
-}
-
-/// Refreshes the metadata every `metadata.max.age.ms`, to discover new partitions.
-async fn refresh_periodically(shared: &Shared) {
-    let config = shared.cluster.config();
-    loop {
-        sleep(config.metadata_max_age.max(config.retry_backoff)).await;
-        while !refresh_metadata(shared).await {
-            sleep(config.reconnect_backoff_max).await;
-        }
+        () = leaders::follow(&shared) => {}
+        () = acquire_identities(&shared) => {}
     }
 }
 
 async fn send_batches(shared: Arc<Shared>) {
     loop {
         give_up(&shared, shared.accumulator.expired(Instant::now()));
+        leaders::check_connections(&shared);
         let drain = shared.accumulator.drain(Instant::now());
         if drain.finished {
             return;
         }
         if drain.needs_identity {
-            acquire_identity(&shared).await;
-            continue;
+            shared.identity_wanted.notify_one();
+        }
+        if drain.needs_metadata {
+            shared.leaders.wanted.notify_one();
         }
         let mut sent = !drain.unbuilt.is_empty();
-        for (topic, partition, batch, error) in drain.unbuilt {
-            give_up_sent(&shared, &topic, partition, batch, &error);
-            shared.progress.notify_waiters();
-        }
+        give_up(&shared, drain.unbuilt);
         for (leader, batches) in drain.by_leader {
             sent = true;
             dispatch(&shared, leader, batches);
@@ -71,16 +65,12 @@ async fn send_batches(shared: Arc<Shared>) {
             sent = true;
             transactions.add_partitions(&shared, &drain.unadded).await;
         }
-        if !drain.stale.is_empty() {
-            refresh_leaders(&shared).await;
-            continue;
-        }
         if sent {
             continue;
         }
         let alarm = drain
             .next
-            .unwrap_or_else(|| Instant::now() + shared.config.delivery_timeout);
+            .unwrap_or_else(|| clock::after(shared.config.delivery_timeout));
         tokio::select! {
             () = shared.work.notified() => {}
             () = sleep_until(alarm) => {}
@@ -88,43 +78,38 @@ async fn send_batches(shared: Arc<Shared>) {
     }
 }
 
-/// Fails batches that were taken from their queues.
-fn give_up(shared: &Shared, batches: Vec<(Arc<str>, PendingBatch, ClientError)>) {
-    for (topic, mut batch, error) in batches {
+/// Fails `batches`, and their transaction.
+pub(super) fn give_up(shared: &Shared, batches: impl IntoIterator<Item = Failed>) {
+    for (topic, partition, mut batch, error) in batches {
+        shared.accumulator.fail_transaction(&error);
         batch.give_up(&topic, &shared.config, &error);
+        shared.accumulator.release(&topic, partition, &batch, true);
         shared.progress.notify_waiters();
     }
 }
 
-/// Fails a batch that counts as in flight, and its transaction.
-fn give_up_sent(
-    shared: &Shared,
-    topic: &str,
-    partition: i32,
-    mut batch: PendingBatch,
-    error: &ClientError,
-) {
-    shared.accumulator.fail_transaction(error);
-    batch.give_up(topic, &shared.config, error);
-    shared.accumulator.release(topic, partition, &batch, true);
-}
-
-/// Requests a producer id, without which no batch can be sent. After a transient error the caller
-/// tries again.
-async fn acquire_identity(shared: &Shared) {
+/// Requests a producer id whenever batches wait for one. Never returns.
+async fn acquire_identities(shared: &Shared) {
     let config = shared.cluster.config();
-    let deadline = Instant::now() + shared.config.delivery_timeout;
-    match init_producer_id(&shared.cluster, deadline).await {
-        Ok(identity) => shared.accumulator.set_identity(identity),
-        Err(error) => {
-            report(shared, &error);
-            sleep_until(Instant::now() + config.retry_backoff).await;
+    loop {
+        shared.identity_wanted.notified().await;
+        if !shared.accumulator.needs_identity() {
+            continue;
         }
+        let deadline = clock::after(shared.config.delivery_timeout);
+        match init_producer_id(&shared.cluster, deadline).await {
+            Ok(identity) => shared.accumulator.set_identity(identity),
+            Err(error) => {
+                report(shared, &error);
+                sleep(config.retry_backoff).await;
+            }
+        }
+        shared.work.notify_one();
     }
 }
 
 /// Reports the error of a request that all batches depend on, and fails them if it is permanent.
-fn report(shared: &Shared, error: &ClientError) {
+pub(super) fn report(shared: &Shared, error: &ClientError) {
     let config = shared.cluster.config();
     if !error.is_retriable() {
         config.error(LOGGER, format_args!("{}: {error}", error.exception()));
@@ -153,43 +138,6 @@ pub(super) async fn init_producer_id(
         ProducerId(response.producer_id),
         ProducerEpoch(response.producer_epoch),
     ))
-}
-
-/// Looks up the leaders of all partitions, then waits for a moment if some are still unknown.
-async fn refresh_leaders(shared: &Shared) {
-    refresh_metadata(shared).await;
-    if shared.accumulator.has_stale() {
-        sleep(shared.cluster.config().retry_backoff).await;
-    }
-}
-
-/// Requests the metadata of the topics in use. Returns whether that succeeded.
-async fn refresh_metadata(shared: &Shared) -> bool {
-    let topics = shared.accumulator.topics();
-    if topics.is_empty() {
-        return true;
-    }
-    let deadline = Instant::now() + shared.cluster.config().request_timeout;
-    let refreshed = shared
-        .cluster
-        .refresh(Topics::Named(&topics), false, deadline)
-        .await;
-    match &refreshed {
-        Ok(metadata) => {
-            shared.accumulator.refresh(metadata);
-            let denial = |topic: &str| {
-                let code = metadata.topics.get(topic)?.error;
-                (code == ErrorCode::TOPIC_AUTHORIZATION_FAILED).then(|| {
-                    let text = format!("Not authorized to access topics: [{topic}]");
-                    ClientError::api_with(code, Some(&text))
-                })
-            };
-            give_up(shared, shared.accumulator.refused(denial));
-        }
-        Err(error) if error.is_transient() => {}
-        Err(error) => report(shared, error),
-    }
-    refreshed.is_ok()
 }
 
 /// Sends one request with `batches`. If `leader` is not connected, connects to it in a task, so
@@ -221,6 +169,7 @@ fn dispatch(shared: &Arc<Shared>, leader: i32, batches: Vec<Drained>) {
 
 /// Puts a request with `batches` on the connection; a task of its own handles the response.
 fn send(shared: &Arc<Shared>, leader: i32, connection: Arc<Connection>, batches: Vec<Drained>) {
+    leaders::watch(shared, leader, &connection);
     let shared = Arc::clone(shared);
     match start(&shared, &connection, &batches) {
         Ok(Started::Awaited(version, answer)) => {
@@ -416,14 +365,25 @@ fn failed(shared: &Shared, drained: Drained, error: &ClientError, correlation: i
         );
         shared
             .accumulator
-            .requeue(&topic, partition, parts, backoff, false);
+            .requeue(&topic, partition, parts, backoff);
         return;
     }
-    // A transaction cannot renumber its batches, so it only waits for an earlier one.
-    let is_gap = shared.transactions.is_some()
-        && error.code() == Some(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER)
-        && batch.was_first;
-    if !is_gap && can_retry(shared, batch.attempts, batch.created, error) {
+    if error.code().is_none_or(ErrorCode::needs_metadata_refresh) {
+        shared.accumulator.mark_stale(&topic, partition);
+    }
+    batch.out_of_sequence = matches!(
+        error.code(),
+        Some(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER | ErrorCode::UNKNOWN_PRODUCER_ID)
+    );
+    let may_retry = if batch.out_of_sequence {
+        // The batch itself is not at fault, so this attempt does not use up a retry.
+        batch.attempts = batch.attempts.saturating_sub(1);
+        // A transaction cannot renumber its batches, so it only waits for an earlier one.
+        shared.config.idempotent && !(shared.transactions.is_some() && batch.was_first)
+    } else {
+        error.is_transient() && batch.attempts <= shared.config.retries
+    };
+    if may_retry && batch.created.elapsed() < shared.config.delivery_timeout {
         let left = attempts_left(shared, batch.attempts);
         let what = error.code().map_or("NETWORK_EXCEPTION", ErrorCode::name);
         shared.cluster.config().warn(
@@ -432,23 +392,12 @@ fn failed(shared: &Shared, drained: Drained, error: &ClientError, correlation: i
                 "Got error produce response with correlation id {correlation} on topic-partition {topic}-{partition}, retrying ({left} attempts left). Error: {what}"
             ),
         );
-        batch.out_of_sequence = error.code() == Some(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
-        let refresh = error.code().is_none_or(ErrorCode::needs_metadata_refresh);
         shared
             .accumulator
-            .requeue(&topic, partition, [batch], backoff, refresh);
+            .requeue(&topic, partition, [batch], backoff);
         return;
     }
-    give_up_sent(shared, &topic, partition, batch, error);
-}
-
-fn can_retry(shared: &Shared, attempts: u32, created: Instant, error: &ClientError) -> bool {
-    let may_pass = error.is_transient()
-        || (shared.config.idempotent
-            && error.code() == Some(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER));
-    may_pass
-        && attempts <= shared.config.retries
-        && created.elapsed() < shared.config.delivery_timeout
+    give_up(shared, [(topic, partition, batch, error.clone())]);
 }
 
 fn attempts_left(shared: &Shared, attempts: u32) -> u32 {

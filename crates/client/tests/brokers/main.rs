@@ -1,5 +1,8 @@
-//! Clients of a cluster in which a broker does not respond, or a group has no coordinator.
+//! Clients of a cluster with faults, such as a broker that does not respond, or a group without a coordinator.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod model;
+mod producing;
 
 use std::{
     io::{Read, Write},
@@ -94,7 +97,7 @@ impl FakeBroker {
             let (header, mut body) = parse_request(&frame).expect("a request");
             let (version, id) = (header.request_api_version, header.correlation_id);
             let answer = match ApiKey(header.request_api_key) {
-                ApiKey::API_VERSIONS => encode_response(version, id, &versions()),
+                ApiKey::API_VERSIONS => encode_response(version, id, &versions(SERVED)),
                 ApiKey::METADATA if self.ignores_metadata => continue,
                 ApiKey::METADATA => {
                     self.metadata_requested.notify_waiters();
@@ -206,7 +209,7 @@ impl FakeBroker {
     }
 }
 
-fn versions() -> ApiVersionsResponse<'static> {
+fn versions(served: [(ApiKey, i16); 6]) -> ApiVersionsResponse<'static> {
     let version = |(key, version): (ApiKey, i16)| ApiVersion {
         api_key: key.0,
         min_version: version,
@@ -214,7 +217,7 @@ fn versions() -> ApiVersionsResponse<'static> {
         ..ApiVersion::default()
     };
     ApiVersionsResponse {
-        api_keys: SERVED.map(version).to_vec(),
+        api_keys: served.map(version).to_vec(),
         ..ApiVersionsResponse::default()
     }
 }

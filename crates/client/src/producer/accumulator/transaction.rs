@@ -41,7 +41,6 @@ impl Accumulator {
         let mut guard = self.lock();
         let state = &mut *guard;
         state.identity = Some(identity);
-        state.renumber = false;
         state.ledger = Ledger {
             phase: Phase::Ready,
             is_version_2: state.ledger.is_version_2,
