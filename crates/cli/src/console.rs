@@ -15,6 +15,9 @@ use crate::{
     runtime::{INTERRUPTED, TERMINATED},
 };
 
+/// The message of a consumer that stops because it cannot write its output.
+pub(crate) const OUTPUT_CLOSED: &str = "Unable to write to standard out, closing consumer.";
+
 /// The reason why a tool stops consuming.
 #[derive(Debug)]
 pub(crate) enum Ended {

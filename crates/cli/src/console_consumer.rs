@@ -109,7 +109,6 @@ async fn print_all(consumer: &mut Consumer, printer: &mut Printer<'_>, parsed: &
                 consumer.seek(batches.partition(), batches.from());
             }
         }
-        printer.flush();
         if let Err(ended) = result {
             return ended;
         }
@@ -117,7 +116,8 @@ async fn print_all(consumer: &mut Consumer, printer: &mut Printer<'_>, parsed: &
     Ended::Done
 }
 
-/// Prints the records of a partition. If it stops early, it moves the consumer back to the first unread record.
+/// Prints the records of a partition. If it stops early, it moves the consumer back to the first record whose output
+/// was not written, so that this record is not committed.
 fn print(
     batches: &PartitionBatches,
     consumer: &mut Consumer,
@@ -127,6 +127,7 @@ fn print(
 ) -> Result<(), Ended> {
     let partition = batches.partition();
     let (mut next, mut is_cut, mut result) = (batches.from(), false, Ok(()));
+    let mut unwritten = batches.from();
     let read = batches.for_each(decompressor, |consumed| {
         if result.is_err() || printer.is_done() {
             (next, is_cut) = (consumed.record.offset.0, true);
@@ -140,9 +141,14 @@ fn print(
             }
             Err(exception) => result = Err(Ended::Failed(exception)),
         }
+        if printer.is_written() {
+            unwritten = next;
+        }
         ControlFlow::Continue(())
     });
-    if is_cut || read.is_err() {
+    if !printer.flush() {
+        consumer.seek(partition, unwritten);
+    } else if is_cut || read.is_err() {
         consumer.seek(partition, next);
     }
     result?;

@@ -3,7 +3,10 @@
 use std::{
     fmt,
     io::{self, BufWriter, IsTerminal, Read, Write},
-    sync::{Arc, Mutex, PoisonError},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 /// An output stream. Clones write to the same stream.
@@ -11,6 +14,7 @@ use std::{
 pub struct Sink {
     writer: Arc<Mutex<dyn Write + Send>>,
     is_terminal: bool,
+    has_lost_text: Arc<AtomicBool>,
 }
 
 impl Sink {
@@ -19,6 +23,7 @@ impl Sink {
         Self {
             writer: Arc::new(Mutex::new(writer)),
             is_terminal: false,
+            has_lost_text: Arc::default(),
         }
     }
 
@@ -43,11 +48,15 @@ impl Sink {
     /// Writes `text`, and ignores failures as [`line`](Self::line) does.
     pub fn text(&self, text: impl fmt::Display) {
         let mut writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
-        drop(
-            writer
-                .write_fmt(format_args!("{text}"))
-                .and_then(|()| writer.flush()),
-        );
+        let written = writer.write_fmt(format_args!("{text}"));
+        if written.and_then(|()| writer.flush()).is_err() {
+            self.has_lost_text.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Whether a call of [`line`](Self::line) or [`text`](Self::text) has failed to write.
+    pub(crate) fn has_lost_text(&self) -> bool {
+        self.has_lost_text.load(Ordering::Relaxed)
     }
 
     /// Writes bytes that may stay in a buffer until [`flush`](Self::flush).

@@ -11,6 +11,7 @@ use ottla_config::Properties;
 use crate::{
     Io, Sink,
     argparse::Matches,
+    console::OUTPUT_CLOSED,
     exception::Exception,
     io::lossy,
     properties::{
@@ -103,6 +104,9 @@ async fn consume(
         },
         code = signals.next() => (code, true),
     };
+    if io.out.has_lost_text() {
+        io.err.line(OUTPUT_CLOSED);
+    }
     if was_signalled {
         announce(&io.out, "shutdown_requested");
     }

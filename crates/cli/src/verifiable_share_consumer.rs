@@ -22,6 +22,7 @@ use serde_json::{Value, json};
 use crate::{
     Io, Sink,
     argparse::Matches,
+    console::OUTPUT_CLOSED,
     exception::Exception,
     io::lossy,
     log::{Level, log},
@@ -192,6 +193,11 @@ async fn poll_all(
             &mut decompressor,
             &io.out,
         )?;
+        if io.out.has_lost_text() {
+            // Closing the consumer releases the records.
+            io.err.line(OUTPUT_CLOSED);
+            break;
+        }
         match mode {
             Mode::Auto => {}
             Mode::Async => consumer.commit_in_background(),

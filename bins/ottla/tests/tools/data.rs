@@ -154,3 +154,33 @@ fn the_console_share_consumer_acknowledges_only_what_it_printed() {
     let printed: BTreeSet<_> = out.lines().collect();
     assert_eq!(printed, BTreeSet::from(["a", "b", "c", "d"]));
 }
+
+#[test]
+fn no_consumer_commits_records_that_it_could_not_print() {
+    let cluster = cluster();
+    let options = "--group-id s --offset-reset-strategy earliest --max-messages 0";
+    run(&cluster, "verifiable-share-consumer", options);
+    // More than the output buffer of the console consumer.
+    let input: String = (0..300).map(|index| format!("{index:0500}\n")).collect();
+    let producer = "console-producer --bootstrap-server {B} --topic t";
+    cluster.run_with_input(producer, &input).ok();
+
+    for (tool, options) in [
+        (
+            "console-consumer",
+            "--group c --from-beginning --timeout-ms 30000",
+        ),
+        ("verifiable-consumer", "--group-id v --verbose"),
+        ("verifiable-share-consumer", "--group-id s --verbose"),
+    ] {
+        let line = format!("{tool} --bootstrap-server {{B}} --topic t {options}");
+        let (reader, writer) = std::io::pipe().unwrap();
+        drop(reader);
+        let unread = command(cluster.bootstrap(), &line).stdout(writer).output();
+        let err = String::from_utf8(unread.unwrap().stderr).unwrap();
+        assert!(err.contains("Unable to write to standard out"), "{err}");
+
+        let out = run(&cluster, tool, &format!("{options} --max-messages 300"));
+        assert!(input.lines().all(|value| out.contains(value)), "{tool}");
+    }
+}

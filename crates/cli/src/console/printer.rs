@@ -5,7 +5,7 @@ use std::time::Duration;
 use ottla_client::{ConsumedRecord, TopicPartition};
 use tokio::time::Instant;
 
-use super::{Ended, unknown_error};
+use super::{Ended, OUTPUT_CLOSED, unknown_error};
 use crate::{
     Io, exception::Exception, formatter::Formatter, log::log_exception, options::Parsed, report,
 };
@@ -20,6 +20,8 @@ pub(crate) struct Printer<'a> {
     logger: &'static str,
     limit: u64,
     count: u64,
+    /// The number of records at the last successful flush.
+    written: u64,
     timeout: Option<Duration>,
     active_at: Instant,
     buffer: Vec<u8>,
@@ -40,6 +42,7 @@ impl<'a> Printer<'a> {
             logger,
             limit: u64::MAX,
             count: 0,
+            written: 0,
             timeout,
             active_at: Instant::now(),
             buffer: Vec::with_capacity(BUFFER_BYTES),
@@ -59,6 +62,11 @@ impl<'a> Printer<'a> {
     /// Whether the limit is reached, or the reader of the output has ended.
     pub(crate) const fn is_done(&self) -> bool {
         self.count >= self.limit || self.is_closed
+    }
+
+    /// Whether the output of all records so far has been written.
+    pub(crate) const fn is_written(&self) -> bool {
+        self.buffer.is_empty() && !self.is_closed
     }
 
     /// The time limit of the next poll.
@@ -88,10 +96,12 @@ impl<'a> Printer<'a> {
         let out = &self.io.out;
         if !self.is_closed && out.bytes(&self.buffer).and_then(|()| out.flush()).is_err() {
             self.is_closed = true;
-            self.io
-                .err
-                .line("Unable to write to standard out, closing consumer.");
+            self.io.err.line(OUTPUT_CLOSED);
         }
+        if self.is_closed {
+            self.count = self.written;
+        }
+        self.written = self.count;
         self.buffer.clear();
         self.active_at = Instant::now();
         !self.is_closed

@@ -63,10 +63,10 @@ impl<'a> Member<'a> {
         }
     }
 
-    /// Consumes until `--max-messages` is reached. It can be cancelled before [`close`](Self::close).
+    /// Consumes until `--max-messages` is reached, or the output fails. It can be cancelled before [`close`](Self::close).
     pub(super) async fn consume(&mut self) -> Result<(), ClientError> {
         let mut decompressor = Decompressor::new();
-        while self.remaining > 0 {
+        while self.remaining > 0 && !self.out.has_lost_text() {
             match self.consumer.poll_event(POLL_LIMIT).await? {
                 ConsumerEvent::Records(fetched) => {
                     self.process(&fetched, &mut decompressor).await?
@@ -128,6 +128,10 @@ impl<'a> Member<'a> {
         while !rest.is_empty() && self.remaining > 0 {
             let (portion, later) = rest.split_at(rest.len().min(self.max_poll_records));
             self.report(portion);
+            if self.out.has_lost_text() {
+                self.uncommitted.clear();
+                break;
+            }
             self.commit().await?;
             rest = later;
         }
