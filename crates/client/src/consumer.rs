@@ -11,11 +11,12 @@ mod group;
 pub(crate) mod offsets;
 mod rebalance;
 pub(crate) mod slots;
+mod topics;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use ottla_types::{ErrorCode, LeaderEpoch, TopicPartition};
-use tokio::time::{Instant, sleep};
+use ottla_types::{LeaderEpoch, TopicPartition, Uuid};
+use tokio::{sync::Mutex, time::Instant};
 
 pub use batches::{ConsumedRecord, PartitionBatches};
 pub use commits::{CommitResults, GroupMetadata, OffsetAndMetadata};
@@ -23,14 +24,13 @@ pub use config::{
     Assignor, AutoOffsetReset, ConsumerConfig, GroupProtocol, Isolation, Subscription,
 };
 use fetcher::{Fetcher, Positions};
-use offsets::Lookups;
+use offsets::{Found, Lookups};
 pub use rebalance::ConsumerEvent;
 use rebalance::Member;
+use topics::TopicWatch;
+pub(crate) use topics::check_topics;
 
-use crate::{
-    ClientError, Cluster, ClusterMetadata, Connector, OffsetSpec, clock, cluster::Topics,
-    coordinator::Coordinator,
-};
+use crate::{ClientError, Cluster, Connector, OffsetSpec, clock, coordinator::Coordinator};
 
 /// The origin of a consumer's partitions.
 #[derive(Debug)]
@@ -58,14 +58,25 @@ enum Position {
 pub(crate) struct Place {
     offset: i64,
     epoch: Option<LeaderEpoch>,
+    /// The id of the topic, once a fetch at this place has succeeded.
+    topic_id: Option<Uuid>,
 }
 
 impl Place {
-    const fn at(offset: i64) -> Self {
+    const fn new(offset: i64, epoch: Option<LeaderEpoch>) -> Self {
         Self {
             offset,
-            epoch: None,
+            epoch,
+            topic_id: None,
         }
+    }
+
+    /// Whether the place is known to be in another topic than the one with this id.
+    fn is_outside(&self, topic_id: Uuid) -> bool {
+        !topic_id.is_zero()
+            && self
+                .topic_id
+                .is_some_and(|id| !id.is_zero() && id != topic_id)
     }
 }
 
@@ -74,6 +85,10 @@ impl Place {
 /// Choose the partitions with [`assign`](Self::assign), or let a group share them out with
 /// [`subscribe`](Self::subscribe). Then call [`poll`](Self::poll) again and again: it returns the
 /// next records of each partition, and takes part in the group's rebalances.
+///
+/// If an unclean leader election removes records that the consumer has read, it continues with the first record that
+/// replaced them (KIP-320). If a topic is deleted and created again, it continues at the beginning of the new topic.
+/// Both are reported as warnings. With [`AutoOffsetReset::None`], `poll` fails instead.
 #[derive(Debug)]
 pub struct Consumer {
     cluster: Arc<Cluster>,
@@ -87,8 +102,12 @@ pub struct Consumer {
     revoking: Vec<TopicPartition>,
     fetcher: Fetcher,
     lookups: Lookups,
-    metadata_due: Option<Instant>,
+    /// After an error, no offset is looked up before this time.
+    lookups_resume_at: Option<Instant>,
+    watch: TopicWatch,
     commit_due: Option<Instant>,
+    /// Held during each commit, so that one in the background cannot overtake a later one.
+    committing: Arc<Mutex<()>>,
 }
 
 impl Consumer {
@@ -108,7 +127,9 @@ impl Consumer {
             member: None,
             revoking: Vec::new(),
             lookups: Lookups::default(),
-            metadata_due: None,
+            lookups_resume_at: None,
+            watch: TopicWatch::default(),
+            committing: Arc::default(),
             commit_due: None,
         }
     }
@@ -161,21 +182,26 @@ impl Consumer {
             self.member = None;
         }
         self.source = source;
-        self.metadata_due = None;
+        self.watch.restart();
     }
 
     /// Reads exactly these partitions, whatever other consumers read. If a group is configured,
-    /// reading starts at the offsets that the group has committed. A member leaves its group at the
-    /// next poll.
+    /// reading starts at the offsets that the group has committed, and automatic commits apply. Partitions from the
+    /// previous call keep their positions. A member leaves its group at the next poll.
     pub fn assign(&mut self, partitions: impl IntoIterator<Item = TopicPartition>) {
+        let mut previous = std::mem::take(&mut self.positions);
+        if !matches!(self.source, Source::Assigned) {
+            previous.clear();
+        }
         self.source = Source::Assigned;
         self.revoking.clear();
-        self.metadata_due = None;
+        self.watch.restart();
+        self.schedule_first_commit();
         let start = self.start();
-        self.positions = partitions
-            .into_iter()
-            .map(|partition| (partition, start))
-            .collect();
+        for partition in partitions {
+            let position = previous.get(&partition).copied().unwrap_or(start);
+            self.positions.insert(partition, position);
+        }
     }
 
     /// The partitions that the consumer reads at present.
@@ -188,7 +214,7 @@ impl Consumer {
     #[must_use]
     pub fn position(&self, partition: &TopicPartition) -> Option<i64> {
         match self.positions.get(partition)? {
-            Position::At(place) => Some(place.offset),
+            Position::At(place) => Some(self.fetcher.rewound(partition, *place).offset),
             Position::Committed | Position::Reset(_) => None,
         }
     }
@@ -197,7 +223,7 @@ impl Consumer {
     /// does not read.
     pub fn seek(&mut self, partition: &TopicPartition, offset: i64) {
         if let Some(position) = self.positions.get_mut(partition) {
-            *position = Position::At(Place::at(offset));
+            *position = Position::At(Place::new(offset, None));
         }
     }
 
@@ -225,6 +251,10 @@ impl Consumer {
     ///   may not read a topic.
     /// - [`ClientError::NoOffset`] if a partition has no committed offset, with
     ///   [`AutoOffsetReset::None`].
+    /// - [`ClientError::Api`] with `OFFSET_OUT_OF_RANGE` if a position no longer exists, with
+    ///   [`AutoOffsetReset::None`].
+    /// - [`ClientError::Records`] if the next batch of a partition is corrupt. The position stays before that batch
+    ///   until [`seek`](Self::seek) moves it. The other partitions can still be polled.
     /// - [`ClientError::Argument`] after [`subscribe`](Self::subscribe) without a group.
     /// - [`ClientError::UnsupportedApi`] or [`ClientError::Decode`] if the broker is not
     ///   compatible.
@@ -264,11 +294,11 @@ impl Consumer {
             if let Some(event) = self.follow_group(deadline).await? {
                 return Ok(event);
             }
-            self.commit_if_due().await;
+            self.commit_if_due();
             self.find_positions(deadline).await?;
             let fetched = self.fetcher.poll(&mut self.positions, deadline).await?;
             if self.fetcher.take_stale() {
-                self.metadata_due = Some(Instant::now());
+                self.watch.request_soon();
             }
             if !fetched.is_empty() || Instant::now() >= deadline {
                 return Ok(ConsumerEvent::Records(fetched));
@@ -302,76 +332,21 @@ impl Consumer {
         }
     }
 
-    /// Requests the metadata of the topics if it is due. If a topic is missing or has no leader,
-    /// the next request follows soon.
-    async fn follow_metadata(&mut self, deadline: Instant) -> Result<(), ClientError> {
-        if self.metadata_due.is_some_and(|due| due > Instant::now()) {
-            return Ok(());
-        }
-        let names: Vec<Arc<str>> = match &self.source {
-            Source::Subscribed(Subscription::Topics(topics)) => topics.clone(),
-            Source::Subscribed(Subscription::Matching(_)) | Source::Regex(_) => Vec::new(),
-            Source::Assigned => {
-                let topics = self.positions.keys().map(|key| Arc::clone(&key.topic));
-                let mut topics: Vec<_> = topics.collect();
-                topics.dedup();
-                topics
-            }
-        };
-        let topics = match &self.source {
-            Source::Subscribed(Subscription::Matching(_)) | Source::Regex(_) => Topics::All,
-            _ => Topics::Named(&names),
-        };
-        let create = self.config.allow_auto_create;
-        let client = self.cluster.config();
-        match self.cluster.refresh(topics, create, deadline).await {
-            Ok(metadata) => {
-                let age = if self.is_complete(&metadata, &names)? {
-                    client.metadata_max_age
-                } else {
-                    client.retry_backoff
-                };
-                self.metadata_due = Some(Instant::now() + age);
-            }
-            Err(ClientError::Timeout(_)) => {}
-            Err(error) if error.is_retriable() => {
-                sleep(client.retry_backoff).await;
-            }
-            Err(error) => return Err(error),
-        }
-        Ok(())
-    }
-
-    /// Whether `metadata` has leaders for all topics `names` and contains all assigned partitions.
-    /// Fails if a topic can never be read.
-    fn is_complete(
-        &self,
-        metadata: &ClusterMetadata,
-        names: &[Arc<str>],
-    ) -> Result<bool, ClientError> {
-        check_topics(metadata, names)?;
-        let known = |name: &Arc<str>| {
-            metadata.topics.get(name).is_some_and(|topic| {
-                topic.error.is_none() && topic.partitions.iter().all(|part| part.leader >= 0)
-            })
-        };
-        let assigned = |partition: &TopicPartition| {
-            metadata
-                .partition(&partition.topic, partition.partition.0)
-                .is_some()
-        };
-        Ok(names.iter().all(known)
-            && (!matches!(self.source, Source::Assigned) || self.positions.keys().all(assigned)))
-    }
-
     async fn find_positions(&mut self, deadline: Instant) -> Result<(), ClientError> {
-        self.find_committed(deadline).await?;
-        let isolation = self.config.isolation;
-        let started = self
-            .lookups
-            .start(&self.cluster, &self.positions, isolation);
-        if let Err(error) = started {
-            self.pause(error, deadline).await?;
+        let (ids, positions) = (&self.watch.ids, &self.positions);
+        self.watch.unread.retain(|partition| {
+            let id = ids.get(&partition.topic).copied();
+            !matches!(positions.get(partition), Some(Position::At(place)) if place.topic_id == id)
+        });
+        if self.lookups_resume_at.is_none_or(|at| at <= Instant::now()) {
+            self.find_committed().await?;
+            let isolation = self.config.isolation;
+            if !self
+                .lookups
+                .start(&self.cluster, &self.positions, isolation)
+            {
+                self.watch.request_soon();
+            }
         }
         loop {
             let is_at_offset = |position: &Position| matches!(position, Position::At(_));
@@ -385,24 +360,28 @@ impl Consumer {
                 return Ok(());
             };
             match lookup.result {
-                Ok(found) => self.start_at(lookup.spec, found),
-                Err(error) => self.pause(error, deadline).await?,
+                Ok(found) => self.start_at(lookup.spec, found)?,
+                Err(error) => self.retry_lookups(error)?,
             }
         }
     }
 
     /// Sets the positions of partitions that still wait for the offset that `spec` asks for.
-    fn start_at(&mut self, spec: OffsetSpec, offsets: BTreeMap<TopicPartition, i64>) {
-        for (partition, offset) in offsets {
-            if let Some(position) = self.positions.get_mut(&partition)
-                && *position == Position::Reset(spec)
-            {
-                *position = Position::At(Place::at(offset));
+    fn start_at(&mut self, spec: OffsetSpec, found: Found) -> Result<(), ClientError> {
+        let mut outcome = Ok(());
+        for (partition, result) in found {
+            match (self.positions.get_mut(&partition), result) {
+                (Some(position), Ok(place)) if *position == Position::Reset(spec) => {
+                    *position = Position::At(place);
+                }
+                (Some(_), Err(error)) => outcome = outcome.and(self.retry_lookups(error)),
+                _ => {}
             }
         }
+        outcome
     }
 
-    async fn find_committed(&mut self, deadline: Instant) -> Result<(), ClientError> {
+    async fn find_committed(&mut self) -> Result<(), ClientError> {
         let wanted: Vec<_> = self
             .positions
             .iter()
@@ -417,17 +396,22 @@ impl Consumer {
                 let limit = Instant::now() + self.cluster.config().request_timeout;
                 match commits::fetch_stable(coordinator, &wanted, limit).await {
                     Ok(found) => found,
-                    Err(error) => return self.pause(error, deadline).await,
+                    Err(error) => return self.retry_lookups(error),
                 }
             }
             None => wanted.iter().map(|it| (it.clone(), None)).collect(),
         };
         for partition in wanted {
             let position = match found.get(&partition) {
-                Some(Some(committed)) => Position::At(Place {
-                    offset: committed.offset,
-                    epoch: committed.leader_epoch,
-                }),
+                Some(Some(committed)) => {
+                    Position::At(Place::new(committed.offset, committed.leader_epoch))
+                }
+                Some(None)
+                    if self.config.auto_offset_reset == AutoOffsetReset::Latest
+                        && self.watch.unread.contains(&partition) =>
+                {
+                    Position::Reset(OffsetSpec::Earliest)
+                }
                 Some(None) => self.reset_position(),
                 // A transaction is still open: the next round asks again.
                 None => continue,
@@ -440,34 +424,13 @@ impl Consumer {
         Ok(())
     }
 
-    /// After a transient error, waits for a moment and schedules a metadata refresh. Returns the
-    /// other errors.
-    async fn pause(&mut self, error: ClientError, deadline: Instant) -> Result<(), ClientError> {
+    /// After a transient error, delays the next lookups and schedules a metadata request. Returns the other errors.
+    fn retry_lookups(&mut self, error: ClientError) -> Result<(), ClientError> {
         if !error.is_transient() {
             return Err(error);
         }
-        self.metadata_due = Some(Instant::now());
-        let backoff = self.cluster.config().retry_backoff;
-        sleep(backoff.min(deadline.saturating_duration_since(Instant::now()))).await;
+        self.watch.request_soon();
+        self.lookups_resume_at = Some(clock::after(self.cluster.config().retry_backoff));
         Ok(())
     }
-}
-
-/// Fails if `metadata` shows that one of the topics `names` can never be read.
-pub(crate) fn check_topics(
-    metadata: &ClusterMetadata,
-    names: &[Arc<str>],
-) -> Result<(), ClientError> {
-    for (name, topic) in &metadata.topics {
-        if !topic.error.is_none() && !topic.error.is_retriable() && names.contains(name) {
-            let text = match topic.error {
-                ErrorCode::INVALID_TOPIC_EXCEPTION => {
-                    format!("Invalid topics: [{name}]")
-                }
-                _ => format!("Not authorized to access topics: [{name}]"),
-            };
-            return Err(ClientError::api_with(topic.error, Some(&text)));
-        }
-    }
-    Ok(())
 }

@@ -159,13 +159,15 @@
 //!
 //! - C1: no call waits for ever. Each has a time limit, and so has each request that it sends.
 //! - C2: the records for a partition are written in the order in which they were sent, and each of
-//!   them once, if the producer is idempotent (the default).
-//! - C3: the position of a consumer moves only past records that [`Consumer::poll`] has returned.
+//!   them once, if the producer is idempotent (the default, which needs [`Acks::All`]).
+//! - C3: the position of a consumer moves only past records that [`Consumer::poll`] has returned, and never past a
+//!   corrupt batch. It follows the truncation of a log (Kafka 2.7 or later), and the recreation of a topic.
 //! - C4: a commit that may have taken effect is never reported as abortable, and cannot be aborted.
 //! - C5: a consumer does not start at a committed offset that an open transaction may replace.
+//! - C6: a partition without a leader delays no other partition, and older metadata of a topic never replaces newer.
 //!
 //! Spec: the Kafka protocol guide; KIP-35 (versions), KIP-98, KIP-447 and KIP-890 (idempotence and
-//! transactions), KIP-429 (incremental rebalances), KIP-480 (sticky partitioner), KIP-848 (consumer
+//! transactions), KIP-320 (truncation), KIP-429 (incremental rebalances), KIP-480 (sticky partitioner), KIP-848 (consumer
 //! groups) and the classic group protocol, KIP-932 (share groups), KIP-966 (eligible leader replicas).
 
 pub mod admin;

@@ -1,7 +1,11 @@
 //! The record batches that a consumer has fetched. They are decoded when the application reads
 //! them.
 
-use std::{collections::BTreeSet, ops::ControlFlow};
+use std::{
+    collections::BTreeSet,
+    ops::ControlFlow,
+    sync::{Arc, OnceLock},
+};
 
 use bytes::Bytes;
 use ottla_protocol::messages::fetch_response::PartitionData;
@@ -36,7 +40,10 @@ pub struct PartitionBatches {
     pub(super) isolation: Isolation,
     /// First offset and producer of the aborted transactions, ordered by offset.
     pub(super) aborted: Vec<(i64, ProducerId)>,
+    /// Whether the checksums still have to be compared.
     pub(super) check_crcs: bool,
+    /// The first offset that [`for_each`](Self::for_each) could not decode, for the consumer to return to.
+    pub(super) failed_at: Arc<OnceLock<i64>>,
 }
 
 impl PartitionBatches {
@@ -64,11 +71,12 @@ impl PartitionBatches {
             isolation: config.isolation,
             aborted,
             check_crcs: config.check_crcs,
+            failed_at: Arc::default(),
         })
     }
 
     /// All records in `bytes`, whose checksums the caller compares.
-    pub(crate) const fn unfiltered(partition: TopicPartition, bytes: Bytes) -> Self {
+    pub(crate) fn unfiltered(partition: TopicPartition, bytes: Bytes) -> Self {
         Self {
             partition,
             bytes,
@@ -76,6 +84,7 @@ impl PartitionBatches {
             isolation: Isolation::ReadUncommitted,
             aborted: Vec::new(),
             check_crcs: false,
+            failed_at: Arc::default(),
         }
     }
 
@@ -111,21 +120,64 @@ impl PartitionBatches {
         self.from
     }
 
-    /// The position after the last record.
-    pub(super) fn end(&self) -> Option<Place> {
-        let last = any_batches(&self.bytes).flatten().last()?;
-        Some(Place {
-            offset: last.header().last_offset().next().0.max(self.from),
-            epoch: epoch_of(&last),
-        })
+    /// Drops the first corrupt batch and all after it. Returns the position after the last batch that is left, or
+    /// `None` if there is no complete batch.
+    ///
+    /// # Errors
+    /// [`ClientError::Records`] if the first batch is corrupt.
+    pub(super) fn keep_intact(&mut self) -> Result<Option<Place>, ClientError> {
+        let (mut end, mut length) = (None, 0);
+        let checked = any_batches(&self.bytes).try_for_each(|batch| {
+            let batch = batch.map_err(|error| self.corrupt(None, &error.to_string()))?;
+            self.check_crc(&batch)?;
+            let offset = batch.header().last_offset().next().0.max(self.from);
+            end = Some(Place::new(offset, epoch_of(&batch)));
+            length += batch.bytes().len();
+            Ok(())
+        });
+        if let Err(error) = checked {
+            if end.is_none_or(|end| end.offset == self.from) {
+                return Err(error);
+            }
+            self.bytes.truncate(length);
+        }
+        self.check_crcs = false;
+        Ok(end)
+    }
+
+    fn check_crc(&self, batch: &AnyBatch<'_>) -> Result<(), ClientError> {
+        if !self.check_crcs {
+            return Ok(());
+        }
+        let last = batch.header().last_offset();
+        batch
+            .check_crc()
+            .map_err(|error| self.corrupt(Some(last), &error.to_string()))
     }
 
     /// Calls `each` for every record, in order, until it returns `ControlFlow::Break`. Compressed
     /// batches are decompressed with `decompressor`, which a program keeps for all its calls.
     ///
     /// # Errors
-    /// [`ClientError::Records`] if a batch is corrupt.
+    /// [`ClientError::Records`] if a batch is corrupt. If the batches are from a consumer's last poll, its position
+    /// returns to the first record that was not read.
     pub fn for_each(
+        &self,
+        decompressor: &mut Decompressor,
+        mut each: impl FnMut(ConsumedRecord<'_>) -> ControlFlow<()>,
+    ) -> Result<(), ClientError> {
+        let mut next = self.from;
+        let decoded = self.decode(decompressor, |consumed| {
+            next = consumed.record.offset.next().0;
+            each(consumed)
+        });
+        if decoded.is_err() {
+            self.failed_at.get_or_init(|| next);
+        }
+        decoded
+    }
+
+    fn decode(
         &self,
         decompressor: &mut Decompressor,
         mut each: impl FnMut(ConsumedRecord<'_>) -> ControlFlow<()>,
@@ -134,11 +186,7 @@ impl PartitionBatches {
             let (batch, is_visible) =
                 batch.map_err(|error| self.corrupt(None, &error.to_string()))?;
             let last = batch.header().last_offset();
-            if self.check_crcs {
-                batch
-                    .check_crc()
-                    .map_err(|error| self.corrupt(Some(last), &error.to_string()))?;
-            }
+            self.check_crc(&batch)?;
             if !is_visible {
                 continue;
             }

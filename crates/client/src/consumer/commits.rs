@@ -1,6 +1,6 @@
 //! The offsets that a group has committed: the requests OffsetCommit and OffsetFetch.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_protocol::messages::{
     OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse,
@@ -75,15 +75,16 @@ impl GroupMetadata {
 /// The result of a commit for each partition.
 pub type CommitResults = BTreeMap<TopicPartition, Result<(), ClientError>>;
 
-/// Sends one request to commit `offsets`.
+/// Sends one request to commit `offsets`. With the topic ids in `ids`, the coordinator refuses offsets of a topic that
+/// has been replaced.
 pub(super) async fn commit(
     coordinator: &Coordinator,
     member: &GroupMetadata,
     offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>,
+    ids: &BTreeMap<Arc<str>, Uuid>,
     deadline: Instant,
 ) -> Result<CommitResults, ClientError> {
-    let metadata = coordinator.cluster().metadata();
-    let id_of = |topic: &str| metadata.topics.get(topic).map_or(Uuid::ZERO, |it| it.id);
+    let id_of = |topic: &str| ids.get(topic).copied().unwrap_or(Uuid::ZERO);
     let has_ids = offsets.keys().all(|key| !id_of(&key.topic).is_zero());
     let partitions = offsets.iter().map(|(partition, offset)| {
         let entry = OffsetCommitRequestPartition {

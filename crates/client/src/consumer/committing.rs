@@ -1,18 +1,22 @@
 //! The calls with which a consumer commits offsets and reads them back.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use ottla_types::{ErrorCode, TopicPartition};
 use tokio::time::Instant;
 
 use super::{
-    CommitResults, Consumer, GroupMetadata, OffsetAndMetadata, Position, commits, rebalance::Member,
+    CommitResults, Consumer, GroupMetadata, OffsetAndMetadata, Position, Source, commits,
+    rebalance::Member,
 };
-use crate::{ClientError, clock, coordinator::Coordinator};
+use crate::{ClientConfig, ClientError, clock, coordinator::Coordinator};
 
 /// How often a commit is sent for a topic that the coordinator does not know. The topic may be new,
 /// but it may also be gone for good.
 const UNKNOWN_TOPIC_ATTEMPTS: u32 = 10;
+
+/// The time limit of a periodic commit. It is short, because other commits wait for it.
+const PERIODIC_COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Consumer {
     /// The offsets at which the partitions are read next, as far as they are known. These are the
@@ -23,6 +27,10 @@ impl Consumer {
             let Position::At(place) = position else {
                 return None;
             };
+            if self.watch.is_replaced(&partition.topic, place) {
+                return None;
+            }
+            let place = self.fetcher.rewound(partition, *place);
             let mut offset = OffsetAndMetadata::new(place.offset);
             offset.leader_epoch = place.epoch;
             Some((partition.clone(), offset))
@@ -73,12 +81,13 @@ impl Consumer {
         if offsets.is_empty() {
             return Ok(CommitResults::new());
         }
+        let _turn = self.committing.lock().await;
         let deadline = clock::after(self.cluster.config().api_timeout);
         let mut attempts = 0u32;
         loop {
             attempts = attempts.saturating_add(1);
             let member = self.group_metadata()?;
-            match commits::commit(coordinator, &member, offsets, deadline).await {
+            match commits::commit(coordinator, &member, offsets, &self.watch.ids, deadline).await {
                 Ok(results) => {
                     let mut errors = results.values().filter_map(|result| result.as_ref().err());
                     let Some(error) = errors.find(|error| self.may_pass(error, attempts)) else {
@@ -131,9 +140,7 @@ impl Consumer {
             Some(ErrorCode::STALE_MEMBER_EPOCH) => {
                 self.member.as_ref().is_some_and(Member::is_active)
             }
-            Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID) => {
-                attempts < UNKNOWN_TOPIC_ATTEMPTS
-            }
+            _ if is_unknown_topic(error) => attempts < UNKNOWN_TOPIC_ATTEMPTS,
             _ => error.is_transient(),
         }
     }
@@ -147,20 +154,70 @@ impl Consumer {
         if self.coordinator.is_some()
             && let Err(error) = self.commit().await
         {
-            self.cluster.config().warn(
-                "org.apache.kafka.clients.consumer.internals.ConsumerCoordinator",
-                format_args!(
-                    "Auto-commit of offsets failed, so records may be read again: {error}"
-                ),
-            );
+            report_auto_commit(self.cluster.config(), &error);
         }
     }
 
-    pub(super) async fn commit_if_due(&mut self) {
-        let is_due = self.commit_due.is_some_and(|due| due <= Instant::now());
-        if is_due && self.member.as_ref().is_some_and(Member::is_active) {
-            // If this commit fails, the next one covers the same records.
-            self.auto_commit().await;
-        }
+    /// Starts the interval of automatic commits, unless it is running.
+    pub(super) fn schedule_first_commit(&mut self) {
+        let first = self.config.auto_commit.map(clock::after);
+        self.commit_due = self.commit_due.or(first);
     }
+
+    /// Starts the periodic commit if it is due. It runs in the background, so that fetches continue while the
+    /// coordinator is unavailable.
+    pub(super) fn commit_if_due(&mut self) {
+        let may_commit = matches!(self.source, Source::Assigned)
+            || self.member.as_ref().is_some_and(Member::is_active);
+        if !may_commit || self.commit_due.is_none_or(|due| due > Instant::now()) {
+            return;
+        }
+        let (Some(coordinator), Ok(member), Ok(turn)) = (
+            self.coordinator.clone(),
+            self.group_metadata(),
+            Arc::clone(&self.committing).try_lock_owned(),
+        ) else {
+            return;
+        };
+        self.commit_due = self.config.auto_commit.map(clock::after);
+        let (offsets, ids) = (self.positions(), self.watch.ids.clone());
+        if offsets.is_empty() {
+            return;
+        }
+        tokio::spawn(async move {
+            let _turn = turn;
+            let deadline = clock::after(PERIODIC_COMMIT_TIMEOUT);
+            let error = loop {
+                let results =
+                    commits::commit(&coordinator, &member, &offsets, &ids, deadline).await;
+                let Err(error) =
+                    results.and_then(|all| all.into_values().collect::<Result<(), _>>())
+                else {
+                    return;
+                };
+                if !error.is_transient() || is_unknown_topic(&error) {
+                    break error;
+                }
+                if let Err(timeout) = coordinator.back_off(error, deadline).await {
+                    break timeout;
+                }
+            };
+            // The next commit covers the same records.
+            report_auto_commit(coordinator.cluster().config(), &error);
+        });
+    }
+}
+
+const fn is_unknown_topic(error: &ClientError) -> bool {
+    matches!(
+        error.code(),
+        Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID)
+    )
+}
+
+fn report_auto_commit(config: &ClientConfig, error: &ClientError) {
+    config.warn(
+        "org.apache.kafka.clients.consumer.internals.ConsumerCoordinator",
+        format_args!("Auto-commit of offsets failed, so records may be read again: {error}"),
+    );
 }

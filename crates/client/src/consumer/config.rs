@@ -53,7 +53,7 @@ pub struct ConsumerConfig {
     /// `isolation.level`. Default: [`Isolation::ReadUncommitted`].
     pub isolation: Isolation,
     /// `auto.commit.interval.ms`: how often positions are committed; `None` means
-    /// `enable.auto.commit=false`. Default: 5 s.
+    /// `enable.auto.commit=false`. Applies to assigned partitions too, if there is a group. Default: 5 s.
     pub auto_commit: Option<Duration>,
     /// `session.timeout.ms`: the group removes the member if it gets no heartbeat for this long.
     /// Default: 45 s.

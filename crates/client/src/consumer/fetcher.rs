@@ -1,36 +1,122 @@
 //! Fetches records. There is at most one request in flight to each broker, and the next one is sent
-//! before the application reads the records of the last.
+//! before the application reads the records of the last. An error delays only the partitions that have it.
 //!
 //! A partition is read from its leader, or from the follower that the leader names because it is in the
-//! consumer's rack (KIP-392): until that follower fails, or the metadata would be too old.
+//! consumer's rack (KIP-392): until that follower fails, the leader changes, or the metadata would be too old.
+
+mod response;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::Arc,
+    sync::{Arc, OnceLock},
+    time::Duration,
 };
 
-use ottla_protocol::messages::{FetchResponse, fetch_response::PartitionData};
-use ottla_types::{ErrorCode, TopicPartition, Uuid};
+use ottla_types::{LeaderEpoch, TopicPartition, Uuid};
 use tokio::{
     task::JoinSet,
     time::{Instant, sleep_until, timeout_at},
 };
 
 use super::{
-    AutoOffsetReset, ConsumerConfig, PartitionBatches, Position,
+    AutoOffsetReset, ConsumerConfig, PartitionBatches, Place, Position,
     batch_fetcher::{FetchPosition, request},
 };
-use crate::{ClientError, Cluster, ClusterMetadata, OffsetSpec, connection::Reply};
+use crate::{ClientError, Cluster, ClusterMetadata, PartitionMetadata, clock, connection::Reply};
 
 pub(super) type Positions = BTreeMap<TopicPartition, Position>;
 
-/// The partitions in a request, with the id of the topic and the requested offset of each.
-type Asked = Vec<(TopicPartition, Uuid, i64)>;
+/// A partition in a request.
+#[derive(Debug)]
+struct Asked {
+    partition: TopicPartition,
+    topic_id: Uuid,
+    place: Place,
+    leader_epoch: i32,
+    route: Route,
+}
 
+/// The kind of broker that a partition is fetched from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Route {
+    /// The leader, which compares the epoch of the position with its log.
+    Leader,
+    /// Like `Leader`, for the first time. The request has no rack, since a leader that names a follower skips the
+    /// comparison.
+    Validating,
+    /// A follower. It gets no epoch, since its log may just be behind.
+    Follower,
+    /// A leader whose epoch is lower than that of the position, so it has probably been replaced.
+    Outdated,
+    /// Like `Outdated`, but no newer leader has appeared, so the epoch of the position is from another log.
+    ForeignEpoch,
+}
+
+#[derive(Debug)]
 struct Answer {
     broker: i32,
-    asked: Asked,
+    asked: Vec<Asked>,
     reply: Result<Reply, ClientError>,
+}
+
+/// The state of the fetches of one partition.
+#[derive(Debug, Default)]
+struct Reading {
+    /// The follower that the partition is read from, and until when.
+    follower: Option<(i32, Instant)>,
+    /// After an error, the partition is not fetched before this time.
+    resume_at: Option<Instant>,
+    /// The turn in which the partition last returned records. Requests are ordered by it, so that
+    /// no partition can use up `fetch.max.bytes` every time.
+    served: u64,
+    /// The leader epoch of the last successful fetch.
+    validated: Option<i32>,
+    /// The time since which the epoch of the position is higher than that of the leader.
+    ahead_since: Option<Instant>,
+    /// The position after the records that were last returned, and their [`PartitionBatches::failed_at`].
+    returned: Option<(Place, Arc<OnceLock<i64>>)>,
+}
+
+impl Reading {
+    /// The broker to fetch `place` from. A newer leader than the one in `known` is awaited for up to `patience`.
+    fn route(
+        &mut self,
+        place: Place,
+        known: &PartitionMetadata,
+        patience: Duration,
+        now: Instant,
+    ) -> (i32, Route) {
+        if known.leader_epoch >= 0 && place.epoch > Some(LeaderEpoch(known.leader_epoch)) {
+            let since = *self.ahead_since.get_or_insert(now);
+            if now.duration_since(since) < patience {
+                return (known.leader, Route::Outdated);
+            }
+            return (known.leader, Route::ForeignEpoch);
+        }
+        self.ahead_since = None;
+        let is_valid = place.topic_id.is_some() && self.validated == Some(known.leader_epoch);
+        if place.epoch.is_some() && !is_valid {
+            self.follower = None;
+            return (known.leader, Route::Validating);
+        }
+        match self.follower {
+            Some((id, until)) if until > now && id != known.leader => (id, Route::Follower),
+            _ => (known.leader, Route::Leader),
+        }
+    }
+
+    /// `place`, or the first record before it that the application could not decode.
+    fn rewound(&self, place: Place) -> Place {
+        let returned = self.returned.as_ref().filter(|(end, _)| *end == place);
+        match returned.and_then(|(_, failed_at)| failed_at.get()) {
+            Some(&offset) => Place {
+                offset,
+                epoch: None,
+                ..place
+            },
+            None => place,
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -40,24 +126,12 @@ pub(super) struct Fetcher {
     in_flight: JoinSet<Answer>,
     /// The brokers to which a request is in flight.
     busy: BTreeSet<i32>,
-    /// The followers that partitions are read from, and until when.
-    followers: BTreeMap<TopicPartition, (i32, Instant)>,
+    readings: BTreeMap<TopicPartition, Reading>,
     /// Whether the metadata has to be requested again.
     stale: bool,
-    /// After an error, no request is sent before this time.
-    resume_at: Option<Instant>,
-    /// The turn in which each partition last returned records. Requests are ordered by it, so that
-    /// no partition can use up `fetch.max.bytes` every time.
-    served: BTreeMap<TopicPartition, u64>,
     turn: u64,
-    /// The error of a partition at an offset, held back until the records before it are returned.
-    deferred: Option<(TopicPartition, i64, ClientError)>,
-}
-
-impl std::fmt::Debug for Answer {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Answer").finish_non_exhaustive()
-    }
+    /// The error of a partition at a place, held back until the records that came with it are returned.
+    deferred: Option<(TopicPartition, Place, ClientError)>,
 }
 
 impl Fetcher {
@@ -67,10 +141,8 @@ impl Fetcher {
             config,
             in_flight: JoinSet::new(),
             busy: BTreeSet::new(),
-            followers: BTreeMap::new(),
+            readings: BTreeMap::new(),
             stale: false,
-            resume_at: None,
-            served: BTreeMap::new(),
             turn: 0,
             deferred: None,
         }
@@ -81,27 +153,31 @@ impl Fetcher {
         std::mem::take(&mut self.stale)
     }
 
+    /// `place`, or the first record of the last poll that the application could not decode.
+    pub(super) fn rewound(&self, partition: &TopicPartition, place: Place) -> Place {
+        let reading = self.readings.get(partition);
+        reading.map_or(place, |reading| reading.rewound(place))
+    }
+
     /// The records in the next response; none if no response arrives before `deadline`.
     pub(super) async fn poll(
         &mut self,
         positions: &mut Positions,
         deadline: Instant,
     ) -> Result<Vec<PartitionBatches>, ClientError> {
-        if let Some((partition, offset, error)) = self.deferred.take()
-            && is_at(positions.get(&partition), offset)
+        if let Some((partition, place, error)) = self.deferred.take()
+            && positions.get(&partition) == Some(&Position::At(place))
         {
             return Err(error);
         }
         self.send(positions);
+        // The consumer has to return to its group now and then, also while no records arrive.
+        let look = deadline.min(clock::after(self.cluster.config().retry_backoff));
         if self.in_flight.is_empty() {
-            let soon = Instant::now() + self.cluster.config().retry_backoff;
-            sleep_until(deadline.min(self.resume_at.unwrap_or(soon))).await;
+            sleep_until(look).await;
             return Ok(Vec::new());
         }
-        // The consumer has to return to its group now and then, also while no records arrive.
-        let look = Instant::now() + self.cluster.config().retry_backoff;
-        let Ok(Some(joined)) = timeout_at(deadline.min(look), self.in_flight.join_next()).await
-        else {
+        let Ok(Some(joined)) = timeout_at(look, self.in_flight.join_next()).await else {
             return Ok(Vec::new());
         };
         let Ok(answer) = joined else {
@@ -109,49 +185,28 @@ impl Fetcher {
             return Ok(Vec::new());
         };
         self.busy.remove(&answer.broker);
-        let fetched = self.take(answer, positions)?;
+        let fetched = self.take(&answer, positions)?;
         self.send(positions);
         Ok(fetched)
     }
 
     /// Sends a request to each broker that has none in flight.
-    fn send(&mut self, positions: &Positions) {
-        if self.resume_at.is_some_and(|at| at > Instant::now()) {
-            return;
-        }
-        self.resume_at = None;
+    fn send(&mut self, positions: &mut Positions) {
         let metadata = self.cluster.metadata();
-        let now = Instant::now();
-        self.followers.retain(|_, (_, until)| *until > now);
-        let mut by_broker: BTreeMap<i32, Asked> = BTreeMap::new();
-        for (partition, position) in positions {
-            let Position::At(place) = position else {
-                continue;
-            };
-            let Some((leader, id)) = leader_of(&metadata, partition) else {
-                self.stale = true;
-                continue;
-            };
-            let follower = self.followers.get(partition);
-            let broker = follower.map_or(leader, |(follower, _)| *follower);
-            if !self.busy.contains(&broker) {
-                let asked = by_broker.entry(broker).or_default();
-                asked.push((partition.clone(), id, place.offset));
-            }
-        }
-        if self.served.len() > positions.len() {
-            self.served
-                .retain(|partition, _| positions.contains_key(partition));
-        }
-        for (broker, mut asked) in by_broker {
-            asked.sort_by_cached_key(|(partition, ..)| self.served.get(partition).copied());
+        for (broker, mut asked) in self.plan(positions, &metadata) {
+            asked.sort_by_cached_key(|it| self.readings.get(&it.partition).map(|it| it.served));
             self.busy.insert(broker);
             let cluster = Arc::clone(&self.cluster);
-            let config = self.config.clone();
+            let mut config = self.config.clone();
+            if asked.iter().any(|it| it.route == Route::Validating) {
+                config.rack.clear();
+            }
             let metadata = Arc::clone(&metadata);
             self.in_flight.spawn(async move {
-                let wanted = asked.iter().map(|(partition, _, offset)| {
-                    FetchPosition::new(partition.clone(), *offset, None)
+                let wanted = asked.iter().map(|it| {
+                    let is_compared = matches!(it.route, Route::Leader | Route::Validating);
+                    let epoch = it.place.epoch.filter(|_| is_compared);
+                    FetchPosition::new(it.partition.clone(), it.place.offset, epoch)
                 });
                 let wanted: Vec<_> = wanted.collect();
                 let reply = request(&cluster, &metadata, &config, broker, &wanted).await;
@@ -164,147 +219,59 @@ impl Fetcher {
         }
     }
 
-    /// The records in `answer`. Moves the positions past them.
-    fn take(
+    /// The partitions to fetch now, by broker.
+    fn plan(
         &mut self,
-        answer: Answer,
         positions: &mut Positions,
-    ) -> Result<Vec<PartitionBatches>, ClientError> {
-        let result = answer
-            .reply
-            .as_ref()
-            .map_err(Clone::clone)
-            .and_then(|reply| {
-                let response = reply.decode(FetchResponse::decode)?;
-                ClientError::check(response.error_code, None)?;
-                Ok((reply, response))
-            });
-        let (reply, response) = match result {
-            Ok(decoded) => decoded,
-            Err(error)
-                if !error.is_transient()
-                    && error.code() != Some(ErrorCode::UNKNOWN_SERVER_ERROR) =>
-            {
-                self.back_off();
-                return Err(error);
+        metadata: &ClusterMetadata,
+    ) -> BTreeMap<i32, Vec<Asked>> {
+        if self.readings.len() > positions.len() {
+            self.readings.retain(|it, _| positions.contains_key(it));
+        }
+        let (now, patience) = (Instant::now(), self.cluster.config().request_timeout);
+        let mut by_broker: BTreeMap<i32, Vec<Asked>> = BTreeMap::new();
+        for (partition, position) in positions {
+            let Position::At(place) = position else {
+                continue;
+            };
+            let reading = self.readings.entry(partition.clone()).or_default();
+            *place = reading.rewound(*place);
+            if reading.resume_at.is_some_and(|at| at > now) {
+                continue;
             }
-            Err(_) => {
-                let failed = answer.broker;
-                self.followers.retain(|_, (broker, _)| *broker != failed);
-                self.back_off();
-                return Ok(Vec::new());
+            // Without a reset policy, a position in a replaced topic fails as soon as a leader confirms the new one.
+            let fails = self.config.auto_offset_reset == AutoOffsetReset::None;
+            let led = led_partition(metadata, partition);
+            let Some((known, topic_id)) = led.filter(|(_, id)| fails || !place.is_outside(*id))
+            else {
+                self.stale = true;
+                continue;
+            };
+            let (broker, mut route) = reading.route(*place, known, patience, now);
+            if place.is_outside(topic_id) {
+                route = Route::ForeignEpoch;
             }
-        };
-        let mut fetched = Vec::new();
-        for topic in &response.responses {
-            for data in &topic.partitions {
-                let asked = answer.asked.iter().find(|(partition, id, _)| {
-                    partition.partition.0 == data.partition_index
-                        && (*topic.topic == *partition.topic
-                            || (!id.is_zero() && *id == topic.topic_id))
+            self.stale |= route == Route::Outdated;
+            if !self.busy.contains(&broker) {
+                by_broker.entry(broker).or_default().push(Asked {
+                    partition: partition.clone(),
+                    topic_id,
+                    place: *place,
+                    leader_epoch: known.leader_epoch,
+                    route,
                 });
-                let asked =
-                    asked.filter(|(partition, _, offset)| is_at(positions.get(partition), *offset));
-                let Some((partition, _, offset)) = asked else {
-                    continue;
-                };
-                match self.taken(reply, partition, *offset, data, positions) {
-                    Ok(None) => {}
-                    Ok(Some(batches)) => {
-                        self.turn += 1;
-                        self.served.insert(partition.clone(), self.turn);
-                        fetched.push(batches);
-                    }
-                    Err(error) if fetched.is_empty() => return Err(error),
-                    Err(error) => {
-                        self.deferred = Some((partition.clone(), *offset, error));
-                        return Ok(fetched);
-                    }
-                }
             }
         }
-        Ok(fetched)
-    }
-
-    /// The records of one partition in a response. Moves its position past them.
-    fn taken(
-        &mut self,
-        reply: &Reply,
-        partition: &TopicPartition,
-        offset: i64,
-        data: &PartitionData<'_>,
-        positions: &mut Positions,
-    ) -> Result<Option<PartitionBatches>, ClientError> {
-        if !data.error_code.is_none() {
-            if self.followers.remove(partition).is_some() {
-                // The leader may not have this error.
-                self.back_off();
-                return Ok(None);
-            }
-            if let Some(position) = self.after_error(partition, offset, data.error_code)? {
-                positions.insert(partition.clone(), position);
-            }
-            return Ok(None);
-        }
-        if data.preferred_read_replica >= 0 {
-            let until = Instant::now() + self.cluster.config().metadata_max_age;
-            let follower = (data.preferred_read_replica, until);
-            self.followers.insert(partition.clone(), follower);
-            return Ok(None);
-        }
-        let Some(batches) = PartitionBatches::of(reply, data, partition, offset, &self.config)
-        else {
-            return Ok(None);
-        };
-        let Some(next) = batches.end() else {
-            return Ok(None);
-        };
-        positions.insert(partition.clone(), Position::At(next));
-        Ok(Some(batches))
-    }
-
-    /// The new position of a partition after an error code, if it changes. Fails if the error is
-    /// permanent.
-    fn after_error(
-        &mut self,
-        partition: &TopicPartition,
-        offset: i64,
-        code: ErrorCode,
-    ) -> Result<Option<Position>, ClientError> {
-        match code {
-            ErrorCode::OFFSET_OUT_OF_RANGE => match self.config.auto_offset_reset {
-                AutoOffsetReset::Earliest => Ok(Some(Position::Reset(OffsetSpec::Earliest))),
-                AutoOffsetReset::Latest => Ok(Some(Position::Reset(OffsetSpec::Latest))),
-                AutoOffsetReset::None => {
-                    let text = format!(
-                        "Fetch position FetchPosition{{offset={offset}}} is out of range for partition {partition}"
-                    );
-                    Err(ClientError::api_with(code, Some(&text)))
-                }
-            },
-            code if code.is_retriable()
-                || code == ErrorCode::UNKNOWN_SERVER_ERROR
-                || code == ErrorCode::FENCED_LEADER_EPOCH =>
-            {
-                self.back_off();
-                Ok(None)
-            }
-            code => Err(ClientError::api(code)),
-        }
-    }
-
-    fn back_off(&mut self) {
-        self.stale = true;
-        self.resume_at = Some(Instant::now() + self.cluster.config().retry_backoff);
+        by_broker
     }
 }
 
-fn is_at(position: Option<&Position>, offset: i64) -> bool {
-    matches!(position, Some(Position::At(place)) if place.offset == offset)
-}
-
-fn leader_of(metadata: &ClusterMetadata, partition: &TopicPartition) -> Option<(i32, Uuid)> {
+/// The metadata of `partition` and the id of its topic, if it has a leader.
+fn led_partition<'a>(
+    metadata: &'a ClusterMetadata,
+    partition: &TopicPartition,
+) -> Option<(&'a PartitionMetadata, Uuid)> {
     let known = metadata.partition(&partition.topic, partition.partition.0)?;
     let id = metadata.topics.get(&partition.topic)?.id;
-    (known.leader >= 0).then_some((known.leader, id))
+    (known.leader >= 0).then_some((known, id))
 }

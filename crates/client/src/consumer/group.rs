@@ -19,7 +19,7 @@ use tokio::{
 };
 
 use super::{Assignor, ConsumerConfig};
-use crate::{ClientError, Reply, clock, coordinator::Coordinator};
+use crate::{ClientError, ClusterMetadata, Reply, clock, coordinator::Coordinator};
 use join::{Joined, Plan};
 
 const LOGGER: &str = "org.apache.kafka.clients.consumer.internals.ConsumerCoordinator";
@@ -55,6 +55,8 @@ pub(super) struct Group {
     again: bool,
     /// The subscribed topics and their numbers of partitions at the last join.
     topics: BTreeMap<Arc<str>, usize>,
+    /// The same for the topics of other members, if this member is the leader.
+    foreign_topics: BTreeMap<Arc<str>, usize>,
     /// The partitions from the last join, until the consumer has adopted them.
     unadopted: Option<BTreeSet<TopicPartition>>,
     /// Whether the last join found that the group had removed the member.
@@ -87,6 +89,7 @@ impl Group {
             reported: Arc::default(),
             again: false,
             topics: BTreeMap::new(),
+            foreign_topics: BTreeMap::new(),
             unadopted: None,
             was_expelled: false,
             confirmed: Arc::default(),
@@ -112,6 +115,37 @@ impl Group {
 
     pub(super) const fn is_member(&self) -> bool {
         matches!(self.state, State::Member { .. })
+    }
+
+    pub(super) const fn is_leader(&self) -> bool {
+        matches!(
+            self.state,
+            State::Member {
+                is_leader: true,
+                ..
+            }
+        )
+    }
+
+    /// The topics that only other members subscribe to. The leader watches them, since nothing else starts a
+    /// rebalance when they grow.
+    pub(super) fn foreign_topics(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.foreign_topics.keys()
+    }
+
+    /// Asks for a rebalance if new `metadata` shows that a topic of other members has another number of partitions.
+    pub(super) fn check_foreign_topics(
+        &mut self,
+        metadata: &ClusterMetadata,
+        has_all_topics: bool,
+    ) {
+        self.again |=
+            self.foreign_topics
+                .iter()
+                .any(|(name, count)| match metadata.topics.get(name) {
+                    Some(topic) => topic.partitions.len() != *count,
+                    None => has_all_topics && *count > 0,
+                });
     }
 
     /// Whether the member keeps its partitions while it joins. That is safe only if no assignor can
@@ -197,6 +231,7 @@ impl Group {
             was_expelled: false,
         };
         self.topics = topics;
+        self.foreign_topics.clear();
         self.state = State::Joining(tokio::spawn(join::run(plan)));
     }
 
@@ -212,7 +247,8 @@ impl Group {
         let joined = ended.unwrap_or(Err(ClientError::Disconnected));
         let joined = joined.map_err(|error| self.fail(error))?;
         self.identity = joined.identity;
-        self.again = joined.revoked;
+        self.again = joined.has_unassigned;
+        self.foreign_topics = joined.foreign_topics;
         self.was_expelled = joined.was_expelled;
         self.unadopted = Some(joined.partitions);
         self.confirmed = Arc::new(Mutex::new(Some(joined.at)));

@@ -9,16 +9,19 @@ use ottla_protocol::messages::{
     ListOffsetsRequest, ListOffsetsResponse,
     list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic},
 };
-use ottla_types::{ErrorCode, Saturate, TopicPartition};
+use ottla_types::{ErrorCode, LeaderEpoch, Saturate, TopicPartition};
 use tokio::{
     task::JoinSet,
     time::{Instant, timeout_at},
 };
 
-use super::{Isolation, Position, fetcher::Positions};
+use super::{Isolation, Place, Position, fetcher::Positions};
 use crate::{ClientError, Cluster, ClusterMetadata, OffsetSpec};
 
 type Offsets = BTreeMap<TopicPartition, i64>;
+
+/// The result for each partition of a request. Partitions that have no such offset are missing.
+pub(super) type Found = Vec<(TopicPartition, Result<Place, ClientError>)>;
 
 /// The lookups of a consumer: at most one request in flight for each leader and kind of offset.
 ///
@@ -35,23 +38,21 @@ pub(super) struct Lookups {
 pub(super) struct Lookup {
     leader: i32,
     pub(super) spec: OffsetSpec,
-    pub(super) result: Result<Offsets, ClientError>,
+    pub(super) result: Result<Found, ClientError>,
 }
 
 impl Lookups {
-    /// Starts to look up the offsets of all positions that need it.
-    ///
-    /// # Errors
-    /// If the leader of a partition is unknown. The lookups for the other partitions are started.
+    /// Starts to look up the offsets of all positions that need it. Returns false if some have to wait because their
+    /// leader is unknown.
     pub(super) fn start(
         &mut self,
         cluster: &Arc<Cluster>,
         positions: &Positions,
         isolation: Isolation,
-    ) -> Result<(), ClientError> {
+    ) -> bool {
         let metadata = cluster.metadata();
         let mut by_leader: BTreeMap<(i32, OffsetSpec), Vec<TopicPartition>> = BTreeMap::new();
-        let mut outcome = Ok(());
+        let mut has_leaders = true;
         for (partition, position) in positions {
             let Position::Reset(spec) = position else {
                 continue;
@@ -62,15 +63,16 @@ impl Lookups {
                     .entry((leader, *spec))
                     .or_default()
                     .push(partition.clone()),
-                Err(error) => outcome = Err(error),
+                Err(_) => has_leaders = false,
             }
         }
         for ((leader, spec), partitions) in by_leader {
             self.in_flight.insert((leader, spec));
-            let cluster = Arc::clone(cluster);
+            let (cluster, metadata) = (Arc::clone(cluster), Arc::clone(&metadata));
             self.tasks.spawn(async move {
                 let partitions: Vec<_> = partitions.iter().collect();
-                let result = ask_leader(&cluster, leader, &partitions, spec, isolation).await;
+                let result =
+                    look_up(&cluster, &metadata, leader, &partitions, spec, isolation).await;
                 Lookup {
                     leader,
                     spec,
@@ -78,7 +80,7 @@ impl Lookups {
                 }
             });
         }
-        outcome
+        has_leaders
     }
 
     /// The next lookup that ends; `None` if none does before `deadline`, or none is in flight.
@@ -130,18 +132,35 @@ pub(super) async fn ask_leader(
     spec: OffsetSpec,
     isolation: Isolation,
 ) -> Result<Offsets, ClientError> {
+    let no_epochs = ClusterMetadata::default();
+    let found = look_up(cluster, &no_epochs, leader, partitions, spec, isolation).await?;
+    let found = found.into_iter();
+    found.map(|(key, place)| Ok((key, place?.offset))).collect()
+}
+
+/// Sends one request. It has the leader epochs of `metadata`, so that a former leader refuses it.
+async fn look_up(
+    cluster: &Cluster,
+    metadata: &ClusterMetadata,
+    leader: i32,
+    partitions: &[&TopicPartition],
+    spec: OffsetSpec,
+    isolation: Isolation,
+) -> Result<Found, ClientError> {
     let connection = cluster.connect(leader).await?;
     let timeout_ms: u64 = cluster.config().request_timeout.as_millis().saturate();
-    let request = request_for(partitions, spec, isolation, timeout_ms.saturate());
+    let request = request_for(metadata, partitions, spec, isolation, timeout_ms.saturate());
     let reply = connection.call(&request).await?;
     let response = reply.decode(ListOffsetsResponse::decode)?;
-    let mut found = Offsets::new();
+    let mut found = Found::new();
     for topic in &response.topics {
         for partition in &topic.partitions {
-            ClientError::check(partition.error_code, None)?;
-            if partition.offset >= 0 {
+            let checked = ClientError::check(partition.error_code, None);
+            if checked.is_err() || partition.offset >= 0 {
                 let key = TopicPartition::new(topic.name.as_ref(), partition.partition_index);
-                found.insert(key, partition.offset);
+                let epoch =
+                    (partition.leader_epoch >= 0).then_some(LeaderEpoch(partition.leader_epoch));
+                found.push((key, checked.map(|()| Place::new(partition.offset, epoch))));
             }
         }
     }
@@ -149,6 +168,7 @@ pub(super) async fn ask_leader(
 }
 
 fn request_for<'a>(
+    metadata: &ClusterMetadata,
     partitions: &[&'a TopicPartition],
     spec: OffsetSpec,
     isolation: Isolation,
@@ -162,9 +182,10 @@ fn request_for<'a>(
         ..ListOffsetsRequest::default()
     };
     for partition in partitions {
+        let known = metadata.partition(&partition.topic, partition.partition.0);
         let entry = ListOffsetsPartition {
             partition_index: partition.partition.0,
-            current_leader_epoch: -1,
+            current_leader_epoch: known.map_or(-1, |known| known.leader_epoch),
             timestamp: spec.wire(),
             ..ListOffsetsPartition::default()
         };

@@ -13,7 +13,7 @@ use super::{
     group::Group,
 };
 use crate::{
-    ClientError, clock,
+    ClientError,
     membership::{GroupKind, Interest, Membership, PartitionIds, Settings, Standing},
 };
 
@@ -122,8 +122,11 @@ impl Consumer {
                 let start = self.start();
                 let added = partitions.iter().map(|it| (it.clone(), start));
                 self.positions.extend(added);
-                let first_commit = self.config.auto_commit.map(clock::after);
-                self.commit_due = self.commit_due.or(first_commit);
+                self.schedule_first_commit();
+                if matches!(&self.member, Some(Member::Classic(group)) if group.is_leader()) {
+                    // The assignment may rest on old partition counts, and the group may have other topics now.
+                    self.watch.request_soon();
+                }
                 Some(ConsumerEvent::Assigned(partitions))
             }
         })
@@ -229,8 +232,7 @@ impl Consumer {
             return Ok(Step::Add(added));
         }
         // The names of some topics are still unknown.
-        let soon = Instant::now() + self.cluster.config().retry_backoff;
-        self.metadata_due = self.metadata_due.map(|due| due.min(soon));
+        self.watch.request_soon();
         Ok(if added.is_empty() {
             Step::None
         } else {

@@ -38,7 +38,8 @@ pub struct Written {
     /// The base offsets of the batches that were written, which are the first ones. An offset is
     /// -1 if the broker no longer knew it when the batch was repeated.
     pub offsets: Vec<i64>,
-    /// The error of the next batch. That batch and those after it were not written.
+    /// The error of the next batch. That batch and those after it were not written. If the leader was unknown or
+    /// unreachable, call [`BatchProducer::metadata`] before the next write.
     pub error: Option<ClientError>,
 }
 

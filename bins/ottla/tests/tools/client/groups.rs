@@ -3,9 +3,10 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use ottla_client::{
-    Assignor, ClientConfig, ClientError, Consumer, ConsumerConfig, ConsumerEvent, ErrorCode,
-    GroupProtocol, NewTopic, OffsetAndMetadata, Producer, ProducerConfig, Subscription,
-    TopicPartition, TransactionConfig, TransactionErrorKind,
+    Admin, Assignor, AutoOffsetReset, ClientConfig, ClientError, Consumer, ConsumerConfig,
+    ConsumerEvent, ErrorCode, GroupProtocol, LeaderEpoch, NewPartitions, NewTopic,
+    OffsetAndMetadata, Producer, ProducerConfig, Subscription, TopicPartition, TransactionConfig,
+    TransactionErrorKind,
 };
 
 use super::{POLL, create, produce, reader, values, with_broker};
@@ -205,5 +206,144 @@ fn the_coordinator_evaluates_expressions_and_judges_each_commit() {
         let mut member = Member::new(&client, reader(Some("logs-a")), unknown);
         let refusal = member.error().await.code();
         assert_eq!(refusal, Some(ErrorCode::UNSUPPORTED_ASSIGNOR));
+    });
+}
+
+async fn grow(client: &ClientConfig, topic: &str, total: i32) {
+    let partitions = NewPartitions {
+        topic: topic.to_owned(),
+        total,
+        assignments: None,
+    };
+    let admin = Admin::new(client.clone());
+    for grown in admin.create_partitions(&[partitions]).await.unwrap() {
+        grown.result.unwrap();
+    }
+}
+
+#[test]
+fn a_restarted_static_leader_assigns_new_partitions() {
+    with_broker(async |mut client| {
+        client.metadata_max_age = POLL;
+        create(&client, NewTopic::new("restarted").partitions(1)).await;
+        let config = ConsumerConfig {
+            group_instance_id: Some("one".into()),
+            ..reader(Some("restarted"))
+        };
+        // The topic grows after the first restart, and during the second.
+        for (before, after) in [(1, 1), (1, 2), (3, 3)] {
+            if before == 3 {
+                grow(&client, "restarted", before).await;
+            }
+            let mut member = Member::new(&client, config.clone(), GroupProtocol::default());
+            while member.owned().is_empty() {
+                member.poll().await;
+            }
+            if after > before {
+                grow(&client, "restarted", after).await;
+            }
+            while member.owned().len() < usize::try_from(after).unwrap() {
+                member.poll().await;
+            }
+            member.consumer.close().await;
+        }
+    });
+}
+
+#[test]
+fn the_leader_assigns_new_partitions_of_topics_that_it_does_not_read() {
+    with_broker(async |mut client| {
+        client.metadata_max_age = POLL;
+        for topic in ["own", "foreign"] {
+            create(&client, NewTopic::new(topic).partitions(1)).await;
+        }
+        let member = || Member::new(&client, reader(Some("own")), GroupProtocol::default());
+        let (mut leader, mut other) = (member(), member());
+        other
+            .consumer
+            .subscribe(Subscription::Topics(vec!["foreign".into()]));
+        while leader.owned().is_empty() {
+            leader.poll().await;
+        }
+        for count in [1, 2] {
+            while (leader.owned().len(), other.owned().len()) != (1, count) {
+                leader.poll().await;
+                other.poll().await;
+            }
+            grow(&client, "foreign", i32::try_from(count).unwrap() + 1).await;
+        }
+    });
+}
+
+#[test]
+fn a_group_reads_a_recreated_topic_from_its_beginning() {
+    with_broker(async |mut client| {
+        client.metadata_max_age = POLL;
+        for (name, protocol) in [("again", GroupProtocol::default()), ("anew", CONSUMER)] {
+            create(&client, NewTopic::new(name).partitions(2)).await;
+            let config = ConsumerConfig {
+                auto_offset_reset: AutoOffsetReset::Latest,
+                auto_commit: Some(POLL),
+                allow_auto_create: false,
+                ..reader(Some(name))
+            };
+            let mut member = Member::new(&client, config, protocol);
+            while member.consumer.positions().len() < 2 {
+                member.poll().await;
+            }
+            produce(&client, name, 2, "old").await;
+            member.read(2).await;
+            for count in [3, 1] {
+                let admin = Admin::new(client.clone());
+                for deleted in admin.delete_topics(&[name.to_owned()]).await.unwrap() {
+                    deleted.result.unwrap();
+                }
+                create(&client, NewTopic::new(name).partitions(count)).await;
+                let value = count.to_string();
+                produce(&client, name, count, &value).await;
+                member.values.clear();
+                let count = usize::try_from(count).unwrap();
+                member.read(count).await;
+                assert_eq!(member.values, vec![value; count], "{name}");
+            }
+        }
+    });
+}
+
+#[test]
+fn a_consumer_with_assigned_partitions_commits_periodically() {
+    with_broker(async |client| {
+        produce(&client, "assigned", 1, "value").await;
+        let config = ConsumerConfig {
+            auto_commit: Some(POLL),
+            ..reader(Some("assigned"))
+        };
+        let mut consumer = Consumer::new(client, config);
+        let partitions = [TopicPartition::new("assigned", 0)];
+        consumer.assign(partitions.clone());
+        loop {
+            consumer.poll(POLL).await.unwrap();
+            let committed = consumer.committed(&partitions).await.unwrap();
+            if committed.values().any(|it| it.offset == 1) {
+                break;
+            }
+        }
+    });
+}
+
+#[test]
+fn a_committed_epoch_above_that_of_the_leader_does_not_reset_the_position() {
+    with_broker(async |client| {
+        for value in ["read", "unread"] {
+            produce(&client, "ahead", 1, value).await;
+        }
+        let mut member = Member::new(&client, reader(Some("ahead")), GroupProtocol::default());
+        let mut offset = OffsetAndMetadata::new(1);
+        offset.leader_epoch = Some(LeaderEpoch(9));
+        let offsets = BTreeMap::from([(TopicPartition::new("ahead", 0), offset)]);
+        let results = member.consumer.commit_offsets(&offsets).await.unwrap();
+        assert!(results.values().all(Result::is_ok));
+        member.read(1).await;
+        assert_eq!(member.values, ["unread"]);
     });
 }

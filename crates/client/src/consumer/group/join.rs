@@ -51,8 +51,10 @@ pub(super) struct Joined {
     pub(super) partitions: BTreeSet<TopicPartition>,
     /// Whether the group had removed the member, so that others may have read its partitions.
     pub(super) was_expelled: bool,
-    /// Whether the member has given up partitions, which another rebalance has to assign to others.
-    pub(super) revoked: bool,
+    /// Whether some partitions are known to have no owner, so that another rebalance is needed.
+    pub(super) has_unassigned: bool,
+    /// For the leader: the topics that only other members subscribe to, with their numbers of partitions.
+    pub(super) foreign_topics: BTreeMap<Arc<str>, usize>,
     /// The time at which the assignment was requested.
     pub(super) at: Instant,
 }
@@ -98,9 +100,12 @@ impl Plan {
     /// Joins once.
     async fn round(&mut self, coordinator: &Connection) -> Result<Joined, ClientError> {
         let joined = self.join(coordinator).await?;
-        let assignments = match &joined.members {
-            Some(members) => self.assign(joined.assignor, members).await?,
-            None => Assignment::new(),
+        let members = joined.members.as_deref().unwrap_or_default();
+        let foreign_topics = self.foreign_topics(members).await?;
+        let assignments = if members.is_empty() || joined.skips_assignment {
+            Assignment::new()
+        } else {
+            self.assign(joined.assignor, members, &foreign_topics)
         };
         let at = Instant::now();
         let partitions = self
@@ -110,7 +115,9 @@ impl Plan {
         Ok(Joined {
             identity: self.identity.clone(),
             is_leader: joined.members.is_some(),
-            revoked: self.owned.iter().any(|it| !partitions.contains(it)),
+            has_unassigned: self.owned.iter().any(|it| !partitions.contains(it))
+                || (joined.skips_assignment && self.has_grown(members, &partitions)),
+            foreign_topics,
             was_expelled: self.was_expelled,
             partitions,
             at,
@@ -149,12 +156,13 @@ impl Plan {
         }
         ClientError::check(response.error_code, None)?;
         self.identity.generation = response.generation_id;
-        let is_leader = response.leader == response.member_id && !response.skip_assignment;
+        let is_leader = response.leader == response.member_id;
         let mut offered = self.assignors.iter().copied();
         let assignor = offered.find(|it| Some(it.name()) == response.protocol_name.as_deref());
         Ok(Elected {
             assignor: assignor.ok_or(ClientError::api(ErrorCode::INCONSISTENT_GROUP_PROTOCOL))?,
             members: is_leader.then(|| response.members.iter().map(member).collect()),
+            skips_assignment: response.skip_assignment,
         })
     }
 
@@ -190,41 +198,52 @@ impl Plan {
         Ok(writer.into_vec())
     }
 
-    /// Computes the assignment, as the group's leader. Other members may subscribe to topics that
-    /// this member does not know yet.
-    async fn assign(
+    /// The topics that some of `members` subscribe to and this member does not, with their numbers of partitions.
+    async fn foreign_topics(
+        &self,
+        members: &[Member],
+    ) -> Result<BTreeMap<Arc<str>, usize>, ClientError> {
+        let all = members.iter().flat_map(|member| &member.topics);
+        let names: BTreeSet<_> = all.filter(|it| !self.topics.contains_key(*it)).collect();
+        let names: Vec<_> = names.into_iter().cloned().collect();
+        if names.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+        let cluster = self.coordinator.cluster();
+        let deadline = Instant::now() + cluster.config().request_timeout;
+        let metadata = cluster
+            .describe(Topics::Named(&names), false, deadline)
+            .await?;
+        let topics = metadata.topics.into_iter();
+        Ok(topics
+            .map(|(name, it)| (name, it.partitions.len()))
+            .collect())
+    }
+
+    /// Whether `partitions`, an assignment from before a restart, lacks a partition that no other member could have.
+    fn has_grown(&self, members: &[Member], partitions: &BTreeSet<TopicPartition>) -> bool {
+        self.topics.iter().any(|(topic, count)| {
+            let readers = members.iter().filter(|it| it.topics.contains(topic));
+            readers.count() == 1
+                && partitions.iter().filter(|it| it.topic == *topic).count() < *count
+        })
+    }
+
+    /// Computes the assignment, as the group's leader.
+    fn assign(
         &self,
         chosen: Assignor,
         members: &[Member],
-    ) -> Result<Assignment, ClientError> {
-        let wanted: BTreeSet<Arc<str>> = members
-            .iter()
-            .flat_map(|member| member.topics.iter().cloned())
-            .collect();
-        let mut topics: BTreeMap<Arc<str>, usize> = self
-            .topics
-            .iter()
-            .filter(|(topic, _)| wanted.contains(*topic))
-            .map(|(topic, count)| (Arc::clone(topic), *count))
-            .collect();
-        if wanted.iter().any(|topic| !topics.contains_key(topic)) {
-            let names: Vec<_> = wanted.into_iter().collect();
-            let cluster = self.coordinator.cluster();
-            let deadline = Instant::now() + cluster.config().request_timeout;
-            let metadata = cluster
-                .refresh(Topics::Named(&names), false, deadline)
-                .await?;
-            let counts = metadata
-                .topics
-                .iter()
-                .map(|(name, topic)| (Arc::clone(name), topic.partitions.len()));
-            topics.extend(counts);
-        }
-        Ok(match chosen {
+        foreign_topics: &BTreeMap<Arc<str>, usize>,
+    ) -> Assignment {
+        let mut topics = foreign_topics.clone();
+        topics.extend(self.topics.clone());
+        topics.retain(|topic, _| members.iter().any(|it| it.topics.contains(topic)));
+        match chosen {
             Assignor::Range => assignor::range(members, &topics),
             Assignor::RoundRobin => assignor::round_robin(members, &topics),
             Assignor::CooperativeSticky => assignor::cooperative_sticky(members, &topics),
-        })
+        }
     }
 
     async fn sync(
@@ -264,8 +283,10 @@ impl Plan {
 struct Elected {
     /// The assignor that the coordinator has chosen.
     assignor: Assignor,
-    /// All members, if this member is the leader and has to assign the partitions.
+    /// All members, if this member is the leader.
     members: Option<Vec<Member>>,
+    /// Whether the group keeps its assignment, because the leader is a static member that has restarted (KIP-814).
+    skips_assignment: bool,
 }
 
 /// A member with its subscription. If the subscription is malformed, it has no topics.
