@@ -14,7 +14,7 @@ use ottla_protocol::{
     ApiKey,
     messages::{MetadataRequest, MetadataResponse, metadata_request::MetadataRequestTopic},
 };
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, Uuid};
 use tokio::{
     net::lookup_host,
     time::{Instant, sleep, timeout_at},
@@ -217,6 +217,11 @@ impl Cluster {
             Order::OpenFirst
         };
         self.any_node(deadline, "fetchMetadata", order).await
+    }
+
+    /// Remembers the leader that an error response names (KIP-951). Later metadata has that leader, or a newer one.
+    pub(crate) fn note_leader(&self, topic: (&str, Uuid), index: i32, leader: i32, epoch: i32) {
+        self.newest().note_leader(topic, index, leader, epoch);
     }
 
     fn newest(&self) -> MutexGuard<'_, Newest> {

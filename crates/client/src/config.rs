@@ -92,7 +92,8 @@ pub struct ClientConfig {
     pub request_timeout: Duration,
     /// `default.api.timeout.ms`: how long a call is repeated after transient errors. Default: 60 s.
     pub api_timeout: Duration,
-    /// `retry.backoff.ms`: pause before a request is repeated. Default: 100 ms.
+    /// `retry.backoff.ms`: pause before a request is repeated. A producer doubles it with each attempt of a batch,
+    /// up to 1 s. Default: 100 ms.
     pub retry_backoff: Duration,
     /// `reconnect.backoff.ms`: pause after no broker could be reached; it doubles each time.
     /// Default: 50 ms.

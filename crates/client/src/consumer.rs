@@ -88,7 +88,8 @@ impl Place {
 ///
 /// If an unclean leader election removes records that the consumer has read, it continues with the first record that
 /// replaced them (KIP-320). If a topic is deleted and created again, it continues at the beginning of the new topic.
-/// Both are reported as warnings. With [`AutoOffsetReset::None`], `poll` fails instead.
+/// Both are reported as warnings. With [`AutoOffsetReset::None`], `poll` fails instead. A pattern subscription that
+/// has seen the topic disappear treats it like any new topic.
 #[derive(Debug)]
 pub struct Consumer {
     cluster: Arc<Cluster>,

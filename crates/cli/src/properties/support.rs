@@ -185,7 +185,7 @@ const RULES: &[Rule] = &[
         client: None,
         is_error: false,
         except: None,
-        reason: "the delay between retries is always retry.backoff.ms",
+        reason: "the delay between retries is retry.backoff.ms, which only a producer doubles, up to 1 s",
     },
     Rule {
         keys: &["metadata.recovery.*"],

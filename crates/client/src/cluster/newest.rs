@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use ottla_types::Uuid;
+
 use crate::{ClusterMetadata, TopicMetadata};
 
 /// The number of responses without news after which the next request goes to a random broker.
@@ -53,6 +55,23 @@ impl Newest {
             self.repeats = 0;
         } else if !response.topics.is_empty() {
             self.repeats = self.repeats.saturating_add(1);
+        }
+    }
+
+    /// Remembers the leader that an error response names for a partition of the topic with the id `id`.
+    pub(super) fn note_leader(
+        &mut self,
+        (name, id): (&str, Uuid),
+        index: i32,
+        leader: i32,
+        epoch: i32,
+    ) {
+        let topic = self.topics.get_mut(name).filter(|topic| topic.id == id);
+        let known =
+            topic.and_then(|topic| topic.partitions.iter_mut().find(|it| it.index == index));
+        if let Some(known) = known.filter(|it| leader >= 0 && epoch > it.leader_epoch) {
+            known.leader = leader;
+            known.leader_epoch = epoch;
         }
     }
 

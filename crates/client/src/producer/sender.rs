@@ -1,6 +1,6 @@
 //! The task that sends batches, and handles the responses.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use ottla_protocol::{
@@ -29,6 +29,9 @@ const LOGGER: &str = "org.apache.kafka.clients.producer.internals.Sender";
 /// The last version of Produce under transaction version 1. With later ones, the leader adds the
 /// partition to the transaction.
 pub(super) const LAST_OF_VERSION_1: i16 = 11;
+
+/// The limit up to which the pause between the attempts of a batch doubles: the default of `retry.backoff.max.ms`.
+const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Sends batches until the producer is closed and all of them are done.
 pub(super) async fn run(shared: Arc<Shared>) {
@@ -307,12 +310,37 @@ fn settle(
                     false,
                 );
             }
-            Err(error) => failed(shared, drained, &error, correlation),
+            Err(error) => {
+                if let Ok(response) = &decoded {
+                    note_leader(shared, response, &drained);
+                }
+                failed(shared, drained, &error, correlation);
+            }
         }
     }
     shared.accumulator.landed(leader);
     shared.work.notify_one();
     shared.progress.notify_waiters();
+}
+
+/// Passes on the leader that `response` names for a refused batch. A response without topic ids is ignored, since
+/// its epoch may be from a deleted topic of the same name.
+fn note_leader(shared: &Shared, response: &ProduceResponse<'_>, drained: &Drained) {
+    let id = drained.topic_id;
+    let topics = response
+        .responses
+        .iter()
+        .filter(|it| !id.is_zero() && it.topic_id == id);
+    let mut partitions = topics.flat_map(|topic| &topic.partition_responses);
+    if let Some(told) = partitions.find(|it| it.index == drained.partition) {
+        let (leader, epoch) = (
+            told.current_leader.leader_id,
+            told.current_leader.leader_epoch,
+        );
+        shared
+            .cluster
+            .note_leader((&drained.topic, id), told.index, leader, epoch);
+    }
 }
 
 /// The base offset that the batch got, or the error of its partition.
@@ -368,7 +396,10 @@ fn failed(shared: &Shared, drained: Drained, error: &ClientError, correlation: i
             .requeue(&topic, partition, parts, backoff);
         return;
     }
-    if error.code().is_none_or(ErrorCode::needs_metadata_refresh) {
+    // A former leader that is cut off from the controller lets requests time out.
+    let suggests_move =
+        |code: ErrorCode| code.needs_metadata_refresh() || code == ErrorCode::REQUEST_TIMED_OUT;
+    if error.code().is_none_or(suggests_move) {
         shared.accumulator.mark_stale(&topic, partition);
     }
     batch.out_of_sequence = matches!(
@@ -392,6 +423,7 @@ fn failed(shared: &Shared, drained: Drained, error: &ClientError, correlation: i
                 "Got error produce response with correlation id {correlation} on topic-partition {topic}-{partition}, retrying ({left} attempts left). Error: {what}"
             ),
         );
+        let backoff = backoff_after(batch.attempts, backoff);
         shared
             .accumulator
             .requeue(&topic, partition, [batch], backoff);
@@ -400,10 +432,30 @@ fn failed(shared: &Shared, drained: Drained, error: &ClientError, correlation: i
     give_up(shared, [(topic, partition, batch, error.clone())]);
 }
 
+/// The pause after `attempts` failed attempts. It grows, so that a few retries outlast an election.
+fn backoff_after(attempts: u32, first: Duration) -> Duration {
+    let factor = 2u32.saturating_pow(attempts.saturating_sub(1));
+    first.saturating_mul(factor).min(MAX_BACKOFF).max(first)
+}
+
 fn attempts_left(shared: &Shared, attempts: u32) -> u32 {
     shared
         .config
         .retries
         .min(i32::MAX.unsigned_abs())
         .saturating_sub(attempts)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_pause_between_attempts_doubles_up_to_a_second() {
+        let pause =
+            |attempts, first| backoff_after(attempts, Duration::from_millis(first)).as_millis();
+        let pauses = [0, 1, 2, 3, 5, u32::MAX].map(|attempts| pause(attempts, 100));
+        assert_eq!(pauses, [100, 100, 200, 400, 1000, 1000]);
+        assert_eq!(pause(3, 5000), 5000);
+    }
 }

@@ -33,7 +33,7 @@ use crate::{TOPIC, listen, versions};
 const SERVED: [(ApiKey, i16); 6] = [
     (ApiKey::API_VERSIONS, 3),
     (ApiKey::METADATA, 12),
-    (ApiKey::PRODUCE, 9),
+    (ApiKey::PRODUCE, 13),
     (ApiKey::FETCH, 13),
     (ApiKey::LIST_OFFSETS, 7),
     (ApiKey::INIT_PRODUCER_ID, 4),
@@ -64,6 +64,8 @@ pub(crate) struct State {
     pub(crate) topic: Topic,
     /// The brokers that are cut off, each with the topic as it knows it.
     pub(crate) outdated: BTreeMap<i32, Topic>,
+    /// The topic in the metadata responses of all brokers, if those are outdated.
+    pub(crate) advertised: Option<Topic>,
     /// The follower that leaders name to consumers with a rack.
     pub(crate) follower: Option<i32>,
     /// The error for a sequence number that does not follow the last one.
@@ -90,6 +92,7 @@ impl Model {
                 partitions: Vec::new(),
             },
             outdated: BTreeMap::new(),
+            advertised: None,
             follower: None,
             sequence_error: ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
             producer_ids: 0,
@@ -295,7 +298,10 @@ impl State {
             leader_epoch: it.epoch,
             ..MetadataResponsePartition::default()
         };
-        let view = self.view(broker);
+        let view = self
+            .advertised
+            .as_ref()
+            .unwrap_or_else(|| self.view(broker));
         let mut topic = MetadataResponseTopic {
             name: Some(TOPIC.into()),
             partitions: (0..).zip(&view.partitions).map(partition).collect(),
@@ -314,18 +320,28 @@ impl State {
     }
 
     fn produce(&mut self, broker: i32, request: &ProduceRequest<'_>) -> ProduceResponse<'static> {
+        let topic_id = request.topic_data[0].topic_id;
         let results = request.topic_data[0].partition_data.iter().map(|data| {
             let bytes = data.records.as_ref().unwrap().as_slice().unwrap();
-            let result = self.write(broker, data.index, bytes);
-            PartitionProduceResponse {
+            let mut result = PartitionProduceResponse {
                 index: data.index,
-                error_code: result.err().unwrap_or(ErrorCode::NONE),
                 ..PartitionProduceResponse::default()
+            };
+            if topic_id != self.view(broker).uuid() {
+                result.error_code = ErrorCode::UNKNOWN_TOPIC_ID;
+            } else if let Err(code) = self.write(broker, data.index, bytes) {
+                result.error_code = code;
             }
+            if result.error_code == ErrorCode::NOT_LEADER_OR_FOLLOWER {
+                let known = &self.view(broker).partitions[usize::try_from(data.index).unwrap()];
+                result.current_leader.leader_id = known.leader;
+                result.current_leader.leader_epoch = known.epoch;
+            }
+            result
         });
         ProduceResponse {
             responses: vec![TopicProduceResponse {
-                name: TOPIC.into(),
+                topic_id,
                 partition_responses: results.collect(),
                 ..TopicProduceResponse::default()
             }],

@@ -174,3 +174,14 @@ async fn a_record_for_a_missing_partition_fails_after_max_block() {
     let sent = limited(producer.send(&record(Some(1), "value"))).await;
     assert!(matches!(sent, Err(ClientError::Timeout(_))), "{sent:?}");
 }
+
+#[tokio::test]
+async fn a_producer_follows_the_leader_that_an_error_names() {
+    let (model, client) = Model::start(&[0]);
+    model.with(|state| {
+        state.advertised = Some(state.topic.clone());
+        state.first().elect(1);
+    });
+    let producer = Producer::new(client, config(Acks::All, 1));
+    write(&producer, 0, "value").await.unwrap();
+}
