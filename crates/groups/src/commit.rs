@@ -374,6 +374,7 @@ impl Coordinator {
         now: Now,
         id: &str,
     ) -> Vec<Result<KeyValue, EncodeError>> {
+        self.note_final_share_epoch(id);
         let (groups, mut cx) = self.split_all(now);
         let mut records = groups.consumer.delete(&mut cx, id);
         records.extend(groups.share.delete(&mut cx, id));

@@ -22,7 +22,7 @@ use crate::{
     offsets::Offsets,
     refusals::{heartbeat, join_refused, sync_refused},
     request::{Call, GroupReply, GroupRequest},
-    share::{self, GroupDeletion, ShareGroups},
+    share::{self, FinalEpochs, GroupDeletion, ShareGroups},
     streams::{self, StreamsGroups},
     timers::{TimerKey, Timers},
     topics::Topics,
@@ -81,6 +81,7 @@ pub struct Coordinator {
     /// Number of the last call to the share coordinators. The first one is random, so that a late answer to an
     /// earlier coordinator of the partition is not taken for another.
     pub(crate) share_calls: u64,
+    pub(crate) final_share_epochs: FinalEpochs,
     /// DeleteGroups requests that wait for share coordinators.
     pub(crate) group_deletions: BTreeMap<RequestToken, GroupDeletion>,
     pub(crate) streams_groups: StreamsGroups,
@@ -112,6 +113,7 @@ impl Coordinator {
             topics_update: 0,
             share_groups: ShareGroups::default(),
             share_calls: seed,
+            final_share_epochs: FinalEpochs::default(),
             group_deletions: BTreeMap::new(),
             streams_groups: StreamsGroups::default(),
             offsets: Offsets::default(),

@@ -54,6 +54,9 @@ impl Coordinator {
                 self.consumer_groups.load(&group, &change);
             }
             Some(GroupRecord::Share { group, change }) => {
+                if matches!(change, crate::share::Change::Epoch(None)) {
+                    self.note_final_share_epoch(&group);
+                }
                 self.share_groups.load(&group, &change);
             }
             Some(GroupRecord::Streams { group, change }) => {

@@ -7,6 +7,7 @@
 //! H1  a partition is assigned only when a share coordinator has set up its state
 //! H2  a group has at most one call to the share coordinators under way
 //! H3  a group is deleted only after the states of its partitions
+//! H4  a call begins only when no request of an earlier one can be sent any more, by any coordinator of the group
 //!
 //! ```text
 //!   partition of a subscribed topic ---> initializing ---> initialized ---> deleting ---> forgotten
@@ -25,6 +26,7 @@ mod change;
 mod delete;
 mod describe;
 mod edit;
+mod final_epochs;
 mod heartbeat;
 mod initialize;
 mod offsets;
@@ -47,6 +49,7 @@ pub use calls::{ShareCallId, ShareStateCall, ShareStateRequest, ShareStateResult
 pub(crate) use change::Change;
 pub(crate) use delete::GroupDeletion;
 use edit::Edit;
+pub(crate) use final_epochs::FinalEpochs;
 pub(crate) use heartbeat::{check_form, heartbeat_refused};
 pub(crate) use state::State;
 
@@ -64,6 +67,8 @@ pub(crate) struct Progress {
     call: Option<Call>,
     /// Whether the group waits for other groups that are deleted by the same request.
     is_being_deleted: bool,
+    /// Whether the previous coordinator may still send requests that delete states (H4).
+    has_inherited_deletion: bool,
 }
 
 impl ShareGroup {
@@ -72,9 +77,13 @@ impl ShareGroup {
         let Progress {
             call,
             is_being_deleted,
+            has_inherited_deletion,
             ..
         } = &self.progress;
-        call.is_some() || *is_being_deleted || !self.latest().partitions.initializing.is_empty()
+        call.is_some()
+            || *is_being_deleted
+            || *has_inherited_deletion
+            || !self.latest().partitions.initializing.is_empty()
     }
 }
 
@@ -87,6 +96,7 @@ impl Coordinator {
             settings: self.config.settings_of(&group.id).share,
             topics: &self.topics,
             topics_update: self.topics_update,
+            final_epochs: &self.final_share_epochs,
             group,
         })
     }
@@ -104,9 +114,12 @@ impl Coordinator {
         groups.share.loaded(&mut cx);
         let retry = cx.config.share.initialize_retry_interval;
         // The previous coordinator may have called the share coordinators just now.
-        for group in groups.share.iter().filter(|group| group.is_busy()) {
-            let key = TimerKey::ShareState(Arc::clone(&group.id));
-            cx.timers.set(key, now.mono + retry);
+        for group in groups.share.iter_mut() {
+            group.progress.has_inherited_deletion = !group.latest().partitions.deleting.is_empty();
+            if group.is_busy() {
+                let key = TimerKey::ShareState(Arc::clone(&group.id));
+                cx.timers.set(key, now.mono + retry);
+            }
         }
     }
 

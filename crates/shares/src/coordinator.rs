@@ -15,7 +15,7 @@ mod state;
 mod upkeep;
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     time::Duration,
 };
 
@@ -385,6 +385,12 @@ impl Coordinator {
             self.settle(key);
         }
         self.refuse(refused, code.to_coordinator_error());
+    }
+
+    /// The topics that have share partitions with a state.
+    #[must_use]
+    pub fn topics(&self) -> BTreeSet<TopicId> {
+        self.entries.keys().map(|key| key.topic_id).collect()
     }
 
     /// Deletes the state of the share partitions of deleted topics.

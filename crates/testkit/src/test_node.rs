@@ -146,6 +146,11 @@ impl TestNode {
         self.connection.is_controller = is_controller;
     }
 
+    /// Sends the following requests, also those of the node to itself, on the connection with this id. At first it is 1.
+    pub const fn use_connection(&mut self, id: u64) {
+        self.connection.id = id;
+    }
+
     /// Sends a request to the node, which handles it as far as possible without time passing.
     pub fn put<R: Request>(&mut self, version: i16, request: &R) -> RequestToken {
         let token = RequestToken(self.next_token);

@@ -13,7 +13,7 @@ use ottla_protocol::messages::{
     InitializeShareGroupStateRequest,
     delete_share_group_state_request::{DeleteStateData, PartitionData},
 };
-use ottla_types::{ErrorCode, Now, RequestToken, TopicId};
+use ottla_types::{ErrorCode, Mono, Now, RequestToken, TopicId};
 
 use crate::{
     coordinator::Coordinator,
@@ -28,11 +28,21 @@ use crate::{
 pub struct ShareCallId {
     group: Arc<str>,
     number: u64,
+    deadline: Mono,
+}
+
+impl ShareCallId {
+    /// The time from which no request of the call may be sent. Afterwards the group may make another call, here or
+    /// at its next coordinator, and a request of this one could undo that.
+    #[must_use]
+    pub const fn deadline(&self) -> Mono {
+        self.deadline
+    }
 }
 
 /// A call to the share coordinators. Its partitions may have different coordinators: the caller
 /// finds them by the key `group:topicId:partition`, and splits the request. It drops the calls of a
-/// coordinator that was unloaded.
+/// coordinator that was unloaded, and those whose [deadline](ShareCallId::deadline) has passed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareStateCall {
     /// Comes back with the answer.
@@ -89,6 +99,7 @@ impl Coordinator {
     /// Prepares a call for a group that is not busy. It begins after the append of the group's changes.
     pub(super) fn prepare_share_call(
         &mut self,
+        now: Now,
         group: &str,
         partitions: BTreeSet<TopicIdPartition>,
         purpose: Purpose,
@@ -107,6 +118,8 @@ impl Coordinator {
         let id = ShareCallId {
             group: Arc::clone(&group.id),
             number,
+            // It counts from before the append, so it passes before the wait of a coordinator that loads the record.
+            deadline: now.mono + self.config.share.initialize_retry_interval,
         };
         Continuation::CallShareCoordinators(Box::new(ShareStateCall { id, request }))
     }
@@ -114,6 +127,7 @@ impl Coordinator {
     /// Prepares the deletion of the state of partitions.
     pub(super) fn delete_share_state(
         &mut self,
+        now: Now,
         group: &str,
         partitions: BTreeSet<TopicIdPartition>,
         purpose: Purpose,
@@ -136,6 +150,7 @@ impl Coordinator {
             ..DeleteShareGroupStateRequest::default()
         };
         self.prepare_share_call(
+            now,
             group,
             partitions,
             purpose,
@@ -235,6 +250,7 @@ impl Coordinator {
         let Some(group) = self.share_groups.get_mut(id) else {
             return;
         };
+        group.progress.has_inherited_deletion = false;
         match group.progress.call.take() {
             Some(call) => {
                 let code = ErrorCode::REQUEST_TIMED_OUT.to_coordinator_error();

@@ -76,7 +76,7 @@ impl Coordinator {
                 edit.group.progress.is_being_deleted = true;
             }
             let purpose = Purpose::DeleteGroup(call.token);
-            let then = self.delete_share_state(&id, partitions, purpose);
+            let then = self.delete_share_state(now, &id, partitions, purpose);
             self.append_share_changes(now, &id, then);
         }
         None

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use ottla_types::{Now, TopicId};
 
 use super::{
-    Change, ShareGroup, State,
+    Change, FinalEpochs, ShareGroup, State,
     change::ShareEpoch,
     simple::{self, Subscriber},
     state::{CurrentAssignment, MemberMetadata},
@@ -27,6 +27,7 @@ pub(super) struct Edit<'a> {
     pub(super) topics: &'a Arc<Topics>,
     /// Number of the update that brought `topics`.
     pub(super) topics_update: u64,
+    pub(super) final_epochs: &'a FinalEpochs,
     pub(super) group: &'a mut ShareGroup,
 }
 

@@ -88,6 +88,7 @@ impl Coordinator {
             return Err(Refusal::group_not_found("share", id));
         };
         edit.admit(request, max_size)?;
+        edit.continue_epochs();
         let member_id: Arc<str> = request.member_id.as_ref().into();
         let response = edit.handle_heartbeat(&call, request, &member_id);
         let initializing = edit.begin_initialization(&member_id);
@@ -95,7 +96,7 @@ impl Coordinator {
         if initializing.is_empty() {
             self.append_share_changes(now, id, Continuation::Reply(call.token, reply));
         } else {
-            let then = self.initialize(id, &initializing, Purpose::Initialize);
+            let then = self.initialize(now, id, &initializing, Purpose::Initialize);
             self.append_share_changes(now, id, then);
             self.journal.reply_when_committed(call.token, reply);
         }

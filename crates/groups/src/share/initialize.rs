@@ -27,17 +27,19 @@ impl Coordinator {
     /// Prepares the initialisation of partitions, which begins after the append of the group's changes.
     pub(super) fn initialize(
         &mut self,
+        now: Now,
         group: &str,
         partitions: &BTreeSet<TopicIdPartition>,
         purpose: Purpose,
     ) -> Continuation {
         let partitions = partitions.iter().map(|partition| (*partition, BY_LEADER));
-        self.initialize_at(group, &partitions.collect::<Vec<_>>(), purpose)
+        self.initialize_at(now, group, &partitions.collect::<Vec<_>>(), purpose)
     }
 
     /// Like [`initialize`](Self::initialize), with start offsets. `partitions` must be sorted.
     pub(super) fn initialize_at(
         &mut self,
+        now: Now,
         group: &str,
         partitions: &[(TopicIdPartition, i64)],
         purpose: Purpose,
@@ -65,7 +67,7 @@ impl Coordinator {
         };
         let partitions = partitions.iter().map(|(partition, _)| *partition);
         let request = ShareStateRequest::Initialize(request);
-        self.prepare_share_call(group, partitions.collect(), purpose, request)
+        self.prepare_share_call(now, group, partitions.collect(), purpose, request)
     }
 
     /// The share coordinators have initialised partitions, except for `failures`, which are retried

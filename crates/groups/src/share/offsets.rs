@@ -142,6 +142,7 @@ impl Coordinator {
         self.share_groups.open(id);
         let topics = Arc::clone(&self.topics);
         if let Some(mut edit) = self.edit_share_group(now, id) {
+            edit.continue_epochs();
             edit.change_partitions(|stored| {
                 for partition in start_offsets.keys() {
                     if let Some(name) = topics.name_of(partition.topic) {
@@ -153,7 +154,7 @@ impl Coordinator {
         }
         let start_offsets: Vec<_> = start_offsets.into_iter().collect();
         let purpose = Purpose::AlterOffsets(call.token, reply);
-        let then = self.initialize_at(id, &start_offsets, purpose);
+        let then = self.initialize_at(now, id, &start_offsets, purpose);
         self.append_share_changes(now, id, then);
         Ok(())
     }
@@ -246,7 +247,7 @@ impl Coordinator {
             edit.begin_deletion(|topic| topics.contains(&topic));
         }
         let purpose = Purpose::DeleteOffsets(call.token, reply);
-        let then = self.delete_share_state(id, deleted, purpose);
+        let then = self.delete_share_state(now, id, deleted, purpose);
         self.append_share_changes(now, id, then);
         Ok(())
     }

@@ -22,6 +22,8 @@ use crate::{
 };
 
 pub(crate) fn handle(call: &mut Call<'_>, request: ApiVersionsRequest<'_>) -> Reply {
+    let shares = call.node.coordinators().shares.settings();
+    shares.newest_connection.note(call.connection.id);
     if call.version() >= 3
         && !(is_valid_software(&request.client_software_name)
             && is_valid_software(&request.client_software_version))

@@ -23,7 +23,7 @@ use ottla_types::{ErrorCode, LeaderEpoch, Offset, PartitionIndex};
 
 use crate::{
     admission::Admitted,
-    coordinators::PendingCall,
+    coordinators::{PendingCall, shares::ShareRequest},
     request::{Call, Reply, answer_when_complete},
     topics::share_coordinator_index,
 };
@@ -45,6 +45,10 @@ fn ask(
         let index = share_coordinator_index(&image, request.key());
         match index.and_then(|index| coordinators.get(index)) {
             Some(coordinator) => {
+                let request = ShareRequest {
+                    connection: call.connection.id,
+                    request,
+                };
                 coordinators.ask(&coordinator, call.now, call.token, request, call.out)
             }
             None => PendingCall::Answered(Answer::Refused(ErrorCode::NOT_COORDINATOR)),

@@ -1,6 +1,8 @@
 //! The share coordinators: the state machine of `ottla_shares` that keeps the state of share partitions.
 
-use std::{sync::Arc, time::Duration};
+mod late_calls;
+
+use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use arc_swap::ArcSwap;
 use ottla_config::BrokerConfig;
@@ -9,6 +11,7 @@ use ottla_protocol::{RecordError, share::ShareKey};
 use ottla_shares::{Call, Coordinator, CoordinatorConfig, Output, Reply, Request, WriteId};
 use ottla_types::{ErrorCode, Mono, Now, Offset, RequestToken, Saturate, TopicId};
 
+use self::late_calls::{LateCalls, NewestConnection};
 use super::{CoordinatorPlace, Loaded, Machine, MachineOutput, Unreadable};
 use crate::{partitions::InternalRecords, topics::SHARE_STATE_TOPIC};
 
@@ -16,7 +19,38 @@ use crate::{partitions::InternalRecords, topics::SHARE_STATE_TOPIC};
 #[derive(Debug)]
 pub(crate) struct Shares {
     coordinator: Coordinator,
+    place: CoordinatorPlace,
     image: Arc<ArcSwap<Image>>,
+    late_calls: LateCalls,
+    /// Requests that `late_calls` has refused, and that have no reply yet.
+    refused: VecDeque<RequestToken>,
+    /// Whether the loaded states may include some of deleted topics.
+    has_unchecked_topics: bool,
+}
+
+/// A request to a share coordinator, with the id of its connection.
+#[derive(Clone, Debug)]
+pub(crate) struct ShareRequest {
+    pub(crate) connection: u64,
+    pub(crate) request: Request,
+}
+
+impl Shares {
+    /// Deletes the loaded states of topics that were deleted while the partition had no coordinator, or before the
+    /// previous one could commit its tombstones.
+    fn check_topics(&mut self, now: Now) {
+        let image = self.image.load();
+        let topics = image.topics();
+        let own = topics.by_name(SHARE_STATE_TOPIC);
+        let own = own.and_then(|topic| topic.partition(self.place.index));
+        // An image from before this leadership may lack topics that the previous coordinator knew.
+        if own.is_some_and(|it| it.leader_epoch >= self.place.leader_epoch) {
+            self.has_unchecked_topics = false;
+            let stored = self.coordinator.topics().into_iter();
+            let deleted: Vec<_> = stored.filter(|id| topics.by_id(*id).is_none()).collect();
+            self.coordinator.topics_deleted(now, &deleted);
+        }
+    }
 }
 
 /// The settings of the share coordinators.
@@ -25,6 +59,7 @@ pub(crate) struct ShareSettings {
     config: CoordinatorConfig,
     /// The published metadata image.
     image: Arc<ArcSwap<Image>>,
+    pub(crate) newest_connection: NewestConnection,
 }
 
 impl ShareSettings {
@@ -39,6 +74,7 @@ impl ShareSettings {
                 write_timeout: millis(shares.write_timeout_ms),
             },
             image,
+            newest_connection: NewestConnection::default(),
         }
     }
 }
@@ -48,17 +84,21 @@ impl Machine for Shares {
     const NAME: &'static str = "share coordinators";
 
     type Settings = ShareSettings;
-    type Request = Request;
+    type Request = ShareRequest;
     type Reply = Reply;
     /// These topics were deleted, and so is the state of their share partitions.
     type Event = Arc<[TopicId]>;
     type Write = WriteId;
     type Summary = ();
 
-    fn new(settings: &ShareSettings, _: CoordinatorPlace, _: u64) -> Self {
+    fn new(settings: &ShareSettings, place: CoordinatorPlace, _: u64) -> Self {
         Self {
             coordinator: Coordinator::new(settings.config.clone()),
+            place,
             image: Arc::clone(&settings.image),
+            late_calls: LateCalls::new(settings.newest_connection.clone()),
+            refused: VecDeque::new(),
+            has_unchecked_topics: false,
         }
     }
 
@@ -76,15 +116,25 @@ impl Machine for Shares {
         matches!(ShareKey::decode(key), Err(RecordError::UnknownType(_)))
     }
 
-    fn is_read(request: &Request) -> bool {
-        matches!(request, Request::Summary { .. })
+    fn is_read(asked: &ShareRequest) -> bool {
+        matches!(asked.request, Request::Summary { .. })
     }
 
     fn loaded(&mut self, now: Now) {
         self.coordinator.loaded(now);
+        self.late_calls.reset(now.mono);
+        self.has_unchecked_topics = true;
+        self.check_topics(now);
     }
 
-    fn handle(&mut self, now: Now, token: RequestToken, request: Request) {
+    fn handle(&mut self, now: Now, token: RequestToken, asked: ShareRequest) {
+        let ShareRequest {
+            connection,
+            request,
+        } = asked;
+        if !self.late_calls.admit(now.mono, connection, &request) {
+            return self.refused.push_back(token);
+        }
         let key = request.key();
         let image = self.image.load();
         let topic = image.topics().by_id(key.topic_id);
@@ -112,6 +162,9 @@ impl Machine for Shares {
     }
 
     fn tick(&mut self, now: Now) {
+        if self.has_unchecked_topics {
+            self.check_topics(now);
+        }
         self.coordinator.tick(now);
     }
 
@@ -120,6 +173,10 @@ impl Machine for Shares {
     }
 
     fn poll_output(&mut self) -> Option<MachineOutput<Self>> {
+        if let Some(token) = self.refused.pop_front() {
+            let reply = Reply::Refused(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
+            return Some(MachineOutput::Reply(token, reply));
+        }
         Some(match self.coordinator.poll_output()? {
             Output::Append { write, records } => {
                 let records = InternalRecords {

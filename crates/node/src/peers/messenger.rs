@@ -28,7 +28,7 @@ use self::{
     end_offsets::EndOffsetQueue,
     markers::{MarkerQueue, SentMarkers},
     questions::{QuestionQueue, Retries},
-    share_states::{ANSWER_LIMIT, Queued, StateQueue},
+    share_states::{Queued, StateQueue},
 };
 use super::PeerClient;
 use crate::{
@@ -115,8 +115,8 @@ impl Messenger {
             Sent::ShareStates(requests) => share_states::request(requests),
             Sent::EndOffsets(questions) => end_offsets::request(questions),
         };
-        let limit = if purpose == Purpose::ShareStates {
-            ANSWER_LIMIT.min(self.limit)
+        let limit = if let Sent::ShareStates(requests) = &sent {
+            share_states::time_limit(requests, now.mono).min(self.limit)
         } else {
             self.busy.insert((purpose, broker));
             self.limit

@@ -1,5 +1,7 @@
 //! Share groups (KIP-932), from the first heartbeat to the acknowledged record.
 
+mod late_calls;
+
 use std::{sync::Arc, time::Duration};
 
 use ottla_protocol::messages as m;

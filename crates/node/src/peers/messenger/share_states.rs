@@ -28,7 +28,7 @@ use tracing::warn;
 
 use super::notify_receiver;
 use crate::{
-    messages::{StateRequest, StateSender},
+    messages::{CoordinatorPlace, Receiver, StateRequest, StateSender},
     node::Node,
     partitions::Output,
     topics::{SHARE_STATE_TOPIC, share_coordinator_index},
@@ -40,7 +40,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 /// After this time, the last error is the reply.
 const PATIENCE: Duration = Duration::from_secs(15);
 /// Time limit of an answer. Coordinators answer within 5 seconds, and a broker that is gone is soon replaced.
-pub(super) const ANSWER_LIMIT: Duration = Duration::from_secs(7);
+const ANSWER_LIMIT: Duration = Duration::from_secs(7);
 
 /// Passes the reply to the sender of a request.
 fn answer(node: &Node, asked: StateRequest, reply: Reply, out: &mut Vec<Output>) {
@@ -140,6 +140,11 @@ impl StateQueue {
         let mut due: BTreeMap<Place, Vec<Queued>> = BTreeMap::new();
         while let Some(entry) = self.scheduled.first_entry().filter(|it| *it.key() <= now) {
             for queued in entry.remove() {
+                if queued.is_abandoned(node, now) {
+                    let reply = Reply::Refused(ErrorCode::COORDINATOR_NOT_AVAILABLE);
+                    self.finish(node, queued, reply, out);
+                    continue;
+                }
                 let key = queued.asked.request.key();
                 let leader = share_coordinator_index(&image, key)
                     .and_then(|index| topic?.partition(index)?.leader);
@@ -236,12 +241,38 @@ impl StateQueue {
 }
 
 impl Queued {
+    /// The group coordinator that has made the request, if one has, and the deadline of its call.
+    fn group_call(&self) -> Option<(CoordinatorPlace, Mono)> {
+        let StateSender::OneOf(replies) = &self.asked.sender else {
+            return None;
+        };
+        match replies.receiver() {
+            Receiver::GroupCoordinator(place, call) => Some((*place, call.deadline())),
+            Receiver::Request(_) => None,
+        }
+    }
+
+    /// Whether the group coordinator no longer waits for the reply. The request could then undo a later call.
+    fn is_abandoned(&self, node: &Node, now: Mono) -> bool {
+        self.group_call().is_some_and(|(place, deadline)| {
+            now >= deadline || !node.coordinators().groups.has(place)
+        })
+    }
+
     /// Sets the time of the next attempt. `false` if there were enough.
     fn try_later(&mut self, now: Mono) -> bool {
         self.not_before = now + self.pause;
         self.pause = (self.pause * 2).min(LONGEST_PAUSE);
         now.since(self.since) < PATIENCE
     }
+}
+
+/// The time limit of the Kafka request for `queued`. It ends with the deadlines of their calls at the latest, so that a
+/// request that waits for its connection is not sent after them.
+pub(super) fn time_limit(queued: &[Queued], now: Mono) -> Duration {
+    let calls = queued.iter().filter_map(Queued::group_call);
+    let remaining = calls.map(|(_, deadline)| deadline.since(now));
+    remaining.fold(ANSWER_LIMIT, Duration::min)
 }
 
 /// The Kafka request for requests of one kind and one group.
