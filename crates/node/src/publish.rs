@@ -39,6 +39,9 @@ impl Node {
         let changed_configs = config_changes(&self.image(), &image);
         // First, so that no new log starts with the retention of the static configuration.
         self.apply_broker_config(&image, &changed_configs);
+        self.for_reconfigured_topics(&image, &changed_configs, |partitions| {
+            self.partitions().raise_min_isr(&image, partitions, out);
+        });
         let has_changes = !changes.removed.is_empty() || !changes.changed.is_empty();
         Publication {
             partitions: has_changes

@@ -9,6 +9,7 @@
 //! I4  the high watermark does not move while the committed in-sync set is smaller than `min.insync.replicas`
 //! I5  the high watermark never passes the start of an append that has to be synced first and is not yet
 //! I6  a request waits no longer than the leader epoch in which it was appended
+//! I7  a member leaves the in-sync set through the metadata log, not through the answer to a proposal
 //!
 //! ```text
 //!            caught up to the high watermark      behind for replica.lag.time.max
@@ -364,8 +365,20 @@ impl Leader {
         self.advance()
     }
 
-    /// The controller has committed an in-sync set, as its answer to a proposal or the metadata log says.
-    /// Replaces the open proposal. An older partition epoch is ignored.
+    /// The controller has accepted a proposal. If the new set lacks a member of the current one, the proposal stays
+    /// open until [`Leader::update`] brings its record (I7).
+    ///
+    /// The answer can overtake an increase of `min.insync.replicas` that precedes that record. The controller has
+    /// then made the removed member an eligible leader replica, so nothing may be committed without it.
+    pub fn isr_accepted(&mut self, isr: &[BrokerId], partition_epoch: i32) -> Option<Offset> {
+        if self.isr().any(|member| !isr.contains(&member)) {
+            return None;
+        }
+        self.isr_changed(isr, partition_epoch)
+    }
+
+    /// The controller has committed an in-sync set, which applies at once. Replaces the open proposal. An older
+    /// partition epoch is ignored. For the answer to a proposal, use [`Leader::isr_accepted`].
     pub fn isr_changed(&mut self, isr: &[BrokerId], partition_epoch: i32) -> Option<Offset> {
         if partition_epoch < self.partition_epoch {
             return None;

@@ -202,7 +202,9 @@ impl<'a> PartitionChange<'a> {
         }
         if let Some(leader) = elected.leader.filter(|leader| self.elr.contains(leader)) {
             self.isr = vec![leader];
-            self.elr.retain(|id| *id != leader);
+            // If the leader alone is enough, it commits records that the other eligible replicas lack.
+            let commits_alone = rules.min_isr <= 1;
+            self.elr.retain(|id| *id != leader && !commits_alone);
         }
         record.leader = leader_number(elected.leader);
         if let (Some(leader), true) = (elected.leader, elected.is_unclean) {

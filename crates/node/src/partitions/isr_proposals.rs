@@ -5,7 +5,7 @@
 //!
 //! Spec: KIP-497 (AlterPartition).
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use ottla_metadata::{
     AlterPartitions, Image, IsrMember, IsrOutcome, IsrProposal as Proposal, PartitionEpoch, Refusal,
@@ -80,6 +80,26 @@ impl HostedPartitions {
         };
         partition.brokers_changed(eligible_epoch, out);
         self.schedule_lag_check(now, out);
+    }
+
+    /// Applies the configuration of `image` to partitions of one topic if it raises `min.insync.replicas`. To be
+    /// called before they get the ISRs of that image: with the old minimum, a leader would commit records without a
+    /// replica that has just become an eligible leader replica.
+    ///
+    /// A lower minimum must apply after the ISRs instead, since the image may also end this broker's leadership.
+    pub(crate) fn raise_min_isr(
+        &self,
+        image: &Image,
+        partitions: &[&Arc<Partition>],
+        out: &mut Vec<Output>,
+    ) {
+        let Some(first) = partitions.first() else {
+            return;
+        };
+        let (config, _) = self.topic_configs(image, first.topic());
+        if config.min_insync_replicas > first.config().min_insync_replicas {
+            self.reconfigure_topic(image, partitions, out);
+        }
     }
 
     fn schedule_lag_check(&self, now: Now, out: &mut Vec<Output>) {

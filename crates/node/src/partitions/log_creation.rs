@@ -473,6 +473,7 @@ impl HostedPartitions {
             return;
         };
         if creation.image.offset < image.position().offset {
+            self.raise_min_isr(image, &[partition], out);
             self.follow_record(now, image, record, partition, out);
             let (config, log_config) = self.topic_configs(image, name);
             partition.reconfigure(config, log_config, out);

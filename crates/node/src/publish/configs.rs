@@ -11,7 +11,7 @@ use crate::{
     context::stored_config,
     coordinators::groups::{GroupEvent, own_settings},
     node::Node,
-    partitions::Output,
+    partitions::{Output, Partition},
     shares::SharePartitionSettings,
     support::Summary,
 };
@@ -45,16 +45,9 @@ impl Node {
         out: &mut Vec<Output>,
     ) {
         self.log_config_changes(old, image, changed);
-        let names = |kind| {
-            changed
-                .iter()
-                .filter(move |it| it.kind == kind)
-                .map(|it| &*it.name)
-        };
-        for group in names(ConfigKind::GROUP) {
+        for group in names(changed, ConfigKind::GROUP) {
             self.apply_group_config(image, group, out);
         }
-        let hosted = self.partitions().map();
         if changed.iter().any(|it| self.is_own_config(it)) {
             // The number of fetchers may have changed.
             out.push(Output::Fetch);
@@ -62,17 +55,33 @@ impl Node {
             for (group, _) in image.configs().resources(ConfigKind::GROUP) {
                 self.apply_group_config(image, group, out);
             }
+        }
+        self.for_reconfigured_topics(image, changed, |partitions| {
+            self.partitions().reconfigure_topic(image, partitions, out);
+        });
+    }
+
+    /// Calls `apply` with the hosted partitions of each topic that depends on the changed resources.
+    pub(super) fn for_reconfigured_topics(
+        &self,
+        image: &Image,
+        changed: &[ConfigResource],
+        mut apply: impl FnMut(&[&Arc<Partition>]),
+    ) {
+        let hosted = self.partitions().map();
+        if changed.iter().any(|it| self.is_own_config(it)) {
             for partitions in hosted.topics() {
-                self.partitions().reconfigure_topic(image, &partitions, out);
+                apply(&partitions);
             }
             return;
         }
-        for topic in names(ConfigKind::TOPIC).filter_map(|name| image.topics().by_name(name)) {
+        let topics = names(changed, ConfigKind::TOPIC);
+        for topic in topics.filter_map(|name| image.topics().by_name(name)) {
             let indexes = topic.partitions.indexes();
             let partitions: Vec<_> = indexes
                 .filter_map(|index| hosted.by_id(topic.id, index.0))
                 .collect();
-            self.partitions().reconfigure_topic(image, &partitions, out);
+            apply(&partitions);
         }
     }
 
@@ -175,4 +184,10 @@ impl Node {
             tracing::info!("No invalid settings remain for {repaired}");
         }
     }
+}
+
+/// The names of the resources of one kind.
+fn names(resources: &[ConfigResource], kind: ConfigKind) -> impl Iterator<Item = &str> {
+    let of_kind = resources.iter().filter(move |it| it.kind == kind);
+    of_kind.map(|it| &*it.name)
 }

@@ -2,6 +2,7 @@
 
 mod coordinators;
 mod disks;
+mod eligible_leaders;
 mod first_start;
 mod followers;
 mod lines;

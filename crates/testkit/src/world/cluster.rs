@@ -11,7 +11,7 @@ use super::{
     World,
     layout::{Layout, place_of},
     replicas,
-    requests::{self, Change, Move},
+    requests::{self, Change, Move, Resource},
 };
 use crate::{Answer, Response, TestNode, batch, produce_request};
 
@@ -160,6 +160,12 @@ impl Cluster {
         self.world.network.stall_fetchers(place_of(id));
     }
 
+    /// Makes a node learn of metadata changes a second or two late, until [`Self::heal`]. Its requests to the
+    /// controller are answered at once.
+    pub fn delay_metadata(&mut self, id: i32) {
+        self.world.network.delay_metadata(place_of(id));
+    }
+
     /// Ends all faults of the network.
     pub fn heal(&mut self) {
         self.world.network.heal();
@@ -190,6 +196,12 @@ impl Cluster {
             self.some_broker(),
             &requests::create_topic(topic, &[replicas], configs),
         );
+    }
+
+    /// Changes settings of a topic, or with `None` the defaults of all brokers.
+    pub fn configure(&mut self, topic: Option<&str>, settings: &[(&str, &str)]) {
+        let resource = topic.map_or(Resource::Brokers, Resource::Topic);
+        self.change(self.some_broker(), &requests::configure(resource, settings));
     }
 
     /// Begins a reassignment.

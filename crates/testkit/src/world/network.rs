@@ -15,6 +15,9 @@ use crate::{Answer, TestNode};
 /// The port of the brokers' listeners.
 const BROKER_PORT: u16 = 9092;
 
+/// The delay of a node's metadata fetches while they are slow. It is too short for a timeout.
+const METADATA_DELAY: Duration = Duration::from_millis(1_200);
+
 /// Identifies a connection: the index of the node that has opened it, and its id there.
 type ConnectionId = (usize, LinkId);
 
@@ -59,6 +62,8 @@ pub(super) struct Network {
     cut: BTreeSet<(usize, usize)>,
     /// The node whose replica fetchers neither send nor receive anything.
     stalled: Option<usize>,
+    /// The node that gets the responses to its metadata fetches late.
+    behind: Option<usize>,
     /// So many of a thousand requests close their connection.
     loss: u64,
     bug: Option<Bug>,
@@ -72,6 +77,7 @@ impl Network {
             connections: BTreeMap::new(),
             cut: BTreeSet::new(),
             stalled: None,
+            behind: None,
             loss: 0,
             bug,
             defect,
@@ -99,6 +105,10 @@ impl Network {
         self.stalled = None;
     }
 
+    pub(super) const fn delay_metadata(&mut self, place: usize) {
+        self.behind = Some(place);
+    }
+
     pub(super) const fn set_loss(&mut self, loss: u64) {
         self.loss = loss;
     }
@@ -106,6 +116,7 @@ impl Network {
     pub(super) fn heal(&mut self) {
         self.cut.clear();
         self.stalled = None;
+        self.behind = None;
         self.loss = 0;
     }
 
@@ -220,7 +231,11 @@ impl Network {
                     let changed = self.bug.and_then(|bug| bug.spoil_response(asked, &frame));
                     let changed = changed.or_else(|| self.defect?.spoil_response(asked, &frame));
                     let frame = changed.unwrap_or(frame);
-                    let arrival = self.arrival(now, connection_id, false);
+                    let is_late = self.behind == Some(connection_id.0)
+                        && asked.0 == ApiKey::FETCH
+                        && !ReplicaFetchers::owns(connection_id.1);
+                    let sent = if is_late { now + METADATA_DELAY } else { now };
+                    let arrival = self.arrival(sent, connection_id, false);
                     parcels.extend(arrival.map(|time| {
                         (
                             time,

@@ -35,11 +35,12 @@ pub(super) async fn run(client: &Client) {
     }
     expect_health(client).await;
     client.world().phase = Phase::Maintenance;
-    match client.below(7) {
+    match client.below(8) {
         0 => drills::fill_a_leader(client).await,
         1 => drills::stall_a_first_follower(client).await,
         2 => drills::copy_a_truncated_log(client).await,
         3 => drills::replace_an_eligible_replica(client).await,
+        4 => drills::raise_the_minimum_during_a_shrink(client).await,
         _ => run_procedure(client).await,
     }
     expect_health(client).await;

@@ -122,7 +122,7 @@ impl Partition {
         }
         let again = match outcome {
             Ok(altered) if altered.leader_epoch == proposal.leader_epoch => {
-                leader.isr_changed(&altered.isr, altered.partition_epoch.0);
+                leader.isr_accepted(&altered.isr, altered.partition_epoch.0);
                 None
             }
             // A new leader epoch has begun: its metadata record will follow.

@@ -89,10 +89,8 @@ pub(super) async fn delete_records(client: &Client, index: i32) {
 }
 
 async fn configure(client: &Client) {
-    // As in Apache Kafka, the minimum must not be raised while an ISR shrinks. The controller would make the replica
-    // eligible, and a leader with the old minimum would commit records without it.
-    let is_stable = client.phase() != Phase::Trouble && client.world().ailment().is_none();
-    let may_raise = is_stable && client.assignable_brokers().len() >= 3;
+    // With fewer brokers, writes would stop during the rolling restart.
+    let may_raise = client.assignable_brokers().len() >= 3;
     let min_isr = [(
         "min.insync.replicas",
         ["1", if may_raise { "2" } else { "1" }],

@@ -1,5 +1,7 @@
 //! Single failures in a healthy cluster, which it must handle in time (V11).
 
+use std::time::Duration;
+
 use ottla_metadata::Partition;
 use ottla_types::{BrokerId, ErrorCode, PartitionIndex};
 
@@ -101,6 +103,32 @@ pub(super) async fn replace_an_eligible_replica(client: &Client) {
     )
     .await;
     replace_disk(client, follower).await;
+}
+
+/// Raises `min.insync.replicas` at about the time when a leader with outdated metadata removes its only follower from
+/// the ISR. If the follower becomes an eligible leader replica, nothing must be committed without it (V9).
+pub(super) async fn raise_the_minimum_during_a_shrink(client: &Client) {
+    let [first, second, _, ..] = client.shuffled(client.assignable_brokers())[..] else {
+        return;
+    };
+    let set_minimum = async |value| {
+        let change = requests::configure(Resource::Topic(TOPIC), &[("min.insync.replicas", value)]);
+        while client.change(&change).await.is_err() {}
+    };
+    set_minimum("1").await;
+    let index = changes::random_partition(client);
+    reassign(client, TOPIC, index, &[first, second]).await;
+    let leader = client.leader(TOPIC, index).await;
+    let follower = if leader == first { second } else { first };
+    client.world().network.delay_metadata(place_of(leader.0));
+    client.world().network.stall_fetchers(place_of(follower.0));
+    client.count("stalled followers");
+    // The leader removes the follower after four to six seconds.
+    client.sleep(Duration::from_secs(3)).await;
+    client.pause(2_000).await;
+    set_minimum("2").await;
+    client.sleep(Duration::from_secs(6)).await;
+    client.world().network.heal();
 }
 
 /// Reassigns a partition, and waits until exactly these replicas are in sync.
