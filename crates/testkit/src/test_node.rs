@@ -72,6 +72,8 @@ pub struct TestNode {
     loopback: Option<Loopback>,
     /// Whether logs of new partitions are not created until [`Self::release_logs`].
     holds_logs: bool,
+    /// Whether the quorum takes messages without running a turn, until [`Self::release_turn`].
+    holds_turn: bool,
     /// When this node resigned from the quorum during its shutdown.
     resigned_at: Option<Mono>,
 }
@@ -525,6 +527,19 @@ impl TestNode {
         self.settle();
     }
 
+    /// Lets the messages for the quorum share one turn, as those that the metadata thread finds in its queue do.
+    /// Returns `false` if the turn was held already.
+    pub(crate) const fn hold_turn(&mut self) -> bool {
+        !std::mem::replace(&mut self.holds_turn, true)
+    }
+
+    /// Runs the turn that was held back.
+    pub(crate) fn release_turn(&mut self) {
+        self.holds_turn = false;
+        self.turn_quorum();
+        self.settle();
+    }
+
     /// The member of the metadata quorum.
     pub(crate) const fn quorum(&self) -> &Quorum {
         &self.quorum
@@ -538,7 +553,7 @@ impl TestNode {
         let quorum = self
             .quorum
             .next_deadline()
-            .filter(|_| self.metadata_fault.is_none());
+            .filter(|_| self.metadata_fault.is_none() && !self.holds_turn);
         let others = self.tick.into_iter().chain(self.fetchers.next_deadline());
         let others = others.chain(self.messenger.next_deadline());
         requests.chain(quorum).chain(others).min()

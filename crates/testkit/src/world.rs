@@ -4,7 +4,7 @@
 //! them. These invariants are checked:
 //!
 //! ```text
-//! V1   an epoch has one active controller at most
+//! V1   an epoch has one active controller at most, and a deposed one appends nothing
 //! V2   the metadata of two nodes is the same at the same offset
 //! V3   in the end every node has each metadata change that was acknowledged to a client
 //! V4   after the faults every broker is registered and unfenced again, and topics can be created
@@ -37,6 +37,7 @@ mod requests;
 mod run;
 mod tasks;
 mod trouble;
+mod turns;
 mod voters;
 mod workload;
 
@@ -89,6 +90,8 @@ enum Event {
     Wake(usize),
     /// A message reaches a node.
     Arrive(usize, Parcel),
+    /// The metadata thread of a node runs one turn for all messages since its last one.
+    Turn(usize),
     /// A client sends a metadata request.
     Work,
     /// A client or the operator may be able to continue.
@@ -122,6 +125,8 @@ pub(crate) struct World {
     deliveries: Deliveries,
     faults: SplitMix64,
     longest_fault_pause_ms: u64,
+    /// Decides which messages share a turn. With `None`, each has its own.
+    turns: Option<SplitMix64>,
     /// Whether a fault has set the wall clock of a machine.
     has_wrong_clocks: bool,
     bug: Option<Bug>,
@@ -168,6 +173,7 @@ impl World {
             deliveries: Deliveries::default(),
             faults: SplitMix64::new(seeds.next()),
             longest_fault_pause_ms: 0,
+            turns: None,
             has_wrong_clocks: false,
             bug,
             defect,
@@ -215,7 +221,9 @@ impl World {
             );
             match event {
                 Event::Resume(task) => return Some(task),
-                Event::Wake(place) | Event::Arrive(place, _) => self.on_node_event(place, event),
+                Event::Wake(place) | Event::Arrive(place, _) | Event::Turn(place) => {
+                    self.on_node_event(place, event)
+                }
                 Event::Work => self.work(),
                 Event::Fault => self.do_mischief(),
                 Event::Blackout => self.cut_all_power(),
@@ -240,6 +248,10 @@ impl World {
             }
             return self.at(until, event);
         }
+        if !matches!(event, Event::Turn(_)) {
+            self.delay_turn(place);
+        }
+        let machine = &mut self.machines[place];
         let Some(node) = &mut machine.node else {
             if let Event::Arrive(_, parcel) = event {
                 let answer = self.network.refuse(now, &parcel);
@@ -256,6 +268,10 @@ impl World {
                 parcel.hash(&mut self.trace);
                 accepted = self.network.accept(now, &parcel);
                 self.network.deliver(node, parcel);
+            }
+            Event::Turn(_) => {
+                node.stall(passed);
+                node.release_turn();
             }
             _ if machine.wakes_at == Some(now) => {
                 machine.wakes_at = None;

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_links::{LinkEvent, LinkOrder};
 use ottla_node::{Output, Partition, PeerClient as _, Reply};
-use ottla_quorum::{MetadataReply, QuorumOutput};
+use ottla_quorum::{MetadataReply, MetadataRequest, QuorumOutput};
 use ottla_types::RequestToken;
 
 use super::{Order, PendingRequest, TestNode};
@@ -121,14 +121,7 @@ impl TestNode {
                 self.node.run_coordinator_task(self.now, task, &mut out);
                 self.order(out);
             }
-            Output::Metadata(request) => {
-                if self.metadata_fault.is_none() {
-                    match self.quorum.submit(self.now, request) {
-                        Ok(()) => self.turn_quorum(),
-                        Err(fault) => self.metadata_fault = Some(fault),
-                    }
-                }
-            }
+            Output::Metadata(request) => self.submit(request),
             Output::RoleChanged(partition) => {
                 let mut out = Vec::new();
                 self.node.role_changed(self.now, &partition, &mut out);
@@ -146,6 +139,26 @@ impl TestNode {
                 self.tick = Some(self.tick.map_or(at, |tick| tick.min(at)));
             }
         }
+    }
+
+    /// Passes a request to the quorum, and checks that only its leader appends records for it.
+    fn submit(&mut self, request: MetadataRequest) {
+        if self.metadata_fault.is_some() {
+            return;
+        }
+        let before = self.quorum.metrics();
+        if let Err(fault) = self.quorum.submit(self.now, request) {
+            self.metadata_fault = Some(fault);
+            return;
+        }
+        assert!(
+            before.role == "leader" || self.quorum.metrics().log_end == before.log_end,
+            "V1: node {} appends to the metadata log as {} in epoch {}",
+            self.node.node_id(),
+            before.role,
+            before.epoch
+        );
+        self.turn_quorum();
     }
 
     /// Commits the journal for a partition, and for all others of its log directory that wait for a sync.
@@ -169,7 +182,7 @@ impl TestNode {
     }
 
     pub(super) fn turn_quorum(&mut self) {
-        if self.metadata_fault.is_some() {
+        if self.metadata_fault.is_some() || self.holds_turn {
             return;
         }
         self.quorum.cordon(self.node.directories().cordoned());

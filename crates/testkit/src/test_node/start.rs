@@ -206,6 +206,7 @@ impl TestNode {
             link_orders: Vec::new(),
             loopback: None,
             holds_logs: false,
+            holds_turn: false,
             resigned_at: None,
         })
     }

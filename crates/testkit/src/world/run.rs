@@ -207,6 +207,7 @@ impl World {
         world.phase = Phase::Trouble;
         // With fewer faults, more of the operator's procedures overlap with them.
         world.longest_fault_pause_ms = if seeds.below(2) == 0 { 5_000 } else { 12_000 };
+        world.turns = Some(SplitMix64::new(seeds.next()));
         world.after(Duration::from_secs(2), Event::Work);
         world.after(Duration::from_secs(4), Event::Fault);
         world
