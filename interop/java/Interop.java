@@ -28,6 +28,8 @@ public final class Interop {
             case "administer" -> Administrator.run(rest.get(0));
             case "guarded-load" -> GuardedLoad.run(rest.get(0), rest.get(1), rest.get(2));
             case "mirrored" -> Mirrored.run();
+            case "parity-workload" -> ParityWorkload.run();
+            case "parity-operator" -> ParityOperator.run(rest.get(0));
             default -> throw new IllegalArgumentException(args[0]);
         }
         // no client thread may hold the program back

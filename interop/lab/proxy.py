@@ -30,6 +30,9 @@ class Proxy:
         _end(self._listener)
         self.cut()
 
+    def _target_for(self, client):
+        return self._target
+
     def _accept(self):
         while True:
             try:
@@ -37,7 +40,7 @@ class Proxy:
             except OSError:
                 return
             try:
-                server = socket.create_connection(("127.0.0.1", self._target), timeout=5)
+                server = socket.create_connection(("127.0.0.1", self._target_for(client)), timeout=5)
             except OSError:
                 _end(client)
                 continue

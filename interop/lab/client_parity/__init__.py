@@ -1,0 +1,1 @@
+"""The scenario client-parity: ottla-client and the Java client under the same workloads and faults."""
