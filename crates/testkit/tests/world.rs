@@ -90,23 +90,23 @@ const MOST_SEEDS: u64 = 200;
 /// Bugs that the first seed does not find, each with a seed that does. It is tried first, to save time. If a change of
 /// the nodes or of the simulation makes these tests slow, take new seeds from `ottla-sim --plant-bug all`.
 const RARE: &[(&str, u64)] = &[
-    ("commits-too-soon", 2),
-    ("empty-replica-stays-eligible", 9),
-    ("failed-sync-not-reported", 44),
-    ("forgets-vote", 3),
-    ("keeps-diverging-records", 2),
-    ("leader-acknowledges-alone", 2),
-    ("log-sync-skipped", 3),
-    ("many-votes", 7),
-    ("misplaces-repeated-records", 2),
-    ("mixes-partitions-up", 2),
-    ("names-wrong-leader", 2),
-    ("refuses-batch-at-log-start", 9),
-    ("replica-claims-too-much", 2),
-    ("short-log-elected", 7),
-    ("skips-verification", 2),
+    ("empty-replica-stays-eligible", 2),
+    ("failed-sync-not-reported", 75),
+    ("forgets-vote", 2),
+    ("ignores-epochs", 2),
+    ("log-sync-skipped", 2),
+    ("many-votes", 2),
+    ("no-lag-check", 16),
+    ("refuses-batch-at-log-start", 8),
+    ("replaced-disk-stays-empty", 2),
+    ("replica-commits-too-soon", 2),
+    ("replica-forgets-epoch", 4),
+    ("short-log-elected", 17),
+    ("shows-uncommitted", 4),
     ("swapped-disk", 3),
+    ("trusts-every-log", 3),
     ("unclean-elections", 3),
+    ("vote-sync-skipped", 2),
 ];
 
 #[test]
