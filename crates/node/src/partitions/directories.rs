@@ -15,6 +15,7 @@ mod cordoned;
 mod cuts;
 mod metrics;
 mod moving;
+mod opening;
 mod placing;
 mod removal;
 mod unclaimed;
@@ -31,7 +32,6 @@ use std::{
 };
 
 use ottla_config::{BrokerConfig, ConfigError, TopicConfig};
-use ottla_metadata::Topic;
 use ottla_quorum::LogCut;
 use ottla_storage::{
     Fault, Log, LogConfig, OpenState, StorageError,
@@ -42,9 +42,7 @@ use ottla_storage::{
     fs::FileSystem,
     journal::{Journal, JournalConfig},
 };
-use ottla_types::{
-    BrokerEpoch, Now, Offset, PartitionIndex, Saturate, TopicId, TopicPartition, Uuid,
-};
+use ottla_types::{BrokerEpoch, Now, Offset, Saturate, TopicId, TopicPartition, Uuid};
 use parking_lot::Mutex;
 use tracing::warn;
 
@@ -276,12 +274,6 @@ impl Directory {
     }
 }
 
-/// An opened log with its high watermark.
-pub(crate) struct OpenedLog {
-    pub(crate) log: PartitionLog,
-    pub(crate) high_watermark: Offset,
-}
-
 /// All log directories of the node.
 #[derive(Debug)]
 pub struct Directories {
@@ -503,64 +495,6 @@ impl Directories {
                 .into(),
             ..log_config(topic)
         })
-    }
-
-    /// Opens the log of a partition: the existing one with its topic id, or else a new one in the log directory
-    /// that `plan` names.
-    ///
-    /// If an existing log fails to open, its directory entry is kept, so that no second, empty log is created for
-    /// the partition. The next change of the partition's metadata, or the next start, tries again.
-    pub(crate) fn open_log(
-        &self,
-        now: Now,
-        topic: &Topic,
-        index: PartitionIndex,
-        config: Arc<LogConfig>,
-        plan: Plan,
-    ) -> Result<OpenedLog, DirectoryError> {
-        if *self.is_abandoned.get_or_init(|| false) {
-            return Err(DirectoryError::NoneOnline);
-        }
-        let name = TopicPartition {
-            topic: Arc::clone(&topic.name),
-            partition: index,
-        };
-        let existing = self.claim(&name, topic, plan.assigned)?;
-        let is_new = existing.is_none();
-        let (dir_index, found) = match existing {
-            Some(existing) => existing,
-            None => self.make(&name, topic, plan)?,
-        };
-        let directory = self.at(dir_index)?;
-        let (start, high_watermark) = directory.open_state(&name, is_new, now);
-        let opened = Log::open(Arc::clone(&self.fs), found.path.clone(), config, start);
-        let opened = self.report_error(directory, opened).and_then(|opened| {
-            if !is_new {
-                let lowered = directory.lower_recovery_point(&name, opened.0.log_end_offset());
-                self.report_error(directory, lowered)?;
-            }
-            Ok(opened)
-        });
-        match opened {
-            Ok((log, recovered)) => {
-                self.cuts.add(found.path, recovered.cut);
-                if !is_new {
-                    directory.partitions.fetch_add(1, Ordering::Relaxed);
-                }
-                Ok(OpenedLog {
-                    high_watermark: high_watermark
-                        .clamp(log.log_start_offset(), log.log_end_offset()),
-                    log: directory.partition_log(log),
-                })
-            }
-            Err(error) => {
-                if is_new {
-                    directory.decrement_partitions();
-                }
-                self.unclaimed.add(dir_index, found);
-                Err(error)
-            }
-        }
     }
 
     /// Lowers the checkpointed recovery point to the new end of a truncated log. This must happen before the next
