@@ -47,6 +47,8 @@
 pub mod checkpoint;
 mod clean_shutdown;
 mod error;
+pub mod inventory;
+mod layout;
 pub mod meta_properties;
 pub mod partition_metadata;
 mod partition_name;
@@ -64,6 +66,7 @@ pub use self::{
     checkpoint::{OffsetCheckpoint, PartitionOffsets},
     clean_shutdown::CLEAN_SHUTDOWN,
     error::{DirectoryError, MetaPropertiesError, TextFileError},
+    layout::{Layout, directory_id},
     meta_properties::{Expected, Identity, META_PROPERTIES, MetaProperties},
     partition_metadata::PARTITION_METADATA,
     partition_name::{Role, current_name, parse_name, suffixed_name},
@@ -335,17 +338,7 @@ impl LogDirectory {
     /// # Errors
     /// When the disk fails.
     pub fn has_metadata_records(&self) -> Result<bool, DirectoryError> {
-        let path = self.path.join(METADATA_LOG);
-        let entries = match self.fs.read_dir(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
-            entries => entries.map_err(DirectoryError::io("list", &path))?,
-        };
-        Ok(entries.iter().any(|entry| {
-            let name = entry.name.to_string_lossy();
-            let snapshot = SnapshotId::parse(&name);
-            (name.ends_with(".log") && entry.metadata.len > 0)
-                || snapshot.is_some_and(|id| id != SnapshotId::BOOTSTRAP)
-        }))
+        has_metadata_records(&*self.fs, &self.path)
     }
 
     /// Removes every partition directory that is marked as deleted, perhaps by an earlier process.
@@ -568,6 +561,24 @@ impl LogDirectory {
             .sync_dir(&self.path)
             .map_err(DirectoryError::io("sync", &self.path))
     }
+}
+
+/// Like [`LogDirectory::has_metadata_records`], for a directory that is not open and may not exist.
+///
+/// # Errors
+/// When the disk fails.
+pub fn has_metadata_records(fs: &dyn FileSystem, directory: &Path) -> Result<bool, DirectoryError> {
+    let path = directory.join(METADATA_LOG);
+    let entries = match fs.read_dir(&path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
+        entries => entries.map_err(DirectoryError::io("list", &path))?,
+    };
+    Ok(entries.iter().any(|entry| {
+        let name = entry.name.to_string_lossy();
+        let snapshot = SnapshotId::parse(&name);
+        (name.ends_with(".log") && entry.metadata.len > 0)
+            || snapshot.is_some_and(|id| id != SnapshotId::BOOTSTRAP)
+    }))
 }
 
 /// Creates a directory and all missing ones above it, each durably.

@@ -23,7 +23,8 @@
 //!     the last commit, and any other unreadable one is damage
 //! J6  no thread holds a log's lock while it waits for the journal's disk, unless it is voiding
 //!     entries
-//! J7  a journal is deleted only if all of it was readable. An unknown format is refused; damage is reported
+//! J7  a journal is deleted only if all of it was written back. An unknown format is refused; a damaged or
+//!     outdated journal is renamed and reported
 //!
 //! See `docs/decisions/0003-journal.md` for the rejected alternatives.
 
@@ -50,6 +51,7 @@ mod damage;
 mod form;
 mod member;
 mod recover;
+mod registrations;
 mod ring;
 mod scan;
 mod write_back;
@@ -58,8 +60,8 @@ mod write_behind;
 pub use damage::Damage;
 pub use form::{Content, Entries, Entry};
 pub(crate) use member::{Member, Membership};
-pub use recover::{Recovered, Report, recover, recover_with_report};
-pub use write_back::{Leftover, WrittenBack};
+pub use recover::{Recovered, Report, recover, recover_node, recover_with_report};
+pub use write_back::{JournaledLog, Leftover, LogState, WrittenBack};
 pub use write_behind::WRITE_BEHIND_BYTES;
 
 use commit::Commit;

@@ -20,3 +20,8 @@ fn segment_recovery() {
 fn journal() {
     replay("journal", fuzzed::journal);
 }
+
+#[test]
+fn inventory() {
+    replay("inventory", fuzzed::inventory);
+}

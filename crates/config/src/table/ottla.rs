@@ -17,6 +17,8 @@ rows! {
         "Memory for unsent responses. Above it, requests that can have large responses wait, and clients that do not read are disconnected. 0 or less: 256 MiB, or an eighth of the cgroup memory limit if that is less.";
     Long "ottla.journal.bytes" = "-1", AtLeast(-1), Medium ReadOnly hidden,
         "Size of each log directory's journal, which makes writes to all its partitions durable with one sync. 0 disables the journal; -1 means 64 KiB per partition, at least 64 and at most 256 MiB.";
+    Boolean "ottla.storage.auto.format" = "true", Unchecked, Medium ReadOnly hidden,
+        "Whether a start may format empty log directories. With `false`, only `ottla storage format` does, as in Apache Kafka, so a node whose disks are all unmounted cannot begin a new cluster.";
     String "ottla.admin.listener" = null, Unchecked, High ReadOnly hidden,
         "`HOST:PORT` of the HTTP listener for metrics, health checks and the console. Empty turns it off. If it is not set, the `ottla` program uses `127.0.0.1:9644`, and an embedded broker opens none.";
     Boolean "ottla.admin.tls" = "false", Unchecked, Medium ReadOnly hidden,

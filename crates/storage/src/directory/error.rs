@@ -9,6 +9,7 @@ use std::{
 
 use ottla_types::{BrokerId, InvalidUuid, Uuid};
 
+use super::inventory::{DIRECTORIES, UNCONFIRMED};
 use crate::{Fault, log::copy_error};
 
 /// The end of the message for a file of an unknown format.
@@ -59,6 +60,50 @@ pub enum DirectoryError {
         /// The unknown part, such as "version 2".
         found: String,
     },
+    /// A directory that must have been formatted has no `meta.properties`, or does not exist.
+    #[error(
+        "No meta.properties found in {}. Nothing was changed. Check that its disk is mounted, and that log.dirs and \
+         metadata.log.dir are those of the server, including its KAFKA_* variables and --override options.",
+        .0.display()
+    )]
+    NotFormatted(PathBuf),
+    /// A directory may be the mount point of a disk that is not mounted.
+    #[error(
+        "{} was empty at a start of the node, and may be the mount point of a disk that is not mounted. Mount the \
+         disk. If it is lost, delete {}.",
+        .0.display(),
+        .0.join(UNCONFIRMED).display()
+    )]
+    Unconfirmed(PathBuf),
+    /// The metadata log is not in `metadata.log.dir`, but in another log directory.
+    #[error(
+        "The metadata log is in {}, but it is expected in {}. Nothing was changed. Check whether the disks or the \
+         entries of log.dirs were swapped, or set metadata.log.dir to the first of these directories.",
+        found.display(),
+        expected.display()
+    )]
+    #[non_exhaustive]
+    MisplacedMetadataLog {
+        /// The directory that has the log.
+        found: PathBuf,
+        /// The configured directory.
+        expected: PathBuf,
+    },
+    /// The node has run with another directory for its metadata log since it used this one.
+    #[error(
+        "The metadata log in {} is outdated: this node has run with another metadata log directory since. Nothing \
+         was changed. Put that directory back; it may be hidden under the mount point. See 'An outdated metadata \
+         log' in disks.md. The evidence is in {}.",
+        path.display(),
+        witness.join(DIRECTORIES).display()
+    )]
+    #[non_exhaustive]
+    OutdatedMetadataLog {
+        /// The configured directory.
+        path: PathBuf,
+        /// The log directory whose history says so.
+        witness: PathBuf,
+    },
 }
 
 impl DirectoryError {
@@ -94,6 +139,10 @@ impl DirectoryError {
             | Self::NotDeleted(_)
             | Self::MetaProperties(_)
             | Self::UnknownFormat { .. }
+            | Self::NotFormatted(_)
+            | Self::Unconfirmed(_)
+            | Self::MisplacedMetadataLog { .. }
+            | Self::OutdatedMetadataLog { .. }
             | Self::Text(_) => None,
         }
     }

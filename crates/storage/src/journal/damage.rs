@@ -1,4 +1,4 @@
-//! Keeps a damaged journal under another name, and describes the damage.
+//! Keeps a damaged or outdated journal under another name, and describes the reason.
 
 use std::{
     fmt, io,
@@ -28,23 +28,28 @@ pub(super) enum Cause {
     Truncated,
     /// The registration of the journal may be in an unreadable part of the metadata log.
     MetadataLog,
+    /// Another process may have changed the logs since the journal was written.
+    Outdated,
+    /// The journal continues a log whose files are gone.
+    MissingLog,
 }
 
 impl Damage {
-    /// Renames the journal in `directory`, durably, and logs why.
+    /// Renames the journal at `path` in `directory`, durably, and logs why.
     pub(super) fn keep(
         fs: &dyn FileSystem,
         directory: &Path,
+        path: &Path,
         cause: Cause,
     ) -> Result<Self, DirectoryError> {
-        let path = directory.join(JOURNAL);
         let kept_as = match cause {
             // Replaces the previous one, so that power cuts do not fill the disk.
             Cause::LastWrite => directory.join(format!("{JOURNAL}.torn")),
-            _ => unused_name(fs, directory)?,
+            Cause::Outdated | Cause::MissingLog => unused_name(fs, directory, "outdated")?,
+            _ => unused_name(fs, directory, "damaged")?,
         };
-        fs.rename(&path, &kept_as)
-            .map_err(DirectoryError::io("rename", &path))?;
+        fs.rename(path, &kept_as)
+            .map_err(DirectoryError::io("rename", path))?;
         let damage = Self { cause, kept_as };
         if damage.is_torn_write() {
             tracing::warn!("{damage}");
@@ -81,22 +86,38 @@ impl fmt::Display for Damage {
             Cause::MetadataLog => {
                 f.write_str("was not applied, because the metadata log is damaged")
             }
+            Cause::Outdated => {
+                f.write_str("was set aside, because another server has used the directory since")
+            }
+            Cause::MissingLog => f.write_str("has records of a partition whose directory is gone"),
         }?;
-        f.write_str(if self.is_torn_write() {
-            ". After a power cut this is normal, and no acknowledged record is lost. Otherwise check the disk"
-        } else {
-            ". Acknowledged records may be missing from this directory; replicated partitions fetch them \
-             from their leaders. Check the disk"
-        })?;
         let kept_as = self.kept_as.display();
+        match self.cause {
+            Cause::LastWrite => f.write_str(
+                ". After a power cut this is normal, and no acknowledged record is lost. Otherwise check the disk",
+            ),
+            Cause::Outdated | Cause::MissingLog => write!(
+                f,
+                ". It may have the only copy of acknowledged records: 'ottla storage journal --file {kept_as}' \
+                 compares it with the logs"
+            ),
+            _ => f.write_str(
+                ". Acknowledged records may be missing from this directory; replicated partitions fetch them \
+                 from their leaders. Check the disk",
+            ),
+        }?;
         write!(f, ". The file is kept as {kept_as} and is not read again")
     }
 }
 
-fn unused_name(fs: &dyn FileSystem, directory: &Path) -> Result<PathBuf, DirectoryError> {
+fn unused_name(
+    fs: &dyn FileSystem,
+    directory: &Path,
+    suffix: &str,
+) -> Result<PathBuf, DirectoryError> {
     let mut number = 1_u64;
     loop {
-        let path = directory.join(format!("{JOURNAL}.{number}.damaged"));
+        let path = directory.join(format!("{JOURNAL}.{number}.{suffix}"));
         match fs.metadata(&path) {
             Ok(_) => number += 1,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(path),

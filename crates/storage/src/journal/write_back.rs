@@ -18,18 +18,23 @@ use super::{
     scan::{FoundCommit, Scan, Window},
 };
 use crate::{
-    directory::{CLEAN_SHUTDOWN, DirectoryError, Role, parse_name, partition_metadata},
+    directory::{CLEAN_SHUTDOWN, DirectoryError, partition_metadata},
     fs::{Access, File, FileSystem},
-    log::{rewrite, segment_path},
+    log::{rewrite, segment_path, segment_paths},
 };
 
+mod compare;
 mod doubtful;
+
+pub use compare::{JournaledLog, LogState};
 
 /// A journal left by an earlier process that did not shut down cleanly.
 #[derive(Debug)]
 pub struct Leftover {
     fs: Arc<dyn FileSystem>,
     directory: PathBuf,
+    /// The path of the file, which is in `directory`.
+    path: PathBuf,
     incarnations: Vec<Uuid>,
     /// Keyed by directory name.
     logs: BTreeMap<String, Pieces>,
@@ -84,16 +89,25 @@ impl Leftover {
         fs: &Arc<dyn FileSystem>,
         directory: &Path,
     ) -> Result<Option<Self>, DirectoryError> {
-        let path = directory.join(JOURNAL);
-        let file = match fs.open(&path, Access::Read) {
+        Self::read(fs, &directory.join(JOURNAL))
+    }
+
+    /// The journal at `path` in its log directory, such as one that was set aside; `None` if there is no such file.
+    ///
+    /// # Errors
+    /// The errors of [`Self::find`].
+    pub fn read(fs: &Arc<dyn FileSystem>, path: &Path) -> Result<Option<Self>, DirectoryError> {
+        let directory = path.parent().unwrap_or(path);
+        let file = match fs.open(path, Access::Read) {
             Ok(file) => file,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(DirectoryError::io("read", &path)(error)),
+            Err(error) => return Err(DirectoryError::io("read", path)(error)),
         };
-        let scan = Scan::of(&*file, &path)?;
+        let scan = Scan::of(&*file, path)?;
         let mut found = Self {
             fs: Arc::clone(fs),
             directory: directory.to_owned(),
+            path: path.to_owned(),
             incarnations: scan.incarnations,
             logs: BTreeMap::new(),
             damage: scan.damage,
@@ -101,7 +115,7 @@ impl Leftover {
         let mut window = Window::default();
         for (index, commit) in scan.commits.iter().enumerate() {
             let bytes = window.read(&*file, commit.at, commit.len);
-            let bytes = bytes.map_err(DirectoryError::io("read", &path))?;
+            let bytes = bytes.map_err(DirectoryError::io("read", path))?;
             found.add_commit(bytes, commit, index < scan.doubtful)?;
         }
         found.logs.retain(|_, pieces| !pieces.all.is_empty());
@@ -114,8 +128,13 @@ impl Leftover {
         self.logs.is_empty()
     }
 
-    /// Whether the journal was written under this registration of the node. If the newest
-    /// registration is a different one, another process has changed the logs since.
+    /// Whether parts of the file are unreadable, other than a last write that a power cut may have interrupted.
+    #[must_use]
+    pub fn is_damaged(&self) -> bool {
+        self.damage.is_some_and(|cause| cause != Cause::LastWrite)
+    }
+
+    /// Whether the journal was written under this registration of the node.
     #[must_use]
     pub fn is_of(&self, incarnation: Uuid) -> bool {
         self.incarnations.contains(&incarnation)
@@ -141,16 +160,17 @@ impl Leftover {
     }
 
     pub(super) fn remove_or_keep(self) -> Result<Option<Damage>, DirectoryError> {
-        let remove = |name| {
-            let path = self.directory.join(name);
-            remove_file(&*self.fs, &path).map_err(DirectoryError::io("remove", &path))
-        };
+        let remove =
+            |path: &Path| remove_file(&*self.fs, path).map_err(DirectoryError::io("remove", path));
         let Some(cause) = self.damage else {
-            return remove(JOURNAL).map(|()| None);
+            return remove(&self.path).map(|()| None);
         };
-        // Records may be lost: the logs need recovery, and the controller must not trust this replica.
-        remove(CLEAN_SHUTDOWN)?;
-        Damage::keep(&*self.fs, &self.directory, cause).map(Some)
+        // Records may be lost: the logs need recovery, and the controller must not trust this replica. The
+        // marker beside an outdated journal is that of the later process.
+        if cause != Cause::Outdated {
+            remove(&self.directory.join(CLEAN_SHUTDOWN))?;
+        }
+        Damage::keep(&*self.fs, &self.directory, &self.path, cause).map(Some)
     }
 
     /// Writes everything back to the files it was meant for, durably, and removes the journal. Call
@@ -159,25 +179,50 @@ impl Leftover {
     ///
     /// # Errors
     /// When the disk fails. The journal is still there then.
-    pub fn write_back(self) -> Result<WrittenBack, DirectoryError> {
+    pub fn write_back(mut self) -> Result<WrittenBack, DirectoryError> {
         let content = self.content();
         self.write_logs()?;
         self.discard()?;
         Ok(content)
     }
 
-    pub(super) fn write_logs(&self) -> Result<(), DirectoryError> {
-        if !self.is_empty() {
-            let path = self.directory.join(JOURNAL);
-            let journal = self.fs.open(&path, Access::Read);
-            let journal = journal.map_err(DirectoryError::io("read", &path))?;
-            let mut written = Vec::new();
-            for (name, pieces) in &self.logs {
-                self.write_log(&*journal, name, pieces, &mut written)?;
-            }
-            self.sync(&written)?;
+    pub(super) fn write_logs(&mut self) -> Result<(), DirectoryError> {
+        if self.is_empty() {
+            return Ok(());
         }
-        Ok(())
+        let journal = self.open()?;
+        let mut written = Vec::new();
+        for (name, pieces) in &self.logs {
+            if !compare::is_partition(name) {
+                tracing::warn!(
+                    "Skipping journal entries for {name:?}, which is not the name of a partition"
+                );
+            } else if !self.lacks_beginning(&self.directory.join(name), pieces)? {
+                self.write_log(&*journal, name, pieces, &mut written)?;
+            } else if !self.is_damaged() {
+                self.damage = Some(Cause::MissingLog);
+            }
+        }
+        self.sync(&written)
+    }
+
+    fn open(&self) -> Result<Arc<dyn File>, DirectoryError> {
+        let journal = self.fs.open(&self.path, Access::Read);
+        journal.map_err(DirectoryError::io("read", &self.path))
+    }
+
+    /// Whether the pieces continue a log that has no segment in `directory`. Its beginning was synced, so no power
+    /// cut has removed it. The pieces alone would look like a complete replica.
+    fn lacks_beginning(&self, directory: &Path, pieces: &Pieces) -> Result<bool, DirectoryError> {
+        let first = pieces.all.first();
+        if first.is_none_or(|first| first.segment == 0 && first.position == 0) {
+            return Ok(false);
+        }
+        match segment_paths(&*self.fs, directory) {
+            Ok(segments) => Ok(segments.is_empty()),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(true),
+            Err(error) => Err(DirectoryError::io("list", directory)(error)),
+        }
     }
 
     fn add_commit(
@@ -186,7 +231,7 @@ impl Leftover {
         found: &FoundCommit,
         is_doubtful: bool,
     ) -> Result<(), DirectoryError> {
-        let path = || self.directory.join(JOURNAL);
+        let path = || self.path.clone();
         let Some(mut entries) = form::decode_commit(commit, found.position, found.id) else {
             let changed = io::Error::other("two reads returned different bytes");
             return Err(DirectoryError::io("read", &path())(changed));
@@ -244,12 +289,6 @@ impl Leftover {
         pieces: &Pieces,
         written: &mut Vec<PathBuf>,
     ) -> Result<(), DirectoryError> {
-        if !matches!(parse_name(name), Some((_, Role::Current))) {
-            tracing::warn!(
-                "Skipping journal entries for {name:?}, which is not the name of a partition"
-            );
-            return Ok(());
-        }
         let path = self.directory.join(name);
         let safe = doubtful::safe_pieces(&*self.fs, journal, &path, &pieces.all)
             .map_err(DirectoryError::io("read", &path))?;

@@ -5,6 +5,7 @@ use std::{io::IoSlice, sync::Arc};
 use ottla_records::{HEADER_LEN, any_batches, crc32c, recompute_crc};
 use ottla_storage::{
     Log, LogConfig, OpenState,
+    directory::inventory::{DirectoryHistory, ReplicaList},
     fs::{Access, FileSystem, MemoryFileSystem},
     journal::{JOURNAL, Leftover},
 };
@@ -157,3 +158,18 @@ const DIR: &str = "/data/t-0";
 
 /// The parts of a journal begin at multiples of this.
 const BLOCK: usize = 4096;
+
+/// The text of `ottla.replicas` or `ottla.directories`: whatever is parsed survives being written and parsed again.
+pub(crate) fn inventory(data: &[u8]) {
+    let path = std::path::Path::new("file");
+    if let Ok(list) = ReplicaList::parse(path, data) {
+        assert_eq!(
+            ReplicaList::parse(path, list.encode().as_bytes()).unwrap(),
+            list
+        );
+    }
+    if let Ok(history) = DirectoryHistory::parse(path, data) {
+        let again = DirectoryHistory::parse(path, history.encode().as_bytes());
+        assert_eq!(again.unwrap(), history);
+    }
+}

@@ -1,0 +1,139 @@
+//! Decides from the node's registrations whether another process has used a directory since its journal was written.
+//!
+//! Apache Kafka ignores the journal and recovers the logs without it, so its writes must not be overwritten. Every
+//! process registers the node with the ids of its log directories before it uses them.
+
+use std::{io, path::Path};
+
+use ottla_protocol::metadata::MetadataRecord;
+use ottla_records::{Decompressor, batches};
+use ottla_types::{BrokerId, Offset, Uuid};
+
+use super::Leftover;
+use crate::{
+    directory::DirectoryError,
+    fs::FileSystem,
+    log::segment_paths,
+    snapshot::{self, SnapshotId},
+};
+
+/// The end of the incarnation ids of Ottla's brokers.
+const OTTLA_MARK: &[u8] = b"ottl";
+
+/// The state of a journal relative to the logs of its directory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Standing {
+    /// No process has used the directory since.
+    Current,
+    /// No process is known to have used the directory since, but the evidence is incomplete.
+    Unproven,
+    /// A later process has registered with the directory.
+    Outdated,
+}
+
+#[derive(Debug)]
+struct Registration {
+    incarnation: Uuid,
+    /// Empty before `metadata.version` 3.7.
+    directories: Vec<Uuid>,
+}
+
+/// The registrations of one node in a metadata log, oldest first. A snapshot has only the last one before it.
+#[derive(Debug)]
+pub(super) struct Registrations {
+    all: Vec<Registration>,
+    /// Whether all of the metadata log was readable.
+    pub(super) is_intact: bool,
+}
+
+impl Registrations {
+    /// Reads the metadata log in `directory`, which may not exist.
+    pub(super) fn read(
+        fs: &dyn FileSystem,
+        directory: &Path,
+        node: BrokerId,
+    ) -> Result<Self, DirectoryError> {
+        let failed = || DirectoryError::io("read", directory);
+        let mut found = Self {
+            all: Vec::new(),
+            is_intact: true,
+        };
+        match fs.metadata(directory) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(found),
+            exists => exists.map_err(failed())?,
+        };
+        let mut from = Offset(0);
+        let snapshots = snapshot::list(fs, directory).map_err(failed())?;
+        if let Some(id) = snapshots.last().filter(|id| **id != SnapshotId::BOOTSTRAP) {
+            let bytes = fs.read(&directory.join(id.file_name())).map_err(failed())?;
+            // The node reports a damaged snapshot when it starts.
+            if let Ok(content) = snapshot::decode(&bytes) {
+                content.records.iter().for_each(|it| found.add(it, node));
+                from = id.end_offset;
+            } else {
+                found.is_intact = false;
+            }
+        }
+        for path in segment_paths(fs, directory).map_err(failed())? {
+            found.add_segment(&fs.read(&path).map_err(failed())?, from, node);
+        }
+        Ok(found)
+    }
+
+    fn add_segment(&mut self, bytes: &[u8], from: Offset, node: BrokerId) {
+        let mut decompressor = Decompressor::new();
+        let mut unread = bytes.len();
+        for batch in batches(bytes).map_while(Result::ok) {
+            let header = batch.header();
+            unread -= header.size_in_bytes();
+            self.is_intact &= batch.check_crc().is_ok();
+            if header.last_offset() < from || header.is_control() {
+                continue;
+            }
+            let Ok(records) = batch.records(&mut decompressor) else {
+                self.is_intact = false;
+                break;
+            };
+            for record in records.map_while(Result::ok) {
+                self.add(record.value.unwrap_or_default(), node);
+            }
+        }
+        self.is_intact &= unread == 0;
+    }
+
+    fn add(&mut self, record: &[u8], node: BrokerId) {
+        if let Ok((MetadataRecord::RegisterBrokerRecord(record), _)) =
+            MetadataRecord::decode(record)
+            && record.broker_id == node.0
+        {
+            self.all.push(Registration {
+                incarnation: record.incarnation_id,
+                directories: record.log_dirs,
+            });
+        }
+    }
+
+    /// The standing of `journal`, whose directory has the id `directory`, if that is known.
+    pub(super) fn judge(&self, journal: &Leftover, directory: Option<Uuid>) -> Standing {
+        let is_own = |it: &Registration| journal.is_of(it.incarnation);
+        let later = self.all.iter().rev().take_while(|it| !is_own(it));
+        // A directory without an id and without registrations belongs to no node.
+        let mut is_proven =
+            self.all.iter().any(is_own) || self.all.is_empty() && directory.is_none();
+        for registration in later {
+            let listed = &registration.directories;
+            match directory.filter(|_| !listed.is_empty()) {
+                Some(id) if listed.contains(&id) => return Standing::Outdated,
+                Some(_) => {}
+                // Ottla would have recovered the journal if it had had the directory.
+                None if registration.incarnation.0.ends_with(OTTLA_MARK) => is_proven = false,
+                None => return Standing::Outdated,
+            }
+        }
+        if is_proven {
+            Standing::Current
+        } else {
+            Standing::Unproven
+        }
+    }
+}
