@@ -504,6 +504,9 @@ fn open_node(
         clock.now(),
     )
     .inspect_err(|_| abandon_start(&directories, BrokerEpoch::NONE))?;
+    if directories.had_partitions() {
+        quorum.expect_existing_log();
+    }
     if let Some(cut) = quorum.take_cut() {
         warn!("{cut}");
     }
@@ -521,12 +524,8 @@ fn open_node(
 fn log_recovery(directory: &Path, recovered: &Recovered) {
     let directory = directory.display();
     let WrittenBack { logs, bytes } = recovered.content;
-    if recovered.is_outdated {
-        warn!(
-            "Removed the journal in {directory} with {bytes} bytes of {logs} logs: another process has used the \
-             directory since"
-        );
-    } else {
+    // An outdated journal was reported when it was set aside.
+    if !recovered.is_outdated {
         info!("Wrote {bytes} bytes of {logs} logs back from the journal in {directory}");
     }
 }

@@ -280,7 +280,9 @@ impl QuorumThread {
 
     fn turn(&mut self) -> Result<(), MetadataLogError> {
         self.quorum.published(self.publisher.published());
-        self.quorum.cordon(self.node.directories().cordoned());
+        let directories = self.node.directories();
+        self.quorum.cordon(directories.cordoned());
+        self.quorum.stay_fenced(directories.has_unreported_loss());
         let outputs = self.quorum.turn(self.clock.now())?;
         let mut out = Vec::new();
         let mut for_publisher = Vec::new();

@@ -5,7 +5,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `lookup.rs` | finding the partition of a request |
-//! | `topic_changes.rs`, `log_creation.rs` | new, changed and deleted partitions |
+//! | `topic_changes.rs`, `log_creation.rs`, `tiered.rs` | new, changed, deleted and refused partitions |
 //! | `roles.rs`, `isr_proposals.rs` | leader changes, truncation, ISR changes |
 //! | `journals.rs`, `maintenance.rs`, `cleaning.rs` | syncs, checkpoints, retention, compaction, disk failures |
 //! | `moves.rs`, `assignments.rs`, `disk_space.rs` | the log directory of each replica |
@@ -34,6 +34,7 @@ mod output;
 mod partition;
 mod roles;
 mod storage;
+mod tiered;
 mod topic_changes;
 
 use std::{sync::Arc, time::Duration};

@@ -35,8 +35,11 @@ impl Node {
     /// Between the two calls, [`Self::make_partitions`] must run for each of
     /// [`Self::directories_with_creations`]. The thread waits for those whose disks do not hang (N3).
     pub fn prepare(&self, now: Now, image: Image, out: &mut Vec<Output>) -> Publication {
-        let changes = topic_changes(&self.image(), &image);
+        let mut changes = topic_changes(&self.image(), &image);
         let changed_configs = config_changes(&self.image(), &image);
+        self.partitions()
+            .follow_tiering(&image, &changed_configs, &mut changes);
+        self.directories().begin_image(&image);
         // First, so that no new log starts with the retention of the static configuration.
         self.apply_broker_config(&image, &changed_configs);
         self.for_reconfigured_topics(&image, &changed_configs, |partitions| {

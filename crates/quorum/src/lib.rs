@@ -57,6 +57,7 @@ mod kraft_version;
 mod lifecycle;
 mod log;
 mod log_cut;
+mod lost_data;
 mod members;
 mod metrics;
 mod opaque;

@@ -50,6 +50,8 @@ pub(crate) struct Lifecycle {
     failed_dirs: BTreeMap<Uuid, Report>,
     /// Cordoned log directories: the controller places no new replicas there.
     cordoned: Vec<Uuid>,
+    /// Whether the broker asks not to be unfenced yet.
+    stays_fenced: bool,
     /// Longest time from the failure of a log directory until the controller has confirmed the report.
     report_limit: Duration,
 }
@@ -83,6 +85,7 @@ impl Lifecycle {
             awaits_response: false,
             failed_dirs: BTreeMap::new(),
             cordoned: Vec::new(),
+            stays_fenced: false,
             report_limit,
         }
     }
@@ -104,6 +107,11 @@ impl Lifecycle {
                 self.next_at = None;
             }
         }
+    }
+
+    /// Sets whether the broker asks not to be unfenced. It has no effect on a broker that is unfenced.
+    pub(crate) const fn stay_fenced(&mut self, stays_fenced: bool) {
+        self.stays_fenced = stays_fenced;
     }
 
     /// A failed log directory whose report the controller has not confirmed in time.
@@ -139,7 +147,7 @@ impl Lifecycle {
             broker: self.registration.broker,
             broker_epoch: self.epoch,
             metadata_offset: applied,
-            want_fence: false,
+            want_fence: self.stays_fenced && self.phase == Phase::Fenced,
             want_shut_down: self.phase == Phase::ShuttingDown,
             offline_log_dirs: self.failed_dirs.keys().copied().collect(),
             cordoned_log_dirs: Some(self.cordoned.clone()),

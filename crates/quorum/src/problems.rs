@@ -91,11 +91,17 @@ impl Quorum {
         {
             self.note_leader(BrokerId::NONE);
             self.is_leader_lost = true;
+            let lacks_log = if self.raft.is_voter() && self.raft.awaits_existing_log() {
+                " This voter has partitions but an empty metadata log, so it votes only for a voter that has a log. \
+                 If a disk is not mounted, stop this node and mount it; otherwise see 'Lost metadata' in disks.md."
+            } else {
+                ""
+            };
             self.problems.report(now, Subject::Leader, || {
                 format!(
                     "No leader of the metadata quorum has been reachable for {} s: without an active controller, \
                      brokers cannot register, and leaders and topics cannot change. A majority of the voters must \
-                     run and reach each other; check the controllers at {}.",
+                     run and reach each other; check the controllers at {}.{lacks_log}",
                     silence.as_secs(),
                     self.members.describe()
                 )

@@ -76,6 +76,8 @@ pub struct Raft {
     last_asked: usize,
     outputs: VecDeque<Output>,
     halted: bool,
+    /// Whether the quorum is known to have a log, although the local one may be empty.
+    expects_log: bool,
 }
 
 impl Raft {
@@ -108,6 +110,7 @@ impl Raft {
             last_asked: 0,
             outputs: VecDeque::new(),
             halted: false,
+            expects_log: false,
         };
         raft.begin();
         raft
@@ -127,6 +130,19 @@ impl Raft {
             self.wait_for_election();
         }
         self.proceed();
+    }
+
+    /// Declares that the quorum has had a log before. While the local log is empty, this node then neither stands
+    /// for election nor votes for another empty log, so that voters that have lost their logs cannot begin a second
+    /// one. Call it before the first input. It has no effect on the only voter.
+    pub const fn expect_existing_log(&mut self) {
+        self.expects_log = true;
+    }
+
+    /// Whether this node waits for the log of another voter.
+    #[must_use]
+    pub fn awaits_existing_log(&self) -> bool {
+        self.expects_log && self.log.end() == Offset(0) && !self.is_sole_voter()
     }
 
     /// Processes one input. [`Raft::poll_output`] returns the outputs that result from it.

@@ -22,7 +22,10 @@ use parking_lot::Mutex;
 use tracing::{debug, error, warn};
 
 use self::choice::{Choice, LocalLog, choose};
-use super::{HostedPartitions, alarm::Alarm, output::Output, partition::Partition};
+use super::{
+    HostedPartitions, alarm::Alarm, directories::LOST_LOG, output::Output, partition::Partition,
+    tiered::is_tiered,
+};
 use crate::support::Summary;
 
 /// Maximum number of replicas per request, as in Apache Kafka.
@@ -137,7 +140,11 @@ impl HostedPartitions {
             let Some((topic, record)) = self.own_replica(&image, (topic_id, partition)) else {
                 return false;
             };
-            let directory = match self.choose_directory((topic_id, partition), record) {
+            let directory = match self.choose_directory(
+                (topic_id, partition),
+                record,
+                is_tiered(&image, topic),
+            ) {
                 Choice::Report(directory) => directory,
                 Choice::Keep => return false,
                 Choice::AwaitRecords => return true,
@@ -246,34 +253,46 @@ impl HostedPartitions {
             && (is_dynamic || self.context.config().identity.roles.controller)
     }
 
-    fn choose_directory(&self, (topic, index): Id, record: &PartitionRecord) -> Choice {
+    fn choose_directory(
+        &self,
+        (topic, index): Id,
+        record: &PartitionRecord,
+        is_tiered: bool,
+    ) -> Choice {
         if self.pending_creations.contains(topic, index) {
             // The end of the creation starts another review.
             return Choice::Keep;
         }
         let directories = &self.directories;
+        if directories.is_unreported((topic, index)) {
+            return Choice::Report(LOST_LOG);
+        }
         let hosted = self.map.load();
-        let log = hosted.by_id(topic, index.0).and_then(|partition| {
-            let destination = self
-                .reported_destination(partition)
-                .and_then(|id| directories.by_id(id));
-            let destination = destination.filter(|it| it.is_online() && !it.space().is_full());
-            let directory = destination.or_else(|| directories.by_id(partition.directory()))?;
-            directory.is_online().then(|| LocalLog {
-                directory: directory.id(),
-                is_full: directory.space().is_full(),
-                is_empty: partition.log().log_end_offset() == Offset(0),
-                is_behind: partition.is_behind(),
-                allows_unclean_election: self.allows_unclean_election(partition),
-            })
-        });
+        let log = hosted
+            .by_id(topic, index.0)
+            .filter(|_| !is_tiered)
+            .and_then(|partition| {
+                let destination = self
+                    .reported_destination(partition)
+                    .and_then(|id| directories.by_id(id));
+                let destination = destination.filter(|it| it.is_online() && !it.space().is_full());
+                let directory = destination.or_else(|| directories.by_id(partition.directory()))?;
+                directory.is_online().then(|| LocalLog {
+                    directory: directory.id(),
+                    is_full: directory.space().is_full(),
+                    is_empty: partition.log().log_end_offset() == Offset(0),
+                    is_outdated: directories.is_outdated(partition.directory()),
+                    is_behind: partition.is_behind(),
+                    allows_unclean_election: self.allows_unclean_election(partition),
+                })
+            });
         let assigned = record.directory_of(self.context.node_id());
         let mut recreated = self.assignments.recreated.lock();
         if assigned != Some(Uuid::LOST_DIR) {
             recreated.remove(&(topic, index));
         }
         let is_gone = recreated.contains(&(topic, index))
-            || assigned.is_some_and(|id| directories.is_gone(id));
+            || assigned.is_some_and(|id| directories.was_in_lost_directory(id));
         choose(self.context.node_id(), record, is_gone, log)
     }
 }

@@ -13,11 +13,14 @@ mod checkpoints;
 mod clean_shutdown;
 mod cordoned;
 mod cuts;
+mod history;
+mod lost;
 mod metrics;
 mod moving;
 mod opening;
 mod placing;
 mod removal;
+mod replica_list;
 mod unclaimed;
 mod unclaimed_index;
 mod unconfirmed;
@@ -38,30 +41,31 @@ use ottla_storage::{
     directory::{
         DirectoryError as StorageDirectoryError, LogDirectory, OffsetCheckpoint,
         PartitionDirectory, PartitionOffsets,
+        inventory::{DirectoryHistory, ReplicaList, is_unconfirmed},
     },
     fs::FileSystem,
     journal::{Journal, JournalConfig},
 };
-use ottla_types::{BrokerEpoch, Now, Offset, Saturate, TopicId, TopicPartition, Uuid};
+use ottla_types::{BrokerEpoch, BrokerId, Now, Offset, Saturate, TopicId, TopicPartition, Uuid};
 use parking_lot::Mutex;
 use tracing::warn;
 
 use self::{
-    checkpoints::Checkpoints, cuts::Cuts, metrics::DirectoryCounters, unclaimed::UnclaimedReplicas,
+    checkpoints::Checkpoints, cuts::Cuts, history::History, lost::LostReplicas,
+    metrics::DirectoryCounters, replica_list::ListedReplicas, unclaimed::UnclaimedReplicas,
 };
 use super::{
     log_config::log_config,
     map::Partitions,
     partition::{DirectoryRequests, DirectorySpace, Partition, PartitionLog},
 };
-use crate::support::Random;
+use crate::support::{Random, Summary};
 
+pub(crate) use lost::LOST_LOG;
 pub use metrics::DirectoryMetrics;
 pub(crate) use moving::CaughtUpCopy;
 pub(crate) use placing::Plan;
 pub(crate) use unclaimed::is_replica;
-use unconfirmed::Unconfirmed;
-pub(crate) use unconfirmed::mark_unconfirmed;
 
 /// Why a partition's directory cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -91,6 +95,10 @@ pub enum DirectoryError {
         paths(.0)
     )]
     NoneUsable(Vec<PathBuf>),
+    #[error("every online log directory may be the mount point of a disk that is not mounted")]
+    NoneConfirmed,
+    #[error("the log has had records, and its files are gone")]
+    Lost,
 }
 
 impl DirectoryError {
@@ -112,7 +120,9 @@ impl DirectoryError {
             | Self::NoneOnline
             | Self::Offline(_)
             | Self::Duplicate(_)
-            | Self::NoneUsable(_) => None,
+            | Self::NoneUsable(_)
+            | Self::NoneConfirmed
+            | Self::Lost => None,
         }
     }
 }
@@ -137,6 +147,10 @@ pub struct Directory {
     first_dirty: Mutex<PartitionOffsets>,
     partitions: AtomicU64,
     is_cordoned: AtomicBool,
+    is_unconfirmed: AtomicBool,
+    listed: ListedReplicas,
+    /// Its copy of the node's history at the start.
+    history: Option<DirectoryHistory>,
     requests: Arc<DirectoryRequests>,
     /// Partitions of deleted topics whose directories are not marked as deleted yet.
     retired: Mutex<Vec<Arc<Partition>>>,
@@ -157,6 +171,11 @@ struct DirectoryContents {
     partitions: Vec<PartitionDirectory>,
     checkpoints: Checkpoints,
     first_dirty: PartitionOffsets,
+    is_unconfirmed: bool,
+    listed: ReplicaList,
+    history: Option<DirectoryHistory>,
+    /// Partitions whose directories were removed while no process of the node ran.
+    vanished: Vec<TopicPartition>,
 }
 
 impl Directory {
@@ -234,22 +253,33 @@ impl Directory {
     }
 
     /// Reads the contents of a log directory, and removes the clean shutdown marker (D3).
-    fn read_contents(handle: &LogDirectory) -> Result<DirectoryContents, StorageDirectoryError> {
-        // A checkpoint of an unknown version must stop the start before anything is changed.
+    fn read_contents(
+        fs: &dyn FileSystem,
+        handle: &LogDirectory,
+    ) -> Result<DirectoryContents, StorageDirectoryError> {
+        // A file of an unknown version must stop the start before anything is changed.
         let mut checkpoints = Checkpoints::read(handle)?;
         let first_dirty = handle.checkpoint_or_none(OffsetCheckpoint::Cleaner)?;
+        let listed = ReplicaList::read(fs, handle.path())?;
+        let history = DirectoryHistory::read(fs, handle.path())?;
+        let is_unconfirmed = is_unconfirmed(fs, handle.path())?;
         let mut clean_shutdown_epoch = handle.take_clean_shutdown()?;
         handle.finish_deletions()?;
         let partitions = handle.scan()?.partitions;
-        let missing = checkpoints.keep_found(&partitions);
-        if let Some(count) = missing.count()
+        let mut vanished = checkpoints.keep_found(&partitions);
+        if clean_shutdown_epoch.is_none() && listed.is_some() {
+            // After a crash, the names may be those of deleted topics. The list has topic ids.
+            vanished.clear();
+        }
+        let names: Summary = vanished.iter().collect();
+        if let Some(count) = names.count()
             // The controller must not take the recreated replicas for complete.
             && clean_shutdown_epoch.take().is_some()
         {
             warn!(
                 "{count} partition(s) were removed from log directory {} while the broker was stopped \
-                 ({missing}). The shutdown counts as unclean. Replicas that are in no other log directory \
-                 are copied from their leaders.",
+                 ({names}). The shutdown counts as unclean. Replicas that are in no other log directory \
+                 cannot lead until they are copied from their leaders.",
                 handle.path().display()
             );
         }
@@ -258,6 +288,10 @@ impl Directory {
             partitions,
             checkpoints,
             first_dirty,
+            is_unconfirmed,
+            listed: listed.unwrap_or_default(),
+            history,
+            vanished,
         })
     }
 
@@ -286,7 +320,9 @@ pub struct Directories {
     cuts: Cuts,
     /// Partition directories found at the start whose logs are not opened yet.
     unclaimed: UnclaimedReplicas,
-    unconfirmed: Mutex<Unconfirmed>,
+    node: BrokerId,
+    history: History,
+    lost: Mutex<LostReplicas>,
     /// Set to false by the first log that is opened, or to true by [`Self::abandon_start`] before that.
     is_abandoned: OnceLock<bool>,
     /// Log directories that clients have chosen (AlterReplicaLogDirs) for partitions that do not exist here yet.
@@ -320,7 +356,8 @@ impl Directories {
             bytes_max,
             log_bytes_max: JOURNALED_MAX,
         };
-        let unconfirmed = Mutex::new(Unconfirmed::find(&*fs, &handles));
+        let metadata_path = Path::new(&config.metadata_log.dir);
+        let mut lost = LostReplicas::default();
         let mut all = Vec::new();
         let mut unclaimed = UnclaimedReplicas::default();
         let mut epochs = vec![None; unopened.len()];
@@ -331,7 +368,11 @@ impl Directories {
                 partitions,
                 checkpoints,
                 first_dirty,
-            } = match Directory::read_contents(&handle) {
+                is_unconfirmed,
+                listed,
+                history,
+                vanished,
+            } = match Directory::read_contents(&*fs, &handle) {
                 Ok(contents) => contents,
                 Err(error) => {
                     let cause = error.fault().ok_or(error)?;
@@ -345,6 +386,8 @@ impl Directories {
             let found_here = partitions.len();
             let counters = DirectoryCounters::new(&partitions);
             unclaimed.list(dir_index, partitions);
+            lost.vanished
+                .extend(vanished.into_iter().map(|name| (name, dir_index)));
             let id = handle
                 .meta_properties()
                 .and_then(|properties| properties.directory_id)
@@ -360,6 +403,10 @@ impl Directories {
                 first_dirty: Mutex::new(first_dirty),
                 partitions: AtomicU64::new(0),
                 is_cordoned: AtomicBool::new(false),
+                // The marker beside the metadata log concerns replicas, not that directory.
+                is_unconfirmed: AtomicBool::new(is_unconfirmed && handle.path() != metadata_path),
+                listed: ListedReplicas::new(listed),
+                history,
                 requests: Arc::default(),
                 retired: Mutex::default(),
                 removing: Mutex::default(),
@@ -372,14 +419,16 @@ impl Directories {
             let paths = all.iter().map(Directory::path).map(Path::to_owned);
             return Err(DirectoryError::NoneUsable(paths.chain(unopened).collect()));
         }
-        Ok(Self {
+        let directories = Self {
+            history: History::read(&*fs, metadata_path, &all, !unopened.is_empty())?,
             fs,
             all,
             unopened,
             failed: Mutex::new(Vec::new()),
             cuts: Cuts::default(),
             unclaimed,
-            unconfirmed,
+            node: config.identity.node_id,
+            lost: Mutex::new(lost),
             is_abandoned: OnceLock::new(),
             preferred: Mutex::default(),
             deleted: Mutex::new(Vec::new()),
@@ -387,7 +436,20 @@ impl Directories {
             unique: Random::new(seed),
             previous_epoch: clean_shutdown::common_epoch(&epochs),
             producer_id_expiration_ms: config.transactions.producer_id_expiration_ms.into(),
-        })
+        };
+        directories.read_confirmations()?;
+        Ok(directories)
+    }
+
+    /// Whether a directory had partitions at the start. The cluster of such a node has had a metadata log.
+    #[must_use]
+    pub fn had_partitions(&self) -> bool {
+        self.all.iter().any(|it| it.logs_found > 0)
+    }
+
+    /// Whether a directory has failed, or could not be opened.
+    fn has_offline(&self) -> bool {
+        !self.unopened.is_empty() || self.failed().next().is_some()
     }
 
     /// Every directory that could be opened, including those that have failed since.
@@ -426,10 +488,9 @@ impl Directories {
 
     /// Whether the log of a partition may be in an offline directory, so that no second log must be created.
     /// `assigned` is its directory id in the metadata.
-    pub(crate) fn may_be_offline(&self, name: &TopicPartition, assigned: Uuid) -> bool {
+    fn may_be_offline(&self, name: &TopicPartition, assigned: Uuid) -> bool {
         if assigned == Uuid::LOST_DIR {
-            let has_offline = !self.unopened.is_empty() || self.failed().next().is_some();
-            return has_offline && self.unclaimed.index_of(name).is_none();
+            return self.has_offline() && self.unclaimed.index_of(name).is_none();
         }
         // The ids of unopened directories are unknown.
         self.is_gone(assigned) && (self.by_id(assigned).is_some() || !self.unopened.is_empty())
@@ -554,7 +615,8 @@ impl Directories {
         if !directory.is_online() {
             return Ok(());
         }
-        self.report_error(directory, directory.write_checkpoints(hosted))
+        self.report_error(directory, directory.write_checkpoints(hosted))?;
+        self.report_error(directory, self.write_replica_list(directory, hosted))
     }
 
     /// Writes the checkpoints of every online directory except some. Returns the first error.

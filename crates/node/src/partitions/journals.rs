@@ -4,8 +4,8 @@
 //! has its format and its invariants.
 //!
 //! O1  the journal of a log directory is recovered before any log in it is opened (`open_storage`)
-//! O2  a journal is recovered only if no other process of this node has registered since, because that process
-//!     has changed the logs
+//! O2  a journal is recovered only if no other process of this node has registered with its directory since,
+//!     because that process may have changed the logs
 //! O3  a journal is created only after enough syncs to be worth it, so that an idle node writes nothing
 //! O4  a journal is created only after this process has registered, since it names the registrations under which
 //!     it may be recovered (O2). A follower appends and syncs before that

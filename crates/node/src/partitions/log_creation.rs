@@ -296,7 +296,8 @@ impl HostedPartitions {
             let record = topic.partition(*index)?;
             let is_missing =
                 partitions.by_id(*id, index.0).is_none() && !creations.contains(*id, *index);
-            (is_missing && self.must_host(topic, *index, record)).then_some((topic, *index, record))
+            (is_missing && self.must_host(&image, topic, *index, record))
+                .then_some((topic, *index, record))
         });
         self.create(&image, &wanted.collect::<Vec<_>>(), true);
     }
@@ -343,7 +344,10 @@ impl HostedPartitions {
                 if was_full {
                     self.assignments.note_recreated((topic.id, *index));
                 }
-                if plan.is_new() && !is_retry && (was_full || self.directories.is_gone(assigned)) {
+                if plan.is_new()
+                    && !is_retry
+                    && (was_full || self.directories.was_in_lost_directory(assigned))
+                {
                     match record.replicas.len() {
                         1 => without_copy.add(&name),
                         _ => recreated.add(&name),
@@ -360,15 +364,14 @@ impl HostedPartitions {
         }
         if let Some(count) = recreated.count() {
             warn!(
-                "Recreating {count} replica(s) whose log directory was replaced or removed ({recreated}). They \
+                "Recreating {count} replica(s) whose log directory was replaced or removed, or whose files are gone ({recreated}). They \
                  are copied from their leaders; wait until they are in the ISR before replacing another disk."
             );
         }
         if let Some(count) = without_copy.count() {
             error!(
                 "{count} partition(s) had their only replica in a log directory that was replaced or removed \
-                 ({without_copy}). They start empty. If the old disk still exists, stop this broker and copy \
-                 their directories from it."
+                 ({without_copy}). The loss was confirmed, so they start empty."
             );
         }
     }
@@ -413,6 +416,8 @@ impl HostedPartitions {
             let of_topic = &creation.image;
             match outcome {
                 Ok(opened) => return Some((creation, opened)),
+                // The end of the start reports lost replicas.
+                Err(DirectoryError::Lost) => {}
                 Err(source) if source.is_shortage() && of_topic.is_retry => {
                     lacking_space.push(creation.id());
                 }

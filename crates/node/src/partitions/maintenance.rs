@@ -49,6 +49,7 @@ impl HostedPartitions {
         end: Offset,
         out: &mut Vec<Output>,
     ) {
+        self.directories.list_synced(partition, end);
         partition.synced(end, out);
         self.watermark_moved(now, partition, out);
         partition.sync_ended(out);

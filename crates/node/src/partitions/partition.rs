@@ -139,6 +139,8 @@ pub struct Partition {
     sync_turn: SyncTurn,
     /// Whether [`Output::WriteIndex`] was returned, and no thread has begun to write the index entries.
     index_write_requested: AtomicBool,
+    /// Whether a sync of this process has covered records.
+    has_synced_records: AtomicBool,
     /// Set when the topic is deleted or the replica is removed. Appends and waits are refused then.
     retired: AtomicBool,
     lag_time_max: Duration,
@@ -185,9 +187,16 @@ impl Partition {
             progress: Mutex::new(Progress::new(role)),
             sync_turn: SyncTurn::default(),
             index_write_requested: AtomicBool::new(false),
+            has_synced_records: AtomicBool::new(false),
             retired: AtomicBool::new(false),
             lag_time_max,
         }
+    }
+
+    /// Notes a sync that has covered records. Returns whether it is the first one.
+    pub(crate) fn note_synced_records(&self) -> bool {
+        let flag = &self.has_synced_records;
+        !flag.load(Ordering::Relaxed) && !flag.swap(true, Ordering::Relaxed)
     }
 
     /// Name of the topic.

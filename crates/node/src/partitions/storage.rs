@@ -7,6 +7,8 @@
 //! S3  a node writes itself as the only voter only if its configuration names no other controller
 //! S4  a directory whose metadata log has records is never formatted. New ids would make the node a stranger to its
 //!     own cluster and voter set
+//! S5  beside formatted directories, that of the metadata log is never formatted, and others only with the marker of
+//!     `directories/unconfirmed.rs`. They may be mount points
 
 mod unknown_partitions;
 
@@ -15,13 +17,14 @@ use std::{
     sync::Arc,
 };
 
-use ottla_config::BrokerConfig;
+use ottla_config::{BrokerConfig, Value};
 use ottla_metadata::{Bootstrap, MetadataVersion, VersionedRecord};
 use ottla_protocol::messages::{VotersRecord, voters_record};
 use ottla_quorum::is_sole_voter;
 use ottla_storage::{
     directory::{
-        DirectoryError as StorageDirectoryError, LogDirectory, METADATA_LOG,
+        DirectoryError as StorageDirectoryError, Layout, LogDirectory, METADATA_LOG,
+        inventory::mark_unconfirmed,
         meta_properties::{Expected, Identity, agree},
     },
     fs::FileSystem,
@@ -31,8 +34,10 @@ use ottla_storage::{
 use ottla_types::{Uuid, WallMs};
 use tracing::warn;
 
-use super::directories::{mark_unconfirmed, paths};
+use super::directories::paths;
 use crate::support::Random;
+
+const AUTO_FORMAT: &str = "ottla.storage.auto.format";
 
 /// Why a node's log directories cannot be opened or formatted.
 #[derive(Debug, thiserror::Error)]
@@ -70,10 +75,25 @@ pub enum FormatError {
     /// The directory has the metadata log of earlier starts, but its `meta.properties` is gone.
     #[error(
         "{} has a metadata log but no meta.properties. Nothing was changed. Restore that file, or write it again \
-         as described under 'Lost meta.properties' in operations.md.",
+         as described under 'Lost meta.properties' in disks.md.",
         .0.display()
     )]
     LostMetaProperties(PathBuf),
+    /// The directory of the metadata log is empty, although other directories are formatted.
+    #[error(
+        "The metadata log directory {} has no meta.properties, but other log directories of this node have. If its \
+         disk is not mounted, mount it. If the disk is new, format it as described under 'Replace a disk' in \
+         disks.md.",
+        .0.display()
+    )]
+    UnformattedMetadata(PathBuf),
+    /// A directory is empty, and the node may not format it.
+    #[error(
+        "No meta.properties found in {}, and {AUTO_FORMAT} is false. If its disk is not mounted, mount it. If the \
+         disk is new, run 'ottla storage format'.",
+        .0.display()
+    )]
+    AutoFormatDisabled(PathBuf),
     /// A `meta.properties` without a node id, since it was not written completely.
     #[error("Error: node ID not found in {}", .0.display())]
     NoNodeId(PathBuf),
@@ -140,7 +160,7 @@ pub struct OpenedStorage {
 /// # Errors
 /// When the metadata log's directory cannot be used, when a directory belongs to another node or cluster, when
 /// none is formatted and this node may not create a cluster, when a first start finds unknown partitions (S2), or
-/// when the metadata log has lost its `meta.properties` (S4).
+/// when the metadata log is missing (S5), misplaced or outdated, or has lost its `meta.properties` (S4).
 pub fn open_storage(
     fs: &Arc<dyn FileSystem>,
     config: &BrokerConfig,
@@ -148,33 +168,21 @@ pub fn open_storage(
     now: WallMs,
     seed: u64,
 ) -> Result<OpenedStorage, FormatError> {
-    let metadata_path = Path::new(&config.metadata_log.dir);
-    let mut paths: Vec<&Path> = config.logs.dirs.iter().map(Path::new).collect();
-    if !paths.contains(&metadata_path) {
-        paths.push(metadata_path);
-    }
-    let mut handles = Vec::new();
-    let mut unusable = Vec::new();
-    for path in paths {
-        let handle = match LogDirectory::open(Arc::clone(fs), path) {
-            Ok(handle) => handle,
-            Err(error) if error.is_unknown_format() => return Err(error.into()),
-            Err(error @ StorageDirectoryError::Locked(_)) => return Err(error.into()),
-            Err(error) if path == metadata_path => return Err(metadata_unusable(path, error)),
-            Err(error) => {
-                unusable.push((path.to_owned(), error));
-                continue;
-            }
-        };
-        check_meta_properties(&handle, path == metadata_path)?;
-        handles.push(handle);
-    }
+    let layout = Layout::of(config);
+    let metadata_path = layout.metadata();
+    let (mut handles, mut unusable) = open_all(fs, &layout)?;
+    layout
+        .check_metadata_log(&**fs)
+        .map_err(|error| metadata_unusable(metadata_path, error))?;
     unknown_partitions::check(&**fs, config, &handles)?;
     let ids = Random::new(seed);
-    let is_new = unusable.is_empty()
-        && handles
-            .iter()
-            .all(|handle| handle.meta_properties().is_none());
+    let is_empty = |handle: &&LogDirectory| handle.meta_properties().is_none();
+    let is_new = unusable.is_empty() && handles.iter().all(|handle| is_empty(&handle));
+    if let Some(empty) = handles.iter().find(is_empty)
+        && config.value(AUTO_FORMAT) == Some(&Value::Boolean(false))
+    {
+        return Err(FormatError::AutoFormatDisabled(empty.path().to_owned()));
+    }
     if is_new {
         check_may_format(config, cluster_id)?;
     }
@@ -197,8 +205,21 @@ pub fn open_storage(
         let found = handles
             .iter()
             .filter_map(|handle| Some((handle.path(), handle.meta_properties()?)));
-        agree(found, expected).map_err(StorageDirectoryError::from)?
+        let identity = agree(found, expected).map_err(StorageDirectoryError::from)?;
+        if handles
+            .iter()
+            .filter(is_empty)
+            .any(|it| it.path() == metadata_path)
+        {
+            return Err(FormatError::UnformattedMetadata(metadata_path.to_owned()));
+        }
+        identity
     };
+    // The metadata log's directory comes first: after a crash, the next start would not format it beside others (S5).
+    if let Some(handle) = handles.iter_mut().find(|it| it.path() == metadata_path) {
+        let completed = handle.complete(&identity, metadata_id);
+        metadata_id = completed.map_err(|error| metadata_unusable(metadata_path, error))?;
+    }
     let mut usable = Vec::new();
     for mut handle in handles {
         let is_metadata = handle.path() == metadata_path;
@@ -209,24 +230,12 @@ pub fn open_storage(
             format_added(&**fs, &mut handle, &identity, new_id)
         };
         match completed {
-            Ok(id) if is_metadata => metadata_id = id,
-            Ok(_) => {}
-            Err(error) if is_metadata => return Err(metadata_unusable(metadata_path, error)),
-            Err(error) => {
-                unusable.push((handle.path().to_owned(), error));
-                continue;
-            }
+            Ok(_) => usable.push(handle),
+            Err(error) => unusable.push((handle.path().to_owned(), error)),
         }
-        usable.push(handle);
     }
     let bootstrap = read_bootstrap(&**fs, metadata_path)?;
-    let is_data = |handle: &LogDirectory| {
-        config
-            .logs
-            .dirs
-            .iter()
-            .any(|path| Path::new(path) == handle.path())
-    };
+    let is_data = |handle: &LogDirectory| layout.is_data(handle.path());
     let (handles, mut separate_metadata): (Vec<_>, Vec<_>) = usable.into_iter().partition(is_data);
     let (mut directories, journals) = write_journals_back(fs, config, handles, &mut unusable)?;
     if let Some((first, metadata)) = directories.first_mut().zip(separate_metadata.pop()) {
@@ -241,6 +250,28 @@ pub fn open_storage(
         bootstrap,
         journals,
     })
+}
+
+/// The open directories, and those that cannot be used, with the errors.
+type Opened = (Vec<LogDirectory>, Vec<(PathBuf, StorageDirectoryError)>);
+
+/// Opens and locks the directories. Only that of the metadata log must be usable.
+fn open_all(fs: &Arc<dyn FileSystem>, layout: &Layout) -> Result<Opened, FormatError> {
+    let (mut handles, mut unusable) = (Vec::new(), Vec::new());
+    for path in layout.all() {
+        let is_metadata = path == layout.metadata();
+        match LogDirectory::open(Arc::clone(fs), path) {
+            Ok(handle) => {
+                check_meta_properties(&handle, is_metadata)?;
+                handles.push(handle);
+            }
+            Err(error) if error.is_unknown_format() => return Err(error.into()),
+            Err(error @ StorageDirectoryError::Locked(_)) => return Err(error.into()),
+            Err(error) if is_metadata => return Err(metadata_unusable(path, error)),
+            Err(error) => unusable.push((path.to_owned(), error)),
+        }
+    }
+    Ok((handles, unusable))
 }
 
 /// Refuses a directory whose `meta.properties` is incomplete, or lost (S4).
@@ -267,6 +298,7 @@ fn format_added(
          stop this node and mount it.",
         handle.path().display()
     );
+    // The marker comes first, so that a crash cannot confirm the directory.
     mark_unconfirmed(fs, handle.path())?;
     handle.complete(identity, id)
 }

@@ -13,6 +13,7 @@ use super::{
     map::Partitions,
     output::Output,
     partition::{LeaderAndIsr, Partition},
+    tiered::is_tiered,
 };
 use crate::context::stored_config;
 
@@ -51,8 +52,8 @@ impl HostedPartitions {
                         retired.extend(self.retire(partition, out));
                     }
                 }
-                None if self.must_host(topic, *index, record)
-                    && !self.pending_creations.contains(topic.id, *index) =>
+                None if !self.pending_creations.contains(topic.id, *index)
+                    && self.must_host(image, topic, *index, record) =>
                 {
                     missing.push((topic, *index, record));
                 }
@@ -60,6 +61,7 @@ impl HostedPartitions {
             }
         }
         out.extend(retired.into_iter().map(Output::RemovePartitions));
+        self.directories.confirm_added_at_start();
         self.create(image, &missing, false);
         partitions
     }
@@ -73,10 +75,11 @@ impl HostedPartitions {
         self.directories.retire(partition)
     }
 
-    /// Whether this node must open or create a log of the partition. It must not if the log may be in an offline
-    /// directory. A log whose directory was replaced or removed is created again.
+    /// Whether this node must open or create a log of the partition. It must not if the topic is tiered, if the
+    /// log may be in an offline directory, or if the log is lost and may not be created again yet.
     pub(super) fn must_host(
         &self,
+        image: &Image,
         topic: &Topic,
         index: PartitionIndex,
         record: &PartitionRecord,
@@ -85,12 +88,9 @@ impl HostedPartitions {
             topic: Arc::clone(&topic.name),
             partition: index,
         };
-        let assigned = record.directory_of(self.context.node_id());
         record.replicas.contains(&self.context.node_id())
-            && assigned.is_none_or(|id| {
-                !self.directories.may_be_offline(&name, id)
-                    && !self.directories.withhold(&name, record, id)
-            })
+            && !is_tiered(image, &topic.name)
+            && self.directories.may_host(&name, topic.id, record)
     }
 
     /// Applies the partition's record in the metadata: leader, epochs, replicas.
@@ -103,7 +103,11 @@ impl HostedPartitions {
         out: &mut Vec<Output>,
     ) {
         let before = partition.leader_and_epoch();
-        let is_done = partition.follow(now, self.assignment(image, record), out);
+        let mut assignment = self.assignment(image, record);
+        if is_tiered(image, partition.topic()) {
+            assignment.leader = BrokerId::NONE;
+        }
+        let is_done = partition.follow(now, assignment, out);
         if is_done && partition.leader_and_epoch() != before {
             self.role_changed(now, partition, out);
         }

@@ -248,6 +248,9 @@ fn two_directories() -> Volumes {
 fn the_records_of_a_directory_that_was_removed_by_mistake_are_kept() {
     let (lines, _guard) = capture();
     let disks = two_directories();
+    start(&disks, "/a").stop().expect("a clean stop");
+    let marker = Path::new("/meta/ottla.unconfirmed");
+    disks.remove_file(marker).expect("a marker");
     let mut node = start(&disks, "/a");
     let produced = node.produce("t", 1, batch(node.now().wall, &["new"], None));
     assert_eq!((produced.error_code, produced.base_offset), (OK, 0));
@@ -292,6 +295,10 @@ fn a_sole_replica_does_not_start_empty_while_its_disk_may_be_unmounted() {
     node.stop().expect("a clean stop");
 
     let marker = Path::new("/c/ottla.unconfirmed");
+    disks.remove_file(marker).expect("a marker");
+    // That deletion does not cover the record that was appended since the loss was reported.
+    assert_eq!(append(&mut start(&disks, "/a,/c")), None);
+    let marker = Path::new("/meta/ottla.unconfirmed");
     disks.remove_file(marker).expect("a marker");
     assert_eq!(append(&mut start(&disks, "/a,/c")), Some(0));
 }

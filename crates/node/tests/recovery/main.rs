@@ -7,6 +7,7 @@ mod first_start;
 mod followers;
 mod lines;
 mod log_lines;
+mod missing_data;
 mod outages;
 
 use lines::Lines;

@@ -42,6 +42,9 @@ impl Raft {
             self.become_unattached(request.epoch);
         }
         self.check_voter_key(request.voter.as_ref())?;
+        if self.awaits_existing_log() && request.last_offset == Offset(0) {
+            return Ok(false);
+        }
         Ok(if request.pre_vote {
             self.would_vote(request)
         } else {

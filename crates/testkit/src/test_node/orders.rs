@@ -185,7 +185,9 @@ impl TestNode {
         if self.metadata_fault.is_some() || self.holds_turn {
             return;
         }
-        self.quorum.cordon(self.node.directories().cordoned());
+        let directories = self.node.directories();
+        self.quorum.cordon(directories.cordoned());
+        self.quorum.stay_fenced(directories.has_unreported_loss());
         let outputs = match self.quorum.turn(self.now) {
             Ok(outputs) => outputs,
             Err(fault) => {

@@ -141,7 +141,7 @@ impl TestNode {
         front.copy_from_slice(&start.to_be_bytes());
         let incarnation_id = Uuid(incarnation);
         let roles = &config.identity.roles;
-        let quorum = Quorum::open(
+        let mut quorum = Quorum::open(
             QuorumStart {
                 fs,
                 directory: Path::new(&config.metadata_log.dir).to_owned(),
@@ -162,6 +162,9 @@ impl TestNode {
             },
             now,
         )?;
+        if directories.had_partitions() {
+            quorum.expect_existing_log();
+        }
         Ok(Self {
             fetchers: ReplicaFetchers::new(&config),
             messenger: Messenger::new(&config),
@@ -285,7 +288,7 @@ impl TestNode {
 const RESIGNATION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Id of the cluster.
-const CLUSTER: &str = "4L6g3nShT-eMCtK--X86sw";
+pub(crate) const CLUSTER: &str = "4L6g3nShT-eMCtK--X86sw";
 
 /// The number of this start within its thread. Each test has its own thread, so the numbers are the same in each run.
 fn start_number() -> u64 {

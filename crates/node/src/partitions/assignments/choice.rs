@@ -4,7 +4,7 @@
 //! this rule, which Apache Kafka's controllers apply too, to keep a replica from leading:
 //!
 //! A1  a replica that was recreated after the loss of its directory keeps the old id as long as an election could
-//!     prefer it to replicas that have records
+//!     prefer it to replicas that have records. So does an outdated copy whose disk has come back
 //! A2  a replica that cannot write reports the `LOST` id, unless the partition has no other in-sync replica
 
 use ottla_metadata::Partition as PartitionRecord;
@@ -18,6 +18,8 @@ pub(super) struct LocalLog {
     pub(super) is_full: bool,
     /// Whether the log has never had a record.
     pub(super) is_empty: bool,
+    /// Whether the node has run without its directory, and has had another copy of the replica.
+    pub(super) is_outdated: bool,
     /// Whether it may lack records that its leader has committed.
     pub(super) is_behind: bool,
     pub(super) allows_unclean_election: bool,
@@ -53,13 +55,14 @@ pub(super) fn choose(
     };
     if is_directory_gone && record.replicas.len() > 1 {
         let is_eligible = record.eligible_leader_replicas.contains(&local);
+        // Apache Kafka's controller leaves a partly copied replica eligible.
+        let may_be_incomplete = log.is_empty || log.is_outdated || is_eligible;
         match record.leader {
-            // Apache Kafka's controller leaves a partly copied replica eligible.
-            None if (log.is_empty || is_eligible) && !log.allows_unclean_election => {
+            None if may_be_incomplete && !log.allows_unclean_election => {
                 return Choice::AwaitLeader;
             }
             // The leader may be gone before the first fetch.
-            Some(_) if (log.is_empty || is_eligible) && log.is_behind => {
+            Some(_) if may_be_incomplete && log.is_behind => {
                 return Choice::AwaitRecords;
             }
             _ => {}

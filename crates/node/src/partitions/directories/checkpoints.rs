@@ -9,10 +9,7 @@ use ottla_storage::directory::{
 use ottla_types::{Offset, TopicPartition};
 
 use super::Directory;
-use crate::{
-    partitions::{map::Partitions, partition::Partition},
-    support::Summary,
-};
+use crate::partitions::{map::Partitions, partition::Partition};
 
 /// The offsets in the checkpoint files of one log directory.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -77,7 +74,7 @@ impl Checkpoints {
 
     /// Removes the offsets of partitions without a directory. Returns those that had committed records. After
     /// a crash, they may belong to topics that had just been deleted.
-    pub(super) fn keep_found(&mut self, found: &[PartitionDirectory]) -> Summary {
+    pub(super) fn keep_found(&mut self, found: &[PartitionDirectory]) -> Vec<TopicPartition> {
         let is_current = |directory: &&PartitionDirectory| directory.role == Role::Current;
         let found = found.iter().filter(is_current);
         let found: BTreeSet<&TopicPartition> = found.map(|found| &found.partition).collect();
@@ -88,6 +85,7 @@ impl Checkpoints {
         let missing = committed
             .map(|(name, _)| name)
             .filter(|name| !found.contains(name))
+            .cloned()
             .collect();
         let before =
             self.recovery_points.len() + self.log_starts.len() + self.high_watermarks.len();

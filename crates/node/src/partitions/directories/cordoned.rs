@@ -12,10 +12,11 @@ use super::{Directories, Directory};
 const ALL: &str = "*";
 
 impl Directory {
-    /// Whether it is cordoned: no new replicas are placed in it.
+    /// Whether it is cordoned: no new replicas are placed in it. That includes a directory that may be the mount point
+    /// of a disk that is not mounted.
     #[must_use]
     pub fn is_cordoned(&self) -> bool {
-        self.is_cordoned.load(Ordering::Relaxed)
+        self.is_cordoned.load(Ordering::Relaxed) || self.is_unconfirmed()
     }
 }
 

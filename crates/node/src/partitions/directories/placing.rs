@@ -74,7 +74,10 @@ impl Directories {
         loop {
             let another = || self.choose(self.take_preferred(name, plan.assigned));
             let chosen = dir_index.take().or_else(another);
-            let chosen = chosen.ok_or(DirectoryError::NoneOnline)?;
+            let chosen = chosen.ok_or_else(|| match self.online().next() {
+                Some(_) => DirectoryError::NoneConfirmed,
+                None => DirectoryError::NoneOnline,
+            })?;
             let directory = self.at(chosen)?;
             let made = if directory.is_online() {
                 self.make_in(directory, name, topic.id)
@@ -113,7 +116,7 @@ impl Directories {
         let count = |directory: &Directory| directory.partitions.load(Ordering::Relaxed);
         let online = || {
             let all = self.all.iter().enumerate();
-            all.filter(|(_, directory)| directory.is_online())
+            all.filter(|(_, directory)| directory.is_online() && !directory.is_unconfirmed())
         };
         let emptiest = || {
             online().min_by_key(|(_, directory)| {

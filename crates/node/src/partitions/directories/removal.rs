@@ -16,6 +16,7 @@ impl Directories {
     /// of its log directory.
     pub(crate) fn retire(&self, partition: Arc<Partition>) -> Option<Uuid> {
         let directory = self.log_dir_of(&partition)?;
+        self.unlist((partition.topic_id(), partition.index()));
         directory.decrement_partitions();
         directory.retired.lock().push(partition);
         Some(directory.id)

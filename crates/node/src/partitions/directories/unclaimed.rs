@@ -46,6 +46,18 @@ impl UnclaimedReplicas {
         current.or_else(|| Some(self.future.lock().get(name)?.first()?.0))
     }
 
+    /// Whether a current replica of the partition was found.
+    pub(super) fn has_current(&self, name: &TopicPartition) -> bool {
+        self.current.lock().index_of(name).is_some()
+    }
+
+    /// Whether the log directory with this index has the copy of an unfinished move of the partition.
+    pub(super) fn has_future(&self, name: &TopicPartition, dir_index: usize) -> bool {
+        let future = self.future.lock();
+        let mut copies = future.get(name).into_iter().flatten();
+        copies.any(|(at, _)| *at == dir_index)
+    }
+
     /// Whether a log directory has partitions whose logs were never opened.
     pub(super) fn has_unopened(&self, dir_index: usize) -> bool {
         self.current.lock().has_any_in(dir_index)
@@ -174,7 +186,7 @@ impl Directories {
 
     /// Renames a directory that is no replica of this node to a `-stray` one. An operator may inspect or remove
     /// it.
-    fn mark_stray(
+    pub(super) fn mark_stray(
         &self,
         log_dir: &Directory,
         directory: &PartitionDirectory,
@@ -222,7 +234,7 @@ impl Directories {
         image: &Image,
         node: BrokerId,
     ) -> Result<Vec<PathBuf>, DirectoryError> {
-        self.confirm_directories(image);
+        self.report_losses(image);
         let mut strays = Vec::new();
         let current = self.unclaimed.current.lock().take_all();
         let current = current

@@ -1,109 +1,165 @@
-//! Log directories that a start has formatted by itself, beside formatted ones.
+//! The marker file `ottla.unconfirmed`, which the operator deletes to confirm that missing data is lost for good.
 //!
-//! Such a directory may be a new disk, or the mount point of a disk that is not mounted. Replicas that have a leader
-//! elsewhere are copied in both cases. A partition without other replicas would start empty and reuse its offsets, so
-//! it stays offline until the operator mounts the disk or deletes the directory's marker file.
+//! A start puts it into each directory that it formats beside formatted ones. Such a directory may be a new disk, or
+//! the mount point of a disk that is not mounted. If the only copy of a partition is missing and there is no such
+//! directory, the marker goes into the directory of the metadata log.
+//!
+//! U1  no log is created in an unconfirmed directory
+//! U2  the node confirms a directory by itself only if it misses no directory and no replica
+//! U3  the deletion of the markers confirms only the losses that an earlier start has reported
 
-use std::{
-    collections::BTreeSet,
-    io,
-    path::{Path, PathBuf},
-};
+use std::{collections::BTreeSet, io, path::PathBuf, sync::atomic::Ordering};
 
-use ottla_metadata::{Image, Partition as PartitionRecord};
-use ottla_storage::{
-    directory::{DirectoryError as StorageDirectoryError, LogDirectory},
-    fs::FileSystem,
+use ottla_metadata::Image;
+use ottla_storage::directory::{
+    DirectoryError as StorageDirectoryError,
+    inventory::{UNCONFIRMED, is_unconfirmed, mark_unconfirmed},
 };
-use ottla_types::{TopicPartition, Uuid};
+use ottla_types::Uuid;
 use tracing::{error, warn};
 
-use super::{Directories, paths};
-use crate::support::Summary;
+use super::{
+    Directories, Directory,
+    lost::{Hold, is_assigned},
+    paths,
+};
+use crate::support::{Summary, with_causes};
 
-const MARKER: &str = "ottla.unconfirmed";
-
-/// Creates the marker file. Must precede the formatting, so that a crash cannot confirm the directory.
-pub(crate) fn mark_unconfirmed(
-    fs: &dyn FileSystem,
-    directory: &Path,
-) -> Result<(), StorageDirectoryError> {
-    let path = directory.join(MARKER);
-    fs.replace(&path, b"")
-        .map_err(|source| StorageDirectoryError::Io {
-            operation: "write",
-            path,
-            source,
-        })
-}
-
-#[derive(Debug, Default)]
-pub(super) struct Unconfirmed {
-    markers: Vec<PathBuf>,
-    /// The partitions that were not recreated.
-    withheld: BTreeSet<TopicPartition>,
-}
-
-impl Unconfirmed {
-    pub(super) fn find(fs: &dyn FileSystem, directories: &[LogDirectory]) -> Self {
-        let paths = directories.iter().map(|it| it.path().join(MARKER));
-        let is_absent = |path: &Path| {
-            fs.metadata(path)
-                .is_err_and(|it| it.kind() == io::ErrorKind::NotFound)
-        };
-        Self {
-            markers: paths.filter(|path| !is_absent(path)).collect(),
-            withheld: BTreeSet::new(),
-        }
+impl Directory {
+    /// Whether it may be the mount point of a disk that is not mounted.
+    pub(super) fn is_unconfirmed(&self) -> bool {
+        self.is_unconfirmed.load(Ordering::Relaxed)
     }
 }
 
 impl Directories {
-    /// Whether a partition must stay offline because its only replica, in the directory `assigned`, may be on a disk
-    /// that is not mounted.
-    pub(crate) fn withhold(
-        &self,
-        name: &TopicPartition,
-        record: &PartitionRecord,
-        assigned: Uuid,
-    ) -> bool {
-        let is_lost = record.replicas.len() == 1
-            && self.is_gone(assigned)
-            && self.unclaimed.index_of(name).is_none();
-        let mut unconfirmed = self.unconfirmed.lock();
-        let is_withheld = is_lost && !unconfirmed.markers.is_empty();
-        if is_withheld {
-            unconfirmed.withheld.insert(name.clone());
-        }
-        is_withheld
-    }
-
-    /// Reports the withheld partitions. If there are none, the directories were only added, and lose their markers.
-    pub(super) fn confirm_directories(&self, image: &Image) {
-        let mut unconfirmed = self.unconfirmed.lock();
-        let withheld = unconfirmed.withheld.iter();
-        let names: Summary = withheld
-            .filter(|it| image.topics().by_name(&it.topic).is_some())
-            .collect();
-        if let Some(count) = names.count() {
-            error!(
-                "{count} partition(s) stay offline, because their only replica is in a log directory that is gone \
-                 ({names}). If a disk is not mounted, stop this node and mount it. If it is lost, delete {} and \
-                 restart the node: the partitions then start empty.",
-                paths(&unconfirmed.markers)
-            );
-            return;
-        }
-        // No log is recreated while a directory is offline, so it is still unknown whether a replica is lost.
-        if !self.unopened.is_empty() || self.failed().next().is_some() {
-            return;
-        }
-        let markers = std::mem::take(&mut unconfirmed.markers);
-        drop(unconfirmed);
-        for marker in markers {
-            if let Err(error) = self.fs.remove_file(&marker) {
-                warn!("Cannot remove {}: {error}", marker.display());
+    /// Reads which of the reported losses the operator has confirmed (U3).
+    pub(super) fn read_confirmations(&self) -> Result<(), StorageDirectoryError> {
+        let has_marker = self.all.iter().any(Directory::is_unconfirmed)
+            || is_unconfirmed(&*self.fs, &self.history.metadata_path)?;
+        let is_here = |id: Uuid| !self.is_gone(id) || self.history.metadata_id == Some(id);
+        let mut lost = self.lost.lock();
+        for (replica, marked) in &self.history.stored.withheld {
+            lost.reported.insert(*replica);
+            if !has_marker && is_here(*marked) {
+                lost.confirmed.insert(*replica);
             }
         }
+        Ok(())
+    }
+
+    /// Begins to use the directories that were only added (U2). Call it for each image, after the lost replicas are
+    /// known and before logs are created. Only the first image counts.
+    pub(crate) fn confirm_added_at_start(&self) {
+        if self.lost.lock().is_first_image() {
+            self.confirm_added();
+        }
+    }
+
+    fn confirm_added(&self) {
+        if self.lost.lock().held.is_empty() && !self.has_offline() {
+            let is_complete = !self.lacks_known_directory();
+            // A directory with partitions has only lost its `meta.properties`.
+            for directory in self
+                .all
+                .iter()
+                .filter(|it| is_complete || it.logs_found > 0)
+            {
+                directory.is_unconfirmed.store(false, Ordering::Relaxed);
+            }
+        }
+    }
+
+    /// Ends the start: reports the missing data, and brings the markers and the history up to date.
+    pub(super) fn report_losses(&self, image: &Image) {
+        self.confirm_added();
+        for directory in &self.all {
+            directory
+                .listed
+                .retain(|id| is_assigned(image, *id, self.node));
+        }
+        let (mut only_copies, mut awaiting) = (Summary::default(), Summary::default());
+        let mut withheld = Vec::new();
+        for (id, (name, hold)) in &self.lost.lock().held {
+            if *hold == Hold::OnlyCopy {
+                only_copies.add(name);
+                withheld.push(*id);
+            } else {
+                awaiting.add(name);
+            }
+        }
+        let markers = self.update_markers(!withheld.is_empty());
+        let files: Vec<PathBuf> = markers.iter().map(|(_, path)| path.clone()).collect();
+        log_losses(&only_copies, &awaiting, &files);
+        let with_markers = |replica| markers.iter().map(move |(id, _)| (replica, *id));
+        let withheld: BTreeSet<_> = withheld.into_iter().flat_map(with_markers).collect();
+        self.write_history(withheld);
+    }
+
+    /// Removes the markers that are no longer needed, and creates one if `needs_one` and no directory is unconfirmed.
+    /// Returns the remaining ones, each with the id of its directory.
+    fn update_markers(&self, needs_one: bool) -> Vec<(Uuid, PathBuf)> {
+        let metadata_path = &*self.history.metadata_path;
+        let (unconfirmed, confirmed): (Vec<_>, Vec<_>) =
+            self.online().partition(|it| it.is_unconfirmed());
+        let marker = |it: &&Directory| (it.id, it.path().join(UNCONFIRMED));
+        let mut markers: Vec<_> = unconfirmed.iter().map(marker).collect();
+        let mut unneeded: BTreeSet<_> = confirmed.into_iter().map(Directory::path).collect();
+        unneeded.insert(metadata_path);
+        if needs_one && markers.is_empty() {
+            unneeded.remove(metadata_path);
+            match mark_unconfirmed(&*self.fs, metadata_path) {
+                Ok(()) => {
+                    let path = metadata_path.join(UNCONFIRMED);
+                    markers.extend(self.history.metadata_id.map(|id| (id, path)));
+                }
+                Err(error) => error!("{}", with_causes(&error)),
+            }
+        }
+        for directory in unneeded {
+            let removed = match is_unconfirmed(&*self.fs, directory) {
+                Ok(false) => Ok(()),
+                _ => self.fs.remove_file(&directory.join(UNCONFIRMED)),
+            };
+            if let Some(error) = removed
+                .err()
+                .filter(|it| it.kind() != io::ErrorKind::NotFound)
+            {
+                warn!(
+                    "Cannot remove {UNCONFIRMED} in {}: {error}",
+                    directory.display()
+                );
+            }
+        }
+        markers
+    }
+}
+
+fn log_losses(only_copies: &Summary, awaiting: &Summary, markers: &[PathBuf]) {
+    let remedy = if markers.is_empty() {
+        "repair or remove the offline log directory and restart the node".to_owned()
+    } else {
+        format!("delete {} and restart the node", paths(markers))
+    };
+    if let Some(count) = only_copies.count() {
+        error!(
+            "{count} partition(s) stay offline, because their only replica is in a log directory that is gone, or \
+             its files were removed ({only_copies}). If a disk is not mounted, stop this node and mount it; if \
+             directories were moved, put them back. If the records are lost, {remedy}: the partitions then start \
+             empty."
+        );
+    }
+    if let Some(count) = awaiting.count() {
+        error!(
+            "{count} replica(s) stay offline, because they are in a log directory that is gone ({awaiting}). If a \
+             disk is not mounted, stop this node and mount it. If it is lost, {remedy}: the replicas are then \
+             copied from their leaders."
+        );
+    }
+    if only_copies.count().or_else(|| awaiting.count()).is_none() && !markers.is_empty() {
+        warn!(
+            "An empty log directory gets no partitions, because it may be the mount point of a disk that this node \
+             has had. If a disk is not mounted, stop this node and mount it. If the directory is new, {remedy}."
+        );
     }
 }

@@ -4,15 +4,19 @@
 //! the metadata is empty, so that would affect all data of a broker that used ZooKeeper, or of a node whose
 //! metadata log is lost or in another directory.
 
-use std::{collections::BTreeSet, path::Path};
+use std::{collections::BTreeSet, io, path::Path};
 
 use ottla_config::BrokerConfig;
 use ottla_metadata::{Bootstrap, Image, Position};
+use ottla_protocol::messages::VotersRecord;
+use ottla_records::control::ControlType;
 use ottla_storage::{
     LogSummary,
-    directory::{LogDirectory, PartitionDirectory, Role, partition_metadata},
+    directory::{LogDirectory, METADATA_LOG, PartitionDirectory, Role, partition_metadata},
     fs::FileSystem,
+    snapshot::{self, SnapshotError, SnapshotId},
 };
+use ottla_wire::Reader;
 
 use super::{FormatError, names_only_itself, read_bootstrap};
 use crate::partitions::directories::is_replica;
@@ -29,7 +33,7 @@ pub(super) fn check(
     let metadata_path = Path::new(&config.metadata_log.dir);
     let metadata = directories.iter().find(|dir| dir.path() == metadata_path);
     let had_start = metadata.map_or(Ok(false), LogDirectory::has_metadata_records)?;
-    if had_start || !names_only_itself(config) {
+    if had_start || !(names_only_itself(config) || is_only_first_voter(fs, metadata_path)?) {
         return Ok(());
     }
     let image = first_image(&read_bootstrap(fs, metadata_path)?);
@@ -57,6 +61,26 @@ pub(super) fn check(
         partitions,
         metadata_path: metadata_path.to_owned(),
     })
+}
+
+/// Whether the directory was formatted for a quorum of one voter, as `storage format --standalone` does.
+fn is_only_first_voter(fs: &dyn FileSystem, directory: &Path) -> Result<bool, FormatError> {
+    let path = directory
+        .join(METADATA_LOG)
+        .join(SnapshotId::BOOTSTRAP.file_name());
+    let content = match fs.read(&path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
+        bytes => bytes
+            .map_err(SnapshotError::from)
+            .and_then(|bytes| snapshot::decode(&bytes)),
+    };
+    let content = content.map_err(|source| FormatError::Bootstrap { path, source })?;
+    let mut controls = content.controls.iter();
+    let voters = controls.find(|(kind, _)| *kind == ControlType::KraftVoters);
+    // Opening the metadata log reports a record that cannot be decoded.
+    let voters =
+        voters.and_then(|(_, bytes)| VotersRecord::decode(&mut Reader::new(bytes), 0).ok());
+    Ok(voters.is_some_and(|record| record.voters.len() == 1))
 }
 
 /// Whether the bootstrap records name this partition, with a leader epoch above that of its log. If the log has

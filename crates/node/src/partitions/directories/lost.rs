@@ -1,0 +1,175 @@
+//! Replicas that the metadata assigns to this node, and whose logs are missing although they may have had records.
+//!
+//! The cause may be permanent, such as a replaced disk, or a mistake that the operator will undo, such as a disk that
+//! is not mounted or a partition directory that was moved away. The node cannot tell which.
+//!
+//! M1  the log of a lost replica is created again only while the metadata names a directory for it that this broker
+//!     does not have, so that it cannot be elected. The broker stays fenced until that is so
+//! M2  a lost replica that cannot be copied from another one starts empty only after the operator has confirmed it
+//! M3  no lost replica is created again while a directory is offline or unconfirmed
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_metadata::{Image, Partition as PartitionRecord};
+use ottla_storage::directory::inventory::ReplicaId;
+use ottla_types::{BrokerId, TopicId, TopicPartition, Uuid};
+
+use super::{Directories, Directory};
+
+/// The directory id that is reported for a lost replica (M1). No directory has it. Unlike the reserved `LOST` id, which
+/// a full disk reports too, it tells later starts that the log was lost.
+pub(crate) const LOST_LOG: Uuid = Uuid(*b"ottla-lost-log-0");
+
+/// The reason why the log of a lost replica is not created yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Hold {
+    /// The metadata still lets it be elected (M1).
+    Unreported,
+    /// It has no other replica to copy from (M2).
+    OnlyCopy,
+    /// Its disk may come back (M3).
+    AwaitsDisk,
+}
+
+/// The lost replicas, and the evidence from the start.
+#[derive(Debug, Default)]
+pub(super) struct LostReplicas {
+    pub(super) held: BTreeMap<ReplicaId, (TopicPartition, Hold)>,
+    /// Partitions that had records according to a checkpoint file, and no directory, with the index of the log
+    /// directory. This covers log directories that no list of replicas describes.
+    pub(super) vanished: BTreeMap<TopicPartition, usize>,
+    /// Replicas that an earlier start has reported as lost.
+    pub(super) reported: BTreeSet<ReplicaId>,
+    /// Replicas whose loss the operator has confirmed.
+    pub(super) confirmed: BTreeSet<ReplicaId>,
+    /// Whether the `metadata.version` records the directories of replicas.
+    has_directory_ids: bool,
+    /// Number of images that were applied, up to 2.
+    images: u8,
+}
+
+impl LostReplicas {
+    /// Whether the image that is being applied is the first of this process.
+    pub(super) const fn is_first_image(&self) -> bool {
+        self.images == 1
+    }
+}
+
+impl Directories {
+    /// Prepares for the partitions of a new image, and forgets the lost replicas that it no longer has.
+    pub(crate) fn begin_image(&self, image: &Image) {
+        let mut lost = self.lost.lock();
+        lost.images = (lost.images + 1).min(2);
+        lost.has_directory_ids = image.features().metadata_version().has_directories();
+        lost.held.retain(|id, _| is_assigned(image, *id, self.node));
+        if !lost.is_first_image() {
+            lost.vanished.clear();
+        }
+    }
+
+    /// Whether the log of a replica may be opened or created now. If not, a later change of the partition or the next
+    /// start decides again.
+    pub(crate) fn may_host(
+        &self,
+        name: &TopicPartition,
+        topic: TopicId,
+        record: &PartitionRecord,
+    ) -> bool {
+        let assigned = self.assigned(record);
+        let id = (topic, name.partition);
+        if self.may_be_offline(name, assigned) {
+            self.lost.lock().held.remove(&id);
+            return false;
+        }
+        if self.unclaimed.has_current(name) {
+            return true;
+        }
+        let assigned_at = self.all.iter().position(|it| it.id == assigned);
+        if !assigned_at.is_some_and(|at| self.unclaimed.has_future(name, at)) {
+            return self.may_create(name, topic, record);
+        }
+        // The copy of a move may lack the last records of its source, which may be on the missing disk.
+        let mut lost = self.lost.lock();
+        let is_held = record.replicas.len() == 1
+            && (self.history.lacks_directory() || lost.reported.contains(&id))
+            && !lost.confirmed.contains(&id);
+        if is_held {
+            lost.held.insert(id, (name.clone(), Hold::OnlyCopy));
+        }
+        !is_held
+    }
+
+    /// Whether an empty log may be created for a replica that has none.
+    pub(super) fn may_create(
+        &self,
+        name: &TopicPartition,
+        topic: TopicId,
+        record: &PartitionRecord,
+    ) -> bool {
+        let (id, assigned) = ((topic, name.partition), self.assigned(record));
+        let mut lost = self.lost.lock();
+        if let Some(directory) = lost.vanished.remove(name).and_then(|at| self.all.get(at)) {
+            directory.listed.insert(id);
+        }
+        // The broker reports the directory of a new log only after it has begun to serve it.
+        let may_be_on_missing_disk =
+            lost.is_first_image() && assigned.is_reserved() && self.history.lacks_directory();
+        let is_lost = self.was_in_lost_directory(assigned)
+            || may_be_on_missing_disk
+            || lost.held.contains_key(&id)
+            || lost.reported.contains(&id)
+            || self.all.iter().any(|it| it.listed.contains(id));
+        if !is_lost {
+            return true;
+        }
+        let has_source = if lost.has_directory_ids {
+            record.replicas.len() > 1
+        } else {
+            record.leader.is_some_and(|leader| leader != self.node)
+        };
+        let hold = if lost.has_directory_ids && !self.was_in_lost_directory(assigned) {
+            Hold::Unreported
+        } else if !has_source && !lost.confirmed.contains(&id) {
+            Hold::OnlyCopy
+        } else if self.has_offline() || self.all.iter().any(Directory::is_unconfirmed) {
+            Hold::AwaitsDisk
+        } else {
+            lost.held.remove(&id);
+            lost.reported.remove(&id);
+            self.unlist(id);
+            return true;
+        };
+        lost.held.insert(id, (name.clone(), hold));
+        false
+    }
+
+    /// Whether the broker must report [`LOST_LOG`] for a replica (M1).
+    pub(crate) fn is_unreported(&self, id: ReplicaId) -> bool {
+        let lost = self.lost.lock();
+        matches!(lost.held.get(&id), Some((_, Hold::Unreported)))
+    }
+
+    /// Whether the controller could still elect a replica whose log is lost. The broker must stay fenced meanwhile.
+    #[must_use]
+    pub fn has_unreported_loss(&self) -> bool {
+        let lost = self.lost.lock();
+        lost.held.values().any(|(_, it)| *it == Hold::Unreported)
+    }
+
+    /// Whether the directory id of a replica in the metadata says that its log is gone.
+    pub(crate) fn was_in_lost_directory(&self, assigned: Uuid) -> bool {
+        self.is_gone(assigned) && !self.history.was_never_used(assigned)
+    }
+
+    fn assigned(&self, record: &PartitionRecord) -> Uuid {
+        let assigned = record.directory_of(self.node);
+        assigned.unwrap_or(Uuid::UNASSIGNED_DIR)
+    }
+}
+
+/// Whether the metadata has `node` as a replica of the partition.
+pub(super) fn is_assigned(image: &Image, (topic, index): ReplicaId, node: BrokerId) -> bool {
+    let topic = image.topics().by_id(topic);
+    let partition = topic.and_then(|topic| topic.partition(index));
+    partition.is_some_and(|partition| partition.replicas.contains(&node))
+}
