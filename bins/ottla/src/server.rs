@@ -10,7 +10,7 @@ use std::{
 
 use ottla_broker::{AdminDefaults, Broker, Loggers, Options};
 use ottla_cli::{Io, KAFKA_VERSION};
-use ottla_config::{Loaded, Properties, Sources, parse_override};
+use ottla_config::{Loaded, Properties, Sources, default_log_dir, parse_override};
 use tracing::{error, info, warn};
 
 use crate::{
@@ -183,24 +183,16 @@ pub(crate) fn load(arguments: Arguments, environment: Environment) -> Result<Loa
         overrides.push(parse_override(text).map_err(|error| error.to_string())?);
     }
     let is_container = container::is_configured_by(&environment);
+    let environment = container::with_passwords(environment)?;
     let sources = Sources {
         file,
         overrides,
         default_log_dir: default_log_dir(&environment),
-        environment: container::with_passwords(environment)?,
+        environment,
     };
     let mut loaded = sources.load().map_err(|error| error.to_string())?;
     if is_container && loaded.cluster_id.is_none() {
         loaded.cluster_id = container::default_cluster_id(&loaded.config);
     }
     Ok(loaded)
-}
-
-/// `$XDG_DATA_HOME/ottla`, where the variable has its usual default.
-fn default_log_dir(environment: &Environment) -> String {
-    match (environment.get("XDG_DATA_HOME"), environment.get("HOME")) {
-        (Some(data), _) => format!("{data}/ottla"),
-        (None, Some(home)) => format!("{home}/.local/share/ottla"),
-        (None, None) => "/var/lib/ottla".to_owned(),
-    }
 }

@@ -263,7 +263,38 @@ fn storage_recover_writes_back_a_journal_of_37bff71() {
     server.stop();
 }
 
-/// Shows that the two tests above depend on the journal.
+#[test]
+fn storage_journal_restores_and_extracts_a_journal_that_was_set_aside() {
+    let (data, target) = (unpack("37bff71-power-cut"), TempDir::new().unwrap());
+    let kept = data.path().join("ottla.journal.1.outdated");
+    fs::rename(data.path().join(JOURNAL), &kept).unwrap();
+    let journal = ["storage", "journal", "--file", kept.to_str().unwrap()];
+
+    let compared = Command::new(env!("CARGO_BIN_EXE_ottla"))
+        .args(journal)
+        .output()
+        .unwrap();
+    assert_eq!(compared.status.code(), Some(1));
+    assert!(String::from_utf8_lossy(&compared.stdout).contains("missing; --restore appends them"));
+    let files = run(&[
+        &journal[..],
+        &["--extract", target.path().to_str().unwrap()],
+    ]
+    .concat());
+    let orders = files
+        .lines()
+        .find(|file| file.contains("orders-0"))
+        .unwrap();
+    assert!(run(&["dump-log", "--files", orders]).contains("baseOffset: 10 "));
+    assert!(run(&[&journal[..], &["--restore"]].concat()).contains("restored"));
+    assert!(run(&journal).contains("It can be deleted."));
+
+    let server = start(data);
+    check_contents(&server);
+    server.stop();
+}
+
+/// Shows that the tests above depend on the journal.
 #[test]
 fn the_segments_alone_lack_the_records_of_the_journal() {
     let data = unpack("37bff71-power-cut");

@@ -21,9 +21,14 @@ pub(crate) fn load(path: &str) -> Result<Properties, Exception> {
 
 /// Resolves the references to `config.providers`, and trims the values.
 pub(crate) fn resolve(properties: Properties) -> Result<Properties, Exception> {
-    let variables = std::env::vars_os()
-        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    Ok(properties.resolve(&variables.collect::<Vec<_>>())?)
+    Ok(properties.resolve(&variables())?)
+}
+
+/// The environment variables of the process that are text.
+pub(crate) fn variables() -> Vec<(String, String)> {
+    std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+        .collect()
 }
 
 /// Reads properties whose trailing blanks matter, such as the separators of a formatter.

@@ -1,4 +1,4 @@
-//! `kafka-storage`: formats log directories, adopts old ones, and prints information about directories and
+//! `kafka-storage`: formats log directories, adopts old ones, recovers journals, and prints information about directories and
 //! features.
 
 mod adopt;
@@ -6,17 +6,18 @@ mod directories;
 mod features;
 mod format;
 mod info;
+mod journal;
 mod options;
 mod recover;
 mod scram;
+mod settings;
 mod voters;
 
 use std::{error::Error, ffi::OsString, fs::File, io::Read as _, iter::successors};
 
-use ottla_config::{BrokerConfig, ConfigError, MULTI_NODE_ADVICE, Properties, Sources};
 use ottla_types::Uuid;
 
-use crate::{Io, Sink, exception::Exception, io::lossy, properties::load, report, syntax::Syntax};
+use crate::{Io, Sink, exception::Exception, io::lossy, report, syntax::Syntax};
 use options::PROGRAM;
 
 /// Why a sub-command fails.
@@ -48,6 +49,7 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
         "format" => format::run(&matches, &io),
         "adopt" => adopt::run(&matches, &io),
         "recover" => recover::run(&matches, &io.out),
+        "journal" => journal::run(&matches, &io.out),
         "version-mapping" => features::version_mapping(&matches, &io.out),
         "feature-dependencies" => features::dependencies(&matches, &io.out),
         _ => random_uuid(&io.out),
@@ -95,37 +97,4 @@ fn failed(error: impl Error) -> Failure {
     let causes = successors(error.source(), |cause: &&dyn Error| (*cause).source());
     let texts = causes.map(|cause| format!(": {cause}"));
     Failure::Terse(format!("{error}{}", texts.collect::<String>()))
-}
-
-/// The configuration in a file. Files from before KRaft are refused here, unlike by the server.
-fn configuration(path: &str) -> Result<BrokerConfig, Failure> {
-    let file = load(path)?;
-    if file.get("process.roles").is_none() {
-        let mut message =
-            "Missing required configuration \"process.roles\" which has no default value."
-                .to_owned();
-        if file.get("zookeeper.connect").is_some() {
-            message = format!(
-                "{message} ZooKeeper is not used. A single node needs no formatting: run `ottla server-start` with \
-                 this file. {MULTI_NODE_ADVICE}"
-            );
-        }
-        return Err(Exception::config(message).into());
-    }
-    server_configuration(file)
-}
-
-/// The configuration that the server would have with this file.
-fn server_configuration(file: Properties) -> Result<BrokerConfig, Failure> {
-    let sources = Sources {
-        file: Some(file),
-        ..Sources::default()
-    };
-    match sources.load() {
-        Ok(loaded) => Ok(loaded.config),
-        Err(error @ ConfigError::Requirement(_)) => {
-            Err(Exception::illegal_argument(error.to_string()).into())
-        }
-        Err(error) => Err(Exception::from(error).into()),
-    }
 }

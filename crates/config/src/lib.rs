@@ -69,7 +69,7 @@ pub use effect::no_dynamic_effect;
 pub use error::{ConfigError, MULTI_NODE_ADVICE, Reason, ThreadBound};
 pub use key::{DefaultValue, Importance, Key, Scope, Type, UpdateMode};
 pub use listeners::{Endpoint, ListenerError, Listeners, SecurityProtocol};
-pub use load::{Loaded, Sources, Warning, credential_files, parse_override};
+pub use load::{Loaded, Sources, Warning, credential_files, default_log_dir, parse_override};
 pub use properties::Properties;
 pub use protection::MissingProtection;
 pub use quorum::{QuorumError, Voter};

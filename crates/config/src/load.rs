@@ -16,7 +16,7 @@ mod removed;
 mod standalone;
 mod warning;
 
-pub use environment::credential_files;
+pub use environment::{credential_files, default_log_dir};
 pub use warning::Warning;
 
 /// The sources of a node's configuration, as the caller has read them.
@@ -60,6 +60,16 @@ pub struct Loaded {
 }
 
 impl Sources {
+    /// Whether the file, a variable or the command line sets `key`.
+    #[must_use]
+    pub fn sets(&self, key: &str) -> bool {
+        self.file
+            .as_ref()
+            .is_some_and(|file| file.get(key).is_some())
+            || self.overrides.iter().any(|(name, _)| name == key)
+            || environment::read(&self.environment).keys.contains_key(key)
+    }
+
     /// Merges the sources. The environment takes precedence over the file, and the command line over both.
     ///
     /// # Errors

@@ -15,4 +15,5 @@ mod page;
 mod replicas;
 #[path = "../server/mod.rs"]
 mod server;
+mod storage;
 mod why;

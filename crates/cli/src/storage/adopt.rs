@@ -24,22 +24,25 @@ use ottla_storage::{
 use super::{
     Failure, failed,
     format::{listener, only_voter, wall_ms},
-    new_id, server_configuration, voters,
+    new_id,
+    settings::Settings,
+    voters,
 };
-use crate::{Io, Sink, argparse::Matches, exception::Exception, properties::load};
+use crate::{Io, Sink, argparse::Matches, exception::Exception};
 use configs::DescribedTopic;
 use directories::{Directories, Found};
 use records::AdoptedTopic;
 use topics::FoundTopic;
 
 pub(super) fn run(matches: &Matches, io: &Io) -> Result<i32, Failure> {
-    let file = load(matches.value("--config").unwrap_or_default())?;
-    let config = server_configuration(file)?;
+    let settings = Settings::of_server(matches)?;
+    let config = &settings.config;
     let described = match matches.value("--topic-configs") {
         Some(path) => read_described(path)?,
         None => BTreeMap::new(),
     };
-    let directories = Directories::open(&config)?;
+    let directories = Directories::open(config)?;
+    let identity = directories.identity(settings.expected())?;
     if directories.have_metadata_log()? {
         io.out.line(format_args!(
             "There is nothing to adopt: the metadata log in {} names the topics of this node.",
@@ -47,12 +50,12 @@ pub(super) fn run(matches: &Matches, io: &Io) -> Result<i32, Failure> {
         ));
         return Ok(0);
     }
-    let mut plan = Plan::make(&config, directories, &described)?;
+    let mut plan = Plan::make(config, identity, directories, &described)?;
     plan.describe(&io.out);
     let outcome = if plan.is_carried_out()? {
         "This was done before: the node can be started."
     } else if matches.has("--execute") {
-        plan.carry_out(&config)?;
+        plan.carry_out(config)?;
         "Done: the node can be started."
     } else {
         "Nothing was changed. To make these topics, run the same command with --execute."
@@ -91,6 +94,7 @@ struct Plan {
 impl Plan {
     fn make(
         config: &BrokerConfig,
+        identity: Identity,
         directories: Directories,
         described: &BTreeMap<String, DescribedTopic>,
     ) -> Result<Self, Failure> {
@@ -99,7 +103,6 @@ impl Plan {
                 "Only a node that is a controller, and the only one, can adopt its log directories.",
             ));
         }
-        let identity = directories.identity(config)?;
         let Found {
             partitions,
             last_producer,

@@ -3,7 +3,13 @@
 use std::{fs, io, path::Path};
 
 use ottla_config::BrokerConfig;
-use ottla_storage::directory::meta_properties::{META_PROPERTIES, MetaProperties};
+use ottla_storage::{
+    directory::{
+        DirectoryError, Layout,
+        meta_properties::{META_PROPERTIES, MetaProperties},
+    },
+    fs::OsFileSystem,
+};
 
 use crate::exception::Exception;
 
@@ -47,4 +53,16 @@ pub(super) fn read(directory: &str) -> Result<Option<MetaProperties>, Exception>
             ))
         }
     }
+}
+
+/// A sentence about the directories that the node had at its last start and that `layout` lacks, if there are any.
+pub(super) fn absence(layout: &Layout) -> Result<Option<String>, DirectoryError> {
+    let absent = layout.absent(&OsFileSystem)?;
+    let ids: Vec<_> = absent.iter().map(ToString::to_string).collect();
+    Ok((!ids.is_empty()).then(|| {
+        format!(
+            "The node has had a log directory that is not in log.dirs, or whose disk is not mounted (directory.id {}).",
+            ids.join(", ")
+        )
+    }))
 }

@@ -13,7 +13,7 @@ use ottla_metadata::{
 use ottla_protocol::metadata::MetadataRecord;
 use ottla_storage::{
     directory::{
-        METADATA_LOG,
+        Layout, METADATA_LOG, has_metadata_records,
         meta_properties::{Expected, Identity, META_PROPERTIES, MetaProperties, agree},
     },
     fs::{FileSystem as _, OsFileSystem},
@@ -22,9 +22,10 @@ use ottla_storage::{
 use ottla_types::{Saturate, Uuid, WallMs};
 
 use super::{
-    Failure, configuration, directories,
+    Failure, directories, failed,
     features::release,
     new_id, scram,
+    settings::Settings,
     voters::{self, Voter},
 };
 use crate::{Io, argparse::Matches, exception::Exception, log::log_exception};
@@ -32,7 +33,7 @@ use crate::{Io, argparse::Matches, exception::Exception, log::log_exception};
 const FLAGS: &str = "--standalone, --initial-controllers, or --no-initial-controllers";
 
 pub(super) fn run(matches: &Matches, io: &Io) -> Result<i32, Failure> {
-    let config = configuration(matches.value("--config").unwrap_or_default())?;
+    let config = Settings::of_kraft_node(matches)?.config;
     let named = match matches.value("--release-version") {
         Some(name) => Some(release(name, Some(MetadataVersion::LATEST))?),
         None => None,
@@ -274,6 +275,11 @@ impl Plan<'_> {
                 "No available log directories to format.".to_owned(),
             ));
         }
+        if let Err(unconfirmed) = Layout::of(self.config).check_confirmed(&OsFileSystem)
+            && broken.is_empty()
+        {
+            io.err.line(unconfirmed);
+        }
         if empty.is_empty() {
             io.out
                 .line("All of the log directories are already formatted.");
@@ -297,6 +303,15 @@ impl Plan<'_> {
             match directories::read(&directory) {
                 Ok(Some(properties)) => {
                     formatted.insert(directory, properties);
+                }
+                Ok(None)
+                    if has_metadata_records(&OsFileSystem, Path::new(&directory))
+                        .map_err(failed)? =>
+                {
+                    return Err(Failure::Terse(format!(
+                        "{directory} has a metadata log but no meta.properties. Nothing was changed. Restore that \
+                         file, or write it again as described under 'Lost meta.properties' in disks.md."
+                    )));
                 }
                 Ok(None) => empty.push(directory),
                 Err(exception) => {

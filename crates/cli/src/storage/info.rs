@@ -2,10 +2,16 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use ottla_storage::directory::meta_properties::{META_PROPERTIES, MetaProperties};
+use ottla_storage::{
+    directory::{
+        Layout,
+        meta_properties::{META_PROPERTIES, MetaProperties},
+    },
+    fs::OsFileSystem,
+};
 use serde_json::json;
 
-use super::{Failure, configuration, directories};
+use super::{Failure, directories, settings::Settings};
 use crate::{
     Sink,
     argparse::Matches,
@@ -13,8 +19,8 @@ use crate::{
 };
 
 pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
-    let config = configuration(matches.value("--config").unwrap_or_default())?;
-    let listed = directories::of(&config);
+    let settings = Settings::of_kraft_node(matches)?;
+    let listed = directories::of(&settings.config);
     let format = Format::parse(matches.value("--output"))?;
     if listed.is_empty() && format == Format::Text {
         out.line("No directories specified.");
@@ -54,6 +60,9 @@ pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
             }
         }
     }
+    if let Some(first) = first.as_ref().filter(|_| problems.is_empty()) {
+        problems = problems_of_node(&settings, first);
+    }
     if format == Format::Json {
         let document = json!({
             "logDirs": found,
@@ -80,6 +89,33 @@ pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
     let problems: Vec<_> = problems.iter().map(String::as_str).collect();
     print_list(out, ["Found problem:", "Found problems:"], &problems);
     Ok(1)
+}
+
+/// The signs that formatted directories, which agree on `found`, are not the ones that the configuration means.
+fn problems_of_node(settings: &Settings, found: &MetaProperties) -> Vec<String> {
+    let (expected, layout) = (settings.expected(), Layout::of(&settings.config));
+    let mut problems = Vec::new();
+    if let Some((found, expected)) = found.node_id.zip(expected.node_id).filter(|(a, b)| a != b) {
+        problems.push(format!(
+            "The directories are of node {found}, but node.id is {expected}."
+        ));
+    }
+    let clusters = found.cluster_id.as_ref().zip(expected.cluster_id.as_ref());
+    if let Some((found, expected)) = clusters.filter(|(a, b)| a != b) {
+        problems.push(format!(
+            "The directories are of cluster {found}, but the environment names cluster {expected}."
+        ));
+    }
+    let checks = [
+        layout.check_metadata_log(&OsFileSystem).map(|()| None),
+        layout.check_confirmed(&OsFileSystem).map(|()| None),
+        directories::absence(&layout),
+    ];
+    let found = checks
+        .into_iter()
+        .map(|it| it.unwrap_or_else(|error| Some(error.to_string())));
+    problems.extend(found.flatten());
+    problems
 }
 
 fn mismatch(first: &MetaProperties, other: &MetaProperties) -> Option<String> {

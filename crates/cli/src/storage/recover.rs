@@ -1,51 +1,53 @@
 //! `recover`: repairs the log directories after a crash, so that Apache Kafka can use them.
 //!
-//! A start of Ottla does the same by itself. The exit code is 1 if a journal is damaged or of an unknown format.
+//! A start of Ottla does the same by itself. The exit code is 0 only if all directories of the node were seen, and
+//! their logs have everything that the journals had.
 
 use std::{path::Path, sync::Arc};
 
 use ottla_storage::{
-    directory::LogDirectory,
+    directory::Layout,
     fs::{FileSystem, OsFileSystem},
-    journal::{self, WrittenBack},
+    journal::{self, Report, WrittenBack},
 };
 
-use super::{Failure, failed, server_configuration};
-use crate::{Sink, argparse::Matches, properties::load};
+use super::{Failure, directories, failed, settings::Settings};
+use crate::{Sink, argparse::Matches};
 
 pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
-    let config = server_configuration(load(matches.value("--config").unwrap_or_default())?)?;
+    let settings = Settings::of_server(matches)?;
+    let layout = Layout::of(&settings.config);
     let fs: Arc<dyn FileSystem> = Arc::new(OsFileSystem);
-    let metadata = Path::new(&config.metadata_log.dir);
-    let mut exit_code = 0;
-    for path in &config.logs.dirs {
-        // Locks the directory, so that no server uses it meanwhile.
-        let directory = LogDirectory::open(Arc::clone(&fs), Path::new(path)).map_err(failed)?;
-        let node = config.identity.node_id;
-        let report =
-            journal::recover_with_report(&fs, directory.path(), metadata, node).map_err(failed)?;
-        if let Some(damage) = &report.damage {
-            out.line(format_args!("{damage}."));
-            if !damage.is_torn_write() {
-                exit_code = 1;
-            }
-        }
-        let Some(recovered) = report.recovered else {
-            if report.damage.is_none() {
-                out.line(format_args!("{path} is whole."));
-            }
-            continue;
-        };
-        if recovered.is_outdated && report.damage.is_some() {
-            out.line(format_args!("{path}: nothing was written back."));
-            continue;
-        }
-        let WrittenBack { logs, bytes } = recovered.content;
-        out.line(if recovered.is_outdated {
-            format!("{path}: another server has used the directory since the crash. The journal of {logs} logs was removed.")
-        } else {
-            format!("{path}: wrote {bytes} bytes of {logs} logs back.")
-        });
+    let mut is_whole = true;
+    let print = |path: &Path, report: Report| is_whole &= describe(path, &report, out);
+    journal::recover_node(&fs, &layout, settings.expected(), print).map_err(failed)?;
+    match directories::absence(&layout).map_err(failed)? {
+        Some(absence) => Err(Failure::Terse(format!("{absence} It was not recovered."))),
+        None => Ok(i32::from(!is_whole)),
     }
-    Ok(exit_code)
+}
+
+/// Prints the outcome for one directory. Returns whether no acknowledged record is missing from it.
+fn describe(directory: &Path, report: &Report, out: &Sink) -> bool {
+    let path = directory.display();
+    if let Some(damage) = &report.damage {
+        out.line(format_args!("{damage}."));
+    }
+    match report.recovered {
+        None if report.damage.is_none() => out.line(format_args!("{path} is whole.")),
+        Some(recovered) if !recovered.is_outdated => {
+            let WrittenBack { logs, bytes } = recovered.content;
+            if report.damage.as_ref().is_none_or(|it| it.is_torn_write()) {
+                out.line(format_args!(
+                    "{path}: wrote {bytes} bytes of {logs} logs back."
+                ));
+            } else {
+                out.line(format_args!(
+                    "{path}: wrote back what was readable and had a log."
+                ));
+            }
+        }
+        _ => {}
+    }
+    report.damage.as_ref().is_none_or(|it| it.is_torn_write())
 }

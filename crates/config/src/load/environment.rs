@@ -87,6 +87,22 @@ pub fn credential_files(environment: &[(String, String)]) -> Vec<(String, String
     environment.iter().filter_map(file).collect()
 }
 
+/// The log directory of a server without a configuration file: `$XDG_DATA_HOME/ottla`, where the variable has its
+/// usual default.
+#[must_use]
+pub fn default_log_dir(environment: &[(String, String)]) -> String {
+    let get = |name: &str| {
+        let mut variables = environment.iter();
+        let found = variables.find(|(key, value)| key == name && !value.is_empty());
+        found.map(|(_, value)| value)
+    };
+    match (get("XDG_DATA_HOME"), get("HOME")) {
+        (Some(data), _) => format!("{data}/ottla"),
+        (None, Some(home)) => format!("{home}/.local/share/ottla"),
+        (None, None) => "/var/lib/ottla".to_owned(),
+    }
+}
+
 /// Turns the names of key and trust stores into their paths.
 fn locate_stores(keys: &mut ConfigMap, variables: &mut BTreeMap<String, String>) {
     for store in ["ssl.keystore", "ssl.truststore"] {

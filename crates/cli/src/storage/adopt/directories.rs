@@ -10,8 +10,9 @@ use ottla_config::BrokerConfig;
 use ottla_storage::{
     LogSummary,
     directory::{
-        Expected, Identity, LogDirectory, MetaPropertiesError, PartitionDirectory, Role,
-        meta_properties, partition_metadata,
+        DirectoryError, Expected, Identity, Layout, LogDirectory, META_PROPERTIES,
+        MetaPropertiesError, PartitionDirectory, Role, inventory::DIRECTORIES, meta_properties,
+        parse_name, partition_metadata,
     },
     fs::{FileSystem, OsFileSystem},
 };
@@ -49,7 +50,7 @@ impl Directories {
     /// Locks the directories.
     ///
     /// # Errors
-    /// When a server uses one, or one of `log.dirs` does not exist: its disk may not be mounted.
+    /// When a server uses one, or a disk may not be mounted.
     pub(super) fn open(config: &BrokerConfig) -> Result<Self, Failure> {
         let fs: Arc<dyn FileSystem> = Arc::new(OsFileSystem);
         let metadata_path = PathBuf::from(&config.metadata_log.dir);
@@ -59,6 +60,7 @@ impl Directories {
             let path = path.display();
             return Err(terse(format_args!("Log directory {path} does not exist.")));
         }
+        check_all_present(&*fs, &Layout::of(config))?;
         if !paths.contains(&metadata_path) {
             paths.push(metadata_path.clone());
         }
@@ -104,22 +106,17 @@ impl Directories {
 
     /// The cluster and the node to which the directories belong. A cluster from before Apache Kafka 0.10.1
     /// has no id, and gets one.
-    pub(super) fn identity(&self, config: &BrokerConfig) -> Result<Identity, Failure> {
-        let node_id = config.identity.node_id;
+    pub(super) fn identity(&self, expected: Expected) -> Result<Identity, Failure> {
+        let (cluster_id, node_id) = (expected.cluster_id.clone(), expected.node_id);
         let found = self.all.iter().filter_map(|directory| {
             let properties = directory.handle.meta_properties()?;
             Some((directory.handle.path(), properties))
         });
-        let expected = Expected {
-            cluster_id: None,
-            node_id: Some(node_id),
-        };
         match meta_properties::agree(found, expected) {
             Err(MetaPropertiesError::NoneReadable | MetaPropertiesError::NoClusterId) => {
-                let cluster_id = new_id()?.to_string();
                 Ok(Identity {
-                    cluster_id,
-                    node_id,
+                    cluster_id: cluster_id.map_or_else(|| new_id().map(|id| id.to_string()), Ok)?,
+                    node_id: node_id.ok_or_else(|| terse("node.id is not set."))?,
                 })
             }
             Err(MetaPropertiesError::ForeignNode {
@@ -189,4 +186,29 @@ impl Directories {
         }
         Ok(())
     }
+}
+
+/// Fails if a disk may be missing or in the wrong place. The topics would lack its partitions, or be created beside
+/// a metadata log that still exists.
+fn check_all_present(fs: &dyn FileSystem, layout: &Layout) -> Result<(), Failure> {
+    let has = |directory: &Path, file: &str| directory.join(file).exists();
+    for path in layout.all().filter(|path| !has(path, META_PROPERTIES)) {
+        let is_missed = if layout.is_data(path) {
+            let entries = fs.read_dir(path).map_err(failed)?;
+            let mut names = entries.iter().filter_map(|entry| entry.name.to_str());
+            let has_partitions = names.any(|name| parse_name(name).is_some());
+            !has_partitions && layout.all().any(|other| has(other, META_PROPERTIES))
+        } else {
+            // A broker that used ZooKeeper had no directory for the metadata log.
+            layout.all().any(|other| has(other, DIRECTORIES))
+        };
+        if is_missed {
+            let error = DirectoryError::NotFormatted(path.to_owned());
+            return Err(terse(format_args!(
+                "{error} If the disk is new, format it, or leave it out of log.dirs."
+            )));
+        }
+    }
+    layout.check_metadata_log(fs).map_err(failed)?;
+    layout.check_confirmed(fs).map_err(failed)
 }
