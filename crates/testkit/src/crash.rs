@@ -23,7 +23,7 @@
 //! assert!(progress.failures().is_empty());
 //! ```
 
-mod caught;
+pub(crate) mod caught;
 mod compaction_scenario;
 mod contents;
 mod directory_scenario;

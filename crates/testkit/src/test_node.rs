@@ -24,7 +24,7 @@ use ottla_quorum::{MetadataLogError, Quorum};
 use ottla_security::Identity;
 use ottla_types::{BrokerEpoch, BrokerId, Mono, Now, Offset, RequestToken, Saturate as _, Uuid};
 
-pub(crate) use start::number_starts_from;
+pub(crate) use start::{CLUSTER, number_starts_from};
 pub use start::{StartError, config};
 
 use crate::answer::{Answer, Response};

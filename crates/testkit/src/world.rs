@@ -29,6 +29,7 @@ mod invariants;
 mod layout;
 mod ledger;
 mod machine;
+pub mod mistakes;
 mod network;
 mod operator;
 mod plant;

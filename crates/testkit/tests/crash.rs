@@ -73,3 +73,13 @@ fn a_missing_sync_is_found() {
         assert!(progress.failed() > 0, "{}", bug.name);
     }
 }
+
+#[test]
+fn no_single_mistake_of_an_operator_loses_a_record() {
+    let setups = ottla_testkit::world::mistakes::setups(false);
+    for setup in setups.into_iter().filter(|it| it.name().starts_with("1x")) {
+        let outcome = ottla_testkit::world::mistakes::enumerate(&setup.with_steps(1));
+        assert_eq!(outcome.failures, [""; 0], "{}", setup.name());
+        assert!(outcome.sequences > 3, "{outcome:?}");
+    }
+}

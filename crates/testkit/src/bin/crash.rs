@@ -6,9 +6,12 @@ use std::{
     process::ExitCode,
 };
 
-use ottla_testkit::crash::{
-    BUGS, Bug, Explore, Failure, FailurePoint, FaultId, Options, Progress, StateId, explore,
-    random_scenarios, scenarios,
+use ottla_testkit::{
+    crash::{
+        BUGS, Bug, Explore, Failure, FailurePoint, FaultId, Options, Progress, StateId, explore,
+        random_scenarios, scenarios,
+    },
+    world::mistakes,
 };
 
 /// The minimum number of states in a run.
@@ -18,6 +21,9 @@ const STATES_LONG: u64 = 1_000_000;
 
 /// One in this many calls is tested with a disk error. With `--long`, each one is.
 const FAIL_EVERY: usize = 5;
+
+/// The beginning of the names of the scenarios with an operator's mistakes.
+const MISTAKES: &str = "mistakes";
 
 /// Seeds of random scenarios that have once found a bug. They are tested first.
 const SEEDS_WITH_BUGS: [u64; 13] = [28, 31, 41, 44, 52, 91, 183, 205, 224, 228, 311, 316, 399];
@@ -50,7 +56,48 @@ fn main() -> ExitCode {
                 ExitCode::FAILURE
             }
         },
-        None => run(&arguments, None),
+        None => match arguments.scenario.as_deref() {
+            Some(name) if name.starts_with(MISTAKES) => test_mistakes(&arguments, name),
+            Some(_) => run(&arguments, None),
+            None => match (run(&arguments, None), test_mistakes(&arguments, MISTAKES)) {
+                (ExitCode::SUCCESS, ExitCode::SUCCESS) => ExitCode::SUCCESS,
+                _ => ExitCode::FAILURE,
+            },
+        },
+    }
+}
+
+/// Enumerates the operator's mistakes for the setups whose names begin with `prefix`.
+fn test_mistakes(arguments: &Arguments, prefix: &str) -> ExitCode {
+    let (mut sequences, mut failed) = (0, 0);
+    for setup in mistakes::setups(arguments.is_long) {
+        let name = format!("{MISTAKES}-{}", setup.name());
+        if !name.starts_with(prefix) {
+            continue;
+        }
+        let outcome = mistakes::enumerate(&setup);
+        eprintln!(
+            "{name}: {} steps tried, {} distinct sequences, {} needed a remedy, {} failed",
+            outcome.steps,
+            outcome.sequences,
+            outcome.remedied,
+            outcome.failures.len()
+        );
+        for failure in outcome.failures.iter().take(5) {
+            eprintln!(
+                "FAILED {name}: {failure}\n  repeat with: cargo xtask crash --scenario {name}"
+            );
+        }
+        sequences += outcome.sequences;
+        failed += outcome.failures.len();
+    }
+    print_line(&format!(
+        "{sequences} sequences of mistakes, {failed} failed"
+    ));
+    if sequences > 0 && failed == 0 {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
     }
 }
 
@@ -113,6 +160,7 @@ fn run(arguments: &Arguments, bug: Option<Bug>) -> ExitCode {
         eprintln!("crash: there is no such scenario; the scenarios are:");
         let all = scenarios(arguments.seed);
         all.iter().for_each(|s| eprintln!("  {}", s.scenario()));
+        eprintln!("  {MISTAKES}");
         return ExitCode::FAILURE;
     }
     let goal = if arguments.is_long {

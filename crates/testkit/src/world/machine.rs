@@ -4,6 +4,7 @@ use ottla_config::BrokerConfig;
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_types::{Mono, Offset};
 
+use super::mistakes::Mounts;
 use crate::TestNode;
 
 /// A machine with one node.
@@ -11,6 +12,8 @@ use crate::TestNode;
 pub(super) struct Machine {
     pub(super) config: BrokerConfig,
     pub(super) disk: MemoryFileSystem,
+    /// The parts of `disk` that the process sees as its log directories; `None` if it sees all of it.
+    pub(super) mounts: Option<Mounts>,
     pub(super) node: Option<TestNode>,
     /// Number of times that the node was started.
     pub(super) life: u64,
@@ -43,6 +46,7 @@ impl Machine {
         Self {
             config,
             disk: MemoryFileSystem::new(),
+            mounts: None,
             node: None,
             life: 0,
             is_leaving: false,

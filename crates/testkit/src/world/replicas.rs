@@ -102,7 +102,7 @@ pub(super) fn values_of(batch: &BatchView<'_>) -> Vec<(i64, String)> {
         .collect()
 }
 
-fn find(node: &TestNode, topic: &str, index: i32) -> Option<Arc<Partition>> {
+pub(super) fn find(node: &TestNode, topic: &str, index: i32) -> Option<Arc<Partition>> {
     let mut partitions = node.node().all_partitions().into_iter();
     partitions.find(|it| it.topic() == topic && it.index().0 == index)
 }

@@ -30,7 +30,10 @@ impl World {
             mono: now,
             wall: WallMs(wall + machine.clock_ahead_ms),
         };
-        let disk = Arc::new(machine.disk.clone());
+        let disk = match &machine.mounts {
+            Some(mounts) => mounts.over(&machine.disk),
+            None => Arc::new(machine.disk.clone()),
+        };
         let disk_bug = match self.bug {
             Some(Bug::Disk(name)) => crash::BUGS.iter().find(|bug| bug.name == name).copied(),
             _ => None,
