@@ -25,9 +25,9 @@ mod remote;
 mod retention;
 mod schedule;
 mod settings;
+mod skipped;
 mod topics;
 mod translate;
-mod unknown;
 
 use std::sync::Arc;
 
@@ -44,7 +44,7 @@ struct Shared {
     source: Admin,
     target: Admin,
     topics: watch::Sender<MirroredTopics>,
-    skipped: unknown::Skipped,
+    skipped: skipped::Skipped,
 }
 
 impl Shared {
@@ -77,7 +77,7 @@ pub(crate) async fn run(
         target,
         context,
         topics,
-        skipped: unknown::Skipped::default(),
+        skipped: skipped::Skipped::default(),
     };
     let discovery = topics::run(&shared, is_owner.clone());
     stop.or(async { tokio::join!(discovery, run_while_owner(&shared, is_owner)) })

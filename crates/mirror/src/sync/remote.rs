@@ -4,7 +4,13 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_client::{ClientError, ErrorCode, NewPartitions, NewTopic, TopicResult};
 
-use super::{Shared, failures::Errors, internal::factor_advice, settings, unknown};
+use super::{
+    Shared,
+    failures::Errors,
+    internal::factor_advice,
+    settings,
+    skipped::{Omissions, Settings},
+};
 
 /// The limit of one request, counted in partitions plus [`RECORDS_PER_TOPIC`] for each topic. A controller refuses a
 /// request that writes over 10,000 metadata records.
@@ -56,7 +62,7 @@ fn batches<'a>(wanted: impl Iterator<Item = &'a Wanted>) -> Vec<Vec<&'a Wanted>>
     batches
 }
 
-/// Creates topics with the settings of their sources, except those that the target does not know. Topics whose settings
+/// Creates topics with the settings of their sources, except those that the target refuses. Topics whose settings
 /// cannot be read go to `errors`.
 async fn create(
     shared: &Shared,
@@ -70,12 +76,10 @@ async fn create(
     for (wanted, entries) in batch.iter().zip(&described) {
         match entries {
             Ok(entries) => {
-                let settings = settings::copied(rules, entries).into_iter();
-                let settings = settings.filter_map(|(key, value)| Some((key, value?)));
                 let draft = Draft {
                     partitions: wanted.partitions,
-                    settings: settings.collect(),
-                    skipped: Vec::new(),
+                    settings: settings::copied(rules, entries),
+                    skipped: Omissions::default(),
                 };
                 drafts.insert(&*wanted.remote, draft);
             }
@@ -85,7 +89,7 @@ async fn create(
             }
         }
     }
-    // The target names one unknown key at a time. A topic is tried again only after it has lost a setting.
+    // The target names one fault at a time. A topic is tried again only after it has lost a setting.
     let mut results = Vec::new();
     while !drafts.is_empty() {
         let topics = drafts
@@ -97,9 +101,9 @@ async fn create(
             let Some((name, mut draft)) = tried.remove_entry(&*created.name) else {
                 continue;
             };
-            let key = created.result.as_ref().err().and_then(unknown::key_of);
-            if let Some((key, _)) = key.and_then(|key| draft.settings.remove_entry(key)) {
-                draft.skipped.push(key);
+            if let Err(error) = &created.result
+                && draft.skipped.take(&mut draft.settings, error)
+            {
                 drafts.insert(name, draft);
                 continue;
             }
@@ -117,9 +121,8 @@ async fn create(
 /// A remote topic that is about to be created.
 struct Draft<'a> {
     partitions: i32,
-    settings: BTreeMap<&'a str, &'a str>,
-    /// The keys that were taken out of `settings`, because the target does not know them.
-    skipped: Vec<&'a str>,
+    settings: Settings<'a>,
+    skipped: Omissions,
 }
 
 impl Draft<'_> {
@@ -127,8 +130,11 @@ impl Draft<'_> {
         let topic = NewTopic::new(name)
             .partitions(self.partitions)
             .replication_factor(replication_factor);
-        let settings = self.settings.iter();
-        settings.fold(topic, |topic, (key, value)| topic.config(*key, *value))
+        let settings = self
+            .settings
+            .iter()
+            .filter_map(|(key, value)| Some((*key, (*value)?)));
+        settings.fold(topic, |topic, (key, value)| topic.config(key, value))
     }
 }
 

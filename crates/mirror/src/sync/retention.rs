@@ -29,7 +29,7 @@ use self::limits::{Difference, KEYS, Limits};
 use super::{
     MirroredTopic, MirroredTopics, Shared, schedule::Schedule, settings::TOPICS_PER_REQUEST,
 };
-use crate::{config::Flow, status::FlowStatus};
+use crate::status::FlowStatus;
 
 /// The longest time between two checks of all topics.
 const INTERVAL: Duration = Duration::from_secs(600);
@@ -159,7 +159,7 @@ async fn check(
         let target =
             target.map_err(|it| (it.code(), unchecked(name, &flow.target.name, remote, &it)))?;
         Ok(shorter(
-            flow,
+            shared,
             name,
             remote,
             &limits::differences(&source, &target),
@@ -169,12 +169,21 @@ async fn check(
 }
 
 /// The warning for a copy with these `differences`, if there are any.
-fn shorter(flow: &Flow, name: &str, remote: &str, differences: &[Difference]) -> Option<String> {
+fn shorter(
+    shared: &Shared,
+    name: &str,
+    remote: &str,
+    differences: &[Difference],
+) -> Option<String> {
     if differences.is_empty() {
         return None;
     }
+    let flow = &shared.context.flow;
     let (source, target) = (&flow.source.name, &flow.target.name);
     let sentences = differences.iter().map(|Difference { key, on_source, on_target }| {
+        if let Some(reason) = shared.skipped.rejection(remote, key) {
+            return format!("{key} is {on_target} on {target}, which rejects the value {on_source} of {source} ({reason}).");
+        }
         // The settings sync copies a value that is set on the source topic, and may remove one from the remote topic.
         let (topic, cluster) = if flow.syncs_setting(key) { (name, source) } else { (remote, target) };
         format!(

@@ -13,6 +13,7 @@ use super::{
     failures::{Errors, Failures},
     remote,
     schedule::Schedule,
+    skipped::{Omissions, Settings},
 };
 use crate::config::Topics;
 
@@ -64,13 +65,13 @@ async fn copy(shared: &Shared, topics: &[(&str, &str)], errors: &mut Errors) -> 
         describe(&shared.source, &names),
         describe(&shared.target, &remote_names)
     );
-    let mut all = BTreeMap::new();
-    for (&(name, remote), described) in topics.iter().zip(sources.into_iter().zip(targets)) {
+    let mut updates = Vec::new();
+    for (&(name, remote), described) in topics.iter().zip(sources.iter().zip(&targets)) {
         let error = match described {
             (Ok(source), Ok(target)) => {
                 // A description has every key that the broker knows.
                 let known: BTreeSet<_> = target.iter().map(|it| &*it.name).collect();
-                let (wanted, unknown): (Vec<_>, Vec<_>) = copied(&flow.topics, &source)
+                let (wanted, unknown): (Vec<_>, Vec<_>) = copied(&flow.topics, source)
                     .into_iter()
                     .partition(|(key, _)| known.contains(key));
                 let copied = unknown.iter().filter(|it| it.1.is_some()).map(|it| it.0);
@@ -80,11 +81,12 @@ async fn copy(shared: &Shared, topics: &[(&str, &str)], errors: &mut Errors) -> 
                     .filter(|it| it.source == TOPIC_SOURCE)
                     .map(|it| &*it.name);
                 let unknown = copied.chain(own.filter(|key| !known.contains(key)));
-                shared.skipped.report(flow, remote, unknown);
-                let changes = changes(wanted, &target);
-                if !changes.is_empty() {
-                    all.insert(ConfigResource::topic(remote), changes);
-                }
+                updates.push(Update {
+                    source: name,
+                    remote,
+                    changes: changes(wanted, target),
+                    skipped: Omissions::of_unknown(unknown),
+                });
                 continue;
             }
             // Discovery has yet to notice that the topic was deleted.
@@ -92,21 +94,62 @@ async fn copy(shared: &Shared, topics: &[(&str, &str)], errors: &mut Errors) -> 
                 continue;
             }
             (Err(error), _) => error.to_string(),
-            (_, Err(error)) => remote::explain(remote, &error),
+            (_, Err(error)) => remote::explain(remote, error),
         };
         errors.insert(Arc::from(name), error);
     }
-    let results = shared.target.alter_each_config(&all).await;
-    for &(name, remote) in topics {
-        match results.get(&ConfigResource::topic(remote)) {
-            Some(Ok(())) => tracing::info!("[{flow}] Changed the settings of the topic {remote}"),
-            Some(Err(error)) => {
-                errors.insert(Arc::from(name), remote::explain(remote, error));
+    apply(shared, updates, errors).await
+}
+
+/// The changes for one remote topic.
+struct Update<'a> {
+    source: &'a str,
+    remote: &'a str,
+    changes: Settings<'a>,
+    skipped: Omissions,
+}
+
+impl Update<'_> {
+    fn operations(&self) -> Vec<AlterConfig> {
+        let operations = self.changes.iter().map(|(key, value)| match value {
+            Some(value) => AlterConfig::set(*key, *value),
+            None => AlterConfig::delete(*key),
+        });
+        operations.collect()
+    }
+}
+
+/// Makes the changes that the target accepts, and returns whether it has made any.
+async fn apply(shared: &Shared, mut updates: Vec<Update<'_>>, errors: &mut Errors) -> bool {
+    let flow = &shared.context.flow;
+    let mut has_changed = false;
+    // One rejected value fails all changes of its topic, so they are tried again without it.
+    while !updates.is_empty() {
+        let needed = updates.iter().filter(|it| !it.changes.is_empty());
+        let all = needed.map(|it| (ConfigResource::topic(it.remote), it.operations()));
+        let all: BTreeMap<_, _> = all.collect();
+        let results = shared.target.alter_each_config(&all).await;
+        for mut update in std::mem::take(&mut updates) {
+            let remote = update.remote;
+            match results.get(&ConfigResource::topic(remote)) {
+                Some(Err(error)) => {
+                    if update.skipped.take(&mut update.changes, error) {
+                        updates.push(update);
+                    } else {
+                        errors.insert(Arc::from(update.source), remote::explain(remote, error));
+                    }
+                    continue;
+                }
+                Some(Ok(())) => {
+                    tracing::info!("[{flow}] Changed the settings of the topic {remote}");
+                    has_changed = true;
+                }
+                None => {}
             }
-            None => {}
+            shared.skipped.report(flow, remote, update.skipped);
         }
     }
-    results.values().any(Result::is_ok)
+    has_changed
 }
 
 pub(super) async fn describe(
@@ -117,13 +160,10 @@ pub(super) async fn describe(
     admin.describe_each_config(&resources, false).await
 }
 
-/// The settings of a source topic that apply to its remote topic. `None` stands for the target's default.
+/// The settings of a source topic that apply to its remote topic.
 ///
 /// As in MirrorMaker 2, a value from the source broker's file is neither copied nor removed.
-pub(super) fn copied<'a>(
-    rules: &Topics,
-    entries: &'a [ConfigEntry],
-) -> Vec<(&'a str, Option<&'a str>)> {
+pub(super) fn copied<'a>(rules: &Topics, entries: &'a [ConfigEntry]) -> Settings<'a> {
     let applies = |entry: &&ConfigEntry| {
         !entry.read_only
             && !entry.is_sensitive
@@ -138,16 +178,9 @@ pub(super) fn copied<'a>(
 }
 
 /// The changes that give a topic with the settings `current` those in `wanted`.
-fn changes(wanted: Vec<(&str, Option<&str>)>, current: &[ConfigEntry]) -> Vec<AlterConfig> {
+fn changes<'a>(wanted: Vec<(&'a str, Option<&'a str>)>, current: &[ConfigEntry]) -> Settings<'a> {
     let own = current.iter().filter(|entry| entry.source == TOPIC_SOURCE);
     let own: BTreeMap<_, _> = own.map(|it| (&*it.name, it.value.as_deref())).collect();
     let differs = |(key, value): &(&str, Option<&str>)| own.get(key).copied().flatten() != *value;
-    let changes = wanted
-        .into_iter()
-        .filter(differs)
-        .map(|(key, value)| match value {
-            Some(value) => AlterConfig::set(key, value),
-            None => AlterConfig::delete(key),
-        });
-    changes.collect()
+    wanted.into_iter().filter(differs).collect()
 }

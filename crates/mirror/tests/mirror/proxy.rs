@@ -27,7 +27,7 @@ pub(crate) struct Proxy {
     pub(crate) address: SocketAddr,
     broker: SocketAddr,
     pub(crate) fault: Mutex<Option<Fault>>,
-    /// Keys that DescribeConfigs responses have under another name, which must be of the same length.
+    /// Text in DescribeConfigs responses, such as a key, and its replacement, which must be of the same length.
     pub(crate) renamed: Mutex<Vec<(&'static str, &'static str)>>,
 }
 

@@ -74,6 +74,20 @@ async fn a_shorter_retention_from_either_server_properties_is_named() {
 }
 
 #[tokio::test]
+async fn a_retention_that_the_target_rejects_is_named() {
+    logged::start();
+    let topic = Topic::new("t", 1)
+        .set("cleanup.policy", "compact")
+        .set("min.compaction.lag.ms", 9000);
+    let target = with("log.cleaner.max.compaction.lag.ms", "5000");
+    let clusters = Clusters::of(Broker::builder().topic_with(topic), target);
+    let mirror = clusters.mirror(FLOW);
+    let text = "min.compaction.lag.ms is 0 on B, which rejects the value 9000 of A";
+    until_warning(&mirror, "t", text).await;
+    stop(mirror).await;
+}
+
+#[tokio::test]
 async fn the_advice_ends_the_warning() {
     logged::start();
     let sized = Topic::new("sized", 1)

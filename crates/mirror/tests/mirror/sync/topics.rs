@@ -183,6 +183,52 @@ async fn settings_that_the_target_does_not_know_are_skipped_and_named() {
     stop(mirror).await;
 }
 
+#[tokio::test]
+async fn values_that_the_target_rejects_are_skipped_and_named() {
+    logged::start();
+    let topic = |name| {
+        Topic::new(name, 1)
+            .set("retention.ms", 3_600_000)
+            .set("segment.bytes", 7_654_321)
+            .set("remote.storage.enable", false)
+            .set("local.retention.ms", 1000)
+    };
+    let source = Broker::builder()
+        .topic_with(topic("new"))
+        .topic_with(topic("existing"));
+    let clusters = Clusters::of(source, Broker::builder().topic("A.existing", 1));
+    let (a, b) = (&clusters.a, &clusters.b);
+    // With the proxy, the topics are tiered, and have segments as small as Kafka 3.9 allows.
+    let proxy = Proxy::start(a.address(1).unwrap()).await;
+    *proxy.renamed.lock() = vec![
+        ("7654321", "0001000"),
+        ("storage.enable\x06false", "storage.enable\x06true "),
+    ];
+    write(a, "new", 0, ["copied"]).await;
+    let mirror = clusters.mirror(&format!(
+        "A->B.enabled = true\nA.bootstrap.servers = {}",
+        proxy.address
+    ));
+
+    assert_eq!(read(b, "A.new", 0, 1).await[0].text(), "copied");
+    assert_eq!(settings(b, "A.new").await, ["retention.ms=3600000"]);
+    for name in ["new", "existing"] {
+        let remote = format!("A.{name}");
+        // The second change shows that the round of the first has ended.
+        for value in ["7200000", "9000000"] {
+            alter(a, name, &[AlterConfig::set("retention.ms", value)]).await;
+            let expected = [format!("retention.ms={value}")];
+            let is_synced = async || (settings(b, &remote).await == expected).then_some(());
+            until("the valid setting", is_synced).await;
+        }
+        for keys in ["segment.bytes", "local.retention.ms, remote.storage.enable"] {
+            let text = format!("{remote} is mirrored without the source's {keys}, which B rejects");
+            assert_eq!(logged::with(&text).len(), 1, "{text}");
+        }
+    }
+    stop(mirror).await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failing_topic_is_reported_and_retried_and_stops_no_other() {
     let long = "x".repeat(249);
