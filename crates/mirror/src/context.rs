@@ -22,4 +22,16 @@ impl Context {
     pub(crate) fn retry(&self, activity: impl Into<String>) -> Retry {
         Retry::new(&self.status, activity)
     }
+
+    /// Whether the lag of the flow includes the source topic `topic`. It leaves out heartbeats, which never stop.
+    ///
+    /// An application's topic can have a name like `devices.heartbeats`, so the prefixes must be aliases in the file.
+    pub(crate) fn counts_as_lag(&self, topic: &str) -> bool {
+        let policy = &self.flow.policy;
+        let is_known = |alias: &str| {
+            let mut flows = self.enabled_flows.iter();
+            flows.any(|it| it.source() == alias || it.target() == alias)
+        };
+        !policy.is_heartbeats(topic) || !policy.lineage(topic).all(|(alias, _)| is_known(alias))
+    }
 }

@@ -41,7 +41,10 @@ impl Policy {
     }
 
     /// The steps of [`Self::upstream`] from `topic` back to the original topic.
-    fn lineage<'a>(&'a self, topic: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
+    pub(crate) fn lineage<'a>(
+        &'a self,
+        topic: &'a str,
+    ) -> impl Iterator<Item = (&'a str, &'a str)> {
         let mut next = Some(topic);
         std::iter::from_fn(move || {
             let topic = next?;

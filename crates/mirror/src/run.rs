@@ -135,13 +135,14 @@ impl Monitor {
     /// The current status.
     #[must_use]
     pub fn status(&self) -> Snapshot {
-        let flows = self.flows.iter().map(|Context { flow, status, .. }| {
+        let flows = self.flows.iter().map(|context| {
+            let Context { flow, status, .. } = context;
             let mut snapshot = status.snapshot(&flow.source.name, &flow.target.name, flow.enabled);
             // The partitions of this process are more recent than the survey.
             let topics = snapshot
                 .topics
                 .iter()
-                .filter(|it| !flow.policy.is_heartbeats(&it.name));
+                .filter(|it| context.counts_as_lag(&it.name));
             let own = topics.map(TopicSnapshot::lag).fold(0, u64::saturating_add);
             snapshot.flow_lag = snapshot.flow_lag.map(|lag| lag.max(own));
             snapshot

@@ -220,13 +220,13 @@ impl Surveyor<'_> {
         offsets
     }
 
-    /// The lag of the flow. Heartbeats are left out, because they never stop.
+    /// The lag of the flow.
     fn total(&mut self, partitions: &Partitions) -> Option<u64> {
-        let policy = &self.shared.context.flow.policy;
+        let context = &self.shared.context;
         let counted = || {
             partitions
                 .iter()
-                .filter(|it| !policy.is_heartbeats(&it.0.topic))
+                .filter(|it| context.counts_as_lag(&it.0.topic))
         };
         let mut total = 0_u64;
         for (source, measured) in counted() {
@@ -260,7 +260,7 @@ impl Surveyor<'_> {
             if is_waiting || measured.starts_over {
                 pending.insert(source.clone(), measured.snapshot(source));
             }
-            if !is_waiting || flow.policy.is_heartbeats(&source.topic) {
+            if !is_waiting || !shared.context.counts_as_lag(&source.topic) {
                 continue;
             }
             let was_logged = before.get(&source.topic).copied();

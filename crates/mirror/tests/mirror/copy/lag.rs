@@ -66,6 +66,30 @@ async fn records_behind_an_open_transaction_count() {
 }
 
 #[tokio::test]
+async fn a_topic_that_is_only_named_like_heartbeats_counts() {
+    let topics = ["heartbeats", "A.heartbeats", "devices.heartbeats"];
+    let clusters = Clusters::start(&topics.map(|it| (it, 1)));
+    let mut transactions = TransactionConfig::new("app");
+    transactions.timeout = std::time::Duration::from_secs(900);
+    let producer =
+        Producer::transactional(client(&clusters.a), ProducerConfig::default(), transactions)
+            .unwrap();
+    producer.init_transactions().await.unwrap();
+    producer.begin_transaction().unwrap();
+    for topic in topics {
+        producer.send(&record(topic, "open")).await.unwrap();
+    }
+    producer.flush().await;
+
+    let running = mirror(&clusters, "");
+    for topic in topics {
+        until_lag(&running, topic, 0, Some(1)).await;
+    }
+    until_flow_lag(&running, Some(1)).await;
+    stop(running).await;
+}
+
+#[tokio::test]
 async fn the_lag_is_unknown_while_the_source_is_unreachable() {
     let mut clusters = Clusters::start(&[("t", 1)]);
     write(&clusters.a, "t", 0, numbers(0..3)).await;
