@@ -5,7 +5,9 @@ Node 1 is also the only controller, and is never disturbed. It coordinates all g
 
 from __future__ import annotations
 
+import os
 import re
+import signal
 import socket
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager
@@ -180,6 +182,18 @@ class Brokers:
             yield
         finally:
             self._proxy.heal()
+            self._current.add(SEVERABLE)
+
+    @contextmanager
+    def frozen(self) -> Iterator[None]:
+        """Pauses the process of the broker SEVERABLE. Its connections stay open, and new ones are accepted."""
+        pid = self._nodes[SEVERABLE].pid
+        os.kill(pid, signal.SIGSTOP)
+        self._current.remove(SEVERABLE)
+        try:
+            yield
+        finally:
+            os.kill(pid, signal.SIGCONT)
             self._current.add(SEVERABLE)
 
     def restore(self) -> None:

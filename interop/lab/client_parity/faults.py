@@ -13,6 +13,8 @@ from .workloads import ASSIGNED_WITH_GROUP, IDEMPOTENT, Kind
 
 # For faults that no error reveals. The others keep the default of five minutes, so that a missing refresh is a stall.
 FREQUENT_METADATA = {"metadata.max.age.ms": "1000"}
+# For faults in which requests get no response.
+SHORT_REQUESTS = {"request.timeout.ms": "8000"}
 
 
 def leader_moves(trial: Trial) -> None:
@@ -87,7 +89,7 @@ def unclean_election(trial: Trial) -> None:
 
 def stale_broker(trial: Trial) -> None:
     """A broker misses the loss of a partition, and still calls itself the leader. It remains the true leader of another."""
-    trial.begin([[SEVERABLE], [1], [SEVERABLE]], FREQUENT_METADATA | {"request.timeout.ms": "8000"})
+    trial.begin([[SEVERABLE], [1], [SEVERABLE]], FREQUENT_METADATA | SHORT_REQUESTS)
     brokers, layout = trial.brokers, [[2], [1], [SEVERABLE]]
     brokers.reassign(trial.topic, [[SEVERABLE, 2], [1], [SEVERABLE]])
     with brokers.severed():
@@ -128,6 +130,24 @@ def coordinator_moves(trial: Trial) -> None:
     trial.await_groups()
     trial.advance("a failover")
     trial.await_commits("a failover", trial.settle("a failover"))
+
+
+def frozen_broker(trial: Trial) -> None:
+    """A leader and coordinator stops responding without closing its connections, and is replaced."""
+    # With acks=0, only a periodic refresh reveals the new leader.
+    trial.begin([[SEVERABLE, 2], [1, 2], [2, 1]], FREQUENT_METADATA | SHORT_REQUESTS)
+    brokers, layout = trial.brokers, [[2], [1, 2], [2, 1]]
+    for topic in INTERNAL_TOPICS:
+        brokers.move(topic, [[SEVERABLE, 1]])
+    trial.advance("the start")
+    with brokers.frozen():
+        with trial.disturbance("the move"):
+            brokers.reassign(trial.topic, layout)
+            for topic in INTERNAL_TOPICS:
+                brokers.reassign(topic, [[1]])
+        trial.advance("the move")
+    brokers.await_layout(trial.topic, layout)
+    trial.await_commits("the broker's return", trial.settle("the broker's return"))
 
 
 def static_restarts(trial: Trial) -> None:
@@ -200,6 +220,7 @@ FAULTS: dict[str, Callable[[Trial], None]] = {
     "unclean-election": unclean_election,
     "stale-broker": stale_broker,
     "coordinator-moves": coordinator_moves,
+    "frozen-broker": frozen_broker,
     "static-restarts": static_restarts,
     "topics-grow": topics_grow,
     "recreated-larger": recreated_larger,

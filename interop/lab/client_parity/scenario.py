@@ -58,7 +58,12 @@ def compare(fault: str, cluster: brokers.Brokers, programs: list[Program]) -> st
     if problems:
         raise Failure("; ".join(problems) + comparison(trial))
     records = sum(len(producer.sent) for producer in trial.producers)
-    return f"{records} records of {len(trial.producers)} producers, {len(trial.consumers)} readers{comparison(trial)}"
+    return f"{records} records; longest waits: {slowest(trial, RUST)}, {slowest(trial, JAVA)}{comparison(trial)}"
+
+
+def slowest(trial: Trial, client: str) -> str:
+    workload = max((it for it in trial.findings if it.program.client == client), key=lambda it: it.longest_wait_s)
+    return f"{client} {workload.longest_wait_s:.0f} s ({workload.kind.name})"
 
 
 def comparison(trial: Trial) -> str:

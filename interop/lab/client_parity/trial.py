@@ -42,6 +42,8 @@ class Trial:
         self._own_topics: dict[str, str] = {}
         self._route: list[Partition] = []
         self._next_number = 0
+        # The records with lower numbers are known to be below the high watermarks.
+        self._replicated = 0
         self._lock, self._ended = threading.RLock(), threading.Event()
         self._traffic = threading.Thread(target=self._send_rounds, daemon=True)
         self._traffic.start()
@@ -145,16 +147,17 @@ class Trial:
 
     @contextmanager
     def disturbance(self, step: str, partitions: list[Partition] | None = None) -> Iterator[None]:
-        """A fault. Records are exposed to it from the start of the block until every producer writes again."""
-        first = self.next_number
+        """A fault. It exposes the records that may still be on their way, and all later ones until every producer writes again."""
+        first = self._replicated
         yield
         self.await_producers(step, self.producers, partitions or self.partitions())
         self.excuses.exposed.update(range(first, self.next_number))
 
     def advance(self, step: str, partitions: list[Partition] | None = None, transactions: bool = True) -> None:
         """Waits until every workload has written or read new records in each of the partitions."""
-        partitions = partitions or self.partitions()
         first = self.next_number
+        if partitions is None:
+            partitions, self._replicated = self.partitions(), first
 
         def chosen(workloads: list[Workload]) -> list[Workload]:
             return [it for it in workloads if transactions or not it.kind.uses_transactions]
@@ -202,6 +205,7 @@ class Trial:
         self.send(self.producers, partitions)
         self.wait(step, self.producers, lambda it: len(it.history().acked) + len(it.history().failed) == len(it.sent))
         self.await_producers(step, self.producers, partitions, last_round)
+        self._replicated = self.next_number
         logs = self._logs(partitions)
         if not any(log.aborted for log in logs.values()):
             raise Failure("the logs have no aborted records for consumers to leave out")
@@ -228,7 +232,7 @@ class Trial:
     ) -> None:
         """Waits until each workload has arrived or stalled. Calls `look` before each check."""
         behind = [it for it in workloads if not it.stalled_at]
-        last_arrival = time.monotonic()
+        start = last_arrival = time.monotonic()
         while behind:
             is_decisive = not self._has_begun or any(it.program.client == RUST or it in self.producers for it in behind)
             is_late = time.monotonic() - last_arrival > (PATIENCE_S if is_decisive else JAVA_PATIENCE_S)
@@ -236,6 +240,8 @@ class Trial:
             for program in self._programs:
                 program.update()
             before, behind = behind, [it for it in behind if not has_arrived(it)]
+            for workload in before if self._has_begun else []:
+                workload.longest_wait_s = max(workload.longest_wait_s, time.monotonic() - start)
             if len(behind) < len(before):
                 last_arrival = time.monotonic()
             elif is_late:

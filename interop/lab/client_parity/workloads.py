@@ -87,6 +87,8 @@ class Workload:
     sent: list[int] = field(default_factory=list)
     # The step at which the workload has stopped making progress.
     stalled_at: str | None = None
+    # The longest time that it has needed for a step of the fault.
+    longest_wait_s: float = 0
 
     @property
     def name(self) -> str:
