@@ -280,7 +280,7 @@ impl Cluster {
     }
 
     /// The known brokers, from a random one on, then the bootstrap addresses. Brokers that have not
-    /// answered yet come last.
+    /// answered yet come last, after those that keep a request waiting.
     fn candidates(&self, order: Order) -> Vec<i32> {
         let mut nodes: Vec<i32> = self.metadata().brokers.keys().copied().collect();
         let start = clock::random_below(nodes.len().max(1));
@@ -289,10 +289,16 @@ impl Cluster {
             .map(|index: i32| -index)
             .take(self.config().bootstrap.len());
         nodes.extend(bootstrap);
-        nodes.sort_by_key(|node| {
-            let is_known_and_open = *node >= 0 && self.connections.open(*node).is_some();
-            let is_preferred = order == Order::OpenFirst && is_known_and_open;
-            (self.connections.is_connecting(*node), !is_preferred)
+        // The keys are cached, because they can change during the sort.
+        nodes.sort_by_cached_key(|node| {
+            let open = self.connections.open(*node);
+            let is_preferred = order == Order::OpenFirst && *node >= 0 && open.is_some();
+            let is_silent = open.is_some_and(|it| it.is_silent_for(PATIENCE_PER_BROKER));
+            (
+                self.connections.is_connecting(*node),
+                is_silent,
+                !is_preferred,
+            )
         });
         nodes
     }

@@ -207,6 +207,11 @@ impl Connection {
         !self.shared.has_ended()
     }
 
+    /// Whether a request has waited for its response for at least `time`. Further requests would wait behind it.
+    pub(crate) fn is_silent_for(&self, time: Duration) -> bool {
+        self.shared.is_silent_for(time)
+    }
+
     /// Waits until the connection has ended. The future does not keep it open.
     pub(crate) fn ended(&self) -> impl Future<Output = ()> + use<> {
         Arc::clone(&self.shared).ended()

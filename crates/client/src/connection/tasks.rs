@@ -131,6 +131,12 @@ impl Shared {
         })
     }
 
+    /// Whether the oldest request has waited for at least `time`.
+    pub(super) fn is_silent_for(&self, time: Duration) -> bool {
+        let waiters = self.waiters();
+        waiters.front().is_some_and(|it| it.since.elapsed() >= time)
+    }
+
     fn fail(&self, error: ClientError) {
         if !error.is_transient() {
             self.failure.get_or_init(|| error);

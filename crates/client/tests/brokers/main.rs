@@ -481,6 +481,32 @@ async fn a_connection_is_replaced_after_a_timeout() {
 }
 
 #[tokio::test]
+async fn a_broker_that_has_stopped_responding_is_not_chosen() {
+    let [(silent, silent_port), (good, good_port)] = [listen(), listen()];
+    let broker = |ignores_metadata| FakeBroker {
+        ports: vec![silent_port, good_port],
+        ignores_metadata,
+        ..FakeBroker::default()
+    };
+    broker(true).start(silent);
+    broker(false).start(good);
+    let cluster = Cluster::new(ClientConfig::new(&format!("127.0.0.1:{good_port}")).unwrap());
+    // The only known broker with an open connection, which would otherwise be preferred.
+    let silent = cluster.node(0).await.unwrap();
+    let (request, limit) = (MetadataRequest::default(), Duration::from_secs(3600));
+    let deadline = tokio::time::Instant::now() + limit;
+    let chooses_another = async {
+        while Arc::ptr_eq(&cluster.any(deadline, "test").await.unwrap(), &silent) {
+            tokio::task::yield_now().await;
+        }
+    };
+    tokio::select! {
+        _ = silent.call_within(&request, limit) => panic!("the request has ended"),
+        () = model::limited(chooses_another) => {}
+    }
+}
+
+#[tokio::test]
 async fn a_producer_refreshes_old_metadata() {
     let (broker, mut client) = sole_leader(FakeBroker::default());
     client.metadata_max_age = Duration::ZERO;
