@@ -166,6 +166,9 @@
 //! - C5: a consumer does not start at a committed offset that an open transaction may replace.
 //! - C6: a partition without a leader delays no other partition, and older metadata of a topic never replaces newer.
 //!
+//! The section "Failures" of `docs/client-properties.md`, in Ottla's repository, compares the client's behaviour
+//! under faults with that of Apache Kafka's Java client.
+//!
 //! Spec: the Kafka protocol guide; KIP-35 (versions), KIP-98, KIP-447 and KIP-890 (idempotence and
 //! transactions), KIP-320 (truncation), KIP-429 (incremental rebalances), KIP-480 (sticky partitioner), KIP-848 (consumer
 //! groups) and the classic group protocol, KIP-932 (share groups), KIP-966 (eligible leader replicas).
