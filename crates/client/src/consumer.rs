@@ -375,7 +375,10 @@ impl Consumer {
                 (Some(position), Ok(place)) if *position == Position::Reset(spec) => {
                     *position = Position::At(place);
                 }
-                (Some(_), Err(error)) => outcome = outcome.and(self.retry_lookups(error)),
+                (Some(_), Err(error)) => {
+                    let retried = self.retry_lookups(error);
+                    outcome = outcome.and(retried);
+                }
                 _ => {}
             }
         }
