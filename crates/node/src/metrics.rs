@@ -173,7 +173,10 @@ impl Node {
 
     fn offline_replicas(&self, image: &Image) -> usize {
         let directories = self.directories();
-        if directories.failed().next().is_none() && directories.unopened().is_empty() {
+        if directories.failed().next().is_none()
+            && directories.unopened().is_empty()
+            && !directories.has_lost_replicas()
+        {
             return 0;
         }
         let hosted = self.partitions().map();

@@ -73,7 +73,7 @@ pub use self::{
 };
 use crate::{
     fs::{Access, DirEntry, FileSystem, Lock},
-    log::{UNSYNCED, rewrite},
+    log::{UNSYNCED, rewrite, segment_paths},
     snapshot::SnapshotId,
 };
 use checkpoint::share_topics;
@@ -457,6 +457,17 @@ impl LogDirectory {
             entries.iter().all(may_be_there)
                 && partition_metadata::read(&*self.fs, path)?.is_none(),
         )
+    }
+
+    /// Whether a partition directory has a segment file.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub fn has_segments(&self, directory: &PartitionDirectory) -> Result<bool, DirectoryError> {
+        let segments = segment_paths(&*self.fs, &directory.path);
+        Ok(!segments
+            .map_err(DirectoryError::io("list", &directory.path))?
+            .is_empty())
     }
 
     /// Gives an [unfinished](Self::is_unfinished) directory its topic id.

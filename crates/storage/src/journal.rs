@@ -54,6 +54,7 @@ mod recover;
 mod registrations;
 mod ring;
 mod scan;
+mod set_aside;
 mod write_back;
 mod write_behind;
 
@@ -61,6 +62,7 @@ pub use damage::Damage;
 pub use form::{Content, Entries, Entry};
 pub(crate) use member::{Member, Membership};
 pub use recover::{Recovered, Report, recover, recover_node, recover_with_report};
+pub use set_aside::review_set_aside;
 pub use write_back::{JournaledLog, Leftover, LogState, WrittenBack};
 pub use write_behind::WRITE_BEHIND_BYTES;
 

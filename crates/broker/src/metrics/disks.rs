@@ -41,7 +41,9 @@ impl DiskMetrics {
 
 pub(super) fn collect(out: &mut Collector<'_>, node: &Node, threads: &DiskThreads) {
     let (scrape, directories) = (&mut *out.scrape, node.directories());
-    let offline = directories.failed().count() + directories.unopened().len();
+    let offline = directories.failed().count()
+        + directories.unopened().len()
+        + directories.mount_points().count();
     scrape.set(&logs::OFFLINE_DIRECTORIES, offline);
     let (mut strays, mut stray_bytes) = (0, 0);
     for directory in directories.online() {

@@ -48,6 +48,7 @@ pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
             LogState::Complete => "in the log",
             LogState::Restorable if restores => "restored",
             LogState::Restorable => "missing; --restore appends them",
+            LogState::Absent => "the partition is not in this log directory; --extract copies them",
             _ => "missing, and the log has changed; --extract copies them",
         };
         [log.name.clone(), log.bytes.to_string(), state.to_owned()]

@@ -3,7 +3,7 @@
 use crate::argparse::{Argument, Command, Group, OUTPUT, Program, flag, list, option};
 
 pub(super) const PROGRAM: Program = Program::new("kafka-storage", "The Kafka storage tool.").commands(&[
-        Command::new("info", "Get information about the Kafka log directories on this node.", &[CONFIG, OUTPUT, OVERRIDE]),
+        Command::new("info", "Get information about the Kafka log directories on this node.", &[CONFIG, OUTPUT, OVERRIDE_EXTENSION]),
         Command::new("format", "Format the Kafka log directories on this node.", FORMAT),
         Command::new("version-mapping", "Look up the corresponding features for a given metadata version. Using the command with no --release-version argument will return the mapping for the latest stable metadata version", &[option("--release-version", "The release version to use for the corresponding feature mapping. The minimum is 3.3-IV3; the default is 4.3-IV0").short("-r")]),
         Command::new("feature-dependencies", "Look up dependencies for a given feature version. If the feature is not known or the version not yet defined, an error is thrown. Multiple features can be specified.", &[list("--feature", "The features and their versions to look up dependencies for, in feature=version format. For example: `metadata.version=5`.").short("-f").required()]),
@@ -19,9 +19,16 @@ const CONFIG: Argument = option("--config", "The Kafka configuration file to use
     .short("-c")
     .required();
 
-const OVERRIDE: Argument = Argument {
+const OVERRIDE: Argument = list(
+    "--override",
+    "A setting that takes precedence over the file and the KAFKA_* variables, as for the server.",
+)
+.metavar("KEY=VALUE");
+
+/// `--override` for the commands whose help is that of Apache Kafka.
+const OVERRIDE_EXTENSION: Argument = Argument {
     is_extension: true,
-    ..list("--override", "A setting that takes precedence over the file and the KAFKA_* variables, as for the server.").metavar("KEY=VALUE")
+    ..OVERRIDE
 };
 
 const RECOVER: &[Argument] = &[
@@ -58,5 +65,5 @@ const FORMAT: &[Argument] = &[
     flag("--standalone", "Used to initialize a controller as a single-node dynamic quorum. When setting this flag, the controller.quorum.voters config must not be set, and controller.quorum.bootstrap.servers is set instead.").short("-s").group(QUORUM),
     flag("--no-initial-controllers", "Used to initialize a server without specifying a dynamic quorum. When setting this flag, the controller.quorum.voters config should not be set, and controller.quorum.bootstrap.servers is set instead.").short("-N").group(QUORUM),
     option("--initial-controllers", "Used to initialize a server with the specified dynamic quorum. The argument is a comma-separated list of id@hostname:port:directory. The same values must be used to format all nodes. For example:\n0@example.com:8082:JEXY6aqzQY-32P5TStzaFg,1@example.com:8083:MvDxzVmcRsaTz33bUuRU6A,2@example.com:8084:07R5amHmR32VDA6jHkGbTA\n. When setting this flag, the controller.quorum.voters config must not be set, and controller.quorum.bootstrap.servers is set instead.").short("-I").group(QUORUM),
-    OVERRIDE,
+    OVERRIDE_EXTENSION,
 ];

@@ -18,9 +18,23 @@ pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
     let settings = Settings::of_server(matches)?;
     let layout = Layout::of(&settings.config);
     let fs: Arc<dyn FileSystem> = Arc::new(OsFileSystem);
-    let mut is_whole = true;
-    let print = |path: &Path, report: Report| is_whole &= describe(path, &report, out);
-    journal::recover_node(&fs, &layout, settings.expected(), print).map_err(failed)?;
+    let mut reports = Vec::new();
+    let collect = |path: &Path, report| reports.push((path.to_owned(), report));
+    let outcome = journal::recover_node(&fs, &layout, settings.expected(), collect);
+    let pending = outcome.as_deref().unwrap_or_default();
+    let mut is_whole = pending.is_empty();
+    for (path, report) in &reports {
+        let has_pending = pending.iter().any(|it| it.parent() == Some(path));
+        if !has_pending || *report != Report::default() {
+            is_whole &= describe(path, report, out);
+        }
+    }
+    for path in outcome.map_err(failed)? {
+        let path = path.display();
+        out.line(format_args!(
+            "{path} has records that the logs lack. Run 'ottla storage journal --file {path} --restore', or delete it."
+        ));
+    }
     match directories::absence(&layout).map_err(failed)? {
         Some(absence) => Err(Failure::Terse(format!("{absence} It was not recovered."))),
         None => Ok(i32::from(!is_whole)),

@@ -47,6 +47,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
     let moves = call.node.partitions().moves_to_show();
     let directories = call.node.directories();
     let lost = directories.failed().map(|(directory, _)| directory.path());
+    let lost = lost.chain(directories.mount_points().map(|dir| dir.path()));
     let lost = lost.chain(directories.unopened().iter().map(PathBuf::as_path));
     let lost = lost.map(|path| DescribeLogDirsResult {
         error_code: ErrorCode::KAFKA_STORAGE_ERROR,
@@ -57,6 +58,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
     });
     let results = directories
         .online()
+        .filter(|dir| !dir.is_mount_point())
         .map(|dir| {
             let mut topics: BTreeMap<&str, Vec<DescribeLogDirsPartition<'static>>> =
                 BTreeMap::new();

@@ -370,8 +370,8 @@ impl HostedPartitions {
         }
         if let Some(count) = without_copy.count() {
             error!(
-                "{count} partition(s) had their only replica in a log directory that was replaced or removed \
-                 ({without_copy}). The loss was confirmed, so they start empty."
+                "{count} partition(s) had their only replica in a log directory that is gone, or its files were \
+                 removed ({without_copy}). The loss was confirmed, so they start empty."
             );
         }
     }

@@ -32,10 +32,10 @@ use ottla_storage::{
     snapshot::{self, BOOTSTRAP_FILE, SnapshotError},
 };
 use ottla_types::{Uuid, WallMs};
-use tracing::warn;
+use tracing::{error, warn};
 
 use super::directories::paths;
-use crate::support::Random;
+use crate::support::{Random, with_causes};
 
 const AUTO_FORMAT: &str = "ottla.storage.auto.format";
 
@@ -116,7 +116,7 @@ pub enum FormatError {
     /// A first start found partitions that the bootstrap records do not name.
     #[error(
         "{}: {partitions} partitions of {topics} topics would be lost, because there is no metadata log in {}. \
-         Nothing was changed. If they are of a broker that used ZooKeeper, \
+         Nothing was changed. If that disk is not mounted, mount it. If they are of a broker that used ZooKeeper, \
          'ottla storage adopt --config server.properties' makes their topics. If they are of a node with \
          KRaft, metadata.log.dir must name the directory that has its {METADATA_LOG}.",
         paths(.directories),
@@ -367,6 +367,16 @@ fn write_journals_back(
             }
             Err(error) => unusable.push((path, error)),
         }
+    }
+    match journal::review_set_aside(fs, &usable) {
+        Ok(pending) => pending.iter().for_each(|path| {
+            let path = path.display();
+            error!(
+                "{path} has records that the logs lack. To append them, stop this node before it takes new records, \
+                 and run 'ottla storage journal --file {path} --restore'. To give them up, delete the file."
+            );
+        }),
+        Err(error) => error!("Cannot review the journals that were set aside: {}", with_causes(&error)),
     }
     Ok((usable, journals))
 }

@@ -9,6 +9,7 @@ use ottla_storage::{
     journal::{Leftover, LogState},
 };
 use ottla_testkit::{StartError, TestNode, Volumes, batch, config, world::Cluster};
+use ottla_types::{LeaderEpoch, Offset};
 
 use crate::{OK, capture};
 
@@ -151,6 +152,7 @@ fn nothing_is_created_under_a_mount_point() {
     let (lines, _guard) = capture();
     let disks = stopped();
     let mut node = start(&disks, "/a,/c");
+    assert_eq!(node.node().directories().mount_points().count(), 1);
     node.create_topic("new", 4, &[]);
     assert_eq!(
         [0, 1, 2, 3].map(|it| append(&mut node, "new", it)),
@@ -242,6 +244,7 @@ fn a_sole_replica_whose_files_were_deleted_starts_empty_only_when_confirmed() {
         (killed(), "/b/t-1"),
         (without_list(), "/b/t-1"),
         (stopped(), "/b/t-1/00000000000000000000.log"),
+        (killed(), "/b/t-1/00000000000000000000.log"),
         (stopped(), "/b/t-1/partition.metadata"),
     ];
     for (disks, deleted) in cases {
@@ -287,6 +290,66 @@ fn a_partition_directory_that_is_put_back_is_served() {
 }
 
 #[test]
+fn a_partition_directory_that_returns_gets_its_records_from_the_journal() {
+    let _capture = capture();
+    for place in ["/b/t-1", "/a/t-1"] {
+        // One disk, so that a directory can move between the log directories.
+        let disk = MemoryFileSystem::new();
+        let start = |disk: &MemoryFileSystem| {
+            let settings = [("log.dirs", "/a,/b"), ("ottla.journal.bytes", "1")];
+            TestNode::start(Arc::new(disk.clone()), config(&settings)).expect("a start")
+        };
+        let mut node = start(&disk);
+        node.create_topic("t", 2, &[]);
+        for offset in 0..3 {
+            assert_eq!(append(&mut node, "t", 1), Some(offset));
+        }
+        let disk = disk.crash(Crash::LoseUnsynced);
+        let hidden = Path::new("/hidden");
+        disk.rename(Path::new("/b/t-1"), hidden).unwrap();
+        let mut node = start(&disk);
+        assert_eq!(append(&mut node, "t", 1), None);
+        node.stop().unwrap();
+        disk.rename(hidden, Path::new(place)).unwrap();
+        assert_eq!(append(&mut start(&disk), "t", 1), Some(3), "{place}");
+    }
+}
+
+#[test]
+fn a_reassignment_does_not_start_a_lost_sole_replica_empty() {
+    let _capture = capture();
+    let mut cluster = Cluster::separate(2, 1, &[]);
+    cluster.create_topic("t", &[1], &[]);
+    assert_eq!(cluster.produce("t", &["a"]), OK);
+    cluster.stop(1);
+    remove(cluster.disk(1), "/data/t-0");
+    cluster.start(1);
+    cluster.run_for(Duration::from_secs(5));
+    cluster.reassign("t", &[2]);
+    cluster.run_for(Duration::from_secs(5));
+    assert_eq!(
+        subdirectories(cluster.disk(1), "/data"),
+        ["__cluster_metadata-0"]
+    );
+}
+
+#[test]
+fn the_metadata_log_can_move_to_another_directory_and_back() {
+    let _capture = capture();
+    let disk = MemoryFileSystem::new();
+    for (from, to) in [("/a", "/a"), ("/a", "/b"), ("/b", "/a")] {
+        if from != to {
+            let log = |directory| Path::new(directory).join("__cluster_metadata-0");
+            disk.rename(&log(from), &log(to)).unwrap();
+        }
+        let voters = ("controller.quorum.voters", "1@localhost:9093");
+        let settings = [("log.dirs", "/a,/b"), ("metadata.log.dir", to), voters];
+        let node = TestNode::start(Arc::new(disk.clone()), config(&settings));
+        node.expect("a start").stop().unwrap();
+    }
+}
+
+#[test]
 fn a_partition_without_records_needs_no_confirmation() {
     let _capture = capture();
     let (disks, mut node) = running();
@@ -328,6 +391,34 @@ fn a_replica_that_was_deleted_by_hand_is_not_elected() {
         cluster.wait_until("both are in sync", |it| it.isr("t") == [1, 2]);
         assert_eq!(cluster.values(2, "t"), ["a", "b"]);
     }
+}
+
+#[test]
+fn a_directory_that_returns_after_a_crash_is_recovered() {
+    let _capture = capture();
+    let mut cluster = Cluster::separate(2, 1, &[]);
+    cluster.create_topic("t", &[2, 1], &[]);
+    assert_eq!(cluster.produce("t", &["a"]), OK);
+    // Broker 1 stores its leader epochs, and then leads in an epoch that it does not store.
+    cluster.stop(1);
+    cluster.start(1);
+    cluster.wait_until("it is back", |it| it.isr("t") == [1, 2]);
+    cluster.stop(2);
+    assert_eq!(cluster.produce("t", &["b"]), OK);
+    cluster.kill(1);
+    let (path, hidden) = (Path::new("/data/t-0"), Path::new("/hidden"));
+    cluster.disk(1).rename(path, hidden).expect("a partition");
+    cluster.start(1);
+    cluster.run_for(Duration::from_secs(15));
+    cluster.stop(1);
+    remove(cluster.disk(1), "/data/t-0");
+    cluster.disk(1).rename(hidden, path).expect("a partition");
+    (1..=2).for_each(|id| cluster.start(id));
+    cluster.wait_until("both are in sync", |it| it.isr("t") == [1, 2]);
+    let epochs = cluster.node(1).node().all_partitions()[0]
+        .log()
+        .epoch_at(Offset(1));
+    assert!(epochs > Some(LeaderEpoch(0)), "{epochs:?}");
 }
 
 #[test]

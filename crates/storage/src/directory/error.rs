@@ -92,8 +92,8 @@ pub enum DirectoryError {
     /// The node has run with another directory for its metadata log since it used this one.
     #[error(
         "The metadata log in {} is outdated: this node has run with another metadata log directory since. Nothing \
-         was changed. Put that directory back; it may be hidden under the mount point. See 'An outdated metadata \
-         log' in disks.md. The evidence is in {}.",
+         was changed. Use that directory, which may be hidden under the mount point, or let the node fetch the \
+         log again: see 'An outdated metadata log' in disks.md. The evidence is in {}.",
         path.display(),
         witness.join(DIRECTORIES).display()
     )]

@@ -7,9 +7,10 @@
 use std::{
     collections::BTreeSet,
     io::{self, IoSlice},
-    path::Path,
+    path::{Path, PathBuf},
 };
 
+use ottla_records::crc32c;
 use ottla_types::{PartitionIndex, TopicId, Uuid};
 
 use super::{DirectoryError, read};
@@ -54,6 +55,8 @@ pub struct DirectoryHistory {
     /// The lost replicas that were reported to the operator, each with the id of a directory that had the
     /// [`UNCONFIRMED`] marker then.
     pub withheld: BTreeSet<(ReplicaId, Uuid)>,
+    /// The CRC-32C of each path at which the node has used a directory.
+    pub paths: BTreeSet<u32>,
 }
 
 impl ReplicaList {
@@ -119,6 +122,13 @@ impl ReplicaList {
 }
 
 impl DirectoryHistory {
+    /// The entry of [`Self::paths`] for a path.
+    #[must_use]
+    pub fn path_entry(path: &Path) -> u32 {
+        let plain: PathBuf = path.components().collect();
+        crc32c(plain.as_os_str().as_encoded_bytes())
+    }
+
     /// Reads the file of a log directory; `None` if there is none.
     ///
     /// # Errors
@@ -140,6 +150,7 @@ impl DirectoryHistory {
         for_each_entry(path, bytes, |words| match words {
             ["data", text] => history.data.extend(id(text)),
             ["former-data", text] => history.former_data.extend(id(text)),
+            ["path", text] => history.paths.extend(text.parse::<u32>().ok()),
             ["unused", text] => history.unused.extend(id(text)),
             ["metadata", text] => history.metadata = id(text),
             ["former-metadata", text] => history.former_metadata.extend(id(text)),
@@ -167,6 +178,7 @@ impl DirectoryHistory {
                     .map(|id| ("former-metadata", id)),
             );
         text.extend(ids.map(|(kind, id)| format!("{kind} {id}\n")));
+        text.extend(self.paths.iter().map(|entry| format!("path {entry}\n")));
         let withheld = self.withheld.iter();
         text.extend(
             withheld
@@ -274,6 +286,7 @@ mod tests {
             data: [Uuid([1; 16]), Uuid([2; 16])].into(),
             former_data: [Uuid([3; 16])].into(),
             unused: [Uuid([6; 16])].into(),
+            paths: [DirectoryHistory::path_entry(Path::new("/data"))].into(),
             metadata: Some(Uuid([1; 16])),
             former_metadata: [Uuid([4; 16])].into(),
             withheld: [(id(5, 0), Uuid([2; 16]))].into(),

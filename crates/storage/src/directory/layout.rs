@@ -72,9 +72,16 @@ impl Layout {
         let Some(id) = directory_id(fs, &self.metadata)? else {
             return Ok(());
         };
-        let has_replaced = |path: &&Path| {
-            let history = DirectoryHistory::read(fs, path);
-            history.is_ok_and(|it| it.is_some_and(|it| it.former_metadata.contains(&id)))
+        // The log was moved back if the directory that has replaced this one is here, and no longer has it.
+        let is_vacated = |newer: Option<Uuid>| {
+            self.all().any(|path| {
+                directory_id(fs, path).is_ok_and(|id| id == newer)
+                    && has_metadata_records(fs, path).is_ok_and(|has_log| !has_log)
+            })
+        };
+        let has_replaced = |path: &&Path| match DirectoryHistory::read(fs, path) {
+            Ok(Some(it)) => it.former_metadata.contains(&id) && !is_vacated(it.metadata),
+            Ok(None) | Err(_) => false,
         };
         others.find(has_replaced).map_or(Ok(()), |witness| {
             Err(DirectoryError::OutdatedMetadataLog {

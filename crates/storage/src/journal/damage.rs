@@ -5,7 +5,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::JOURNAL;
+use super::{
+    JOURNAL,
+    set_aside::{OUTDATED, UNPLACED},
+};
 use crate::{directory::DirectoryError, fs::FileSystem};
 
 /// A journal that could not be recovered completely. Displays as a message for the operator.
@@ -45,7 +48,8 @@ impl Damage {
         let kept_as = match cause {
             // Replaces the previous one, so that power cuts do not fill the disk.
             Cause::LastWrite => directory.join(format!("{JOURNAL}.torn")),
-            Cause::Outdated | Cause::MissingLog => unused_name(fs, directory, "outdated")?,
+            Cause::Outdated => unused_name(fs, directory, OUTDATED)?,
+            Cause::MissingLog => unused_name(fs, directory, UNPLACED)?,
             _ => unused_name(fs, directory, "damaged")?,
         };
         fs.rename(path, &kept_as)
@@ -106,7 +110,14 @@ impl fmt::Display for Damage {
                  from their leaders. Check the disk",
             ),
         }?;
-        write!(f, ". The file is kept as {kept_as} and is not read again")
+        write!(f, ". The file is kept as {kept_as}")?;
+        f.write_str(match self.cause {
+            Cause::MissingLog => {
+                ", and they are written back when that directory is in a log directory again"
+            }
+            Cause::Outdated => "",
+            _ => " and is not read again",
+        })
     }
 }
 

@@ -1,6 +1,9 @@
 //! Recovery of a journal left by an earlier process.
 
-use std::{path::Path, sync::Arc};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use ottla_types::BrokerId;
 
@@ -8,6 +11,7 @@ use super::{
     Damage, Leftover, LogState, WrittenBack,
     damage::Cause,
     registrations::{Registrations, Standing},
+    review_set_aside,
 };
 use crate::{
     directory::{DirectoryError, Expected, Layout, METADATA_LOG, directory_id},
@@ -76,6 +80,9 @@ pub fn recover_with_report(
             }
             Standing::Unproven => {
                 let logs = left.restore()?;
+                if logs.iter().any(|log| log.state == LogState::Absent) && !left.is_damaged() {
+                    left.damage = Some(Cause::MissingLog);
+                }
                 logs.iter().any(|log| log.state == LogState::Diverged)
             }
             Standing::Outdated => true,
@@ -97,7 +104,7 @@ pub fn recover_with_report(
 }
 
 /// Recovers the journals of a node that is stopped, and passes the outcome for each of its `log.dirs` to `report`.
-/// The node id is that in `meta.properties`.
+/// The node id is that in `meta.properties`. Returns the result of [`review_set_aside`].
 ///
 /// # Errors
 /// When a directory is not formatted, may be the mount point of a missing disk, belongs to another node or cluster
@@ -108,13 +115,13 @@ pub fn recover_node(
     layout: &Layout,
     expected: Expected,
     mut report: impl FnMut(&Path, Report),
-) -> Result<(), DirectoryError> {
-    let (identity, _locked) = layout.open_formatted(fs, expected)?;
+) -> Result<Vec<PathBuf>, DirectoryError> {
+    let (identity, locked) = layout.open_formatted(fs, expected)?;
     for path in layout.all().filter(|path| layout.is_data(path)) {
         report(
             path,
             recover_with_report(fs, path, layout.metadata(), identity.node_id)?,
         );
     }
-    Ok(())
+    review_set_aside(fs, &locked)
 }

@@ -18,7 +18,9 @@ use super::{
     scan::{FoundCommit, Scan, Window},
 };
 use crate::{
-    directory::{CLEAN_SHUTDOWN, DirectoryError, partition_metadata},
+    directory::{
+        CLEAN_SHUTDOWN, DirectoryError, inventory::ReplicaList, parse_name, partition_metadata,
+    },
     fs::{Access, File, FileSystem},
     log::{rewrite, segment_path, segment_paths},
 };
@@ -201,6 +203,11 @@ impl Leftover {
                 self.write_log(&*journal, name, pieces, &mut written)?;
             } else if !self.is_damaged() {
                 self.damage = Some(Cause::MissingLog);
+                // The power cut may have taken the entry that keeps the replica from starting empty.
+                if let Some((partition, _)) = parse_name(name) {
+                    let id = (pieces.topic_id, partition.partition);
+                    ReplicaList::append(&*self.fs, &self.directory, id)?;
+                }
             }
         }
         self.sync(&written)

@@ -43,6 +43,7 @@ impl History {
                 merged.data.extend(&copy.data);
                 merged.former_data.extend(&copy.former_data);
                 merged.unused.extend(&copy.unused);
+                merged.paths.extend(&copy.paths);
                 merged.former_metadata.extend(&copy.former_metadata);
                 merged.former_metadata.extend(copy.metadata);
             }
@@ -77,10 +78,14 @@ impl Directories {
         self.history.stored.former_data.contains(&id)
     }
 
-    /// Whether a directory of the last start is in none of `log.dirs`.
-    pub(super) fn lacks_known_directory(&self) -> bool {
-        let mut known = self.history.stored.data.iter();
-        known.any(|id| self.by_id(*id).is_none())
+    /// Whether a directory may stand in the place of an earlier one: the node has used its path before, or a
+    /// directory of the last start is in none of `log.dirs`.
+    pub(super) fn may_replace_another(&self, directory: &Directory) -> bool {
+        let stored = &self.history.stored;
+        stored
+            .paths
+            .contains(&DirectoryHistory::path_entry(directory.path()))
+            || stored.data.iter().any(|id| self.by_id(*id).is_none())
     }
 
     /// Writes the history with this start into all directories that hold data. A failure is logged.
@@ -109,11 +114,14 @@ impl Directories {
             }
         }
         for directory in self.online() {
-            if directory.is_unconfirmed() && directory.logs_found == 0 {
+            if directory.is_mount_point() {
                 history.unused.insert(directory.id);
             } else {
                 history.unused.remove(&directory.id);
                 history.data.insert(directory.id);
+                history
+                    .paths
+                    .insert(DirectoryHistory::path_entry(directory.path()));
             }
         }
         let holders = self.online().filter(|it| !it.is_unconfirmed());

@@ -122,11 +122,10 @@ impl Directories {
         if !is_lost {
             return true;
         }
-        let has_source = if lost.has_directory_ids {
-            record.replicas.len() > 1
-        } else {
-            record.leader.is_some_and(|leader| leader != self.node)
-        };
+        // A replica that a reassignment adds has nothing to copy from either.
+        let is_source = |id: &BrokerId| *id != self.node && !record.adding_replicas.contains(id);
+        let has_source = record.leader.is_some_and(|leader| leader != self.node)
+            || lost.has_directory_ids && record.replicas.iter().any(is_source);
         let hold = if lost.has_directory_ids && !self.was_in_lost_directory(assigned) {
             Hold::Unreported
         } else if !has_source && !lost.confirmed.contains(&id) {
@@ -154,6 +153,11 @@ impl Directories {
     pub fn has_unreported_loss(&self) -> bool {
         let lost = self.lost.lock();
         lost.held.values().any(|(_, it)| *it == Hold::Unreported)
+    }
+
+    /// Whether any replica has no log because it is lost.
+    pub(crate) fn has_lost_replicas(&self) -> bool {
+        !self.lost.lock().held.is_empty()
     }
 
     /// Whether the directory id of a replica in the metadata says that its log is gone.

@@ -3,11 +3,14 @@
 use std::sync::{Arc, atomic::Ordering};
 
 use ottla_metadata::Topic;
-use ottla_storage::{Log, LogConfig, directory::PartitionDirectory};
+use ottla_storage::{
+    Log, LogConfig, OpenState,
+    directory::{PartitionDirectory, inventory::ReplicaId},
+};
 use ottla_types::{Now, Offset, PartitionIndex, TopicId, TopicPartition};
 use tracing::warn;
 
-use super::{Directories, DirectoryError, Plan};
+use super::{Directories, Directory, DirectoryError, Plan};
 use crate::partitions::partition::PartitionLog;
 
 /// An opened log with its high watermark.
@@ -63,27 +66,47 @@ impl Directories {
     ) -> Result<Option<OpenedLog>, DirectoryError> {
         let (directory, name) = (self.at(dir_index)?, &found.partition);
         let (start, high_watermark) = directory.open_state(name, is_new, now);
-        let fs = Arc::clone(&self.fs);
-        let opened = Log::open(fs, found.path.clone(), Arc::clone(config), start);
-        let opened = self.report_error(directory, opened).and_then(|(log, recovered)| {
+        let open = || {
+            let id = (topic, name.partition);
+            // A small log has no recovery point after a crash.
+            if start.recovery_point == Offset(0)
+                && !is_new
+                && directory.listed.contains(id)
+                && !directory.handle.has_segments(&found)?
+            {
+                return self.set_aside_emptied(directory, &found, id).map(|()| None);
+            }
+            let open_log = |start| {
+                Log::open(
+                    Arc::clone(&self.fs),
+                    found.path.clone(),
+                    Arc::clone(config),
+                    start,
+                )
+            };
+            let (mut log, mut recovered) = open_log(start)?;
             let end = log.log_end_offset();
-            if recovered.cut.is_none() && end <= start.log_start_offset && end < start.recovery_point {
+            if recovered.cut.is_none()
+                && end <= start.log_start_offset
+                && end < start.recovery_point
+            {
                 drop(log);
-                directory.listed.insert((topic, name.partition));
-                let stray = self.mark_stray(directory, &found)?;
-                warn!(
-                    "The segments of {name} are gone; it had records up to offset {}. The rest of its directory was \
-                     renamed to {}.",
-                    start.recovery_point,
-                    stray.path.display()
-                );
-                return Ok(None);
+                return self.set_aside_emptied(directory, &found, id).map(|()| None);
+            }
+            // The clean shutdown did not close this log: its directory was put here since, perhaps after a crash.
+            if start.clean && recovered.cut.is_none() && end > start.recovery_point {
+                drop(log);
+                (log, recovered) = open_log(OpenState {
+                    clean: false,
+                    ..start
+                })?;
             }
             if !is_new {
-                self.report_error(directory, directory.lower_recovery_point(name, end))?;
+                directory.lower_recovery_point(name, log.log_end_offset())?;
             }
-            Ok(Some((log, recovered)))
-        });
+            Ok::<_, DirectoryError>(Some((log, recovered)))
+        };
+        let opened = self.report_error(directory, open());
         match opened {
             Ok(None) => Ok(None),
             Ok(Some((log, recovered))) => {
@@ -105,5 +128,22 @@ impl Directories {
                 Err(error)
             }
         }
+    }
+
+    /// Renames the directory of a log whose segments were removed, so that the replica counts as lost.
+    fn set_aside_emptied(
+        &self,
+        directory: &Directory,
+        found: &PartitionDirectory,
+        id: ReplicaId,
+    ) -> Result<(), DirectoryError> {
+        directory.listed.insert(id);
+        let stray = self.mark_stray(directory, found)?;
+        warn!(
+            "{} has had records, but its segments are gone. The rest of its directory was renamed to {}.",
+            found.partition,
+            stray.path.display()
+        );
+        Ok(())
     }
 }

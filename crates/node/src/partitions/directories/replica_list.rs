@@ -2,9 +2,11 @@
 //!
 //! The list tells a partition directory that was deleted by hand from one that was never created.
 //!
-//! L1  a replica is listed only once no power cut can remove its directory: after a sync of its records, or after a
-//!     checkpoint, which syncs the log directory
+//! L1  a replica is listed only once no power cut can remove its directory or its segment file: after a sync of its
+//!     records, or after a checkpoint, which syncs the log directory, and a sync of the partition's directory
 //! L2  a replica stays listed until this node removes it, moves it, or creates it again
+
+use std::io;
 
 use ottla_storage::directory::{
     DirectoryError as StorageDirectoryError,
@@ -114,8 +116,25 @@ impl Directories {
         for partition in hosted.iter() {
             if partition.directory() != directory.id {
                 listed.remove(id_of(partition));
-            } else if partition.high_watermark() > Offset(0) {
-                listed.add(partition);
+            } else if partition.high_watermark() > Offset(0) && !listed.contains(id_of(partition)) {
+                let log = partition.log();
+                let synced = match log.recovery_point() {
+                    Offset(0) => self.fs.sync_dir(log.dir()),
+                    _ => Ok(()),
+                };
+                match synced {
+                    Ok(()) => drop(listed.add(partition)),
+                    // The partition was deleted or moved meanwhile.
+                    Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                    Err(source) => {
+                        let (operation, path) = ("sync", log.dir().to_owned());
+                        return Err(StorageDirectoryError::Io {
+                            operation,
+                            path,
+                            source,
+                        });
+                    }
+                }
             }
         }
         let _file = listed.file.lock();

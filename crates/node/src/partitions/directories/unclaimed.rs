@@ -9,7 +9,7 @@
 use std::{collections::BTreeMap, path::PathBuf};
 
 use ottla_metadata::{Image, Topic};
-use ottla_storage::directory::{PartitionDirectory, Role, partition_metadata};
+use ottla_storage::directory::{PARTITION_METADATA, PartitionDirectory, Role, partition_metadata};
 use ottla_types::{BrokerId, TopicId, TopicPartition, Uuid};
 use parking_lot::Mutex;
 use tracing::warn;
@@ -178,7 +178,19 @@ impl Directories {
                 self.report_error(log_dir, log_dir.write_topic_id(&directory, topic.id))?;
                 owned.push((dir_index, directory));
             } else {
-                self.mark_stray(log_dir, &directory)?;
+                let stray = self.mark_stray(log_dir, &directory)?;
+                let (path, stray) = (directory.path.display(), stray.path.display());
+                match owner {
+                    Some(_) => warn!(
+                        "{path} is of an earlier topic with that name, and was renamed to {stray}."
+                    ),
+                    None => warn!(
+                        "{path} has no topic id, and was renamed to {stray}. If it is a replica of the current \
+                         topic, stop this node, restore its name, and write the lines 'version: 0' and \
+                         'topic_id: {}' to its {PARTITION_METADATA}.",
+                        topic.id
+                    ),
+                }
             }
         }
         Ok(owned)

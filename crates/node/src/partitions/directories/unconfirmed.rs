@@ -5,7 +5,7 @@
 //! directory, the marker goes into the directory of the metadata log.
 //!
 //! U1  no log is created in an unconfirmed directory
-//! U2  the node confirms a directory by itself only if it misses no directory and no replica
+//! U2  the node confirms a directory by itself only if it misses no directory and no replica, and the path is new
 //! U3  the deletion of the markers confirms only the losses that an earlier start has reported
 
 use std::{collections::BTreeSet, io, path::PathBuf, sync::atomic::Ordering};
@@ -30,9 +30,19 @@ impl Directory {
     pub(super) fn is_unconfirmed(&self) -> bool {
         self.is_unconfirmed.load(Ordering::Relaxed)
     }
+
+    /// Whether it is unconfirmed and has no logs.
+    pub(crate) fn is_mount_point(&self) -> bool {
+        self.is_unconfirmed() && self.logs_found == 0
+    }
 }
 
 impl Directories {
+    /// The empty directories that may be the mount points of missing disks. Operators see them as offline.
+    pub fn mount_points(&self) -> impl Iterator<Item = &Directory> {
+        self.online().filter(|it| it.is_mount_point())
+    }
+
     /// Reads which of the reported losses the operator has confirmed (U3).
     pub(super) fn read_confirmations(&self) -> Result<(), StorageDirectoryError> {
         let has_marker = self.all.iter().any(Directory::is_unconfirmed)
@@ -58,13 +68,9 @@ impl Directories {
 
     fn confirm_added(&self) {
         if self.lost.lock().held.is_empty() && !self.has_offline() {
-            let is_complete = !self.lacks_known_directory();
             // A directory with partitions has only lost its `meta.properties`.
-            for directory in self
-                .all
-                .iter()
-                .filter(|it| is_complete || it.logs_found > 0)
-            {
+            let is_real = |it: &&Directory| it.logs_found > 0 || !self.may_replace_another(it);
+            for directory in self.all.iter().filter(is_real) {
                 directory.is_unconfirmed.store(false, Ordering::Relaxed);
             }
         }
@@ -137,7 +143,7 @@ impl Directories {
 
 fn log_losses(only_copies: &Summary, awaiting: &Summary, markers: &[PathBuf]) {
     let remedy = if markers.is_empty() {
-        "repair or remove the offline log directory and restart the node".to_owned()
+        "repair or remove the log directory that has failed, and restart the node".to_owned()
     } else {
         format!("delete {} and restart the node", paths(markers))
     };

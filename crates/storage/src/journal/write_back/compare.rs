@@ -37,9 +37,30 @@ pub enum LogState {
     Restorable,
     /// The log lacks some, and has changed in a way that leaves no place for them.
     Diverged,
+    /// The log that they continue is not in this log directory.
+    Absent,
+}
+
+impl LogState {
+    /// Whether the log has the bytes, or can take them.
+    #[must_use]
+    pub const fn fits(self) -> bool {
+        matches!(self, Self::Complete | Self::Restorable)
+    }
 }
 
 impl Leftover {
+    /// The part of the journal for the logs that `select` accepts by name, taken to be in `directory`.
+    pub(in crate::journal) fn for_logs_in(
+        mut self,
+        directory: &Path,
+        select: impl Fn(&str) -> bool,
+    ) -> Self {
+        self.logs.retain(|name, _| select(name));
+        self.directory = directory.to_owned();
+        self
+    }
+
     /// Compares the journal with the logs of its directory. Only reads.
     ///
     /// # Errors
@@ -56,7 +77,7 @@ impl Leftover {
         self.logs.iter().map(compare).collect()
     }
 
-    /// Writes the bytes back to the logs that have not [diverged](LogState::Diverged), durably, and returns the
+    /// Writes the bytes back to the logs that they [fit](LogState::fits), durably, and returns the
     /// states from before. No byte of a log is replaced, and the journal stays. The caller must have locked the
     /// directory.
     ///
@@ -72,7 +93,7 @@ impl Leftover {
         let journal = self.open()?;
         let mut written = Vec::new();
         for (log, pieces) in compared.iter().zip(self.logs.values()) {
-            if log.state != LogState::Diverged {
+            if log.state.fits() {
                 self.write_log(&*journal, &log.name, pieces, &mut written)?;
             }
         }
@@ -128,10 +149,10 @@ impl Leftover {
         pieces: &Pieces,
     ) -> Result<LogState, DirectoryError> {
         let path = self.directory.join(name);
-        if !is_partition(name)
-            || self.lacks_beginning(&path, pieces)?
-            || partition_metadata::read(&*self.fs, &path)?.is_some_and(|id| id != pieces.topic_id)
-        {
+        if !is_partition(name) || self.lacks_beginning(&path, pieces)? {
+            return Ok(LogState::Absent);
+        }
+        if partition_metadata::read(&*self.fs, &path)?.is_some_and(|id| id != pieces.topic_id) {
             return Ok(LogState::Diverged);
         }
         self.state_of_segments(journal, &path, &pieces.all)
@@ -147,13 +168,17 @@ impl Leftover {
         let mut first_missing = None;
         for piece in all {
             if !self.is_in_log(journal, directory, piece)? {
-                first_missing = Some(segment_path(directory, piece.segment));
+                first_missing = Some(piece);
                 break;
             }
         }
         let Some(first_missing) = first_missing else {
             return Ok(LogState::Complete);
         };
+        if self.is_newer_log(journal, directory, first_missing)? {
+            return Ok(LogState::Diverged);
+        }
+        let first_missing = segment_path(directory, first_missing.segment);
         let existing = match segment_paths(&*self.fs, directory) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
             existing => existing?,
@@ -177,6 +202,26 @@ impl Leftover {
         })
     }
 
+    /// Whether the segment that a piece would continue begins in a later leader epoch, as a log that was created again
+    /// does. Its length may fit the piece by chance.
+    fn is_newer_log(
+        &self,
+        journal: &dyn File,
+        directory: &Path,
+        piece: &Piece,
+    ) -> io::Result<bool> {
+        let path = segment_path(directory, piece.segment);
+        let segment = match self.fs.open(&path, Access::Read) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
+            segment => segment?,
+        };
+        let (of_log, of_piece) = (
+            leader_epoch(&*segment, 0)?,
+            leader_epoch(journal, piece.at)?,
+        );
+        Ok(of_log.zip(of_piece).is_some_and(|(log, piece)| log > piece))
+    }
+
     fn is_in_log(&self, journal: &dyn File, directory: &Path, piece: &Piece) -> io::Result<bool> {
         let path = segment_path(directory, piece.segment);
         let segment = match self.fs.open(&path, Access::Read) {
@@ -193,4 +238,15 @@ impl Leftover {
 /// Whether a name in the journal is that of a current replica's directory, and so cannot lead elsewhere.
 pub(super) fn is_partition(name: &str) -> bool {
     matches!(parse_name(name), Some((_, Role::Current)))
+}
+
+/// The leader epoch of the record batch at a file position, if one begins there.
+fn leader_epoch(file: &dyn File, at: u64) -> io::Result<Option<i32>> {
+    // The epoch and the magic byte follow the base offset and the length.
+    let mut bytes = Vec::new();
+    file.read_at(&mut bytes, 5, at + 12)?;
+    Ok(match bytes[..] {
+        [a, b, c, d, 2] => Some(i32::from_be_bytes([a, b, c, d])),
+        _ => None,
+    })
 }
