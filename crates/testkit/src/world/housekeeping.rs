@@ -24,6 +24,7 @@ impl World {
                 );
             }
             self.look_after(place);
+            self.confirm_losses(place);
         }
         self.after(INTERVAL, Event::Housekeeping(round + 1));
     }

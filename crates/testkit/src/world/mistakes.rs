@@ -23,8 +23,8 @@
 //! ```
 //!
 //! A node without any of its disks cannot tell a first start from a mistake, so it runs with
-//! `ottla.storage.auto.format=false`. For the same reason, a majority never gets an empty or a replaced metadata log
-//! while all their other disks are absent.
+//! `ottla.storage.auto.format=false`. For the same reason, once a majority's metadata disks are formatted, these nodes never
+//! start with all their other disks absent.
 
 mod disks;
 mod mounts;
@@ -32,7 +32,7 @@ mod run;
 mod steps;
 
 use std::{
-    collections::HashSet,
+    collections::BTreeSet,
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
@@ -114,7 +114,7 @@ const MOST_FAILURES: usize = 20;
 #[derive(Default)]
 struct Shared {
     /// The fingerprints of the states that were reached, each with the number of steps that it took.
-    seen: HashSet<(u64, usize)>,
+    seen: BTreeSet<(u64, usize)>,
     outcome: Outcome,
 }
 

@@ -1,4 +1,4 @@
-//! A simulated operator, who follows the procedures of `docs/operations.md` on one node at a time.
+//! A simulated operator, who follows the procedures of `docs/operations.md` and `docs/disks.md` on one node at a time.
 //!
 //! The procedures run during the faults, and one more after them. Only then do they have deadlines (V11).
 
@@ -111,7 +111,7 @@ async fn replace_disk(client: &Client, id: BrokerId) {
 }
 
 /// Whether a broker is fenced, and other brokers lead its partitions. The metadata clients' topics have one replica
-/// and no records, and start empty.
+/// and no records, and start empty once the operator has confirmed their loss.
 fn has_handed_over(world: &World, id: BrokerId) -> bool {
     let is_led_by_other = |it: &Partition| it.leader.is_some_and(|leader| leader != id);
     let is_fenced = world.image.cluster().broker(id).is_none_or(|it| it.fenced);

@@ -1,9 +1,12 @@
 //! Faults of machines and the network, and restarts by an operator.
 
-use std::{sync::Arc, time::Duration};
+use std::{path::Path, sync::Arc, time::Duration};
 
-use ottla_storage::fs::Crash;
-use ottla_types::{Mono, Now, Offset, WallMs};
+use ottla_storage::{
+    directory::inventory::UNCONFIRMED,
+    fs::{Crash, FileSystem as _},
+};
+use ottla_types::{Mono, Now, Offset, Uuid, WallMs};
 
 use super::{Bug, Defect, Event, Machine, Phase, World};
 use crate::{
@@ -168,6 +171,35 @@ impl World {
             machine.is_leaving = true;
             node.begin_stop();
             self.look_after(place);
+        }
+    }
+
+    /// Confirms the loss of the partitions that had their only replica on a replaced disk, and restarts the node.
+    pub(super) fn confirm_losses(&mut self, place: usize) {
+        let machine = &self.machines[place];
+        let Some(node) = machine.node.as_ref().filter(|_| machine.has_replaced_disk) else {
+            return;
+        };
+        let (node, image) = (node.node(), node.node().image());
+        let is_gone =
+            |id: Uuid| !id.is_reserved() && node.directories().online().all(|it| it.id() != id);
+        let is_withheld = image.topics().partitions().any(|(topic, index, it)| {
+            it.leader.is_none()
+                && it
+                    .replicas
+                    .iter()
+                    .all(|id| *id == node.node_id() || it.adding_replicas.contains(id))
+                && it.directory_of(node.node_id()).is_some_and(is_gone)
+                && !node
+                    .all_partitions()
+                    .iter()
+                    .any(|it| it.topic_id() == topic.id && it.index() == index)
+        });
+        if is_withheld {
+            // On a bad disk the marker may be missing, or stay. The next start then asks again.
+            let marker = Path::new(&machine.config.metadata_log.dir).join(UNCONFIRMED);
+            let _removed = machine.disk.remove_file(&marker);
+            self.stop(place);
         }
     }
 

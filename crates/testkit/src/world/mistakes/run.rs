@@ -22,6 +22,8 @@ pub(super) type Acknowledged = BTreeMap<(String, i32), BTreeMap<i64, String>>;
 pub(super) struct Process {
     pub(super) config: BrokerConfig,
     pub(super) mounts: Mounts,
+    /// Whether it refuses to start with these disks.
+    pub(super) is_refused: bool,
 }
 
 /// A cluster that runs.
@@ -41,22 +43,20 @@ pub(super) fn seed_start(number: usize, place: usize) {
 }
 
 impl Run {
-    /// Starts the nodes that have a process, and waits until they serve if they can. `number` counts the runs.
+    /// Starts the nodes that do not refuse, and waits until they serve if they can. `number` counts the runs.
     pub(super) fn start(
         disks: &[MemoryFileSystem],
-        processes: Vec<Result<Process, BrokerConfig>>,
+        processes: Vec<Process>,
         number: usize,
     ) -> Self {
-        let config = |it: &Result<Process, BrokerConfig>| match it {
-            Ok(Process { config, .. }) | Err(config) => config.clone(),
-        };
+        let config = |it: &Process| it.config.clone();
         let mut world = World::idle(1, processes.iter().map(config).collect(), None, None);
         for (place, process) in processes.into_iter().enumerate() {
             let machine = &mut world.machines[place];
             machine.disk = disks[place].fork();
             machine.clock_ahead_ms = 1_000_000 * i64::try_from(number).expect("few runs");
-            machine.stays_down = process.is_err();
-            machine.mounts = process.ok().map(|it| it.mounts);
+            machine.stays_down = process.is_refused;
+            machine.mounts = Some(process.mounts);
         }
         for place in 0..disks.len() {
             seed_start(number, place);

@@ -1,15 +1,14 @@
 //! The steps of a sequence, and the state of the stopped cluster between them.
 
 use std::{
-    collections::HashSet,
+    collections::BTreeSet,
     fmt,
     hash::{DefaultHasher, Hash as _, Hasher as _},
 };
 
-use ottla_config::BrokerConfig;
 use ottla_node::{Directory, FormatError};
 use ottla_storage::{
-    directory::{DirectoryError, Expected, Layout, META_PROPERTIES},
+    directory::{DirectoryError, Expected, Layout, META_PROPERTIES, inventory::DirectoryHistory},
     fs::MemoryFileSystem,
     journal::{self, JOURNAL, Report},
 };
@@ -77,7 +76,7 @@ pub(super) struct State {
 }
 
 /// The effect of a step on one node, as far as it can be told without running the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Effect {
     files: u64,
     /// The ids of the online directories and the number of offline ones; `None` if no process runs.
@@ -95,7 +94,7 @@ impl State {
             steps: 0,
         };
         let right = Arrangement::right(setup);
-        let processes = (0..setup.nodes).map(|place| Ok(process(setup, &right, place)));
+        let processes = (0..setup.nodes).map(|place| process(setup, &right, place));
         let mut run = Run::start(&state.disks, processes.collect(), 0);
         run.create_topics(setup, "old");
         run.settle(&state.acknowledged);
@@ -155,7 +154,7 @@ impl State {
         let started = (0..setup.nodes).map(|it| effect(actions[0], &Arrangement::right(setup), it));
         let started: Vec<Effect> = started.collect();
         let (mut tried, mut steps) = (0, Vec::new());
-        let mut seen = HashSet::from([unchanged.clone()]);
+        let mut seen = BTreeSet::from([unchanged.clone()]);
         for action in actions.into_iter().filter(fits) {
             for arrangement in Arrangement::all(setup) {
                 let is_start = matches!(action, Action::Start { .. });
@@ -193,8 +192,8 @@ impl State {
         (tried, steps)
     }
 
-    /// Whether a majority of the nodes would start with an empty or a replaced metadata log, and with no other disk
-    /// that shows it. Nothing tells the first from the creation of a cluster, or the second from a normal start.
+    /// Whether a node would start with an empty or outdated metadata log although a majority has formatted theirs, and
+    /// with no other disk that shows it. Nothing tells that from the creation of a cluster, or from a normal start.
     fn loses_the_metadata(
         &self,
         setup: &Setup,
@@ -205,15 +204,17 @@ impl State {
         let Action::Start { formats, .. } = action else {
             return false;
         };
-        let mut formatted = self.formatted.iter();
-        let was_formatted = formatted.any(|(_, it)| *it == point(setup.disks[0]));
+        let formatted = self
+            .formatted
+            .iter()
+            .filter(|(_, it)| *it == point(setup.disks[0]));
+        let (formatted, is_majority) = (formatted.count(), |count| count * 2 > setup.nodes);
         let is_wrong = match arrangement.0[0] {
-            Disk::Unmounted => formats || was_formatted,
-            Disk::Own => was_formatted && setup.nodes > 1,
+            Disk::Unmounted => (formats || formatted > 0) && is_majority(nodes),
+            Disk::Own => is_majority(formatted) && setup.nodes > 1,
             _ => false,
         };
-        let has_witness = Arrangement(arrangement.0[1..].to_vec()).has_own_disk();
-        is_wrong && !has_witness && nodes * 2 > setup.nodes
+        is_wrong && !Arrangement(arrangement.0[1..].to_vec()).has_own_disk()
     }
 
     /// Takes a step on a copy of one node's files, up to the opening of its directories.
@@ -267,16 +268,12 @@ impl State {
         Ok((directories.online().map(Directory::id).collect(), offline))
     }
 
-    /// The process if it starts, and else its configuration.
-    fn admit(
-        &self,
-        disk: &MemoryFileSystem,
-        process: Process,
-        place: usize,
-    ) -> Result<Process, BrokerConfig> {
-        match self.open(&disk.fork(), &process, place) {
-            Ok(_) => Ok(process),
-            Err(_) => Err(process.config),
+    /// Notes whether the process refuses to start.
+    fn admit(&self, disk: &MemoryFileSystem, process: Process, place: usize) -> Process {
+        let is_refused = self.open(&disk.fork(), &process, place).is_err();
+        Process {
+            is_refused,
+            ..process
         }
     }
 
@@ -343,7 +340,7 @@ impl State {
         let offline = |processes: Vec<Process>| {
             let admit = |(place, process)| self.admit(&self.disks[place], process, place);
             let processes: Vec<_> = processes.into_iter().enumerate().map(admit).collect();
-            let refusals = processes.iter().filter(|it| it.is_err()).count();
+            let refusals = processes.iter().filter(|it| it.is_refused).count();
             let mut run = Run::start(&self.disks, processes, self.steps + 1);
             let mut offline = run.await_records(&self.acknowledged);
             offline.extend((refusals > 0).then(|| format!("{refusals} node(s)")));
@@ -399,6 +396,7 @@ fn process(setup: &Setup, arrangement: &Arrangement, place: usize) -> Process {
     Process {
         config: arrangement.config(setup, place),
         mounts: arrangement.mounts(setup),
+        is_refused: false,
     }
 }
 
@@ -448,10 +446,12 @@ fn recover(
     let mut is_whole = true;
     let note = |_: &_, report: Report| is_whole &= report.damage.is_none();
     journal::recover_node(&fs, &layout, expected, note)?;
-    let is_used = |path: &&str| has_logs(disk, &point(path));
-    // A disk that the operator has replaced by a formatted mount point is no longer the node's. With the disks and the
-    // id of another node, the command is right for that node.
-    let is_about_own = arrangement.has_own_disk() && !setup.disks.iter().any(is_used);
+    // A disk that the node has given up is no longer its own. With the disks and the id of another node, the command
+    // is right for that node.
+    let history = DirectoryHistory::read(&*fs, layout.metadata())?.unwrap_or_default();
+    let is_about_own = arrangement.has_own_disk()
+        && history.former_data.is_empty()
+        && history.former_metadata.is_empty();
     if is_whole && is_about_own && layout.absent(&*fs)?.is_empty() {
         let has_journal = setup
             .disks
