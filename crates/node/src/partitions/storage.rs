@@ -37,8 +37,6 @@ use tracing::{error, warn};
 use super::directories::paths;
 use crate::support::{Random, with_causes};
 
-const AUTO_FORMAT: &str = "ottla.storage.auto.format";
-
 /// Why a node's log directories cannot be opened or formatted.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -89,8 +87,8 @@ pub enum FormatError {
     UnformattedMetadata(PathBuf),
     /// A directory is empty, and the node may not format it.
     #[error(
-        "No meta.properties found in {}, and {AUTO_FORMAT} is false. If its disk is not mounted, mount it. If the \
-         disk is new, run 'ottla storage format'.",
+        "No meta.properties found in {}, and ottla.storage.auto.format is false. If its disk is not mounted, mount \
+         it. If the disk is new, run 'ottla storage format'.",
         .0.display()
     )]
     AutoFormatDisabled(PathBuf),
@@ -179,7 +177,7 @@ pub fn open_storage(
     let is_empty = |handle: &&LogDirectory| handle.meta_properties().is_none();
     let is_new = unusable.is_empty() && handles.iter().all(|handle| is_empty(&handle));
     if let Some(empty) = handles.iter().find(is_empty)
-        && config.value(AUTO_FORMAT) == Some(&Value::Boolean(false))
+        && config.value("ottla.storage.auto.format") == Some(&Value::Boolean(false))
     {
         return Err(FormatError::AutoFormatDisabled(empty.path().to_owned()));
     }
