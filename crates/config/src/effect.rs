@@ -144,7 +144,9 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
     ),
     (
         &[
-            "remote.*",
+            "remote.fetch.*",
+            "remote.list.*",
+            "remote.log.*",
             "local.retention.*",
             "log.local.retention.*",
             "follower.fetch.last.tiered.offset.enable",

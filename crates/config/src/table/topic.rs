@@ -60,7 +60,7 @@ rows! {
     List "follower.replication.throttled.replicas" = "", ReplicaList, Medium ClusterWide,
         "Replicas that are throttled as followers, `partition:node`; `*` for all.";
     Boolean "remote.storage.enable" = "false", Unchecked, Medium ClusterWide,
-        "Whether old segments move to remote storage.";
+        "Whether old segments move to remote storage. Ottla has none: its controller refuses `true`, and its brokers keep the replicas of such a topic offline.";
     Long "local.retention.ms" = "-2", AtLeast(-2), Medium ClusterWide ["log.local.retention.ms"],
         "How long records stay on local disk when tiered; -2 means `retention.ms`.";
     Long "local.retention.bytes" = "-2", AtLeast(-2), Medium ClusterWide ["log.local.retention.bytes"],
