@@ -446,12 +446,12 @@ fn recover(
     let mut is_whole = true;
     let note = |_: &_, report: Report| is_whole &= report.damage.is_none();
     journal::recover_node(&fs, &layout, expected, note)?;
-    // A disk that the node has given up is no longer its own. With the disks and the id of another node, the command
-    // is right for that node.
+    // A disk that the node has given up, or replaced by a formatted mount point, is no longer its own. With the disks
+    // and the id of another node, the command is right for that node.
     let history = DirectoryHistory::read(&*fs, layout.metadata())?.unwrap_or_default();
     let is_about_own = arrangement.has_own_disk()
         && history.former_data.is_empty()
-        && history.former_metadata.is_empty();
+        && !has_logs(disk, &point(setup.disks[0]));
     if is_whole && is_about_own && layout.absent(&*fs)?.is_empty() {
         let has_journal = setup
             .disks
