@@ -23,7 +23,7 @@ pub(super) const OUTDATED: &str = "outdated";
 pub(super) const UNPLACED: &str = "unplaced";
 
 /// Reviews the journals that were set aside in `directories`, which are all usable ones of a node. Call it after
-/// [`recover`](super::recover) and before any log is opened.
+/// [`recover`](super::recover()) and before any log is opened.
 ///
 /// Writes their records back to the partitions whose directories have returned. Returns the paths of the journals
 /// that still have records which [`Leftover::restore`] could append to a log.
