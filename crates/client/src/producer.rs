@@ -123,7 +123,7 @@ impl ProducerConfig {
 
     /// The settings that a producer runs with: idempotence only where it can work.
     fn effective(mut self) -> Self {
-        // With fewer acknowledgements, any change of the leader can leave a gap in the sequence numbers.
+        // A leader change can leave a gap in the sequence numbers unless the producer uses `acks=all`.
         self.idempotent &= self.acks == Acks::All;
         self.max_in_flight = self.max_in_flight.max(1);
         if self.idempotent {

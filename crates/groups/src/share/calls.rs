@@ -118,7 +118,8 @@ impl Coordinator {
         let id = ShareCallId {
             group: Arc::clone(&group.id),
             number,
-            // It counts from before the append, so it passes before the wait of a coordinator that loads the record.
+            // The deadline counts from before the append, so it passes before the wait of a coordinator that
+            // loads the record ends.
             deadline: now.mono + self.config.share.initialize_retry_interval,
         };
         Continuation::CallShareCoordinators(Box::new(ShareStateCall { id, request }))

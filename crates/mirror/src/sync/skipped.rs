@@ -1,5 +1,5 @@
 //! Topic settings that the target does not know, such as those that Kafka 4 has removed, or whose values it rejects.
-//! They are skipped and logged.
+//! The mirror skips and logs these settings.
 
 use std::collections::{BTreeMap, BTreeSet};
 

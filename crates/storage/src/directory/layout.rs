@@ -81,6 +81,7 @@ impl Layout {
         };
         let has_replaced = |path: &&Path| match DirectoryHistory::read(fs, path) {
             Ok(Some(it)) => it.former_metadata.contains(&id) && !is_vacated(it.metadata),
+            // The caller reports an unreadable directory when it opens it.
             Ok(None) | Err(_) => false,
         };
         others.find(has_replaced).map_or(Ok(()), |witness| {

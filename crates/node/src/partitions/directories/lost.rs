@@ -23,11 +23,11 @@ pub(crate) const LOST_LOG: Uuid = Uuid(*b"ottla-lost-log-0");
 /// The reason why the log of a lost replica is not created yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Hold {
-    /// The metadata still lets it be elected (M1).
+    /// The controller could still elect the replica (M1).
     Unreported,
-    /// It has no other replica to copy from (M2).
+    /// The partition has no other replica to copy from (M2).
     OnlyCopy,
-    /// Its disk may come back (M3).
+    /// The replica's disk may come back (M3).
     AwaitsDisk,
 }
 
