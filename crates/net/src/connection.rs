@@ -1,5 +1,7 @@
 //! One connection: reads frames, passes them to the service, and sends the answers.
 
+mod flow;
+
 use std::{
     future::poll_fn,
     io,
@@ -11,6 +13,7 @@ use bytes::BufMut;
 use ottla_types::{Mono, RequestToken};
 use ottla_wire::Frame;
 
+use self::flow::Turn;
 use crate::{
     answers::Answers,
     inbox::{Head, Inbox},
@@ -252,18 +255,6 @@ impl<S: Service> Connection<S> {
         Poll::Pending
     }
 
-    /// Whether the parked request must not be resumed until there is memory for its answer.
-    fn is_parked_delayed(&self) -> bool {
-        let may_delay = |parked| self.service.may_delay_parked(parked);
-        self.is_memory_full && self.queue.first_parked().is_some_and(may_delay)
-    }
-
-    /// Whether a request must not start until there is memory for its answer.
-    fn is_delayed(&self, frame: &[u8]) -> bool {
-        self.is_memory_full
-            && (!self.answers.is_empty() || self.service.may_delay(&self.context, frame))
-    }
-
     /// Registers the task to be woken when there is memory for a delayed request. Returns false if
     /// there is some already.
     fn wait_for_memory(&mut self, is_parked_delayed: bool, cx: &Context<'_>) -> bool {
@@ -336,65 +327,6 @@ impl<S: Service> Connection<S> {
         if self.intake == Intake::Closed {
             self.inbox.clear();
         }
-    }
-
-    /// Whether the first frame of the inbox can be started, or refused, now.
-    fn may_start_head(&self) -> bool {
-        if self.intake == Intake::Closed
-            || self.answers.unsent() > self.limits.unsent_bytes
-            || self.is_muted()
-        {
-            return false;
-        }
-        match self.inbox.head() {
-            Head::Frame(length) if self.is_delayed(self.inbox.frame(length)) => false,
-            Head::Frame(length) => {
-                let frame = self.inbox.frame(length);
-                self.queue.is_empty()
-                    || self.queue.admits_more()
-                        && self.service.order(frame) == Order::Pipelined
-                        && self.queue.len() < self.limits.pipelined_requests
-                        && self.fits_beside_waiting(length)
-            }
-            Head::Refused(_) => true,
-            Head::Partial => false,
-        }
-    }
-
-    fn is_muted(&self) -> bool {
-        self.context.muted_until().is_some()
-    }
-
-    fn fits_beside_waiting(&self, bytes: usize) -> bool {
-        self.queue.is_empty()
-            || self.queue.bytes().saturating_add(bytes) <= self.limits.pipelined_bytes
-    }
-
-    /// How many frames may be started in one call of the service: the first one, and those after it that may
-    /// start even if the first has to wait.
-    fn startable(&self, turn: &Turn) -> usize {
-        let mut frames = self.inbox.frames();
-        let Some(head) = frames.next() else {
-            return 0;
-        };
-        let is_pipelined = |frame: &[u8]| self.service.order(frame) == Order::Pipelined;
-        let room = self
-            .limits
-            .pipelined_requests
-            .saturating_sub(self.queue.len());
-        let room = room.min(TURN_FRAMES.saturating_sub(turn.frames));
-        let (mut count, mut bytes) = (1, head.len());
-        while count < room
-            && let Some(next) = frames.next()
-            && turn.bytes + bytes < TURN_BYTES
-            && self.queue.bytes() + bytes + next.len() <= self.limits.pipelined_bytes
-            && is_pipelined(head)
-            && is_pipelined(next)
-        {
-            count += 1;
-            bytes += next.len();
-        }
-        count
     }
 
     /// Passes the first frame of the inbox to the service, with the frames that may start together
@@ -577,15 +509,6 @@ impl<S: Service> Connection<S> {
         Ok(sent > 0)
     }
 
-    /// Whether to read more: there is no whole frame in the inbox, and the limits allow the next one.
-    fn wants_bytes(&self) -> bool {
-        self.intake == Intake::Open
-            && !self.is_muted()
-            && self.inbox.head() == Head::Partial
-            && self.answers.unsent() <= self.limits.unsent_bytes
-            && self.fits_beside_waiting(self.inbox.needed())
-    }
-
     fn poll_read(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
         // Checked first, so that a buffer is taken only when there are bytes to read.
         ready!(self.stream.poll_read_ready(cx))?;
@@ -678,31 +601,9 @@ enum Exchange {
     Complete,
 }
 
-/// Frames and bytes that a connection has handled since its task was last scheduled.
-#[derive(Debug, Default)]
-struct Turn {
-    frames: usize,
-    bytes: usize,
-}
-
-impl Turn {
-    fn add(&mut self, bytes: usize) {
-        self.frames += 1;
-        self.bytes += bytes;
-    }
-
-    fn is_over(&self) -> bool {
-        self.frames >= TURN_FRAMES || self.bytes >= TURN_BYTES
-    }
-}
-
 /// How often a connection looks for deadlines and woken requests before others of the same worker get their turn. The
 /// second round answers a request whose wait ended in the first one, or sets a timer again that has fired early.
 const ROUNDS: usize = 2;
-
-/// Frames and bytes that a connection handles before others of the same worker get their turn.
-const TURN_FRAMES: usize = 32;
-const TURN_BYTES: usize = 256 * 1024;
 
 /// Bytes that a connection sends before others of the same worker get their turn. Matters only if the peer
 /// reads as fast as files are sent.
