@@ -12,19 +12,24 @@ use tokio::{
     time::{Instant, Sleep, sleep},
 };
 
-/// Fails a pending read or write once no byte has moved in either direction for the timeout.
+use crate::progress::Progress;
+
+/// Fails a pending read or write once no byte has moved in either direction for the timeout. Reports blocked writes
+/// to the connection's [`Progress`].
 pub(crate) struct IdleLimit<S> {
     stream: S,
     timeout: Duration,
     timer: Pin<Box<Sleep>>,
+    progress: Progress,
 }
 
 impl<S> IdleLimit<S> {
-    pub(crate) fn new(stream: S, timeout: Duration) -> Self {
+    pub(crate) fn new(stream: S, timeout: Duration, progress: Progress) -> Self {
         Self {
             stream,
             timeout,
             timer: Box::pin(sleep(timeout)),
+            progress,
         }
     }
 
@@ -73,16 +78,19 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for IdleLimit<S> {
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
         let poll = Pin::new(&mut self.stream).poll_write(cx, bytes);
+        self.progress.set_sending(poll.is_pending());
         self.transferred(cx, poll)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let poll = Pin::new(&mut self.stream).poll_flush(cx);
+        self.progress.set_sending(poll.is_pending());
         self.limited(cx, poll)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let poll = Pin::new(&mut self.stream).poll_shutdown(cx);
+        self.progress.set_sending(poll.is_pending());
         self.limited(cx, poll)
     }
 }

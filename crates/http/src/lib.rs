@@ -17,7 +17,9 @@
 //! # }
 //! ```
 
+mod eviction;
 mod idle;
+mod progress;
 mod server;
 #[cfg(test)]
 mod tests;
@@ -41,10 +43,13 @@ pub struct Options {
 }
 
 /// The limits of a server's connections.
+///
+/// At a limit on their number, a new connection replaces an idle one, or else one whose peer is slow to send a body or
+/// to read a response, or else a reused one that serves a GET or HEAD request. If there is none, it is closed at once.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Limits {
-    /// The number of open connections. Further ones are closed at once. Default: 512.
+    /// The number of open connections. Default: 512.
     pub connections: usize,
     /// The number of open connections from one IP address. Default: 128.
     pub connections_per_address: usize,

@@ -1,6 +1,9 @@
 //! Accepting and serving connections.
 
-use std::{collections::BTreeMap, future::poll_fn, io, net::IpAddr, pin::pin, time::Duration};
+use std::{
+    collections::BTreeMap, convert::Infallible, future::poll_fn, io, net::IpAddr, pin::pin,
+    time::Duration,
+};
 
 use axum::{Router, extract::ConnectInfo};
 use hyper::{
@@ -17,12 +20,16 @@ use tokio::{
     io::{AsyncRead, AsyncWrite},
     net::{TcpListener, TcpStream},
     sync::watch,
-    task::{Id, JoinSet},
-    time::{sleep, timeout},
+    task::{AbortHandle, Id, JoinSet},
+    time::{Instant, sleep, timeout},
 };
 use tracing::{debug, error, warn};
 
-use crate::{Limits, Options, Peer, idle::IdleLimit};
+use crate::{
+    Limits, Options, Peer, eviction,
+    idle::IdleLimit,
+    progress::{Progress, RequestBody, ResponseBody},
+};
 
 /// The smallest buffer that hyper accepts.
 const MIN_HEADER_BYTES: usize = 8192;
@@ -42,20 +49,24 @@ pub async fn serve(
     let limits = options.limits;
     let (stop, stopping) = watch::channel(());
     let mut tasks = JoinSet::new();
-    let mut open = BTreeMap::<Id, IpAddr>::new();
-    let mut has_warned = false;
+    let mut open = OpenConnections::default();
     let mut shutdown = pin!(shutdown);
     loop {
         let accepted = tokio::select! {
             biased;
             () = &mut shutdown => break,
             Some(ended) = tasks.join_next_with_id() => {
-                let ended = ended.inspect_err(|error| error!("An HTTP connection failed: {error}"));
-                open.remove(&ended.map_or_else(|error| error.id(), |(id, ())| id));
-                has_warned &= !open.is_empty();
+                open.remove(match ended {
+                    Ok((id, ())) => id,
+                    Err(error) if error.is_cancelled() => error.id(),
+                    Err(error) => {
+                        error!("An HTTP connection failed: {error}");
+                        error.id()
+                    }
+                });
                 continue;
             }
-            accepted = listener.accept() => accepted,
+            accepted = listener.accept(), if open.closing.is_none() => accepted,
         };
         let (socket, address) = match accepted {
             Ok(accepted) => accepted,
@@ -67,28 +78,30 @@ pub async fn serve(
         };
         let peer = Peer::new(address, options.tls.is_some());
         let host = peer.address.ip();
-        let from_host = open.values().filter(|it| **it == host).count();
-        if open.len() >= limits.connections || from_host >= limits.connections_per_address {
-            if !std::mem::replace(&mut has_warned, true) {
-                let all = open.len();
-                warn!(
-                    "Refusing HTTP connections from {host}, which has {from_host} of the {all} open ones."
-                );
-            }
+        if !open.make_room(host, &limits) {
             continue;
         }
+        let progress = Progress::new();
         let connection = Connection {
             peer,
             router: router.clone(),
             options: options.clone(),
             stopping: stopping.clone(),
+            progress: progress.clone(),
         };
         let task = tasks.spawn(async move {
             if let Err(error) = connection.run(socket).await {
                 debug!("The HTTP connection from {address} has ended: {error}");
             }
         });
-        open.insert(task.id(), host);
+        open.tasks.insert(
+            task.id(),
+            Open {
+                host,
+                progress,
+                task,
+            },
+        );
     }
     drop((listener, stop));
     let drained = async { while tasks.join_next().await.is_some() {} };
@@ -98,12 +111,70 @@ pub async fn serve(
     tasks.shutdown().await;
 }
 
+/// The connections of a server.
+#[derive(Default)]
+struct OpenConnections {
+    tasks: BTreeMap<Id, Open>,
+    /// The task that was aborted to make room. Nothing is accepted until it has closed its socket.
+    closing: Option<Id>,
+    /// Whether a limit was reported since the server last had no connection.
+    has_warned: bool,
+}
+
+struct Open {
+    host: IpAddr,
+    progress: Progress,
+    task: AbortHandle,
+}
+
+impl OpenConnections {
+    fn remove(&mut self, id: Id) {
+        self.tasks.remove(&id);
+        self.closing.take_if(|closing| *closing == id);
+        self.has_warned &= !self.tasks.is_empty();
+    }
+
+    /// Closes a connection if another one from `host` would exceed a limit. Returns false if none can be closed.
+    fn make_room(&mut self, host: IpAddr, limits: &Limits) -> bool {
+        let all = self.tasks.len();
+        let from_host = self.tasks.values().filter(|it| it.host == host).count();
+        let is_host_full = from_host >= limits.connections_per_address;
+        if all < limits.connections && !is_host_full {
+            return true;
+        }
+        if !std::mem::replace(&mut self.has_warned, true) {
+            warn!(
+                "HTTP connections have reached a limit: {all} are open, {from_host} of them from {host}. New ones \
+                 replace idle ones, or are refused."
+            );
+        }
+        let candidates = self.tasks.values();
+        let candidates: Vec<_> = candidates
+            .filter(|it| !is_host_full || it.host == host)
+            .collect();
+        let phases = candidates.iter().map(|it| (it.host, it.progress.phase()));
+        let Some(index) = eviction::choose(&phases.collect::<Vec<_>>(), Instant::now()) else {
+            debug!("Refusing an HTTP connection from {host}: all others are in use.");
+            return false;
+        };
+        let evicted = candidates[index];
+        debug!(
+            "Closing an HTTP connection from {} to make room for one from {host}.",
+            evicted.host
+        );
+        evicted.task.abort();
+        self.closing = Some(evicted.task.id());
+        true
+    }
+}
+
 struct Connection {
     peer: Peer,
     router: Router,
     options: Options,
     /// Its sender is dropped at shutdown.
     stopping: watch::Receiver<()>,
+    progress: Progress,
 }
 
 impl Connection {
@@ -136,13 +207,20 @@ impl Connection {
             request
                 .extensions_mut()
                 .insert(ConnectInfo(self.peer.address));
-            router.call(request)
+            let progress = self.progress.clone();
+            progress.begin_request(request.method());
+            let response =
+                router.call(request.map(|body| RequestBody::new(body, progress.clone())));
+            async move {
+                Ok::<_, Infallible>(response.await?.map(|body| ResponseBody { body, progress }))
+            }
         });
+        let stream = IdleLimit::new(stream, idle_timeout, self.progress.clone());
         let connection = http1::Builder::new()
             .timer(TokioTimer::new())
             .header_read_timeout(header_timeout)
             .max_buf_size(header_bytes.max(MIN_HEADER_BYTES))
-            .serve_connection(TokioIo::new(IdleLimit::new(stream, idle_timeout)), service);
+            .serve_connection(TokioIo::new(stream), service);
         let mut connection = pin!(connection);
         tokio::select! {
             ended = &mut connection => return ended.map_err(io::Error::other),

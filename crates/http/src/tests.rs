@@ -1,6 +1,11 @@
-use std::{future::pending, net::SocketAddr, time::Duration};
+use std::{future::pending, io::ErrorKind, net::SocketAddr, time::Duration};
 
-use axum::{Extension, Router, routing::get};
+use axum::{
+    Extension, Router,
+    body::Body,
+    extract::Request,
+    routing::{get, post},
+};
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::{TcpListener, TcpStream},
@@ -12,7 +17,7 @@ use crate::{Limits, Options, Peer, serve};
 
 struct Server {
     address: SocketAddr,
-    /// Receives a message when `/hang` is called, and closes when the router has been dropped.
+    /// Receives a message when `/hang` or `/echo` is called, and closes when the router has been dropped.
     hanging: mpsc::UnboundedReceiver<()>,
     stop: oneshot::Sender<()>,
     task: JoinHandle<()>,
@@ -24,12 +29,21 @@ async fn start(adjust: impl FnOnce(&mut Limits)) -> Server {
     let (entered, hanging) = mpsc::unbounded_channel();
     let peer =
         async |Extension(peer): Extension<Peer>| format!("{} {}", peer.address, peer.is_local());
+    let reading = entered.clone();
+    let echo = async move |request: Request<Body>| {
+        reading.send(()).unwrap();
+        axum::body::to_bytes(request.into_body(), 100)
+            .await
+            .unwrap()
+    };
     let hang = async move || {
         entered.send(()).unwrap();
         pending::<()>().await;
     };
     let router = Router::new()
         .route("/", get(peer))
+        .route("/echo", post(echo))
+        .route("/large", get(async || vec![b'x'; 16 << 20]))
         .route("/hang", get(hang));
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let (stop, stopped) = oneshot::channel();
@@ -61,6 +75,13 @@ async fn rest(mut socket: TcpStream) -> String {
 const GET: &str = "GET / HTTP/1.1\r\nConnection: close\r\n\r\n";
 const HANG: &str = "GET /hang HTTP/1.1\r\n\r\n";
 
+/// A request that lacks the last byte of its body.
+const SLOW_BODY: &str = "POST /echo HTTP/1.1\r\nConnection: close\r\nContent-Length: 2\r\n\r\na";
+
+/// Ways to allow two connections.
+const TWO_CONNECTIONS: [fn(&mut Limits); 2] =
+    [|it| it.connections = 2, |it| it.connections_per_address = 2];
+
 #[tokio::test]
 async fn handlers_see_the_peer_and_large_headers_are_refused() {
     let server = start(|limits| limits.header_bytes = 0).await;
@@ -86,7 +107,7 @@ async fn silent_connections_are_closed() {
 }
 
 #[tokio::test]
-async fn connections_beyond_a_limit_are_closed_until_there_is_room() {
+async fn connections_beyond_a_limit_are_closed_while_all_others_are_busy() {
     let limits: [fn(&mut Limits); 2] =
         [|it| it.connections = 1, |it| it.connections_per_address = 1];
     for limit in limits {
@@ -99,6 +120,56 @@ async fn connections_beyond_a_limit_are_closed_until_there_is_room() {
             .await
             .starts_with("HTTP/1.1 200")
         {}
+    }
+}
+
+#[tokio::test]
+async fn a_new_connection_replaces_one_that_waits_for_its_peer() {
+    let reused = format!("GET / HTTP/1.1\r\n\r\n{HANG}");
+    let texts = [
+        "",
+        "GET / HT",
+        "GET / HTTP/1.1\r\n\r\n",
+        SLOW_BODY,
+        "GET /large HTTP/1.1\r\n\r\n",
+        &reused,
+    ];
+    for (limit, text) in TWO_CONNECTIONS
+        .into_iter()
+        .flat_map(|limit| texts.map(|text| (limit, text)))
+    {
+        let mut server = start(limit).await;
+        let busy = server.send(HANG).await;
+        server.hanging.recv().await.unwrap();
+        let waiting = server.send(text).await;
+        if text == SLOW_BODY || text == reused {
+            server.hanging.recv().await.unwrap();
+        } else if text.ends_with('\n') {
+            waiting.readable().await.unwrap();
+        }
+        let answer = rest(server.send(GET).await).await;
+        assert!(answer.starts_with("HTTP/1.1 200"), "{text:?}");
+        assert!(rest(waiting).await.len() < 16 << 20, "{text:?}");
+        let is_open = busy
+            .try_read(&mut [0])
+            .is_err_and(|it| it.kind() == ErrorKind::WouldBlock);
+        assert!(is_open, "{text:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_slow_request_outlasts_idle_connections() {
+    for limit in TWO_CONNECTIONS {
+        let mut server = start(limit).await;
+        let mut slow = server.send(SLOW_BODY).await;
+        server.hanging.recv().await.unwrap();
+        let mut idle = server.send("").await;
+        for _ in 0..5 {
+            let replaced = std::mem::replace(&mut idle, server.send("").await);
+            assert_eq!(rest(replaced).await, "");
+        }
+        slow.write_all(b"b").await.unwrap();
+        assert!(rest(slow).await.ends_with("\r\nab"));
     }
 }
 

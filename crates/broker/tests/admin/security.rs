@@ -1,6 +1,6 @@
 //! The admin listener of secured nodes.
 
-use std::{fs, path::Path};
+use std::{fs, io::Write as _, net::TcpStream, path::Path};
 
 use ottla_broker::{Builder, SecurityProtocol};
 use ottla_client::{Admin, AlterConfig, ClientConfig, ConfigResource};
@@ -186,4 +186,21 @@ fn https_uses_a_new_certificate_after_a_change_of_the_configuration() {
         result.unwrap();
     }
     assert_eq!(try_get(&new, &live, None).unwrap().0, 200);
+}
+
+#[test]
+fn incomplete_handshakes_do_not_block_a_health_check() {
+    let directory = TempDir::new().unwrap();
+    let trust = write_key_store(directory.path());
+    let builder = with_key_store(directory.path()).set("ottla.admin.tls", true);
+    let cluster = builder.start().unwrap();
+    let address = url(&cluster, "").replace("https://", "");
+    // More than one address may have.
+    let _stalled = [(); 140].map(|()| {
+        let mut socket = TcpStream::connect(&address).unwrap();
+        socket.write_all(&[22, 3, 1, 2, 0, 1]).unwrap();
+        socket
+    });
+    let answer = try_get(&trust, &url(&cluster, "/livez"), None);
+    assert_eq!(answer.unwrap().0, 200);
 }
