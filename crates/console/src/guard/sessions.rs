@@ -17,7 +17,7 @@ use crate::{
 };
 
 const MAX_SESSIONS: usize = 200;
-/// The most sessions of one user name. A further login ends the one that has been idle longest.
+/// The most sessions of one user, however they log in. A further login ends the one that has been idle longest.
 const MAX_PER_USER: usize = 10;
 const MAX_IDLE: Duration = Duration::from_secs(3600);
 const MAX_AGE: Duration = Duration::from_secs(12 * 3600);
@@ -80,11 +80,10 @@ impl Sessions {
         });
         let mut logins = self.0.lock();
         logins.retain(|it| !it.session.has_ended());
-        let user = &login.credentials.user;
         let own = || {
             logins
                 .iter()
-                .filter(|it| user.is_some() && it.credentials.user == *user)
+                .filter(|it| it.session.user == login.session.user)
         };
         if own().count() >= MAX_PER_USER {
             let idlest = own().min_by_key(|it| *it.used.lock());
@@ -133,9 +132,10 @@ async fn supervise(sessions: Weak<Sessions>, login: Arc<Login>) {
 
 #[cfg(test)]
 mod tests {
-    use ottla_client::ClientConfig;
+    use ottla_client::{ClientConfig, sasl::Mechanism};
 
     use super::*;
+    use crate::form::Fields;
 
     fn begin(sessions: &Arc<Sessions>, user: &str) -> Result<Arc<Login>> {
         sessions.begin(Credentials {
@@ -164,6 +164,27 @@ mod tests {
             begin(&sessions, "alice")?;
         }
         assert!(first.session.has_ended() && !bob.session.has_ended());
+        let others = (0..MAX_SESSIONS).filter(|it| begin(&sessions, &it.to_string()).is_ok());
+        assert_eq!(others.count(), MAX_SESSIONS - MAX_PER_USER - 1);
+        assert!(!bob.session.has_ended());
+        Ok(())
+    }
+
+    #[tokio::test]
+    async fn a_token_displaces_only_own_sessions() -> Result<()> {
+        let sessions = Arc::default();
+        let bob = begin(&sessions, "bob")?;
+        let template = ClientConfig::new("127.0.0.1:1")?.into();
+        for signature in 0..MAX_SESSIONS {
+            // The claims are {"sub":"alice"}.
+            let form = format!("mechanism=OAUTHBEARER&token=e30.eyJzdWIiOiJhbGljZSJ9.{signature}");
+            let form = Fields::decode(form.as_bytes());
+            sessions.begin(Credentials::read(
+                &template,
+                &[Mechanism::OAuthBearer],
+                &form,
+            )?)?;
+        }
         let others = (0..MAX_SESSIONS).filter(|it| begin(&sessions, &it.to_string()).is_ok());
         assert_eq!(others.count(), MAX_SESSIONS - MAX_PER_USER - 1);
         assert!(!bob.session.has_ended());
