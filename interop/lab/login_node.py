@@ -6,6 +6,7 @@ produce and consume if the node has derived the right principal from its credent
 
 from __future__ import annotations
 
+import os
 import secrets
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
@@ -61,7 +62,9 @@ class LoginNode:
         options = ALLOWED_URLS + self._issuer.jwks.as_uri()
         if self._kdc:
             options += f" -Djava.security.krb5.conf={self._kdc.config}"
-            node.environment |= self._kdc.environment
+            node.environment["KRB5_CONFIG"] = str(self._kdc.config)
+            # As on a read-only root, the Kerberos library has no directory for its replay cache.
+            node.environment["TMPDIR"] = os.devnull
         node.environment["JAVA_TOOL_OPTIONS" if server == "apache" else "KAFKA_OPTS"] = options
         with process.lowered_on_exit(node):
             login = Login(self._address("SASL_PLAINTEXT"), "PLAIN", "admin", self._password)

@@ -18,7 +18,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
-from . import clients, debian, process
+from . import clients, debian, kerberos_replay, process
 from .apache import HERE, Apache
 from .kerberos import Kdc
 from .login_node import ALLOWED_URLS, Case, LoginNode
@@ -56,6 +56,11 @@ def run(apache: Apache, ottla: Path | None, server: str, work: Path, table: Tabl
                     raise Skipped(no_kdc)
                 folder = work / f"{client.name}-gssapi"
                 row.append(attempt(client, [case for case in supported if case.login.keytab], folder, kdc.environment))
+        with table.row("logins", "a replayed GSSAPI login") as row:
+            if kdc is None:
+                raise Skipped(no_kdc)
+            login = next(case.login for case in cases if case.login.keytab and not case.flaw and not case.login.ca)
+            row.append(kerberos_replay.check(login, kdc.environment))
         shown.append("it has served all clients, and stops cleanly")
 
 

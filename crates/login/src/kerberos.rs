@@ -6,6 +6,7 @@
 #![expect(unsafe_code, reason = "calls a C library")]
 
 mod ffi;
+mod replay_cache;
 
 use std::{
     ffi::{CString, c_int},
@@ -16,7 +17,10 @@ use std::{
 use ottla_security::kerberos::{Context, Failure, Gssapi, Login, Store};
 use ottla_types::Saturate as _;
 
-use self::ffi::{Buffer, Functions, Handle, KeyValue, Oid, Set};
+use self::{
+    ffi::{Buffer, Functions, Handle, KeyValue, Oid, Set},
+    replay_cache::ReplayCache,
+};
 
 const CONTINUE_NEEDED: u32 = 1;
 const INITIATE: c_int = 1;
@@ -184,6 +188,18 @@ impl Kerberos {
         }
     }
 
+    /// The replay cache of this process. The first call that succeeds chooses it.
+    fn replay_cache(self) -> Result<&'static ReplayCache, Failure> {
+        static CACHE: OnceLock<ReplayCache> = OnceLock::new();
+        if let Some(cache) = CACHE.get() {
+            return Ok(cache);
+        }
+        let variable = |name: &str| Some(std::env::var_os(name)?.to_string_lossy().into_owned());
+        let cache = ReplayCache::choose(variable, self.0.default_replay_cache());
+        let cache = cache.map_err(|reason| Failure::new(reason, false))?;
+        Ok(CACHE.get_or_init(|| cache))
+    }
+
     fn context(self, credential: Owned, target: Option<Owned>) -> Box<dyn Context> {
         Box::new(SecurityContext {
             library: self,
@@ -209,12 +225,13 @@ impl Gssapi for Kerberos {
     }
 
     fn accept(&self, login: &Login) -> Result<Box<dyn Context>, Failure> {
-        let store = login
-            .keytab
-            .as_ref()
-            .and_then(path)
-            .map(|path| ("keytab", path));
-        Ok(self.context(self.credential(login, ACCEPT, store.as_slice())?, None))
+        let keytab = login.keytab.as_ref().and_then(path);
+        let stores = [("keytab", keytab), ("rcache", self.replay_cache()?.name())];
+        let stores: Vec<_> = stores
+            .into_iter()
+            .filter_map(|(key, value)| Some((key, value?)))
+            .collect();
+        Ok(self.context(self.credential(login, ACCEPT, &stores)?, None))
     }
 
     fn initiate(

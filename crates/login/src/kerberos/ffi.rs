@@ -1,7 +1,7 @@
 //! The C interface of MIT Kerberos (RFC 2744 and the credential store extension), loaded at run time.
 
 use std::{
-    ffi::{CStr, c_char, c_int, c_void},
+    ffi::{CStr, c_char, c_int, c_long, c_void},
     io, ptr,
 };
 
@@ -87,7 +87,7 @@ macro_rules! functions {
                 // SAFETY: loading runs the initializers of the system's Kerberos libraries, which have no preconditions.
                 let library = unsafe { Library::new(FILE_NAME) }.map_err(unloadable)?;
                 Ok(Self {
-                    // SAFETY: the types are those of gssapi.h, gssapi_ext.h and krb5.h, and `Self` owns the library.
+                    // SAFETY: the types are those of gssapi.h, gssapi_ext.h, krb5.h and profile.h, and `Self` owns the library.
                     $($name: *unsafe { library.get(stringify!($name)) }.map_err(unloadable)?,)*
                     _library: library,
                 })
@@ -121,6 +121,10 @@ functions! {
     krb5_free_context(Handle);
     krb5_get_default_realm(Handle, &mut *mut c_char) -> i32;
     krb5_free_default_realm(Handle, *mut c_char);
+    krb5_get_profile(Handle, &mut Handle) -> i32;
+    profile_get_string(Handle, *const c_char, *const c_char, *const c_char, *const c_char, &mut *mut c_char) -> c_long;
+    profile_release_string(*mut c_char);
+    profile_release(Handle);
 }
 
 fn unloadable(error: libloading::Error) -> io::Error {
@@ -161,6 +165,37 @@ impl Functions {
                 (self.krb5_free_default_realm)(context, realm);
                 text
             });
+            (self.krb5_free_context)(context);
+            found
+        }
+    }
+
+    /// The value of `default_rcache_name` in the Kerberos configuration.
+    pub(super) fn default_replay_cache(&self) -> Option<String> {
+        let (section, key) = (c"libdefaults".as_ptr(), c"default_rcache_name".as_ptr());
+        let (mut context, mut profile, mut value) =
+            (ptr::null_mut(), ptr::null_mut(), ptr::null_mut());
+        // SAFETY: as in `default_realm`. The subkey and the default may be null; a missing key then gives null.
+        unsafe {
+            if (self.krb5_init_context)(&mut context) != 0 {
+                return None;
+            }
+            let mut found = None;
+            if (self.krb5_get_profile)(context, &mut profile) == 0 {
+                let status = (self.profile_get_string)(
+                    profile,
+                    section,
+                    key,
+                    ptr::null(),
+                    ptr::null(),
+                    &mut value,
+                );
+                if status == 0 && !value.is_null() {
+                    found = Some(CStr::from_ptr(value).to_string_lossy().into_owned());
+                    (self.profile_release_string)(value);
+                }
+                (self.profile_release)(profile);
+            }
             (self.krb5_free_context)(context);
             found
         }

@@ -77,7 +77,7 @@ impl Acceptor {
         let rules = NameRules::parse(rules, &library.default_realm().unwrap_or_default())
             .map_err(|reason| ConfigError::new(key, reason))?;
         if let Err(failure) = library.accept(&login) {
-            let reason = format!("The keytab cannot be used: {failure}");
+            let reason = format!("The keytab or the replay cache cannot be used: {failure}");
             return Err(ConfigError::new(jaas::KEY, reason));
         }
         Ok(Self {
