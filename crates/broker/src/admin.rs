@@ -4,7 +4,7 @@
 //! a thread that serves Kafka's clients. The rest of the crate uses only [`AdminListener`].
 //!
 //! A1  the console uses neither the node's key nor its login, and admits only visitors whom a Kafka listener would
-//! A2  the port of a JMX exporter agent serves only the node's own metrics
+//! A2  the port of a JMX exporter agent serves only the node's own metrics, and is closed if they are turned off
 //! A3  the default address never keeps a node from starting
 
 mod agent;
@@ -111,7 +111,7 @@ impl AdminListener {
             node: OnceLock::new(),
             phase: Mutex::new(Phase::Starting),
         });
-        let agent = sockets::bind_agent(defaults)?;
+        let agent = sockets::bind_agent(config, defaults)?;
         let admin = sockets::bind_admin(config, defaults)?;
         let mut listener = Self {
             shared: Arc::clone(&shared),

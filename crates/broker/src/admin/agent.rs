@@ -8,7 +8,7 @@ pub(super) struct Agent<'a> {
     /// Empty for all interfaces.
     pub(super) host: &'a str,
     pub(super) port: u16,
-    file: &'a str,
+    pub(super) file: &'a str,
 }
 
 impl<'a> Agent<'a> {
@@ -39,31 +39,53 @@ impl<'a> Agent<'a> {
         with_host("", argument).or_else(|| split.and_then(|(host, rest)| with_host(host, rest)))
     }
 
-    /// Fails if the agent's file protects the port, or may do so. Its rules are not needed, so it may be missing.
-    pub(super) fn check_unprotected(&self) -> Result<(), String> {
+    /// The keys by which the agent's file selects metrics. Fails if the file protects the port, or may do so. A missing
+    /// file has no keys.
+    pub(super) fn read_filters(&self) -> Result<Vec<&'static str>, String> {
         let file = self.file;
         match fs::read_to_string(file) {
             Ok(text) if asks_for_protection(&text) => {
                 Err(format!("{file} asks for TLS or a login"))
             }
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(format!(
+            Ok(text) => Ok(filters(&text)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+            Err(error) => Err(format!(
                 "{file} may ask for TLS or a login, and cannot be read: {error}"
             )),
-            _ => Ok(()),
         }
     }
 }
 
-/// Whether a YAML file has `ssl` or `authentication` after `httpServer`. In doubt it says yes.
-fn asks_for_protection(text: &str) -> bool {
+/// The keys with which the exporter leaves metrics out. With `rules`, it drops those that match no rule.
+const FILTERS: [&str; 8] = [
+    "includeObjectNames",
+    "excludeObjectNames",
+    "whitelistObjectNames",
+    "blacklistObjectNames",
+    "includeObjectNameAttributes",
+    "excludeObjectNameAttributes",
+    "metricFilter",
+    "rules",
+];
+
+/// The lines of a YAML file, without comment lines, quotes and spaces.
+fn bare_lines(text: &str) -> impl Iterator<Item = String> {
     let lines = text
         .lines()
         .filter(|line| !line.trim_start().starts_with('#'));
-    let mut server = lines.skip_while(|line| !line.contains("httpServer"));
-    server.any(|line| {
-        let line = line.replace(['"', '\'', ' '], "");
-        line.contains("ssl:") || line.contains("authentication:")
-    })
+    lines.map(|line| line.replace(['"', '\'', ' '], ""))
+}
+
+/// The [`FILTERS`] that a YAML file has.
+fn filters(text: &str) -> Vec<&'static str> {
+    let has = |key: &&str| bare_lines(text).any(|line| line.contains(&format!("{key}:")));
+    FILTERS.into_iter().filter(has).collect()
+}
+
+/// Whether a YAML file has `ssl` or `authentication` after `httpServer`. In doubt it says yes.
+fn asks_for_protection(text: &str) -> bool {
+    let mut server = bare_lines(text).skip_while(|line| !line.contains("httpServer"));
+    server.any(|line| line.contains("ssl:") || line.contains("authentication:"))
 }
 
 #[cfg(test)]
@@ -86,6 +108,17 @@ mod tests {
             assert_eq!(find(wrong), None, "{wrong}");
         }
         assert_eq!(Agent::find("-javaagent:/other.jar=1:x"), None);
+    }
+
+    #[test]
+    fn filters_are_found_in_block_and_flow_style() {
+        let block = "blacklistObjectNames:\n  - a:*\n# metricFilter:\nrules :\n  - pattern: b\n";
+        assert_eq!(filters(block), ["blacklistObjectNames", "rules"]);
+        assert_eq!(
+            filters(r#"{"includeObjectNames": ["java.lang:*"]}"#),
+            ["includeObjectNames"]
+        );
+        assert!(filters("lowercaseOutputName: true\n").is_empty());
     }
 
     #[test]

@@ -6,9 +6,9 @@ use std::{
 };
 
 use ottla_config::BrokerConfig;
-use tracing::warn;
+use tracing::{info, warn};
 
-use super::agent::Agent;
+use super::{agent::Agent, exposure};
 use crate::{
     AdminDefaults, StartError,
     sockets::{bind_with_any_ip, names},
@@ -63,14 +63,23 @@ fn bind_default(config: &BrokerConfig, address: SocketAddr) -> Option<Bound> {
     bound.inspect_err(report).ok()
 }
 
-pub(super) fn bind_agent(defaults: &AdminDefaults) -> Result<Option<Bound>, StartError> {
+pub(super) fn bind_agent(
+    config: &BrokerConfig,
+    defaults: &AdminDefaults,
+) -> Result<Option<Bound>, StartError> {
     let agent = match Agent::find(&defaults.java_options) {
         None => return Ok(None),
-        Some(Ok(agent)) => agent.check_unprotected().map(|()| agent),
+        Some(_) if config.admin.metrics_access == "none" => {
+            info!(
+                "The port of the JMX exporter in KAFKA_OPTS stays closed, because ottla.metrics.access=none."
+            );
+            return Ok(None);
+        }
+        Some(Ok(agent)) => agent.read_filters().map(|filters| (agent, filters)),
         Some(Err(argument)) => Err(format!("its argument {argument:?} is not [HOST:]PORT:FILE")),
     };
-    let agent = match agent {
-        Ok(agent) => agent,
+    let (agent, filters) = match agent {
+        Ok(found) => found,
         Err(reason) => {
             warn!(
                 "The port of the JMX exporter in KAFKA_OPTS stays closed: {reason}. Use ottla.admin.listener instead."
@@ -78,6 +87,16 @@ pub(super) fn bind_agent(defaults: &AdminDefaults) -> Result<Option<Bound>, Star
             return Ok(None);
         }
     };
+    if !filters.is_empty() && exposure::is_secured(config) {
+        warn!(
+            "The filters of the JMX exporter in {} ({}) are not applied: port {} serves all metrics of this node to \
+             anyone, with the names of topics, groups and users. To close it, remove the agent from KAFKA_OPTS or set \
+             ottla.metrics.access=none.",
+            agent.file,
+            filters.join(", "),
+            agent.port
+        );
+    }
     let bound = bind(agent.host, agent.port).map_err(|error| StartError::Admin {
         reason: format!(
             "Port {} of the JMX exporter in KAFKA_OPTS: {error}.",

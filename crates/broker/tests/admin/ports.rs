@@ -84,6 +84,11 @@ fn the_port_of_a_jmx_agent_serves_only_metrics_and_only_without_protection() {
     }
     drop(broker);
 
+    let off = options(directory.path(), &[("ottla.metrics.access", "none")]);
+    let broker = Broker::start_server(off, &defaults, || false).unwrap();
+    assert!(try_get(&Settings::default(), &url("/metrics"), None).is_err());
+    drop(broker);
+
     fs::write(&file, "httpServer:\n  authentication:\n    basic:\n").unwrap();
     let _broker = start(&directory, &defaults, None).unwrap();
     assert!(try_get(&Settings::default(), &url("/metrics"), None).is_err());
