@@ -23,6 +23,9 @@ use ottla_types::{Mono, RequestToken};
 /// kafka-python reports a disconnect instead of the error.
 const FAILED_LOGIN_LINGER: Duration = Duration::from_millis(200);
 
+/// The most copies of a login frame that a session keeps. SCRAM keeps the client's nonce in three messages.
+const KEPT_COPIES: usize = 4;
+
 /// Handles the requests of all connections.
 #[derive(Debug)]
 pub(crate) struct NodeService {
@@ -71,6 +74,13 @@ impl NodeService {
         }
     }
 
+    /// Limits the size of frames during a login or re-authentication, and lifts the limit after it.
+    fn limit_frames(&self, connection: &mut ConnectionContext<Client>) {
+        let server = self.dispatch.sasl.server(&connection.peer().listener);
+        let server = server.filter(|_| connection.session.node.is_logging_in());
+        connection.set_request_max_bytes(server.map(|it| it.request_max_bytes()));
+    }
+
     /// Carries out the node's reply to a frame of a login.
     fn login_reply(
         &self,
@@ -81,9 +91,10 @@ impl NodeService {
             LoginReply::Continue(frame) => {
                 if !connection.session.node.needs_login() {
                     connection.session.metrics.logged_in(self.clock.mono());
-                    connection.set_request_max_bytes(None);
+                    connection.set_login_bytes(None);
                     connection.set_close_at(None);
                 }
+                self.limit_frames(connection);
                 frame.map_or(NetReply::NoReply, NetReply::Ready)
             }
             LoginReply::Fail(frame) => {
@@ -193,10 +204,10 @@ impl Service for NodeService {
     }
 
     fn established(&self, connection: &mut ConnectionContext<Client>) {
-        let sasl = &self.dispatch.sasl;
-        if let Some(server) = sasl.server(&connection.peer().listener) {
-            connection.set_request_max_bytes(Some(server.request_max_bytes()));
-            connection.set_close_at(Some(self.clock.mono() + sasl.timeout));
+        if connection.session.node.needs_login() {
+            self.limit_frames(connection);
+            connection.set_login_bytes(Some(0));
+            connection.set_close_at(Some(self.clock.mono() + self.dispatch.sasl.timeout));
         }
         self.apply_certificate(connection);
     }
@@ -231,6 +242,8 @@ impl Service for NodeService {
             .node
             .authenticate(now, &mut connection.session.node, token, first)
         {
+            let held = connection.login_bytes();
+            connection.set_login_bytes(held.map(|bytes| bytes + KEPT_COPIES * first.len()));
             replies.push(self.login_reply(connection, reply));
             return;
         }

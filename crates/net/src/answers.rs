@@ -16,7 +16,9 @@ use crate::socket::Socket;
 pub(crate) struct Answers {
     chunks: VecDeque<Chunk>,
     unsent: usize,
-    /// Bytes of the chunks that are in memory, including `front_sent`.
+    /// The memory of each of the first chunks. The others were added since [`Self::memory`] was last called.
+    measured: VecDeque<usize>,
+    /// The sum of `measured`.
     in_memory: usize,
     /// Bytes of the first chunk that were sent. They are freed with the rest of the chunk.
     front_sent: usize,
@@ -26,7 +28,6 @@ impl Answers {
     pub(crate) fn push(&mut self, frame: Frame) {
         for chunk in frame.into_chunks() {
             self.unsent += chunk.len();
-            self.in_memory += chunk.as_slice().map_or(0, <[u8]>::len);
             self.chunks.push_back(chunk);
         }
     }
@@ -45,9 +46,29 @@ impl Answers {
         self.unsent
     }
 
-    /// Bytes of memory that the answers hold.
-    pub(crate) fn memory(&self) -> usize {
-        self.in_memory + self.chunks.len() * size_of::<Chunk>()
+    /// Bytes of memory that the answers hold, including the unused parts of their allocations.
+    ///
+    /// Chunks are measured here, so that those which the socket accepts at once cost nothing.
+    pub(crate) fn memory(&mut self) -> usize {
+        if self.chunks.is_empty() {
+            return 0;
+        }
+        for chunk in self.chunks.range_mut(self.measured.len()..) {
+            let sent = if self.measured.is_empty() {
+                self.front_sent
+            } else {
+                0
+            };
+            let bytes = match chunk {
+                Chunk::Bytes(bytes) => sent + capacity(bytes) + ALLOCATION_OVERHEAD,
+                Chunk::Range(_) => 0,
+            };
+            self.measured.push_back(bytes);
+            self.in_memory += bytes;
+        }
+        self.in_memory
+            + self.chunks.capacity() * size_of::<Chunk>()
+            + self.measured.capacity() * size_of::<usize>()
     }
 
     /// Sends as much as the socket accepts in one call, and returns the number of bytes.
@@ -104,9 +125,12 @@ impl Answers {
         if let Some(Chunk::Range(range)) = self.chunks.front_mut() {
             range.advance(bytes.len());
             if range.is_empty() {
-                self.chunks.pop_front();
+                self.pop_front();
             }
-            self.in_memory += bytes.len();
+            if !self.measured.is_empty() {
+                self.measured.push_front(bytes.len() + ALLOCATION_OVERHEAD);
+                self.in_memory += bytes.len() + ALLOCATION_OVERHEAD;
+            }
             self.chunks.push_front(Chunk::Bytes(bytes));
         }
     }
@@ -126,13 +150,35 @@ impl Answers {
                 break;
             }
             bytes -= first.len();
-            if let Chunk::Bytes(first) = first {
-                self.in_memory -= first.len() + std::mem::take(&mut self.front_sent);
-            }
-            self.chunks.pop_front();
+            self.pop_front();
         }
-        if self.chunks.is_empty() && self.chunks.capacity() > KEPT {
-            self.chunks = VecDeque::new();
+        if self.chunks.is_empty() {
+            self.measured = VecDeque::new();
+            if self.chunks.capacity() > KEPT {
+                self.chunks = VecDeque::new();
+            }
+        }
+    }
+
+    fn pop_front(&mut self) {
+        self.chunks.pop_front();
+        self.in_memory -= self.measured.pop_front().unwrap_or(0);
+        self.front_sent = 0;
+    }
+}
+
+/// The size of the allocation of `bytes`, from their start on. The allocation of shared bytes cannot be seen. They are
+/// usually part of an encoder's buffer, which grows by doubling.
+fn capacity(bytes: &mut Bytes) -> usize {
+    match std::mem::take(bytes).try_into_mut() {
+        Ok(owned) => {
+            let capacity = owned.capacity();
+            *bytes = owned.freeze();
+            capacity
+        }
+        Err(shared) => {
+            *bytes = shared;
+            bytes.len() + bytes.len().min(MAX_ASSUMED_SPARE)
         }
     }
 }
@@ -144,6 +190,12 @@ fn front(range: &FileRange) -> io::Result<Bytes> {
     range.read(&mut bytes, length)?;
     Ok(Bytes::from(bytes))
 }
+
+/// The memory of a chunk besides its buffer: the reference count, and the allocator's headers.
+const ALLOCATION_OVERHEAD: usize = 64;
+
+/// The most unused bytes that are assumed for a shared chunk. Large ones are records, whose buffers fit them.
+const MAX_ASSUMED_SPARE: usize = 64 * 1024;
 
 /// Chunks per write: two for each of the requests that a connection handles in a turn.
 const SLICES: usize = 64;
@@ -246,10 +298,26 @@ mod tests {
                 while !answers.is_empty() {
                     assert_eq!(answers.unsent(), expected.len() - socket.taken.len());
                     assert!(answers.poll_write(&mut socket, cx).is_ready());
+                    assert_eq!(answers.memory() == 0, answers.is_empty());
                 }
+                assert_eq!(answers.in_memory, 0);
                 assert_eq!((answers.unsent(), answers.memory()), (0, 0));
                 assert!(socket.taken == expected, "room {room}, sends {sends}");
             }
+        }
+    }
+
+    #[test]
+    fn memory_is_the_allocation_until_all_of_it_is_sent() {
+        let mut answers = Answers::default();
+        for _ in 0..2 {
+            let mut bytes = Vec::with_capacity(10_000);
+            bytes.extend_from_slice(b"four");
+            answers.push(Frame::from(bytes));
+        }
+        for (sent, allocations) in [(1, 2), (2, 2), (1, 1), (4, 0)] {
+            answers.advance(sent);
+            assert_eq!(answers.memory() / 10_000, allocations);
         }
     }
 

@@ -18,6 +18,7 @@ use crate::{
     answers::Answers,
     inbox::{Head, Inbox},
     limits::Limits,
+    login_memory::{LoginMemory, LoginShare},
     pool::BufferPool,
     quota::Permit,
     request_queue::{RequestQueue, State},
@@ -40,6 +41,7 @@ pub(crate) struct Parts<S> {
     pub(crate) limits: Arc<Limits>,
     pub(crate) pool: BufferPool,
     pub(crate) memory: ResponseMemory,
+    pub(crate) logins: LoginMemory,
     pub(crate) workers: Workers,
 }
 
@@ -54,6 +56,7 @@ pub(crate) struct Connection<S: Service> {
     queue: RequestQueue<S::Parked>,
     answers: Answers,
     memory: MemoryShare,
+    login_memory: LoginShare,
     /// Whether the response memory was used up at the last look. All decisions up to the next look use this value, so
     /// that a request that is not started is always woken later.
     is_memory_full: bool,
@@ -93,7 +96,7 @@ pub(crate) enum End {
     Idle,
     /// The deadline that the service has set has passed.
     Deadline,
-    /// The broker has more connections than its limit.
+    /// The broker has more connections than its limit, or those without a login hold too much memory.
     Evicted,
     /// The peer does not read its answers, and other connections need their memory.
     TooSlow,
@@ -114,6 +117,7 @@ impl<S: Service> Connection<S> {
             intake: Intake::Open,
             inbox: Inbox::new(parts.pool, id, parts.limits.request_max_bytes),
             memory: MemoryShare::new(parts.memory, id, parts.limits.max_stall),
+            login_memory: LoginShare::new(parts.logins, id),
             is_memory_full: false,
             limits: parts.limits,
             queue: RequestQueue::new(),
@@ -147,6 +151,7 @@ impl<S: Service> Connection<S> {
         let mut ended = poll_fn(|cx| {
             let polled = self.poll(cx);
             self.report_activity();
+            self.count_login_memory();
             polled
         })
         .await;
@@ -182,6 +187,25 @@ impl<S: Service> Connection<S> {
         }
         let activity = self.timeline.take_activity();
         self.service.active(&mut self.context, &activity);
+    }
+
+    /// Counts the memory that the connection holds while it waits, until it has logged in.
+    fn count_login_memory(&mut self) {
+        let bytes = self.context.login_bytes().map_or(0, |session| {
+            let buffers =
+                self.inbox.memory() + self.answers.memory() + self.stream.buffered_bytes();
+            session.saturating_add(buffers)
+        });
+        let evicted = self.login_memory.update(bytes, &self.registration);
+        if evicted > 0 {
+            let peer = self.context.peer();
+            tracing::warn!(
+                "Connections that have not logged in hold too much memory: closing the largest {evicted}. The latest \
+                 to grow is from {} on listener {}.",
+                peer.peer,
+                peer.listener
+            );
+        }
     }
 
     /// Waits for the peer as [`ConnectionContext::set_linger`] describes.

@@ -106,6 +106,11 @@ impl Inbox {
         self.buffered() > 0
     }
 
+    /// The size of the buffer.
+    pub(crate) fn memory(&self) -> usize {
+        self.buffer.capacity()
+    }
+
     /// Bytes of the frame at the head with its prefix, as far as it is known.
     pub(crate) fn needed(&self) -> usize {
         let announced = self

@@ -13,6 +13,7 @@
 //! N5  while a peer does not read its answers, its requests are not read
 //! N6  a service that waits for a disk delays only the connections whose requests need that disk
 //! N7  the unsent answers of all connections share one bound: see [`ResponseMemory`]
+//! N8  connections that have not logged in share a bound of their own: see [`ConnectionContext::set_login_bytes`]
 //!
 //! ```text
 //!   readable          whole frames           Reply::Ready            gathered write
@@ -84,6 +85,7 @@ mod handshake;
 mod inbox;
 mod limits;
 mod listener;
+mod login_memory;
 mod outages;
 mod pacing;
 mod platform;

@@ -26,6 +26,10 @@ impl Handshakes {
 }
 
 impl TlsStream {
+    pub(crate) fn buffered_bytes(&self) -> usize {
+        match *self {}
+    }
+
     pub(crate) fn peer_subject(&self) -> Option<&str> {
         match *self {}
     }

@@ -21,7 +21,7 @@ use crate::{
 /// How often a connection with unsent responses checks whether its peer is too slow.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Counts the memory of the responses that sockets have not accepted yet. Ranges of files do not count. Clones share
+/// Counts the allocations of the responses that sockets have not accepted yet. Ranges of files do not count. Clones share
 /// the count.
 ///
 /// M1  above the bound, requests that [may be delayed](crate::Service::may_delay) wait. The size of a response is not

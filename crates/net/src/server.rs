@@ -18,6 +18,7 @@ use crate::{
     handshake::Handshakes,
     limits::Limits,
     listener::{Acceptor, Listener, ListenerRole},
+    login_memory::LoginMemory,
     outages::{Ongoing, Outages},
     pacing::Pacing,
     pool::BufferPool,
@@ -51,6 +52,7 @@ struct Shared<S> {
     quota: ConnectionQuota,
     pool: BufferPool,
     memory: ResponseMemory,
+    logins: LoginMemory,
     outages: Outages,
     /// Set when the first connection is served.
     workers: OnceLock<Workers>,
@@ -95,6 +97,7 @@ impl<S: Service> Server<S> {
                 limits: Arc::new(limits),
                 quota,
                 memory,
+                logins: LoginMemory::default(),
                 outages: Outages::default(),
                 workers: OnceLock::new(),
             }),
@@ -276,6 +279,7 @@ impl<S: Service> Server<S> {
                 limits: Arc::clone(&shared.limits),
                 pool: shared.pool.clone(),
                 memory: shared.memory.clone(),
+                logins: shared.logins.clone(),
                 workers: shared.workers().clone(),
             };
             Connection::open(parts).run().await;

@@ -199,6 +199,7 @@ pub struct ConnectionContext<S> {
     token: RequestToken,
     certificate_subject: Option<Box<str>>,
     request_max_bytes: Option<usize>,
+    login_bytes: Option<usize>,
     close_at: Option<Mono>,
     muted_until: Option<Mono>,
     linger: Option<Duration>,
@@ -212,6 +213,7 @@ impl<S> ConnectionContext<S> {
             token: RequestToken(0),
             certificate_subject,
             request_max_bytes: None,
+            login_bytes: None,
             close_at: None,
             muted_until: None,
             linger: None,
@@ -239,6 +241,19 @@ impl<S> ConnectionContext<S> {
     /// connection. [`Limits::request_max_bytes`](crate::Limits::request_max_bytes) always applies too.
     pub fn set_request_max_bytes(&mut self, bytes: Option<usize>) {
         self.request_max_bytes = bytes;
+    }
+
+    /// Marks the connection as not logged in, with the bytes that its session holds. `None` removes the mark.
+    ///
+    /// A marked connection reads and starts nothing while it has an unsent answer. The sessions and buffers of a
+    /// server's marked connections may hold 32 MiB together; above that, those that hold most are closed.
+    pub fn set_login_bytes(&mut self, bytes: Option<usize>) {
+        self.login_bytes = bytes;
+    }
+
+    /// The value that [`Self::set_login_bytes`] has set.
+    pub fn login_bytes(&self) -> Option<usize> {
+        self.login_bytes
     }
 
     /// Sets or removes the time at which the connection is closed, even if requests wait or answers are unsent.

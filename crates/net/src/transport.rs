@@ -80,6 +80,14 @@ impl Transport {
         Poll::Ready(Ok(std::mem::take(&mut tls.sending)))
     }
 
+    /// The size of the TLS buffers, in both directions.
+    pub(crate) fn buffered_bytes(&self) -> usize {
+        match self {
+            Self::Plain(_) => 0,
+            Self::Tls(tls) => tls.stream.buffered_bytes(),
+        }
+    }
+
     /// Bytes of memory that hold encrypted answers.
     pub(crate) fn unsent_memory(&self) -> usize {
         match self {

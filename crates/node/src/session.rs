@@ -71,6 +71,12 @@ impl Session {
             .is_some_and(|it| it.identity().is_none())
     }
 
+    /// Whether the next frame must belong to a SASL login, either the first or a re-authentication.
+    #[must_use]
+    pub fn is_logging_in(&self) -> bool {
+        self.login.as_ref().is_some_and(|it| !it.is_open())
+    }
+
     /// Whether the last Fetch or AddPartitionsToTxn request was a replica's fetch, or only verified a transaction.
     /// Apache Kafka's metrics have separate names for these.
     #[must_use]

@@ -3,7 +3,7 @@
 mod cluster;
 pub(crate) mod peer;
 
-use std::fs;
+use std::{fs, net::TcpListener};
 
 use ottla_protocol::messages::{ApiVersionsRequest, MetadataRequest};
 use tempfile::TempDir;
@@ -127,9 +127,86 @@ fn large_frames_need_a_login() {
 }
 
 #[test]
+fn large_frames_are_refused_during_a_re_authentication() {
+    let server = start(&["connections.max.reauth.ms=3600000"]);
+    let renewing = || {
+        let mut peer = Peer::after_handshake(server.address(), "PLAIN", 1);
+        assert_eq!(peer.token(b"\0alice\0pencil"), Some((0, String::new())));
+        assert_eq!(peer.handshake("PLAIN", 1), Some(0));
+        peer
+    };
+    assert_eq!(renewing().token(&vec![0; 100_000]), None);
+
+    let mut peer = renewing();
+    assert_eq!(peer.token(b"\0alice\0pencil"), Some((0, String::new())));
+    assert_eq!(peer.token(&vec![0; 100_000]).unwrap().0, 34);
+}
+
+#[test]
+fn a_client_has_five_tries_to_find_a_version() {
+    let server = start(&[]);
+    let mut peer = Peer::open(server.address());
+    // ApiVersions in version 99.
+    let is_answered = |_: &u8| {
+        peer.send_frame(&[0, 18, 0, 99, 0, 0, 0, 1, 0xff, 0xff, 0]);
+        peer.receive().is_some()
+    };
+    assert_eq!((0..10).take_while(is_answered).count(), 5);
+    server.wait_for("more than 5 ApiVersions requests");
+}
+
+#[test]
+fn incomplete_logins_cannot_hold_much_memory_or_keep_others_out() {
+    let server = start(&[
+        "ottla.authentication.timeout.ms=600000",
+        "sasl.server.max.receive.size=4000000",
+    ]);
+    let mut ordinary = Peer::after_handshake(server.address(), "PLAIN", 1);
+    let _stalled = [(); 10].map(|()| {
+        let mut peer = Peer::open(server.address());
+        peer.send_bytes(&4_000_000_i32.to_be_bytes());
+        peer.send_bytes(&vec![0; 3_999_999]);
+        peer
+    });
+    server.wait_for("have not logged in hold too much memory");
+    assert_eq!(ordinary.token(b"\0alice\0pencil"), Some((0, String::new())));
+}
+
+#[test]
 fn a_stalled_login_is_closed() {
     let server = start(&["ottla.authentication.timeout.ms=1"]);
     assert!(Peer::open(server.address()).is_closed());
+}
+
+#[test]
+fn a_secured_node_warns_that_the_filters_of_a_jmx_exporter_are_not_applied() {
+    let directory = TempDir::new().unwrap();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, "includeObjectNames: ['java.lang:*']\n").unwrap();
+    // A port that cannot be bound ends the node after the warning, so that its whole log can be read.
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+    let agent = format!(
+        "-javaagent:jmx_prometheus_javaagent.jar={}:{}",
+        taken.local_addr().unwrap(),
+        file.path().display()
+    );
+    for (settings, warns) in [(Vec::new(), false), (settings(&[]), true)] {
+        let mut command = server::command(directory.path(), "127.0.0.1:0");
+        for setting in settings {
+            command.arg("--override").arg(setting);
+        }
+        let output = command.env("KAFKA_OPTS", &agent).output().unwrap();
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            said.contains("of the JMX exporter in KAFKA_OPTS: "),
+            "{said}"
+        );
+        assert_eq!(
+            said.contains("(includeObjectNames) are not applied"),
+            warns,
+            "{said}"
+        );
+    }
 }
 
 #[test]

@@ -43,10 +43,7 @@ impl<S: Service> Connection<S> {
 
     /// Whether the first frame of the inbox can be started, or refused, now.
     pub(super) fn may_start_head(&self) -> bool {
-        if self.intake == Intake::Closed
-            || self.answers.unsent() > self.limits.unsent_bytes
-            || self.is_muted()
-        {
+        if self.intake == Intake::Closed || self.has_unsent_backlog() || self.is_muted() {
             return false;
         }
         match self.inbox.head() {
@@ -55,13 +52,31 @@ impl<S: Service> Connection<S> {
                 let frame = self.inbox.frame(length);
                 self.queue.is_empty()
                     || self.queue.admits_more()
-                        && self.service.order(frame) == Order::Pipelined
+                        && self.is_pipelined(frame)
                         && self.queue.len() < self.limits.pipelined_requests
                         && self.fits_beside_waiting(length)
             }
             Head::Refused(_) => true,
             Head::Partial => false,
         }
+    }
+
+    /// Whether the peer must read answers before more of its requests are read or started.
+    fn has_unsent_backlog(&self) -> bool {
+        let allowed = if self.needs_login() {
+            0
+        } else {
+            self.limits.unsent_bytes
+        };
+        self.answers.unsent() > allowed
+    }
+
+    fn is_pipelined(&self, frame: &[u8]) -> bool {
+        !self.needs_login() && self.service.order(frame) == Order::Pipelined
+    }
+
+    fn needs_login(&self) -> bool {
+        self.context.login_bytes().is_some()
     }
 
     pub(super) fn is_muted(&self) -> bool {
@@ -80,7 +95,6 @@ impl<S: Service> Connection<S> {
         let Some(head) = frames.next() else {
             return 0;
         };
-        let is_pipelined = |frame: &[u8]| self.service.order(frame) == Order::Pipelined;
         let room = self
             .limits
             .pipelined_requests
@@ -91,8 +105,8 @@ impl<S: Service> Connection<S> {
             && let Some(next) = frames.next()
             && turn.bytes + bytes < TURN_BYTES
             && self.queue.bytes() + bytes + next.len() <= self.limits.pipelined_bytes
-            && is_pipelined(head)
-            && is_pipelined(next)
+            && self.is_pipelined(head)
+            && self.is_pipelined(next)
         {
             count += 1;
             bytes += next.len();
@@ -105,7 +119,7 @@ impl<S: Service> Connection<S> {
         self.intake == Intake::Open
             && !self.is_muted()
             && self.inbox.head() == Head::Partial
-            && self.answers.unsent() <= self.limits.unsent_bytes
+            && !self.has_unsent_backlog()
             && self.fits_beside_waiting(self.inbox.needed())
     }
 }

@@ -1,5 +1,7 @@
 //! The limits that a service sets for one connection.
 
+use ottla_net::Limits;
+
 use crate::{
     bench::{Bench, OTHER, PRODUCE, frame},
     script::{Event, Verb},
@@ -79,4 +81,50 @@ fn a_lingering_connection_stays_open_until_the_peer_closes_it_or_sends_more() {
         client.expect_end();
         bench.expect(Event::Closed(0));
     }
+}
+
+#[test]
+fn before_a_login_no_request_starts_while_an_answer_is_unsent() {
+    let bench = Bench::with_limits(Limits {
+        unsent_bytes: usize::MAX,
+        ..Limits::default()
+    });
+    for api_key in [OTHER, PRODUCE] {
+        let mut client = bench.connect_with_receive_buffer(4096);
+        let frames = [
+            frame(OTHER, Verb::LoginBytes, "0"),
+            frame(OTHER, Verb::CloseAfter, "500"),
+            frame(api_key, Verb::Large, "16000000"),
+            frame(api_key, Verb::Echo, "never"),
+        ];
+        client.write(&frames.concat());
+        let mut events =
+            std::iter::from_fn(|| Some(bench.event()).filter(|it| *it != Event::Closed(0)));
+        assert!(events.all(|it| it != Event::Handled("never".to_owned())));
+    }
+}
+
+#[test]
+fn connections_without_a_login_share_a_budget() {
+    let bench = Bench::new();
+    let marked = |bytes: &[&str]| {
+        let mut client = bench.connect();
+        for text in bytes {
+            client.send(OTHER, Verb::LoginBytes, text);
+            client.expect_answer(text);
+            bench.expect_handled(text);
+        }
+        client
+    };
+    let mut logged_in = marked(&["33000000", "none"]);
+    let (mut large, mut small) = (marked(&["33000000"]), marked(&["100"]));
+    // This incomplete frame exceeds the rest of the budget.
+    let text = "x".repeat(1_000_000);
+    let bytes = frame(OTHER, Verb::Echo, &text);
+    small.write(&bytes[..bytes.len() - 1]);
+    large.expect_end();
+    small.write(b"x");
+    small.expect_answer(&text);
+    logged_in.send(OTHER, Verb::Echo, "served");
+    logged_in.expect_answer("served");
 }

@@ -24,6 +24,8 @@ pub(crate) enum Verb {
     Prepared,
     /// Limits the next frames to the text's number of bytes.
     LimitFrames,
+    /// Marks the connection as not logged in, with the text's number of bytes. Any other text removes the mark.
+    LoginBytes,
     /// Has the connection closed after the text's number of milliseconds.
     CloseAfter,
     /// Mutes the connection for the text's number of milliseconds.
@@ -46,7 +48,7 @@ pub(crate) enum Verb {
     HoldOthers,
 }
 
-const VERBS: [Verb; 18] = [
+const VERBS: [Verb; 19] = [
     Verb::Echo,
     Verb::NoReply,
     Verb::Last,
@@ -55,6 +57,7 @@ const VERBS: [Verb; 18] = [
     Verb::Large,
     Verb::Prepared,
     Verb::LimitFrames,
+    Verb::LoginBytes,
     Verb::CloseAfter,
     Verb::Mute,
     Verb::Linger,
@@ -149,6 +152,10 @@ impl Service for Script {
                     Verb::CloseAfter => connection.set_close_at(Some(time)),
                     _ => connection.mute_until(time),
                 }
+                Reply::Ready(answer(text.as_bytes()))
+            }
+            Verb::LoginBytes => {
+                connection.set_login_bytes(text.parse().ok());
                 Reply::Ready(answer(text.as_bytes()))
             }
             Verb::Linger => {

@@ -32,6 +32,9 @@ use crate::{admission::ConnectionFacts, node::Node, request::Reply};
 /// The least time between two re-authentications.
 const RENEWAL_PAUSE: Duration = Duration::from_secs(1);
 
+/// The most ApiVersions requests before a login. Clients need two if the node does not know their first version.
+const MAX_GREETINGS: u8 = 5;
+
 /// The reply to a frame that belongs to a login, or that is refused for lack of one.
 #[derive(Debug)]
 #[non_exhaustive]
@@ -51,6 +54,8 @@ pub(super) struct Login {
     /// The result of the last login, which a re-authentication has to repeat.
     granted: Option<(Mechanism, Identity)>,
     renewed_at: Option<Mono>,
+    /// The number of ApiVersions requests that were answered.
+    greetings: u8,
 }
 
 #[derive(Debug)]
@@ -86,11 +91,16 @@ impl Login {
             state: State::New,
             granted: None,
             renewed_at: None,
+            greetings: 0,
         }
     }
 
     pub(super) fn identity(&self) -> Option<&Identity> {
         self.granted.as_ref().map(|(_, identity)| identity)
+    }
+
+    pub(super) const fn is_open(&self) -> bool {
+        matches!(self.state, State::Open { .. })
     }
 
     /// Processes a frame. `None` if it is an ordinary request of an open session.
@@ -135,8 +145,14 @@ impl Login {
         }
     }
 
-    /// Answers ApiVersions. After an error, the client may try again.
+    /// Answers ApiVersions. After an error, the client may try again, up to [`MAX_GREETINGS`].
     fn greet(&mut self, turn: &Turn<'_>) -> LoginReply {
+        if self.greetings == MAX_GREETINGS {
+            return turn.close(format_args!(
+                "it sent more than {MAX_GREETINGS} ApiVersions requests before its login"
+            ));
+        }
+        self.greetings += 1;
         // This API has no outputs.
         let reply = turn.node.handle(
             turn.now,
