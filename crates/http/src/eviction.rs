@@ -9,10 +9,14 @@ use crate::progress::Phase;
 /// How long a new connection may take to send its first request before it counts as idle.
 const GRACE: Duration = Duration::from_secs(2);
 
+/// The number of repeatable requests that are never closed. More of them are a backlog, such as scrapes that wait for
+/// their turn.
+const KEPT_REQUESTS: usize = 4;
+
 /// The index of the connection to close, or `None` if all are busy.
 ///
-/// Connections without a request go first, then stalled requests, then repeatable ones. Within a kind, the address
-/// with the most connections goes first, then the longest wait.
+/// Connections without a request go first, then stalled requests, then a backlog of repeatable ones. Within a kind, the
+/// address with the most connections goes first, then the longest wait.
 ///
 /// The exception is a connection within its [`GRACE`], which may be a health check whose request is on its way. It is
 /// spared while stalled and repeatable requests outnumber the connections without one.
@@ -21,6 +25,10 @@ pub(crate) fn choose(connections: &[(IpAddr, Phase)], now: Instant) -> Option<us
     for (address, _) in connections {
         *per_address.entry(*address).or_default() += 1;
     }
+    let repeatable = connections
+        .iter()
+        .filter(|(_, phase)| matches!(phase, Phase::Repeatable(_)));
+    let has_backlog = repeatable.count() > KEPT_REQUESTS;
     let (mut idle, mut requests) = (Vec::new(), Vec::new());
     for (index, (address, phase)) in connections.iter().enumerate() {
         let share = Reverse(per_address[address]);
@@ -28,8 +36,8 @@ pub(crate) fn choose(connections: &[(IpAddr, Phase)], now: Instant) -> Option<us
             Phase::New(since) => idle.push((share, now < since + GRACE, since, index)),
             Phase::Idle(since) => idle.push((share, false, since, index)),
             Phase::Stalled(since) => requests.push((0, share, since, index)),
-            Phase::Repeatable(since) => requests.push((1, share, since, index)),
-            Phase::Busy => {}
+            Phase::Repeatable(since) if has_backlog => requests.push((1, share, since, index)),
+            Phase::Repeatable(_) | Phase::Busy => {}
         }
     }
     let spares_new = requests.len() > idle.len();
@@ -50,7 +58,13 @@ mod tests {
         let start = Instant::now();
         let [old, later, recent, now] =
             [0, 1000, 59_000, 60_000].map(|millis| start + Duration::from_millis(millis));
-        let cases: [(&[(u8, Phase)], Option<usize>); 10] = [
+        let scrapes = [(1, Repeatable(later)); KEPT_REQUESTS];
+        let backlog = [&[(1, New(now)), (1, Repeatable(old))], &scrapes[..]].concat();
+        let stalled = [&[(1, Stalled(now))], &backlog[..]].concat();
+        let cases: [(&[_], _); _] = [
+            (&scrapes, None),
+            (&backlog, Some(1)),
+            (&stalled, Some(0)),
             (&[(1, Busy), (2, Busy)], None),
             (&[(1, Busy), (1, New(now))], Some(1)),
             (&[(1, Idle(later)), (1, New(old))], Some(1)),
@@ -67,10 +81,6 @@ mod tests {
             ),
             (
                 &[(1, New(recent)), (1, Stalled(now)), (1, Stalled(old))],
-                Some(2),
-            ),
-            (
-                &[(1, New(now)), (1, Repeatable(old)), (1, Stalled(now))],
                 Some(2),
             ),
         ];

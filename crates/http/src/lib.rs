@@ -45,7 +45,7 @@ pub struct Options {
 /// The limits of a server's connections.
 ///
 /// At a limit on their number, a new connection replaces an idle one, or else one whose peer is slow to send a body or
-/// to read a response, or else a reused one that serves a GET or HEAD request. If there is none, it is closed at once.
+/// to read a response, or else one of more than four that serve a GET or HEAD request. Otherwise it is closed at once.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Limits {

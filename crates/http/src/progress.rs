@@ -22,8 +22,7 @@ pub(crate) enum Phase {
     Idle(Instant),
     /// A request waits for the peer to send its body or to read its response.
     Stalled(Instant),
-    /// A GET or HEAD request is being served, and it is not the first. Clients repeat such a request if the connection
-    /// closes (RFC 9112, section 9.3.1).
+    /// A GET or HEAD request is being served. It changes nothing, so its client can repeat it.
     Repeatable(Instant),
     /// Any other request is being served.
     Busy,
@@ -60,9 +59,8 @@ impl Progress {
 
     /// Notes that the headers of a request have arrived.
     pub(crate) fn begin_request(&self, method: &Method) {
-        let mut state = self.0.lock();
-        state.phase = match (state.phase, method) {
-            (Phase::Idle(_), &Method::GET | &Method::HEAD) => Phase::Repeatable(Instant::now()),
+        self.0.lock().phase = match *method {
+            Method::GET | Method::HEAD => Phase::Repeatable(Instant::now()),
             _ => Phase::Busy,
         };
     }

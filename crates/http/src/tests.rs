@@ -125,14 +125,12 @@ async fn connections_beyond_a_limit_are_closed_while_all_others_are_busy() {
 
 #[tokio::test]
 async fn a_new_connection_replaces_one_that_waits_for_its_peer() {
-    let reused = format!("GET / HTTP/1.1\r\n\r\n{HANG}");
     let texts = [
         "",
         "GET / HT",
         "GET / HTTP/1.1\r\n\r\n",
         SLOW_BODY,
         "GET /large HTTP/1.1\r\n\r\n",
-        &reused,
     ];
     for (limit, text) in TWO_CONNECTIONS
         .into_iter()
@@ -142,7 +140,7 @@ async fn a_new_connection_replaces_one_that_waits_for_its_peer() {
         let busy = server.send(HANG).await;
         server.hanging.recv().await.unwrap();
         let waiting = server.send(text).await;
-        if text == SLOW_BODY || text == reused {
+        if text == SLOW_BODY {
             server.hanging.recv().await.unwrap();
         } else if text.ends_with('\n') {
             waiting.readable().await.unwrap();
@@ -155,6 +153,22 @@ async fn a_new_connection_replaces_one_that_waits_for_its_peer() {
             .is_err_and(|it| it.kind() == ErrorKind::WouldBlock);
         assert!(is_open, "{text:?}");
     }
+}
+
+#[tokio::test]
+async fn a_new_connection_replaces_the_oldest_of_a_backlog() {
+    let mut server = start(|limits| limits.connections = 5).await;
+    let mut backlog = Vec::new();
+    for _ in 0..5 {
+        backlog.push(server.send(HANG).await);
+        server.hanging.recv().await.unwrap();
+    }
+    assert!(
+        rest(server.send(GET).await)
+            .await
+            .starts_with("HTTP/1.1 200")
+    );
+    assert_eq!(rest(backlog.remove(0)).await, "");
 }
 
 #[tokio::test]
