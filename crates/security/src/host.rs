@@ -8,7 +8,7 @@ use crate::{Secret, kerberos::Gssapi};
 
 /// The files, clock and services that SASL mechanisms use. `ottla-login` implements it for the real system.
 pub trait Host: fmt::Debug + Send + Sync {
-    /// The value of a Java system property, given as `-Dname=value` in `KAFKA_OPTS`.
+    /// The value of a Java system property, such as `-Dname=value` in `KAFKA_OPTS`.
     fn system_property(&self, name: &str) -> Option<String>;
 
     /// The content of a small text file.

@@ -4,15 +4,19 @@
 
 mod tokens;
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, io};
 
-use self::tokens::{Token, Tokens};
-use crate::{Secret, config_error::ConfigError, host::Host};
+use self::tokens::{BYTE_ORDER_MARK, Token, Tokens};
+use crate::{Secret, config_error::ConfigError, host::Host, jvm};
 
 /// The setting that holds one login module.
 pub(crate) const KEY: &str = "sasl.jaas.config";
 /// The system property that names the JAAS file.
 const FILE_PROPERTY: &str = "java.security.auth.login.config";
+/// The system property that lists the only login modules which may be used.
+const ALLOWED: &str = "org.apache.kafka.allowed.login.modules";
+/// The system property that lists forbidden login modules. It counts only without [`ALLOWED`].
+const DISALLOWED: &str = "org.apache.kafka.disallowed.login.modules";
 
 pub(crate) const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
 pub(crate) const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule";
@@ -56,10 +60,10 @@ impl Module {
 /// Parses the value of `sasl.jaas.config`, which holds exactly one module.
 pub fn parse_setting(text: &str) -> Result<Module, ConfigError> {
     let invalid = |reason: String| ConfigError::new(KEY, reason);
-    let mut tokens = Tokens::new(text);
+    let mut tokens = Tokens::of_setting(text);
     let mut modules = Vec::new();
     while let Some(class) = tokens.next() {
-        modules.push(module(class, &mut tokens).map_err(invalid)?);
+        modules.push(module(class, &mut tokens, &|_, value| Ok(value.into())).map_err(invalid)?);
     }
     match <[Module; 1]>::try_from(modules) {
         Ok([module]) => Ok(module),
@@ -77,7 +81,7 @@ pub fn parse_file(
     text: &str,
     property: &dyn Fn(&str) -> Option<String>,
 ) -> Result<BTreeMap<String, Vec<Module>>, ConfigError> {
-    let mut tokens = Tokens::new(text);
+    let mut tokens = Tokens::of_file(text);
     let mut sections = BTreeMap::new();
     while let Some(name) = tokens.next() {
         let added = section(name, &mut tokens, property).and_then(|(name, modules)| {
@@ -90,6 +94,16 @@ pub fn parse_file(
             ConfigError::new(FILE_PROPERTY, format!("line {}: {reason}", tokens.line()))
         })?;
     }
+    // Java reads the mark as part of the first name, so a listener would fall back to the general section.
+    if let Some(rest) = text.strip_prefix(BYTE_ORDER_MARK)
+        && sections.contains_key("KafkaServer")
+        && sections
+            .keys()
+            .any(|name| name.ends_with(".KafkaServer") && rest.starts_with(name))
+    {
+        let reason = "line 1: A byte order mark hides the first section from Java. Remove the mark or the section";
+        return Err(ConfigError::new(FILE_PROPERTY, reason));
+    }
     Ok(sections)
 }
 
@@ -98,19 +112,27 @@ fn section(
     tokens: &mut Tokens<'_>,
     property: &dyn Fn(&str) -> Option<String>,
 ) -> Result<(String, Vec<Module>), String> {
-    let (Token::Text(name), Some(Token::Symbol('{'))) = (name, tokens.next()) else {
+    let (Token::Text(name) | Token::SingleQuoted(name), Some(Token::Symbol('{'))) =
+        (name, tokens.next())
+    else {
         return Err("Expected the name of a section and '{'".to_owned());
+    };
+    let expand = |key: &str, value: String| {
+        let fault = match jvm::expand(&value, property) {
+            Some(expanded) if value.is_empty() || !expanded.expose().is_empty() => {
+                return Ok(expanded);
+            }
+            Some(_) => "empty",
+            None => "not set",
+        };
+        let key = key.escape_debug();
+        Err(format!(
+            "The value of '{key}' names a system property that is {fault}"
+        ))
     };
     let mut modules = Vec::new();
     while let Some(class) = tokens.next().filter(|it| *it != Token::Symbol('}')) {
-        let mut module = module(class, tokens)?;
-        for (key, value) in &mut module.options {
-            *value = expand(value.expose(), property).ok_or_else(|| {
-                let key = key.escape_debug();
-                format!("The value of '{key}' names a system property that is not set")
-            })?;
-        }
-        modules.push(module);
+        modules.push(module(class, tokens, &expand)?);
     }
     if tokens.next() != Some(Token::Symbol(';')) {
         return Err("Expected '};' at the end of the section".to_owned());
@@ -118,25 +140,11 @@ fn section(
     Ok((name, modules))
 }
 
-/// Replaces each `${name}`. `None` if a property is not set.
-fn expand(mut rest: &str, property: &dyn Fn(&str) -> Option<String>) -> Option<Secret> {
-    let mut value = String::new();
-    while let Some((before, after)) = rest.split_once("${")
-        && let Some((name, after)) = after.split_once('}')
-    {
-        value += before;
-        value += &if name == "/" {
-            name.to_owned()
-        } else {
-            property(name)?
-        };
-        rest = after;
-    }
-    Some(Secret::new(value + rest))
-}
+/// Turns the key and the text of an option into its value.
+type Expand<'a> = &'a dyn Fn(&str, String) -> Result<Secret, String>;
 
 /// Parses the rest of `class flag key=value ... ;`.
-fn module(class: Token, tokens: &mut Tokens<'_>) -> Result<Module, String> {
+fn module(class: Token, tokens: &mut Tokens<'_>, expand: Expand<'_>) -> Result<Module, String> {
     let flag = match tokens.next() {
         None => return Err("Login module control flag not specified in JAAS config".to_owned()),
         Some(Token::Text(flag)) => flag,
@@ -145,7 +153,10 @@ fn module(class: Token, tokens: &mut Tokens<'_>) -> Result<Module, String> {
         }
     };
     let flags = ["required", "requisite", "sufficient", "optional"];
-    if !flags.iter().any(|it| it.eq_ignore_ascii_case(&flag)) {
+    if !flags
+        .iter()
+        .any(|it| it.to_uppercase() == flag.to_uppercase())
+    {
         return Err(format!(
             "Invalid login module control flag '{}' in JAAS config",
             flag.escape_debug()
@@ -154,11 +165,14 @@ fn module(class: Token, tokens: &mut Tokens<'_>) -> Result<Module, String> {
     let Token::Text(class) = class else {
         return Err("Login module not specified in JAAS config".to_owned());
     };
-    let options = options(tokens)?;
+    let options = options(tokens, expand)?;
     Ok(Module { class, options })
 }
 
-fn options(tokens: &mut Tokens<'_>) -> Result<BTreeMap<String, Secret>, String> {
+fn options(
+    tokens: &mut Tokens<'_>,
+    expand: Expand<'_>,
+) -> Result<BTreeMap<String, Secret>, String> {
     let no_value = |key: &str| {
         let key = key.escape_debug();
         format!("Value not specified for key '{key}' in JAAS config")
@@ -182,10 +196,17 @@ fn options(tokens: &mut Tokens<'_>) -> Result<BTreeMap<String, Secret>, String> 
                 None => no_value(&key),
             });
         }
-        let Some(Token::Text(value)) = tokens.next() else {
-            return Err(no_value(&key));
+        let value = match tokens.next() {
+            Some(Token::Text(value)) => value,
+            Some(Token::SingleQuoted(_)) => {
+                let key = key.escape_debug();
+                return Err(format!(
+                    "The value of '{key}' needs double quotes in a JAAS file"
+                ));
+            }
+            _ => return Err(no_value(&key)),
         };
-        options.insert(key.clone(), value.into());
+        options.insert(key.clone(), expand(&key, value)?);
         previous = Some(key);
     }
 }
@@ -210,22 +231,56 @@ pub(crate) fn find(
                 unknown.class.escape_debug()
             ),
         )),
-        None => Ok(modules),
+        None => {
+            let allowed = modules
+                .iter()
+                .try_for_each(|it| check_allowed(it.class(), host));
+            allowed.map_err(|reason| ConfigError::new(key, reason))?;
+            Ok(modules)
+        }
     }
+}
+
+fn check_allowed(class: &str, host: &dyn Host) -> Result<(), String> {
+    let is_listed = |property| {
+        let list = host.system_property(property)?;
+        Some(list.split(',').any(|it| it.trim() == class))
+    };
+    let property = match (is_listed(ALLOWED), is_listed(DISALLOWED)) {
+        (Some(false), _) => ALLOWED,
+        (None, Some(true)) => DISALLOWED,
+        _ => return Ok(()),
+    };
+    Err(format!(
+        "{class} is not allowed. Update System property '{property}' to allow {class}"
+    ))
 }
 
 fn from_file(names: &[&str], host: &dyn Host) -> Result<Vec<Module>, ConfigError> {
     let location = host.system_property(FILE_PROPERTY);
+    let property = |name: &str| host.system_property(name);
+    let path = match &location {
+        Some(location) => {
+            let path = jvm::file_path(location, &property);
+            Some(path.map_err(|reason| ConfigError::new(FILE_PROPERTY, reason))?)
+        }
+        None => property("user.home").map(|home| format!("{home}/.java.login.config")),
+    };
     let mut sections = BTreeMap::new();
-    if let Some(location) = &location {
-        // A second equals sign tells Java to read no other JAAS file.
-        let path = location.strip_prefix('=').unwrap_or(location);
-        let path = path.strip_prefix("file:").unwrap_or(path);
+    if let Some(path) = path {
         let in_file = |reason| ConfigError::new(FILE_PROPERTY, format!("{path}: {reason}"));
-        let text = host.read_file(path).map(Secret::new);
-        let text = text.map_err(|error| in_file(error.to_string()))?;
-        sections = parse_file(text.expose(), &|name| host.system_property(name))
-            .map_err(|error| in_file(error.reason))?;
+        let is_absent = |error: &io::Error| {
+            use io::ErrorKind::{NotADirectory, NotFound, PermissionDenied};
+            matches!(error.kind(), NotFound | NotADirectory | PermissionDenied)
+        };
+        match host.read_file(&path).map(Secret::new) {
+            Ok(text) => {
+                sections =
+                    parse_file(text.expose(), &property).map_err(|error| in_file(error.reason))?;
+            }
+            Err(error) if location.is_none() && is_absent(&error) => {}
+            Err(error) => return Err(in_file(error.to_string())),
+        }
     }
     let mut found = names.iter().filter_map(|name| sections.remove(*name));
     found.find(|modules| !modules.is_empty()).ok_or_else(|| {

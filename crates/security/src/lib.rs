@@ -5,6 +5,7 @@ mod config_error;
 mod host;
 mod identity;
 pub mod jaas;
+pub mod jvm;
 pub mod kerberos;
 mod mapping;
 mod principal;

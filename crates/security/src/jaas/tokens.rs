@@ -1,10 +1,15 @@
 //! The tokens of JAAS text. Java reads it with a `StreamTokenizer`, whose rules decide what needs quotes.
 
+/// Skipped at the start of a text. Java reads it as a letter.
+pub(super) const BYTE_ORDER_MARK: char = '\u{feff}';
+
 /// A token. It has no `Debug`, since it may be a password.
 #[derive(PartialEq, Eq)]
 pub(super) enum Token {
     /// A bare word, or a quoted string without its quotes.
     Text(String),
+    /// A string in single quotes in a file, which is valid only as the name of a section.
+    SingleQuoted(String),
     /// A bare number, which is valid nowhere.
     Number,
     Symbol(char),
@@ -14,13 +19,23 @@ pub(super) enum Token {
 pub(super) struct Tokens<'t> {
     whole: &'t str,
     rest: &'t str,
+    /// Whether the text is a JAAS file, in which `*` is a letter and single quotes are restricted.
+    is_file: bool,
 }
 
 impl<'t> Tokens<'t> {
-    pub(super) const fn new(text: &'t str) -> Self {
+    pub(super) fn of_setting(text: &'t str) -> Self {
         Self {
             whole: text,
-            rest: text,
+            rest: text.trim_start_matches(BYTE_ORDER_MARK),
+            is_file: false,
+        }
+    }
+
+    pub(super) fn of_file(text: &'t str) -> Self {
+        Self {
+            is_file: true,
+            ..Self::of_setting(text)
         }
     }
 
@@ -46,10 +61,12 @@ impl<'t> Tokens<'t> {
     /// Skips white space and comments. Even a single slash starts a comment.
     fn skip_blanks(&mut self) {
         loop {
-            self.take_while(|c| c <= ' ' || c == '\u{feff}');
+            self.take_while(|c| c <= ' ');
             if let Some(comment) = self.rest.strip_prefix("/*") {
                 self.rest = comment.split_once("*/").map_or("", |(_, after)| after);
-            } else if self.rest.starts_with('/') {
+            } else if self.take_if(|c| c == '/').is_some() {
+                // The next character belongs to the comment even if it ends the line.
+                self.take_if(|_| true);
                 self.take_while(|c| !is_line_end(c));
             } else {
                 return;
@@ -92,11 +109,14 @@ impl Iterator for Tokens<'_> {
 
     fn next(&mut self) -> Option<Token> {
         self.skip_blanks();
+        let is_file = self.is_file;
+        let starts_word = |c| is_letter(c) || is_file && c == '*';
         if self.rest.starts_with(starts_word) {
             let word = self.take_while(|c| starts_word(c) || is_numeric(c));
             return Some(Token::Text(word.to_owned()));
         }
         Some(match self.take_if(|_| true)? {
+            '\'' if is_file => Token::SingleQuoted(self.quoted('\'')),
             quote @ ('"' | '\'') => Token::Text(self.quoted(quote)),
             first if is_numeric(first) => {
                 self.take_while(is_numeric);
@@ -107,7 +127,7 @@ impl Iterator for Tokens<'_> {
     }
 }
 
-const fn starts_word(c: char) -> bool {
+const fn is_letter(c: char) -> bool {
     c.is_ascii_alphabetic() || matches!(c, '_' | '$') || c >= '\u{a0}'
 }
 

@@ -103,6 +103,12 @@ fn a_jaas_file_has_sections_comments_and_properties() {
         ("A {\n a.B required key=\"${pencil}\";\n};", 2),
         ("A { a.B required; };\n\nA { a.B required; };", 3),
         ("A { a.B required; }", 1),
+        ("A {\n a.B required password='pencil';\n};", 2),
+        ("A { a.B required a=\"${pencil}\" a=b; };", 1),
+        (
+            "\u{feff}b.KafkaServer { a.B required; };\nKafkaServer { };",
+            1,
+        ),
     ] {
         let reason = parse_file(text, &property).unwrap_err().reason;
         assert!(
@@ -110,4 +116,47 @@ fn a_jaas_file_has_sections_comments_and_properties() {
             "{reason}"
         );
     }
+}
+
+#[test]
+fn a_jaas_file_has_the_syntax_of_java() {
+    let value = |options: &str| {
+        let text = format!("A {{ a.B required {options}; }};");
+        let sections = parse_file(&text, &|_| Some(String::new())).ok()?;
+        Some(sections["A"][0].option("a")?.to_owned())
+    };
+    for (options, expected) in [
+        ("a=*", Some("*")),
+        ("a=\"${{b}}${b}${\"", Some("${{b}}${")),
+        ("a=\"${b}\"", None),
+        ("a=\"\"", Some("")),
+        ("a=b /\n a=c\n", Some("b")),
+        ("a=b \u{feff}a=c", Some("b")),
+    ] {
+        assert_eq!(value(options).as_deref(), expected, "{options}");
+    }
+}
+
+#[test]
+fn system_properties_select_the_jaas_file_and_restrict_its_modules() {
+    let module = "org.apache.kafka.common.security.plain.PlainLoginModule";
+    let file = format!("KafkaClient {{ {module} required username=a password=b; }};");
+    let error = |more: &[(&str, &str)]| {
+        let texts = [("user.home", "/h"), ("/h/.java.login.config", &file)];
+        let host = World::with(&[&texts, more].concat()).host();
+        let client = Client::new(&properties(&[("sasl.mechanism", "PLAIN")]), &host);
+        client.err().map(|error| error.reason)
+    };
+    let location = "java.security.auth.login.config";
+    let allowed = "org.apache.kafka.allowed.login.modules";
+    let disallowed = "org.apache.kafka.disallowed.login.modules";
+    assert_eq!(error(&[]), None);
+    assert_eq!(
+        error(&[(location, "file://${user.home}/.java.login.config")]),
+        None
+    );
+    assert!(error(&[(location, "/other")]).unwrap().contains("/other"));
+    assert!(error(&[(allowed, "a.B")]).unwrap().contains(allowed));
+    assert!(error(&[(disallowed, module)]).unwrap().contains(disallowed));
+    assert_eq!(error(&[(allowed, module), (disallowed, module)]), None);
 }
