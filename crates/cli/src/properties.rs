@@ -24,10 +24,14 @@ pub(crate) fn resolve(properties: Properties) -> Result<Properties, Exception> {
     Ok(properties.resolve(&variables())?)
 }
 
-/// The environment variables of the process that are text.
+/// The environment variables of the process that are text. As in Java, `KAFKA_` variables count even if they are not.
 pub(crate) fn variables() -> Vec<(String, String)> {
     std::env::vars_os()
-        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+        .filter_map(|(name, value)| {
+            let name = name.into_string().ok()?;
+            let counts = name.starts_with("KAFKA_") || value.to_str().is_some();
+            counts.then(|| (name, value.to_string_lossy().into_owned()))
+        })
         .collect()
 }
 

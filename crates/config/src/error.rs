@@ -282,6 +282,14 @@ pub enum ConfigError {
         /// The key whose value is above 1.
         key: &'static str,
     },
+    /// A `KAFKA_` variable has no definite meaning in a properties file.
+    #[error("{name} cannot be used: {reason}")]
+    Variable {
+        /// The variable.
+        name: String,
+        /// The fault and its remedy, without the value.
+        reason: String,
+    },
 }
 
 /// Instructions for turning the files of a ZooKeeper-based cluster into those of a KRaft cluster.

@@ -14,6 +14,7 @@ mod environment;
 mod paths;
 mod removed;
 mod standalone;
+mod variable;
 mod warning;
 
 pub use environment::{credential_files, default_log_dir};
@@ -26,7 +27,8 @@ pub struct Sources {
     /// interface.
     pub file: Option<Properties>,
     /// Names and values of environment variables. Only `CLUSTER_ID` and those that begin with `KAFKA_` have
-    /// an effect, and those that the environment provider is asked for.
+    /// an effect, and those that the environment provider is asked for. As in Apache Kafka's image, the value of a
+    /// `KAFKA_` variable has the syntax of a properties file.
     pub environment: Vec<(String, String)>,
     /// Keys and values of the command line, which take precedence over all others.
     pub overrides: Vec<(String, String)>,
@@ -60,14 +62,25 @@ pub struct Loaded {
 }
 
 impl Sources {
-    /// Whether the file, a variable or the command line sets `key`.
+    /// Whether the file, a variable or the command line sets `key`. An invalid variable counts as setting it, so that
+    /// the caller goes on to the error of [`Self::load`].
     #[must_use]
     pub fn sets(&self, key: &str) -> bool {
         self.file
             .as_ref()
             .is_some_and(|file| file.get(key).is_some())
             || self.overrides.iter().any(|(name, _)| name == key)
-            || environment::read(&self.environment).keys.contains_key(key)
+            || self
+                .variable_settings()
+                .map_or(true, |(keys, _)| keys.contains_key(key))
+    }
+
+    /// The keys and values of the environment alone, and the warnings about its variables.
+    ///
+    /// # Errors
+    /// [`ConfigError::Variable`] if a variable is malformed or contradicts another one.
+    pub fn variable_settings(&self) -> Result<(ConfigMap, Vec<Warning>), ConfigError> {
+        environment::read(&self.environment).map(|it| (it.keys, it.warnings))
     }
 
     /// Merges the sources. The environment takes precedence over the file, and the command line over both.
@@ -78,9 +91,10 @@ impl Sources {
         let environment::Settings {
             keys,
             mut variables,
+            mut former_paths,
             cluster_id,
             mut warnings,
-        } = environment::read(&self.environment);
+        } = environment::read(&self.environment)?;
         let none = Properties::default();
         let file = self.file.as_ref().unwrap_or(&none);
         let mut given = file.to_map();
@@ -91,6 +105,7 @@ impl Sources {
         let advertises = self.file.is_none() || keys.contains_key("advertised.listeners");
         for (key, _) in &self.overrides {
             variables.remove(key);
+            former_paths.remove(key);
         }
         let (mut literal, mut references) = (file.to_literal_map(), file.references.clone());
         for (key, value) in keys.into_iter().chain(self.overrides) {
@@ -98,6 +113,8 @@ impl Sources {
             literal.insert(key.clone(), value.clone());
             given.insert(key, value);
         }
+        literal.append(&mut former_paths);
+        let unlike_java = keys_unlike_java(&given, &literal, &references);
         warnings.extend(resolve_references(
             &mut given,
             &mut references,
@@ -125,6 +142,16 @@ impl Sources {
             warnings.push(Warning::BeforeKRaft { node_id });
         }
         warnings.extend(Warning::of(&config, &variables));
+        let is_known = |key: &String| {
+            config.unknown_keys().into_iter().all(|it| it != key)
+                || warning::AUTHORIZER.contains(&key.as_str())
+        };
+        warnings.extend(
+            unlike_java
+                .into_iter()
+                .filter(is_known)
+                .map(|key| Warning::UnlikeJava { key }),
+        );
         Warning::hide_stray_lines(&mut warnings, file);
         Ok(Loaded {
             config,
@@ -150,6 +177,19 @@ pub fn parse_override(text: &str) -> Result<(String, String), ConfigError> {
             },
         }),
     }
+}
+
+/// The keys that have another value in Java's `literal` reading of the file. Data directories have their own warning.
+fn keys_unlike_java(given: &ConfigMap, literal: &ConfigMap, references: &ConfigMap) -> Vec<String> {
+    let differs = |(key, value): &(&String, &String)| {
+        let written = references.get(*key).unwrap_or(value);
+        !paths::KEYS.contains(&key.as_str())
+            && literal
+                .get(*key)
+                .is_none_or(|it| it.trim() != written.trim())
+    };
+    let keys = given.iter().filter(differs);
+    keys.map(|(key, _)| key.clone()).collect()
 }
 
 /// Copies `node.id` to its former name `broker.id`, or the other way round.

@@ -49,6 +49,11 @@ impl Properties {
         Self::of_text(&encoding::latin_1(bytes), Syntax::Java)
     }
 
+    /// Like [`Self::parse`], for text that is decoded already.
+    pub(crate) fn parse_text(text: &str) -> Result<Self, ConfigError> {
+        Self::of_text(text, Syntax::Java)
+    }
+
     /// Reads a file that a person has edited: UTF-8 or UTF-16 with or without a byte order mark, else
     /// ISO-8859-1. Invisible characters around keys count as blanks.
     ///

@@ -9,12 +9,16 @@ use std::{
     path::{Component, Path, PathBuf},
 };
 
+use ottla_security::jvm;
 use regex::Regex;
 
 use crate::{ConfigError, ConfigMap, Properties, value::split_list};
 
 const PROVIDERS: &str = "config.providers";
 const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
+
+/// The system property that lists the only provider classes which may be used.
+const ALLOWED_CLASSES: &str = "org.apache.kafka.automatic.config.providers";
 
 /// Maximum size of a file that a provider reads.
 const MAX_FILE_BYTES: u64 = 4 << 20;
@@ -42,8 +46,10 @@ impl<'a> Providers<'a> {
         let mut by_name = BTreeMap::new();
         for name in names(given) {
             let prefix = format!("{PROVIDERS}.{name}");
-            let provider =
-                Provider::new(|key| given.get(&format!("{prefix}.{key}")).map(|it| it.trim()));
+            let setting = |key: &str| given.get(&format!("{prefix}.{key}")).map(|it| it.trim());
+            let provider = setting("class")
+                .map_or(Ok(()), |class| check_allowed(class, environment))
+                .and_then(|()| Provider::new(setting));
             by_name.insert(
                 name,
                 provider.map_err(|reason| ConfigError::Provider {
@@ -81,6 +87,22 @@ impl<'a> Providers<'a> {
         }
         resolved.push_str(rest);
         Ok((resolved != text).then_some(resolved))
+    }
+}
+
+/// Fails if the JVM options in `environment` forbid a provider class.
+fn check_allowed(class: &str, environment: &[(String, String)]) -> Result<(), String> {
+    let variable = |name: &str| Some(environment.iter().find(|it| it.0 == name)?.1.clone());
+    let text = |path: &str| {
+        let bytes = read(Path::new(path)).map_err(std::io::Error::other)?;
+        Ok(String::from_utf8_lossy(&bytes).into_owned())
+    };
+    let options = jvm::Options::read(&variable, &text).map_err(|error| error.to_string())?;
+    match options.property(ALLOWED_CLASSES) {
+        Some(list) if list.value().split(',').all(|it| it.trim() != class) => {
+            Err(format!("{class} is not allowed by {list}"))
+        }
+        _ => Ok(()),
     }
 }
 

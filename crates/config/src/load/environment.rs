@@ -1,55 +1,81 @@
 //! The environment variables of Apache Kafka's and Bitnami's container images.
 
-use std::collections::{BTreeMap, btree_map::Entry};
+use std::collections::BTreeMap;
 
-use super::Warning;
-use crate::ConfigMap;
+use super::{Warning, variable};
+use crate::{ConfigError, ConfigMap};
 
 /// The configuration in the environment.
+#[derive(Default)]
 pub(super) struct Settings {
     pub(super) keys: ConfigMap,
     /// The variable that each key comes from.
     pub(super) variables: BTreeMap<String, String>,
+    /// Other readings of the keys that name data directories. A directory that exists under one stays in use.
+    pub(super) former_paths: ConfigMap,
     pub(super) cluster_id: Option<String>,
     pub(super) warnings: Vec<Warning>,
 }
 
 /// Reads `KAFKA_` and `KAFKA_CFG_` variables as keys, the former with precedence, and `CLUSTER_ID` as the
 /// cluster id.
-pub(super) fn read(environment: &[(String, String)]) -> Settings {
-    let mut keys = ConfigMap::new();
-    let mut aliases = BTreeMap::new();
-    let mut variables = BTreeMap::new();
-    let mut warnings = Vec::new();
-    let mut cluster_id = None;
+pub(super) fn read(environment: &[(String, String)]) -> Result<Settings, ConfigError> {
+    let (mut settings, mut aliases) = (Settings::default(), Settings::default());
     for (name, value) in environment {
         if CLUSTER_IDS.contains(&name.as_str()) {
-            cluster_id = Some(value.clone())
-                .filter(|id| !id.is_empty())
-                .or(cluster_id);
+            if !value.is_empty() {
+                settings.cluster_id = Some(value.clone());
+            }
         } else if JAVA.contains(&name.as_str()) {
-            warnings.push(Warning::JavaVariable { name: name.clone() });
+            settings
+                .warnings
+                .push(Warning::JavaVariable { name: name.clone() });
         } else if OTHERS.contains(&name.as_str()) || is_service_link(name, value) {
             // Not a key.
         } else if let Some(rest) = name.strip_prefix("KAFKA_CFG_") {
-            aliases.insert(key_of(rest), (name, value));
+            aliases.add(name, &key_of(rest), value)?;
         } else if let Some(rest) = name.strip_prefix("KAFKA_") {
-            keys.insert(key_of(rest), value.clone());
-            variables.insert(key_of(rest), name.clone());
+            settings.add(name, &key_of(rest), value)?;
         }
     }
-    for (key, (name, value)) in aliases {
-        if let Entry::Vacant(entry) = keys.entry(key) {
-            variables.insert(entry.key().clone(), name.clone());
-            entry.insert(value.clone());
+    aliases.keys.append(&mut settings.keys);
+    aliases.variables.append(&mut settings.variables);
+    aliases.former_paths.append(&mut settings.former_paths);
+    aliases.warnings.append(&mut settings.warnings);
+    aliases.cluster_id = settings.cluster_id;
+    locate_stores(&mut aliases.keys, &mut aliases.variables);
+    Ok(aliases)
+}
+
+impl Settings {
+    /// Adds the keys of the variable `name`.
+    fn add(&mut self, name: &str, key: &str, text: &str) -> Result<(), ConfigError> {
+        let invalid = |reason| ConfigError::Variable {
+            name: name.to_owned(),
+            reason,
+        };
+        let reading = variable::read(name, key, text).map_err(invalid)?;
+        for (index, (key, value)) in reading.entries.into_iter().enumerate() {
+            // A further line may be part of a secret, so warnings must not show its key.
+            let source = match index {
+                0 => name.to_owned(),
+                _ => format!("a further line of {name}"),
+            };
+            if let Some(other) = self.variables.get(&key)
+                && *other != source
+                && self.keys.get(&key) != Some(&value)
+            {
+                return Err(invalid(format!(
+                    "it gives a setting another value than {other} does. Remove one of them"
+                )));
+            }
+            self.variables.insert(key.clone(), source);
+            self.keys.insert(key, value);
         }
-    }
-    locate_stores(&mut keys, &mut variables);
-    Settings {
-        keys,
-        variables,
-        cluster_id,
-        warnings,
+        let former = reading.former_path.map(|path| (key.to_owned(), path));
+        self.former_paths.extend(former);
+        self.warnings.extend(reading.warning);
+        Ok(())
     }
 }
 
@@ -120,19 +146,8 @@ fn locate_stores(keys: &mut ConfigMap, variables: &mut BTreeMap<String, String>)
 
 /// The key that a variable's name without prefix stands for: `_` is a dot, `__` an underscore, `___` a dash.
 fn key_of(name: &str) -> String {
-    let mut key = String::with_capacity(name.len());
-    let mut rest = name;
-    while let Some(char) = rest.chars().next() {
-        let (replacement, taken) = match rest {
-            _ if rest.starts_with("___") => ('-', 3),
-            _ if rest.starts_with("__") => ('_', 2),
-            _ if char == '_' => ('.', 1),
-            _ => (char.to_ascii_lowercase(), char.len_utf8()),
-        };
-        key.push(replacement);
-        rest = &rest[taken..];
-    }
-    key
+    let dotted = name.to_lowercase().replace('_', ".");
+    dotted.replace("...", "-").replace("..", "_")
 }
 
 /// Where images keep key and trust stores and the files with their passwords.
@@ -192,7 +207,7 @@ mod tests {
             ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "node.txt"),
         ];
         let environment = environment.map(|(name, value)| (name.to_owned(), value.to_owned()));
-        let keys = read(&environment).keys;
+        let keys = read(&environment).unwrap().keys;
         let location = (
             "ssl.keystore.location".to_owned(),
             "/etc/kafka/secrets/node.jks".to_owned(),
@@ -210,6 +225,7 @@ mod tests {
             ("MY__KEY_A", "my_key.a"),
             ("MY___KEY", "my-key"),
             ("A____B", "a-.b"),
+            ("A._B", "a_b"),
         ] {
             assert_eq!(key_of(name), key);
         }

@@ -10,6 +10,8 @@ use crate::{ConfigMap, Properties, Scope, find, properties::is_invisible, value:
 
 const METADATA_DIR: &str = "metadata.log.dir";
 const CORDONED_DIRS: &str = "cordoned.log.dirs";
+/// The keys whose values are data directories.
+pub(super) const KEYS: [&str; 4] = ["log.dirs", "log.dir", METADATA_DIR, CORDONED_DIRS];
 const QUOTES: [char; 7] = ['"', '\'', '“', '”', '„', '‘', '’'];
 
 /// Replaces the paths of `given` with those to use. `literal` is the configuration as Java reads it.
@@ -78,6 +80,14 @@ pub(super) fn resolve(
 /// Whether a directory has a `meta.properties`.
 pub(super) fn is_formatted(path: &str) -> bool {
     !path.is_empty() && Path::new(path).join("meta.properties").exists()
+}
+
+/// Whether one of the directories in the value of `key` has a `meta.properties`.
+pub(super) fn is_any_formatted(key: &str, text: &str) -> bool {
+    let mut paths = items(key, text)
+        .into_iter()
+        .chain(unquoted_items(key, text));
+    paths.any(|path| is_formatted(&path))
 }
 
 fn dirs_key(given: &ConfigMap) -> &'static str {

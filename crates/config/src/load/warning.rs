@@ -102,6 +102,23 @@ pub enum Warning {
         /// The listener.
         listener: String,
     },
+    /// The value of a variable differs from its text, which earlier releases used as written.
+    ChangedVariable {
+        /// The variable.
+        name: String,
+        /// The rule of properties files that changes the value.
+        rule: &'static str,
+    },
+    /// A PEM text or JAAS entry on several lines is used whole, although Apache Kafka's image cannot read it.
+    MultiLineVariable {
+        /// The variable.
+        name: String,
+    },
+    /// Apache Kafka reads another value from the configuration file, or does not find the key.
+    UnlikeJava {
+        /// The key.
+        key: String,
+    },
 }
 
 impl Warning {
@@ -241,7 +258,7 @@ impl Warning {
 }
 
 /// Keys that Apache Kafka's authorizer reads.
-const AUTHORIZER: &[&str] = &["allow.everyone.if.no.acl.found", "super.users"];
+pub(super) const AUTHORIZER: &[&str] = &["allow.everyone.if.no.acl.found", "super.users"];
 
 impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -277,6 +294,21 @@ impl fmt::Display for Warning {
                  there, set listener.name.{}.ssl.client.auth",
                 listener.to_lowercase()
             ),
+            Self::ChangedVariable { name, rule } => write!(
+                f,
+                "{name} is read as a line of a properties file, as in Apache Kafka's image: {rule}. Earlier releases \
+                 of Ottla used the value as written"
+            ),
+            Self::MultiLineVariable { name } => write!(
+                f,
+                "{name} is used as written, but Apache Kafka's image would read only its first line. To suit both, \
+                 write each line break as \\n"
+            ),
+            Self::UnlikeJava { key } => write!(
+                f,
+                "Apache Kafka would read {key} differently: its line has characters beyond ASCII, or blanks after a \
+                 backslash. To suit both, remove them or write them as \\uXXXX"
+            ),
             Self::UnknownKey { key } => write!(f, "{key} is not a known configuration"),
             Self::RemovedKey { key } => {
                 write!(f, "{key} is no longer a configuration and has no effect")
@@ -298,7 +330,7 @@ impl fmt::Display for Warning {
             Self::JavaVariable { name } => {
                 write!(
                     f,
-                    "{name} is ignored: it is meant for a Java machine, and there is none"
+                    "{name} is ignored, except for security options: it is meant for a Java machine, and there is none"
                 )
             }
             Self::BeforeKRaft { node_id } => write!(
