@@ -1,6 +1,6 @@
 //! The environment variables of the process, read once.
 
-/// Points the Kerberos library to the file that `-Djava.security.krb5.conf` in `KAFKA_OPTS` names. Must be called before
+/// Points the Kerberos library to the file that `-Djava.security.krb5.conf` names. Must be called before
 /// the first thread is started.
 pub(crate) fn export_kerberos_config() {
     if let Some(path) = ottla_login::System::from_environment().unused_kerberos_config() {
@@ -12,13 +12,15 @@ pub(crate) fn export_kerberos_config() {
     }
 }
 
-/// Names and values of the variables that are text.
+/// Names and values of the variables that are text. As in Java, `KAFKA_` variables count even if they are not.
 pub(crate) struct Environment(Vec<(String, String)>);
 
 impl Environment {
     pub(crate) fn read() -> Self {
         let text = |(name, value): (std::ffi::OsString, std::ffi::OsString)| {
-            Some((name.into_string().ok()?, value.into_string().ok()?))
+            let name = name.into_string().ok()?;
+            let counts = name.starts_with("KAFKA_") || value.to_str().is_some();
+            counts.then(|| (name, value.to_string_lossy().into_owned()))
         };
         Self(std::env::vars_os().filter_map(text).collect())
     }

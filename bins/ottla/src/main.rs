@@ -30,7 +30,6 @@ const SERVER: &str = "server-start";
 const SCRIPT_PREFIXES: [&str; 3] = ["connect-", "kafka-", "zookeeper-"];
 
 fn main() -> ExitCode {
-    environment::export_kerberos_config();
     let mut arguments = std::env::args_os();
     let program = lossy(arguments.next());
     let called = file_name(&program);
@@ -47,8 +46,12 @@ fn main() -> ExitCode {
 
 /// Runs the command or script `typed`. `script` is the link that was called instead of `ottla`, if any.
 fn run(typed: &str, script: Option<&str>, mut arguments: Vec<OsString>) -> ExitCode {
-    let io = Io::process();
     let name = command_name(typed);
+    if [SERVER, mirror::NAME, "connect-mirror-maker"].contains(&name) {
+        ottla_login::include_extra_args();
+    }
+    environment::export_kerberos_config();
+    let io = Io::process();
     let outcome = match name {
         "help" if !arguments.is_empty() => {
             let name = lossy(Some(arguments.remove(0)));

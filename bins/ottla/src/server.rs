@@ -10,7 +10,7 @@ use std::{
 
 use ottla_broker::{AdminDefaults, Broker, Loggers, Options};
 use ottla_cli::{Io, KAFKA_VERSION};
-use ottla_config::{Loaded, Properties, Sources, default_log_dir, parse_override};
+use ottla_config::{Loaded, Properties, Sources, Warning, default_log_dir, parse_override};
 use tracing::{error, info, warn};
 
 use crate::{
@@ -98,7 +98,8 @@ fn start(
         Signals::catch().map_err(|error| format!("signals cannot be received: {error}"))?;
     let mut defaults = AdminDefaults::default();
     defaults.address = Some(ADMIN_ADDRESS);
-    defaults.java_options = environment.get("KAFKA_OPTS").unwrap_or_default().to_owned();
+    let system = ottla_login::System::from_environment();
+    defaults.java_options = system.java_agents();
     let loaded = load(arguments, environment);
     if let Ok(loaded) = &loaded {
         log::set_format(loaded.config.text("ottla.log.format").as_deref());
@@ -108,6 +109,9 @@ fn start(
     }
     let loaded = loaded?;
     for warning in &loaded.warnings {
+        warn!("{warning}");
+    }
+    for warning in system.warnings() {
         warn!("{warning}");
     }
     info!("Log directories: {}", loaded.config.logs.dirs.join(", "));
@@ -190,7 +194,18 @@ pub(crate) fn load(arguments: Arguments, environment: Environment) -> Result<Loa
         default_log_dir: default_log_dir(&environment),
         environment,
     };
-    let mut loaded = sources.load().map_err(|error| error.to_string())?;
+    let (_, warnings) = sources
+        .variable_settings()
+        .map_err(|error| error.to_string())?;
+    let mut loaded = sources.load().map_err(|error| {
+        // The escapes of a variable may be the cause.
+        let changed = warnings
+            .iter()
+            .filter(|it| matches!(it, Warning::ChangedVariable { .. }));
+        changed.fold(error.to_string(), |text, warning| {
+            format!("{text} ({warning})")
+        })
+    })?;
     if is_container && loaded.cluster_id.is_none() {
         loaded.cluster_id = container::default_cluster_id(&loaded.config);
     }

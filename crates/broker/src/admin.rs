@@ -125,7 +125,7 @@ impl AdminListener {
         let mut sites = Vec::new();
         if let Some((socket, address)) = agent {
             info!(
-                "Serving metrics at {}/metrics, in place of the JMX exporter in KAFKA_OPTS.",
+                "Serving metrics at {}/metrics, in place of the JMX exporter agent.",
                 url(address, false)
             );
             sites.push((socket, routes::for_agent(&metrics), options(None)));

@@ -10,7 +10,7 @@ pub struct AdminDefaults {
     /// The address of the admin listener if `ottla.admin.listener` is not set. If it is taken, the node starts
     /// without an admin listener.
     pub address: Option<SocketAddr>,
-    /// The value of `KAFKA_OPTS`. If it names a JMX exporter agent, the agent's port serves the node's metrics.
+    /// JVM options, as in `KAFKA_OPTS`. If they name a JMX exporter agent, the agent's port serves the node's metrics.
     pub java_options: String,
 }
 

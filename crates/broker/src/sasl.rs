@@ -25,7 +25,16 @@ impl Sasl {
     /// Reads and checks all credentials and keys.
     pub(crate) fn load(config: &BrokerConfig) -> Result<Self, ConfigError> {
         let (listeners, roles) = (&config.listeners, &config.identity.roles);
-        let (settings, host) = (config.sasl(), System::from_environment().shared());
+        let system = System::from_environment();
+        let own = listeners.listeners.iter().map(|it| &it.listener);
+        let mut protocols = own
+            .chain(listeners.controller_names.first())
+            .filter_map(|name| listeners.protocol_of(name));
+        match protocols.any(SecurityProtocol::uses_sasl) {
+            true => system.check_sasl()?,
+            false => system.check()?,
+        }
+        let (settings, host) = (config.sasl(), system.shared());
         let mut servers = BTreeMap::new();
         for endpoint in &listeners.listeners {
             if !endpoint.protocol.uses_sasl() {

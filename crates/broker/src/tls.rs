@@ -5,10 +5,11 @@ mod expiry;
 use std::{collections::BTreeMap, io, sync::Arc, time::Duration};
 
 use ottla_config::{BrokerConfig, ConfigMap, SecurityProtocol};
+use ottla_login::{System, TlsRole};
 use ottla_net::{Listener, Server, Service, TlsOptions};
 use ottla_node::ConfigCheck;
 use ottla_security::{MappingRules, Principal};
-use ottla_tls::{ConfigError, Context, RotationRules, Settings};
+use ottla_tls::{ConfigError, Context, RotationRules};
 pub(crate) use ottla_tls::{SharedContext, TlsError};
 use tracing::{error, info, warn};
 
@@ -243,7 +244,13 @@ fn properties_of(config: &BrokerConfig, listener: &str) -> ConfigMap {
 }
 
 fn load_context(properties: &ConfigMap, is_served: bool) -> Result<Context, ConfigError> {
-    let settings = Settings::from_properties(|key| properties.get(key).map(String::as_str))?;
+    let role = if is_served {
+        TlsRole::Listener
+    } else {
+        TlsRole::Client
+    };
+    let get = |key: &str| properties.get(key).map(String::as_str);
+    let settings = System::from_environment().tls_settings(role, get)?;
     match is_served {
         true => Context::load_server(&settings),
         false => Context::load(&settings),

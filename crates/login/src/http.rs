@@ -11,11 +11,9 @@ use ottla_tls::{
 use crate::MAX_BYTES;
 
 /// Sends a request, and repeats it after failures that may pass.
-pub(crate) fn send(request: &HttpRequest) -> io::Result<String> {
-    let settings = Settings::from_properties(|key| request.ssl.get(key).map(|it| it.expose()));
+pub(crate) fn send(request: &HttpRequest, settings: &Settings) -> io::Result<String> {
     let timeout = request.connect_timeout.saturating_add(request.read_timeout);
-    let agent = settings.and_then(|settings| https_agent(&settings, timeout));
-    let agent = agent.map_err(io::Error::other)?;
+    let agent = https_agent(settings, timeout).map_err(io::Error::other)?;
     #[expect(clippy::disallowed_methods, reason = "this crate is the clock of SASL")]
     let begun = std::time::Instant::now();
     let mut backoff = request.retry_backoff.max(Duration::from_millis(1));

@@ -1,4 +1,5 @@
-//! The I/O of SASL: [`System`] implements [`Host`] with the real environment, files and services.
+//! The I/O of SASL: [`System`] implements [`Host`] with the real environment, files and services. It also applies the
+//! security options that Apache Kafka's JVM would get from the environment.
 //!
 //! ```no_run
 //! let properties = [
@@ -22,48 +23,89 @@ mod java_options;
 mod kerberos;
 
 use std::{
-    collections::BTreeMap,
     fs::File,
     io::{self, Read as _},
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::{SystemTime, UNIX_EPOCH},
 };
 
 use ottla_security::{
-    Secret,
+    jvm::Options,
     kerberos::Gssapi,
     sasl::{Client, ConfigError, Host, HttpRequest, Properties},
 };
 use ottla_types::{Saturate as _, WallMs};
 
+#[cfg(feature = "tls")]
+pub use self::java_options::TlsRole;
+use self::java_options::{SecurityFile, builtin_property};
+
 /// The largest file or HTTP response that is read.
 const MAX_BYTES: u64 = 4 << 20;
 
-/// Creates a SASL client from the properties of a Kafka client, and from `KAFKA_OPTS` in the environment.
+/// Whether `EXTRA_ARGS` has JVM options for this process.
+static HAS_EXTRA_ARGS: AtomicBool = AtomicBool::new(false);
+
+/// Creates a SASL client from the properties of a Kafka client, and from the JVM options in the environment.
 pub fn client(properties: &Properties) -> Result<Client, ConfigError> {
-    Client::new(properties, &System::from_environment().shared())
+    let system = System::from_environment();
+    system.check_sasl()?;
+    Client::new(properties, &system.shared())
+}
+
+/// Makes [`System::from_environment`] read `EXTRA_ARGS` too, for the whole process. Kafka's scripts pass that variable
+/// to the server and to MirrorMaker, but not to the tools.
+pub fn include_extra_args() {
+    HAS_EXTRA_ARGS.store(true, Ordering::Relaxed);
 }
 
 /// The machine on which this process runs.
 #[derive(Debug, Default)]
 pub struct System {
-    properties: BTreeMap<String, Secret>,
+    options: Options,
+    security_file: SecurityFile,
+    /// The reason why the options or the security file cannot be read.
+    error: Option<ConfigError>,
 }
 
 impl System {
-    /// A system with the Java system properties (`-Dname=value`) of a JVM's command line.
+    /// A system with these JVM options, in the syntax of `KAFKA_OPTS`. [`Self::check`] reports their errors.
     #[must_use]
     pub fn with_java_options(options: &str) -> Self {
-        Self {
-            properties: java_options::system_properties(options),
-        }
+        Self::with_variables(&|name| (name == "KAFKA_OPTS").then(|| options.to_owned()))
     }
 
-    /// A system with the Java system properties of `KAFKA_OPTS`.
+    /// A system with the JVM options of all variables that Kafka's scripts or the JVM read, such as `KAFKA_OPTS` and
+    /// `JAVA_TOOL_OPTIONS`. [`Self::check`] reports their errors.
     #[must_use]
     pub fn from_environment() -> Self {
-        let options = std::env::var_os("KAFKA_OPTS").unwrap_or_default();
-        Self::with_java_options(&options.to_string_lossy())
+        Self::with_variables(&|name| {
+            let applies = name != "EXTRA_ARGS" || HAS_EXTRA_ARGS.load(Ordering::Relaxed);
+            let value = std::env::var_os(name).filter(|_| applies)?;
+            Some(value.to_string_lossy().into_owned())
+        })
+    }
+
+    fn with_variables(variable: &dyn Fn(&str) -> Option<String>) -> Self {
+        let mut system = Self::default();
+        let read = Options::read(variable, &read_file).and_then(|options| {
+            system.options = options;
+            SecurityFile::read(&system)
+        });
+        match read {
+            Ok(file) => system.security_file = file,
+            Err(error) => system.error = Some(error),
+        }
+        system
+    }
+
+    /// The `-javaagent:` options, separated by spaces.
+    #[must_use]
+    pub fn java_agents(&self) -> String {
+        Vec::from_iter(self.options.agents()).join(" ")
     }
 
     /// The file that `java.security.krb5.conf` names, unless the Kerberos library uses it already. The library reads
@@ -82,6 +124,20 @@ impl System {
     }
 }
 
+/// The text of a small file. As in Java, bytes that are not UTF-8 become replacement characters.
+fn read_file(path: &str) -> io::Result<String> {
+    let mut reader = File::open(path)?.take(MAX_BYTES + 1);
+    let mut bytes = Vec::new();
+    reader.read_to_end(&mut bytes)?;
+    if reader.limit() == 0 {
+        return Err(io::Error::other(format!(
+            "the file is larger than {MAX_BYTES} bytes"
+        )));
+    }
+    Ok(String::from_utf8(bytes)
+        .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned()))
+}
+
 #[cfg(not(all(feature = "kerberos", feature = "tls")))]
 fn missing_feature(name: &str) -> io::Error {
     let reason = format!("this program was built without the Cargo feature `{name}`");
@@ -90,19 +146,14 @@ fn missing_feature(name: &str) -> io::Error {
 
 impl Host for System {
     fn system_property(&self, name: &str) -> Option<String> {
-        self.properties.get(name).map(|it| it.expose().to_owned())
+        let option = self.options.property(name);
+        option
+            .map(|it| it.value().to_owned())
+            .or_else(|| builtin_property(name))
     }
 
     fn read_file(&self, path: &str) -> io::Result<String> {
-        let mut reader = File::open(path)?.take(MAX_BYTES + 1);
-        let mut text = String::new();
-        reader.read_to_string(&mut text)?;
-        if reader.limit() == 0 {
-            return Err(io::Error::other(format!(
-                "the file is larger than {MAX_BYTES} bytes"
-            )));
-        }
-        Ok(text)
+        read_file(path)
     }
 
     fn now(&self) -> WallMs {
@@ -113,7 +164,14 @@ impl Host for System {
 
     #[cfg(feature = "tls")]
     fn http(&self, request: &HttpRequest) -> io::Result<String> {
-        http::send(request)
+        let url: ottla_tls::ureq::http::Uri = request.url.parse().map_err(io::Error::other)?;
+        self.check_proxy(&url).map_err(io::Error::other)?;
+        let get = |key: &str| request.ssl.get(key).map(|it| it.expose());
+        let settings = match url.scheme_str() {
+            Some("http") => ottla_tls::Settings::from_properties(get),
+            _ => self.tls_settings(TlsRole::Provider, get),
+        };
+        http::send(request, &settings.map_err(io::Error::other)?)
     }
 
     #[cfg(not(feature = "tls"))]
@@ -138,11 +196,7 @@ impl Host for System {
                 "set KRB5_CONFIG to the file that java.security.krb5.conf names",
             ));
         }
-        if self.properties.contains_key("java.security.krb5.kdc") {
-            return Err(io::Error::other(
-                "replace java.security.krb5.kdc and java.security.krb5.realm with a krb5.conf file",
-            ));
-        }
+        self.check_kerberos().map_err(io::Error::other)?;
         kerberos::load()
     }
 }

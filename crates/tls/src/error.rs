@@ -18,7 +18,9 @@ pub struct ConfigError {
 }
 
 impl ConfigError {
-    pub(crate) fn new(setting: &'static str, summary: impl Into<String>) -> Self {
+    /// An error about `setting`, without a cause.
+    #[must_use]
+    pub fn new(setting: &'static str, summary: impl Into<String>) -> Self {
         Self {
             setting,
             summary: summary.into(),

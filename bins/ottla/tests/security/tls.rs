@@ -1,6 +1,7 @@
 //! TLS listeners, and the client's side of them.
 
 mod cluster;
+mod jvm;
 mod limits;
 mod rotation;
 mod secrets;

@@ -1,4 +1,4 @@
-//! The JMX exporter agent in `KAFKA_OPTS`.
+//! The JMX exporter agent among the JVM options.
 
 use std::{fs, io};
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use ottla_client::{ClientConfig, Connector};
+use ottla_login::{System, TlsRole};
 use ottla_tls::{Context, Settings};
 use tokio::{sync::Mutex, task::spawn_blocking};
 
@@ -83,8 +84,8 @@ fn connector(
             return Ok(connector);
         };
         let properties = node.config().tls_properties(listener);
-        let mut settings =
-            Settings::from_properties(|key| properties.get(key).map(String::as_str))?;
+        let get = |key: &str| properties.get(key).map(String::as_str);
+        let mut settings = System::from_environment().tls_settings(TlsRole::Client, get)?;
         adjust(&mut settings, &context.current());
         Ok(connector.with_tls(&settings)?)
     };

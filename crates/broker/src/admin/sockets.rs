@@ -82,7 +82,7 @@ pub(super) fn bind_agent(
         Ok(found) => found,
         Err(reason) => {
             warn!(
-                "The port of the JMX exporter in KAFKA_OPTS stays closed: {reason}. Use ottla.admin.listener instead."
+                "The port of the JMX exporter agent stays closed: {reason}. Use ottla.admin.listener instead."
             );
             return Ok(None);
         }
@@ -98,10 +98,7 @@ pub(super) fn bind_agent(
         );
     }
     let bound = bind(agent.host, agent.port).map_err(|error| StartError::Admin {
-        reason: format!(
-            "Port {} of the JMX exporter in KAFKA_OPTS: {error}.",
-            agent.port
-        ),
+        reason: format!("Port {} of the JMX exporter agent: {error}.", agent.port),
     });
     bound.map(Some)
 }

@@ -7,7 +7,8 @@ use crate::ClientError;
 
 impl Connector {
     /// Applies `security.protocol`, and the `ssl.*` and `sasl.*` properties that this protocol uses. Other properties
-    /// are not read. Without `sasl.jaas.config`, the JAAS file that `KAFKA_OPTS` names is used.
+    /// are not read. As in Java, the JVM options in `KAFKA_OPTS`, `JAVA_TOOL_OPTIONS` and similar variables name the
+    /// default JAAS file and trust store. An option that asks for a restriction which Ottla lacks is an error.
     ///
     /// ```no_run
     /// # use ottla_client::{ClientConfig, Connector};
@@ -50,7 +51,14 @@ impl Connector {
         }
         #[cfg(feature = "tls")]
         if uses_tls {
-            let settings = ottla_tls::Settings::from_properties(|key| properties.get(key).copied());
+            let system = ottla_login::System::from_environment();
+            for warning in system.warnings() {
+                self.config
+                    .warn("org.apache.kafka.common.security.ssl.SslFactory", warning);
+            }
+            let settings = system.tls_settings(ottla_login::TlsRole::Client, |key| {
+                properties.get(key).copied()
+            });
             self = self.with_tls(&settings.map_err(invalid)?)?;
         }
         if uses_sasl {
