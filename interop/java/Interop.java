@@ -27,6 +27,7 @@ public final class Interop {
             case "logins" -> Logins.run(Path.of(rest.get(0)));
             case "administer" -> Administrator.run(rest.get(0));
             case "guarded-load" -> GuardedLoad.run(rest.get(0), rest.get(1), rest.get(2));
+            case "read-settings" -> SettingReaders.run(Path.of(rest.get(0)), Path.of(rest.get(1)));
             case "mirrored" -> Mirrored.run();
             case "parity-workload" -> ParityWorkload.run();
             case "parity-operator" -> ParityOperator.run(rest.get(0));
