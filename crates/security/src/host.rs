@@ -37,7 +37,7 @@ pub struct HttpRequest {
     pub url: String,
     /// The `Authorization` header and the form of a POST request. `None` for a GET request.
     pub post: Option<(Secret, String)>,
-    /// The `ssl.*` options of the login module, for `https`.
+    /// The `ssl.*` and `ottla.ssl.*` options of the login module, for `https`.
     pub ssl: BTreeMap<String, Secret>,
     /// The time limit for connecting.
     pub connect_timeout: Duration,

@@ -112,6 +112,9 @@ fn section(
     tokens: &mut Tokens<'_>,
     property: &dyn Fn(&str) -> Option<String>,
 ) -> Result<(String, Vec<Module>), String> {
+    if name == Token::Symbol('#') {
+        return Err("A comment starts with // in a JAAS file, not with #".to_owned());
+    }
     let (Token::Text(name) | Token::SingleQuoted(name), Some(Token::Symbol('{'))) =
         (name, tokens.next())
     else {

@@ -136,6 +136,8 @@ mod tls {
         assert!(settings(&System::with_java_options(options), Client, &crl).is_ok());
         let error = settings(&with_file("ocsp.enable=true"), Client, &crl).unwrap_err();
         assert!(error.contains("OCSP"), "{error}");
+        let error = settings(&System::with_java_options(options), Provider, &[]).unwrap_err();
+        assert!(error.contains("crl.location in the JAAS entry"), "{error}");
     }
 
     #[test]

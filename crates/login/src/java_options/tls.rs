@@ -94,7 +94,7 @@ impl System {
 
     fn apply(&self, role: TlsRole, has_crl: bool, settings: &mut Settings) -> Result<(), Refusal> {
         self.check()?;
-        self.check_revocation(has_crl)?;
+        self.check_revocation(role, has_crl)?;
         self.check_handshake(role)?;
         if settings.trust_store.is_none() {
             settings.trust_store = self.trust_store()?;
@@ -110,11 +110,15 @@ impl System {
     }
 
     /// A CRL file stands in for the lists that Java downloads, but not for the current answers of an OCSP responder.
-    fn check_revocation(&self, has_crl: bool) -> Result<(), Refusal> {
+    fn check_revocation(&self, role: TlsRole, has_crl: bool) -> Result<(), Refusal> {
+        let place = match role {
+            TlsRole::Provider => " in the JAAS entry",
+            TlsRole::Client | TlsRole::Listener => "",
+        };
         let ocsp = "ocsp.enable";
         let reason = format!(
-            "Ottla does not check revocation with OCSP. Set {CRL_LOCATION} to a file with the current CRLs, and then \
-             turn OCSP off"
+            "Ottla does not check revocation with OCSP. Set {CRL_LOCATION}{place} to a file with the current CRLs, and \
+             then turn OCSP off"
         );
         if let Some(option) = self.option_if(ocsp, "true") {
             return Err(refusal(option, &reason));
@@ -133,7 +137,8 @@ impl System {
         .into_iter()
         .find_map(|name| self.option_if(name, "true"));
         let reason = format!(
-            "Ottla does not download revocation lists. Set {CRL_LOCATION} to a file with the CRLs, and keep it current"
+            "Ottla does not download revocation lists. Set {CRL_LOCATION}{place} to a file with the CRLs, and keep it \
+             current"
         );
         match option {
             Some(option) if !has_crl => Err(refusal(option, &reason)),

@@ -135,6 +135,8 @@ fn a_jaas_file_has_the_syntax_of_java() {
     ] {
         assert_eq!(value(options).as_deref(), expected, "{options}");
     }
+    let error = parse_file("# Users\nA { };", &|_| None).unwrap_err();
+    assert!(error.reason.contains("starts with //"), "{error}");
 }
 
 #[test]

@@ -44,7 +44,9 @@ impl Endpoint {
             "http" | "https" => {
                 host.check_http()
                     .map_err(|error| invalid(&format!("The URL cannot be used: {error}")))?;
-                let ssl = module.options().filter(|(key, _)| key.starts_with("ssl."));
+                let ssl = module
+                    .options()
+                    .filter(|(key, _)| key.starts_with("ssl.") || key.starts_with("ottla.ssl."));
                 let timeout = |key| {
                     let timeout = millis(properties, key, 0)?;
                     Ok(Some(timeout)
