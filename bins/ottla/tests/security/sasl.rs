@@ -197,10 +197,7 @@ fn a_secured_node_warns_that_the_filters_of_a_jmx_exporter_are_not_applied() {
         }
         let output = command.env("KAFKA_OPTS", &agent).output().unwrap();
         let said = String::from_utf8_lossy(&output.stderr);
-        assert!(
-            said.contains("of the JMX exporter in KAFKA_OPTS: "),
-            "{said}"
-        );
+        assert!(said.contains("of the JMX exporter agent: "), "{said}");
         assert_eq!(
             said.contains("(includeObjectNames) are not applied"),
             warns,

@@ -71,7 +71,7 @@ pub(super) fn bind_agent(
         None => return Ok(None),
         Some(_) if config.admin.metrics_access == "none" => {
             info!(
-                "The port of the JMX exporter in KAFKA_OPTS stays closed, because ottla.metrics.access=none."
+                "The port of the JMX exporter agent stays closed, because ottla.metrics.access=none."
             );
             return Ok(None);
         }
@@ -90,7 +90,7 @@ pub(super) fn bind_agent(
     if !filters.is_empty() && exposure::is_secured(config) {
         warn!(
             "The filters of the JMX exporter in {} ({}) are not applied: port {} serves all metrics of this node to \
-             anyone, with the names of topics, groups and users. To close it, remove the agent from KAFKA_OPTS or set \
+             anyone, with the names of topics, groups and users. To close it, remove the -javaagent option or set \
              ottla.metrics.access=none.",
             agent.file,
             filters.join(", "),
