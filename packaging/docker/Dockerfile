@@ -5,9 +5,9 @@ COPY . .
 RUN cargo xtask dist --no-deb
 
 FROM debian:bookworm-slim
-# The authorities for OAuth endpoints, and the library that GSSAPI loads.
+# The authorities for OAuth endpoints, the library that GSSAPI loads, and nc for the health checks of compose files.
 RUN apt-get update \
- && apt-get install -y --no-install-recommends ca-certificates libgssapi-krb5-2 \
+ && apt-get install -y --no-install-recommends ca-certificates libgssapi-krb5-2 netcat-openbsd \
  && rm -rf /var/lib/apt/lists/*
 RUN --mount=from=build,source=/source,target=/source \
     /source/packaging/docker/layout.sh /source/target/dist/ottla-*.tar.gz

@@ -69,7 +69,9 @@ def defaults(network: Network, image: Image) -> str:
     expect(client.cluster_id() == DEFAULT_ID, "the cluster has the default id of Apache's image")
     for tool in ("kafka-topics", "kafka-topics.sh"):
         expect("events" in first.shell.run(tool, "--bootstrap-server", "localhost:9092", "--list"), f"{tool} is on the PATH")
+    expect(first.shell.succeeds("nc", "-z", "localhost", "9092"), "a health check with nc passes")
     first.server.stop()
+    expect(not first.shell.succeeds("nc", "-z", "localhost", "9092"), "a health check with nc fails after the stop")
 
     # A volume of Apache's image, where that image has its data.
     second = Container(network, image, "second", {}, [Volume(data.source, "/tmp/kraft-combined-logs")])
