@@ -15,7 +15,7 @@ from pathlib import Path
 
 from lab import process
 from lab.apache import cache_folder
-from lab.packages import archive, compose, deb, helm, testcontainers
+from lab.packages import archive, chart_values, compose, deb, helm, testcontainers
 from lab.packages.image import Image
 from lab.packages.machines import Network, Session, minimal_debian
 from lab.process import Skipped
@@ -79,6 +79,10 @@ class Run:
         for name, module in testcontainers.MODULES.items():
             self._with_image("testcontainers", name, partial(testcontainers.start, module=module))
         self._row("helm", "lint and template", lambda: helm.lint(process.run([self._image.binary, "--version"], 60).split()[1]))
+        self._row("helm", "plain values", chart_values.plain_values)
+        self._row("helm", "warnings", chart_values.warnings)
+        self._row("helm", "network policy", chart_values.network_policy)
+        self._with_image("helm", "a secured release", helm.secured)
         self._with_image("helm", "three nodes", partial(helm.cluster, controllers=3, brokers=0))
         self._with_image("helm", "a controller and two brokers", partial(helm.cluster, controllers=1, brokers=2))
         self._on_network("cargo-install", "from a git URL", lambda network: archive.cargo_install(network, self._base, options.install_root))

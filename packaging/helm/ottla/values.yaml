@@ -1,7 +1,7 @@
 image:
   # Required. Build packaging/docker/Dockerfile, and push it to a registry of your own.
   repository: ""
-  # The default is the chart's appVersion.
+  # The default is the chart's appVersion. Put a tag such as "1.10" or "20261226" in quotes.
   tag: ""
   pullPolicy: IfNotPresent
   pullSecrets: []
@@ -37,10 +37,28 @@ console:
   mode: "off"
 
 # Settings of all nodes, such as `log.retention.hours: 24`. They go into a ConfigMap, so put passwords in a Secret.
+# Write backslashes and line breaks as they should arrive, without the escapes of a properties file.
 config: {}
 # A Secret to mount at /etc/kafka/secrets.
 existingSecret: ""
+# A `value` arrives as typed. A KAFKA_* setting from `valueFrom` is read as a line of a properties file.
 extraEnvVars: []
+
+# The first user of a new cluster.
+scram:
+  # A Secret with the keys `username` and `password`.
+  existingSecret: ""
+  # SCRAM-SHA-256 or SCRAM-SHA-512.
+  mechanism: SCRAM-SHA-512
+
+# Closes the ports of the listeners CONTROLLER (9093) and INTERNAL (9094) to pods outside the release.
+networkPolicy:
+  # true, false or auto. With auto, a new release gets the policy, and an upgrade adds none unless there are peers below.
+  enabled: auto
+  # The peers that reach all other ports, as in a NetworkPolicy's `from`. Empty means everyone.
+  clientPeers: []
+  # Further peers that reach the three listeners, such as tools that use --bootstrap-controller.
+  innerPeers: []
 
 podAnnotations: {}
 nodeSelector: {}

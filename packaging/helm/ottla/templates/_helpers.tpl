@@ -26,7 +26,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{/* The default is the same at every installation, so that a release finds its old volumes valid. */}}
 {{- define "ottla.clusterId" -}}
 {{- $bytes := printf "%s/%s" .Release.Namespace .Release.Name | sha256sum | trunc 16 -}}
-{{- .Values.clusterId | default ($bytes | b64enc | trimSuffix "==") -}}
+{{- include "ottla.text" (list "clusterId" .Values.clusterId) | default ($bytes | b64enc | trimSuffix "==") -}}
 {{- end -}}
 
 {{/* The settings that all nodes share. */}}
@@ -41,7 +41,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
   "inter.broker.listener.name" "INTERNAL"
   "log.dirs" "/var/lib/kafka/data"
   "ottla.admin.listener" "0.0.0.0:9644"
-  "ottla.console.mode" .Values.console.mode -}}
+  "ottla.console.mode" (include "ottla.consoleMode" .) -}}
 {{- range concat (keys $fixed) (list "node.id" "broker.id" "process.roles" "listeners" "advertised.listeners") -}}
 {{- if hasKey $.Values.config . }}{{ fail (printf "config must not have %s, which the chart sets" .) }}{{ end -}}
 {{- end -}}
@@ -58,8 +58,9 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
   "transaction.state.log.min.isr" $inSync
   "share.coordinator.state.topic.replication.factor" $replicas
   "share.coordinator.state.topic.min.isr" $inSync -}}
-{{- range $key, $value := mergeOverwrite $settings $fixed .Values.config -}}
-{{- /* toJson prints large numbers without an exponent. */ -}}
-{{ $key }}={{ ternary (toString $value) (toJson $value) (kindIs "string" $value) | replace "\\" "\\\\" | replace "\n" "\\n" | replace "\r" "\\r" }}
+{{- range $key, $value := $fixed }}{{ $_ := set $settings $key $value }}{{ end -}}
+{{- range $key, $value := .Values.config }}{{ $_ := set $settings $key $value }}{{ end -}}
+{{- range $key, $value := $settings -}}
+{{ $key }}={{ include "ottla.setting" (list $key $value) | include "ottla.escape" }}
 {{ end -}}
 {{- end -}}

@@ -1,6 +1,6 @@
 {{- $name := include "ottla.name" . }}
-{{- $host := printf "$(POD_NAME).%s" (include "ottla.domain" .) }}
-{{- $scheme := ternary "HTTPS" "HTTP" (eq "true" (get .Values.config "ottla.admin.tls" | toString | lower)) }}
+{{- $scheme := ternary "HTTPS" "HTTP" (eq "true" (get (include "ottla.givenSettings" . | fromJson) "ottla.admin.tls" | trim | lower)) }}
+{{- $secret := include "ottla.text" (list "existingSecret" .Values.existingSecret) }}
 {{- $voters := toString .Values.controller.replicaCount }}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-controller" $name) }}
 {{- if ne $voters (dig "metadata" "annotations" "ottla/voters" $voters $installed) }}
@@ -18,6 +18,7 @@ metadata:
   labels: {{- include "ottla.labels" $ | nindent 4 }}
   annotations:
     ottla/voters: {{ quote $voters }}
+    ottla/network-policy: {{ include "ottla.hasNetworkPolicy" $ | quote }}
 spec:
   replicas: {{ $nodes.replicaCount }}
   serviceName: {{ $name }}-headless
@@ -33,7 +34,7 @@ spec:
         app.kubernetes.io/component: {{ $role }}
       annotations:
         checksum/config: {{ include "ottla.properties" $ | sha256sum | quote }}
-        {{- with $.Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- with $.Values.podAnnotations }}{{ include "ottla.textMap" (list "podAnnotations" .) | nindent 8 }}{{ end }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -42,14 +43,18 @@ spec:
       {{- with $.Values.image.pullSecrets }}
       imagePullSecrets:
         {{- range . }}
-        - name: {{ quote . }}
+        - name: {{ include "ottla.text" (list "image.pullSecrets" .) | quote }}
         {{- end }}
       {{- end }}
       {{- with $.Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
+      nodeSelector: {{- include "ottla.textMap" (list "nodeSelector" .) | nindent 8 }}
       {{- end }}
       {{- with $.Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
+      {{- $tolerations := deepCopy . }}
+      {{- range $tolerations }}
+      {{- if hasKey . "value" }}{{ $_ := set . "value" (include "ottla.text" (list "A value in tolerations" .value)) }}{{ end }}
+      {{- end }}
+      tolerations: {{- toYaml $tolerations | nindent 8 }}
       {{- end }}
       affinity:
         {{- with $.Values.affinity }}{{ toYaml . | nindent 8 }}{{ else }}
@@ -61,32 +66,26 @@ spec:
                 labelSelector:
                   matchLabels: {{- include "ottla.selector" $ | nindent 20 }}
         {{- end }}
+      {{- if and $isController (include "ottla.scramSecret" $) }}
+      initContainers:
+        - name: first-user
+          command:
+            - bash
+            - -c
+            - | {{- $.Files.Get "files/first-user.sh" | trim | nindent 14 }}
+          resources: {{- toYaml $nodes.resources | nindent 12 }}
+          {{- include "ottla.container" (list $ $isController) | nindent 10 }}
+            - name: SCRAM_MECHANISM
+              value: {{ $.Values.scram.mechanism | default "SCRAM-SHA-512" }}
+            # Optional, so that pods with a formatted volume start after the Secret was deleted.
+            {{- range list "username" "password" }}
+            - name: SCRAM_{{ upper . }}
+              valueFrom: {secretKeyRef: {name: {{ include "ottla.scramSecret" $ | quote }}, key: {{ . }}, optional: true}}
+            {{- end }}
+      {{- end }}
       containers:
         - name: ottla
-          {{- $repository := required "Set image.repository to an image that you have built: see docs/install.md" $.Values.image.repository }}
-          image: "{{ $repository }}:{{ $.Values.image.tag | default $.Chart.AppVersion }}"
-          imagePullPolicy: {{ $.Values.image.pullPolicy }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
-          env:
-            - name: POD_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - name: POD_INDEX
-              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
-            - name: CLUSTER_ID
-              value: {{ include "ottla.clusterId" $ | quote }}
-            - name: KAFKA_NODE_ID
-              value: {{ ternary "$(POD_INDEX)" "10$(POD_INDEX)" $isController | quote }}
-            - name: KAFKA_PROCESS_ROLES
-              value: {{ ternary "broker,controller" "broker" $isController }}
-            - name: KAFKA_LISTENERS
-              value: CLIENT://:9092,INTERNAL://:9094{{ if $isController }},CONTROLLER://:9093{{ end }}
-            - name: KAFKA_ADVERTISED_LISTENERS
-              value: CLIENT://{{ $host }}:9092,INTERNAL://{{ $host }}:9094{{ if $isController }},CONTROLLER://{{ $host }}:9093{{ end }}
-            {{- with $.Values.extraEnvVars }}{{ toYaml . | nindent 12 }}{{ end }}
+          {{- include "ottla.container" (list $ $isController) | nindent 10 }}
           ports:
             - {name: client, containerPort: 9092}
             {{- if $isController }}
@@ -109,16 +108,10 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources: {{- toYaml $nodes.resources | nindent 12 }}
-          volumeMounts:
-            - {name: data, mountPath: /var/lib/kafka/data}
-            - {name: config, mountPath: /mnt/shared/config, readOnly: true}
-            {{- if $.Values.existingSecret }}
-            - {name: secrets, mountPath: /etc/kafka/secrets, readOnly: true}
-            {{- end }}
       volumes:
         - name: config
           configMap: {name: {{ $name }}}
-        {{- with $.Values.existingSecret }}
+        {{- with $secret }}
         - name: secrets
           secret: {secretName: {{ quote . }}, defaultMode: 0440}
         {{- end }}
@@ -127,7 +120,7 @@ spec:
         name: data
       spec:
         accessModes: [ReadWriteOnce]
-        {{- with $nodes.persistence.storageClass }}
+        {{- with include "ottla.text" (list (printf "%s.persistence.storageClass" $role) $nodes.persistence.storageClass) }}
         storageClassName: {{ quote . }}
         {{- end }}
         resources:
