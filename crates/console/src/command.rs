@@ -1,8 +1,9 @@
 //! Command lines that can be pasted into a shell.
 
-use std::fmt::{Display, Write as _};
+use std::fmt::Display;
 
 use askama::Template;
+use ottla_types::text::shell_word;
 
 /// A command line. In a template, `{{ command }}` is a box with a button that copies it.
 #[derive(Clone, Debug, Template)]
@@ -22,7 +23,7 @@ impl CommandLine {
 
     pub(crate) fn arg(mut self, word: impl Display) -> Self {
         self.text.push(' ');
-        self.text.push_str(&quote(&word.to_string()));
+        self.text.push_str(&shell_word(&word.to_string()));
         self
     }
 
@@ -37,39 +38,15 @@ impl CommandLine {
 
     /// Pipes `input` and a newline into the command. A tool reads it as the file `/dev/stdin`.
     pub(crate) fn stdin(self, input: &str) -> Self {
-        Self::verbatim(format!("printf '%s\\n' {} | {}", quote(input), self.text))
+        let printf = Self::verbatim(r"printf '%s\n'");
+        let printf = input.split('\n').fold(printf, Self::arg);
+        Self::verbatim(format!("{} | {}", printf.text, self.text))
     }
 
     #[cfg(test)]
     pub(crate) fn text(&self) -> &str {
         &self.text
     }
-}
-
-/// `word` as one word of a shell. Control characters are escaped, so that pasting them does not act on the terminal.
-pub(crate) fn quote(word: &str) -> String {
-    let is_plain = |it: char| it.is_ascii_alphanumeric() || "-_.,:/=@+".contains(it);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        return word.to_owned();
-    }
-    if !word.contains(char::is_control) {
-        return format!("'{}'", word.replace('\'', r"'\''"));
-    }
-    let mut quoted = "$'".to_owned();
-    for character in word.chars() {
-        match character {
-            '\'' | '\\' => quoted.extend(['\\', character]),
-            '\n' => quoted.push_str("\\n"),
-            '\t' => quoted.push_str("\\t"),
-            _ if character.is_control() => {
-                for byte in character.encode_utf8(&mut [0; 4]).bytes() {
-                    write!(quoted, "\\x{byte:02x}").unwrap_or_default();
-                }
-            }
-            _ => quoted.push(character),
-        }
-    }
-    quoted + "'"
 }
 
 #[cfg(test)]
@@ -83,7 +60,11 @@ mod tests {
             .iter()
             .fold(CommandLine::verbatim("ottla"), CommandLine::arg);
         assert_eq!(shlex::split(line.text()).expect("valid")[1..], words);
-        assert_eq!(quote("a\n\x1b'"), r"$'a\n\x1b\''");
+        let line = CommandLine::verbatim("cat").arg("\t'").stdin("a b\nc");
+        assert_eq!(
+            line.text(),
+            r#"printf '%s\n' 'a b' c | cat "$(printf '\011\047')""#
+        );
         let line = CommandLine::verbatim("ottla").option("--topic", "--delete");
         assert_eq!(line.text(), "ottla --topic=--delete");
     }

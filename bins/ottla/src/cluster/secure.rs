@@ -13,6 +13,7 @@ use std::{
 
 use ottla_config::Properties;
 use ottla_tls::Authority;
+use ottla_types::text::shell_word;
 
 /// The name and protocol of the brokers' listener.
 pub(super) const LISTENER: &str = "SASL_SSL";
@@ -165,12 +166,7 @@ pub(super) fn read_client_properties(directory: &Path) -> Result<Properties, Str
 
 /// The options for tools, and a command to try.
 pub(super) fn instructions(bootstrap: &str, properties: &Path) -> String {
-    let path = properties.to_string_lossy();
-    let is_plain = |char: char| char.is_ascii_alphanumeric() || "/._-".contains(char);
-    let path = match path.chars().all(is_plain) {
-        true => path.into_owned(),
-        false => format!("'{}'", path.replace('\'', r"'\''")),
-    };
+    let path = shell_word(&properties.to_string_lossy());
     let options = format!("{bootstrap} --command-config {path}");
     format!(
         "Clients need TLS and a SCRAM login. The user admin may do everything; other users need ACLs. Try:\n  \

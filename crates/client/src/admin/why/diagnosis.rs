@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-use super::text::shell_word;
+use ottla_types::text::shell_word;
+
 use crate::{Admin, ClientError};
 
 /// The state that was examined, and its causes. `Display` gives the text that `ottla why` prints.
@@ -123,7 +124,7 @@ causes! {
 }
 
 impl Diagnosis {
-    /// The command of `step`, quoted for a POSIX shell.
+    /// The command of `step`, quoted for sh, bash, zsh and fish.
     #[must_use]
     pub fn command_line(&self, step: &Step) -> String {
         let (head, tail) = step.arguments.split_at(step.connection_at);

@@ -1,6 +1,6 @@
 //! Names, numbers and lists in the text of a diagnosis.
 
-use std::fmt::{Display, Write as _};
+use std::fmt::Display;
 
 /// The most items that a list names.
 const LIST_LIMIT: usize = 5;
@@ -43,37 +43,9 @@ pub(super) fn roughly(seconds: f64) -> String {
     }
 }
 
-/// `word` as one argument of a shell command. Control characters are escaped, so that the command is one line
-/// and cannot control a terminal.
-pub(super) fn shell_word(word: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./:,=@+".contains(c);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        return word.to_owned();
-    }
-    if !word.contains(char::is_control) {
-        return format!("'{}'", word.replace('\'', r"'\''"));
-    }
-    let escaped = word.bytes().fold(String::new(), |mut text, byte| {
-        match char::from(byte) {
-            plain if is_plain(plain) => text.push(plain),
-            _ => write!(text, r"\{byte:03o}").unwrap_or_default(),
-        }
-        text
-    });
-    format!("$'{escaped}'")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_shell_word_is_one_argument_on_one_line() {
-        assert_eq!(shell_word("User:alice"), "User:alice");
-        assert_eq!(shell_word(""), "''");
-        assert_eq!(shell_word("it's $(x)"), r"'it'\''s $(x)'");
-        assert_eq!(shell_word("a\n'\x1b1"), r"$'a\012\047\0331'");
-    }
 
     #[test]
     fn numbers_and_lists_are_short() {
