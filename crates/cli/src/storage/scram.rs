@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use ottla_protocol::metadata::{MetadataRecord, UserScramCredentialRecord};
-use ottla_security::sasl::scram::{Credential, Hash, ITERATIONS};
+use ottla_security::sasl::scram::{self, Credential, Hash, ITERATIONS};
 
-use super::{Failure, fill_random};
+use super::Failure;
 
 const MIN_ITERATIONS: i32 = *ITERATIONS.start();
 const MAX_ITERATIONS: i32 = *ITERATIONS.end();
-const SALT_BYTES: usize = 20;
 
 /// The record of `MECHANISM=[name=..,password=..]`.
 pub(super) fn parse(argument: &str) -> Result<MetadataRecord<'static>, Failure> {
@@ -141,9 +140,8 @@ fn decode(text: &str) -> Result<Vec<u8>, Failure> {
 }
 
 fn random_salt() -> Result<Vec<u8>, Failure> {
-    let mut salt = vec![0; SALT_BYTES];
-    fill_random(&mut salt)?;
-    Ok(salt)
+    scram::random_salt()
+        .map_err(|error| Failure::Terse(format!("Failed to create a salt: {error}")))
 }
 
 #[cfg(test)]

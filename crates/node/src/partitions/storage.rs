@@ -21,6 +21,7 @@ use ottla_config::{BrokerConfig, Value};
 use ottla_metadata::{Bootstrap, MetadataVersion, VersionedRecord};
 use ottla_protocol::messages::{VotersRecord, voters_record};
 use ottla_quorum::is_sole_voter;
+use ottla_security::sasl::scram::Hash;
 use ottla_storage::{
     directory::{
         DirectoryError as StorageDirectoryError, Layout, LogDirectory, METADATA_LOG,
@@ -192,7 +193,7 @@ pub fn open_storage(
     let identity = if is_new {
         let cluster_id = match cluster_id {
             Some(id) => id.to_owned(),
-            None => ids.uuid().to_string(),
+            None => new_cluster_id(&ids).to_string(),
         };
         write_first_files(&**fs, metadata_path, config, metadata_id, now)?;
         Identity {
@@ -487,4 +488,27 @@ fn read_bootstrap(fs: &dyn FileSystem, directory: &Path) -> Result<Bootstrap, Fo
         records.push(VersionedRecord::new(record.into_owned(), version));
     }
     Bootstrap::from_records(records).map_err(|error| refused(error.to_string()))
+}
+
+/// A cluster id that does not reveal the state of `ids`. Every client sees it, while the directory ids from the same
+/// generator are the key of made-up SCRAM salts.
+fn new_cluster_id(ids: &Random) -> Uuid {
+    loop {
+        let digest = Hash::Sha256.salted_password(&ids.uuid().0, b"cluster id", 1);
+        if let Some(id) = digest.first_chunk().copied().and_then(Uuid::from_entropy) {
+            return id;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_cluster_id_is_no_output_of_the_generator() {
+        let (id, ids) = (new_cluster_id(&Random::new(7)), Random::new(7));
+        assert!((0..100).all(|_| ids.uuid().0[9..] != id.0[9..]));
+        assert_ne!(new_cluster_id(&Random::new(8)), id);
+    }
 }

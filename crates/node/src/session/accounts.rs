@@ -31,4 +31,19 @@ impl Accounts for ImageAccounts<'_> {
             WallMs(token.expiration_timestamp),
         ))
     }
+
+    /// The lowest log directory id of the first registered broker. It is random and outlasts restarts. Only DescribeQuorum
+    /// can show it, which needs the same right as listing the users.
+    fn decoy_key(&self) -> Option<Vec<u8>> {
+        let mut ids = self.0.cluster().brokers().flat_map(|it| &it.log_dirs);
+        ids.find(|id| !id.is_reserved()).map(|id| id.0.to_vec())
+    }
+
+    fn for_each_scram_salt(&self, hash: Hash, visit: &mut dyn FnMut(&[u8], i32)) {
+        for (mechanism, _, credential) in self.0.scram().iter() {
+            if mechanism == hash.code() {
+                visit(&credential.salt, credential.iterations);
+            }
+        }
+    }
 }

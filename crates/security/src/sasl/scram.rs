@@ -1,6 +1,7 @@
 //! SCRAM (RFC 5802) without channel binding: the keys that are derived from a password, and the exchange.
 
 pub(super) mod client;
+mod decoy;
 pub(super) mod messages;
 pub(super) mod server;
 
@@ -11,6 +12,9 @@ use sha2::{Digest as _, Sha256, Sha512};
 
 /// The iteration counts that Apache Kafka accepts for a credential. The lowest is the default.
 pub const ITERATIONS: RangeInclusive<i32> = 4096..=16_384;
+
+/// Length of a [`random_salt`].
+const SALT_BYTES: usize = 20;
 
 /// The hash function of a SCRAM mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -144,7 +148,7 @@ impl fmt::Debug for Credential {
 
 /// A new salt from the system's random number generator.
 pub fn random_salt() -> std::io::Result<Vec<u8>> {
-    let mut salt = vec![0; 20];
+    let mut salt = vec![0; SALT_BYTES];
     getrandom::fill(&mut salt).map_err(|error| std::io::Error::other(error.to_string()))?;
     Ok(salt)
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display};
 
-use ottla_types::WallMs;
+use ottla_types::{WallMs, text::Quoted};
 use thiserror::Error;
 
 use super::scram::{Credential, Hash};
@@ -15,6 +15,17 @@ pub trait Accounts {
 
     /// The delegation token with this id.
     fn delegation_token(&self, id: &str) -> Option<DelegationToken>;
+
+    /// The secret from which the made-up salts of unknown SCRAM users are derived. It should be the same on all brokers,
+    /// and last. It must not depend on a password, since the salts let anyone test guesses of it.
+    ///
+    /// With `None`, the default, the salts change when the process restarts.
+    fn decoy_key(&self) -> Option<Vec<u8>> {
+        None
+    }
+
+    /// Calls `visit` with the salt and iteration count of each credential of a mechanism. Made-up salts imitate them.
+    fn for_each_scram_salt(&self, _hash: Hash, _visit: &mut dyn FnMut(&[u8], i32)) {}
 }
 
 /// The part of a delegation token that a login needs.
@@ -118,7 +129,7 @@ impl Rejection {
 
 /// A name that a client has sent, quoted, escaped and shortened for a log line.
 pub(super) fn quoted(name: &str) -> String {
-    format!("{:?}", name.chars().take(100).collect::<String>())
+    Quoted(name.chars().take(100).collect::<String>()).to_string()
 }
 
 /// A failure on the client's side of an exchange.

@@ -1,16 +1,13 @@
 //! The server's side of a SCRAM exchange, for users and for delegation tokens.
 //!
-//! An unknown name gets a made-up salt that does not change, and fails at the proof like a wrong password. So a client
-//! cannot probe for names.
-
-use std::sync::OnceLock;
+//! An unknown name gets a [made-up salt](super::decoy), and fails at the proof like a wrong password.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use ottla_types::WallMs;
 use subtle::ConstantTimeEq as _;
 
 use super::{
-    Credential, Hash, ITERATIONS, delegation_token_hmac,
+    Credential, Hash, ITERATIONS, decoy, delegation_token_hmac,
     messages::{ClientFinal, ClientFirst, nonce},
     xor,
 };
@@ -53,10 +50,12 @@ impl Verifier {
             return Err(Rejection::other_authorization_id());
         }
         let own_nonce = nonce().map_err(Rejection::private)?;
-        let made_up = self.made_up_salt(&first.user).map_err(Rejection::private)?;
+        // Also for a known user, whose answer must not come sooner.
+        let made_up = decoy::challenge(self.hash, &first.user, first.is_token, accounts)
+            .map_err(Rejection::private)?;
         let (salt, iterations) = match accounts.scram_credential(self.hash, &first.user) {
             Some(stored) if !first.is_token => (stored.salt, stored.iterations),
-            _ => (made_up, *ITERATIONS.start()),
+            _ => made_up,
         };
         let nonce = format!("{}{own_nonce}", first.nonce);
         let challenge = format!("r={nonce},s={},i={iterations}", STANDARD.encode(&salt));
@@ -69,19 +68,6 @@ impl Verifier {
             salt,
         };
         Ok((state, Step::challenge(challenge.into_bytes())))
-    }
-
-    /// The salt of a name without a stored one. It has the form of the salts that Apache Kafka's tools make: 25 digits
-    /// of base 36. It lasts as long as the process.
-    fn made_up_salt(&self, user: &str) -> std::io::Result<Vec<u8>> {
-        static PROCESS_KEY: OnceLock<Secret> = OnceLock::new();
-        // Not the token key: the salts would let anyone test guesses of it.
-        let random = Secret::new(nonce()?);
-        let key = PROCESS_KEY.get_or_init(|| random);
-        let named = format!("salt\0{user}");
-        let bytes = self.hash.hmac(key.expose().as_bytes(), named.as_bytes());
-        let digit = |byte: &u8| b"0123456789abcdefghijklmnopqrstuvwxyz"[usize::from(byte % 36)];
-        Ok(bytes.iter().take(25).map(digit).collect())
     }
 
     /// Checks the client's proof.
