@@ -18,9 +18,10 @@ pub(crate) fn send(request: &HttpRequest, settings: &Settings) -> io::Result<Str
     let begun = std::time::Instant::now();
     let mut backoff = request.retry_backoff.max(Duration::from_millis(1));
     loop {
-        let error = match attempt(&agent, request) {
-            Ok(body) => return Ok(body),
-            Err(error) => error,
+        let (error, reason) = match attempt(&agent, request) {
+            Ok(Answer::Accepted(body)) => return Ok(body),
+            Ok(Answer::Refused(status, reason)) => (ureq::Error::StatusCode(status), reason),
+            Err(error) => (error, None),
         };
         let may_pass = match &error {
             ureq::Error::StatusCode(status) => matches!(status, 408 | 429 | 500..),
@@ -32,7 +33,10 @@ pub(crate) fn send(request: &HttpRequest, settings: &Settings) -> io::Result<Str
             _ => false,
         };
         if !may_pass || begun.elapsed().saturating_add(backoff) > request.retry_for {
-            return Err(io::Error::other(error));
+            return Err(match reason {
+                Some(reason) => io::Error::other(format!("{error}; the provider says {reason}")),
+                None => io::Error::other(error),
+            });
         }
         #[expect(
             clippy::disallowed_methods,
@@ -43,7 +47,14 @@ pub(crate) fn send(request: &HttpRequest, settings: &Settings) -> io::Result<Str
     }
 }
 
-fn attempt(agent: &Agent, request: &HttpRequest) -> Result<String, ureq::Error> {
+enum Answer {
+    /// The body.
+    Accepted(String),
+    /// The status, and the provider's reason.
+    Refused(u16, Option<String>),
+}
+
+fn attempt(agent: &Agent, request: &HttpRequest) -> Result<Answer, ureq::Error> {
     let accept = ("Accept", "application/json");
     let connect_timeout = Some(request.connect_timeout);
     let mut response = match &request.post {
@@ -53,20 +64,29 @@ fn attempt(agent: &Agent, request: &HttpRequest) -> Result<String, ureq::Error> 
             let post = post
                 .content_type("application/x-www-form-urlencoded")
                 .config();
-            post.timeout_connect(connect_timeout).build().send(form)
+            post.timeout_connect(connect_timeout)
+                .http_status_as_error(false)
+                .build()
+                .send(form)
         }
         None => {
             let get = agent.get(&request.url).header(accept.0, accept.1).config();
-            get.timeout_connect(connect_timeout).build().call()
+            get.timeout_connect(connect_timeout)
+                .http_status_as_error(false)
+                .build()
+                .call()
         }
     }?;
+    let status = response.status();
+    let body = response.body_mut().with_config().limit(MAX_BYTES);
     // The agent follows no redirect, which could lead to a URL that the operator has not allowed.
-    if !response.status().is_success() {
-        return Err(ureq::Error::StatusCode(response.status().as_u16()));
+    if status.is_success() {
+        return body.read_to_string().map(Answer::Accepted);
     }
-    response
-        .body_mut()
-        .with_config()
-        .limit(MAX_BYTES)
-        .read_to_string()
+    // The status is reported even if the body cannot be read.
+    let reason = body
+        .read_to_vec()
+        .ok()
+        .and_then(|body| request.refusal_reason(&body));
+    Ok(Answer::Refused(status.as_u16(), reason))
 }

@@ -11,7 +11,7 @@ use std::{
 use ottla_login::System;
 use ottla_security::sasl::{Client, LoginError};
 
-/// Logs in while the provider answers with one status after the other. Returns the first message, and the last request.
+/// Logs in while the provider answers with one `STATUS` or `STATUS|BODY` after the other. Returns the first message, and the last request.
 fn log_in(statuses: &'static [&str]) -> (Result<Option<Vec<u8>>, LoginError>, String) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/token", listener.local_addr().unwrap());
@@ -25,7 +25,9 @@ fn log_in(statuses: &'static [&str]) -> (Result<Option<Vec<u8>>, LoginError>, St
                 stream.read_exact(&mut byte).unwrap();
                 request.extend(byte);
             }
-            let body = r#"{"access_token":"abc"}"#;
+            let (status, body) = status
+                .split_once('|')
+                .unwrap_or((status, r#"{"access_token":"abc"}"#));
             let headers = format!(
                 "Connection: close\r\nLocation: /other\r\nContent-Length: {}",
                 body.len()
@@ -75,4 +77,25 @@ fn refusals_and_redirects_are_final() {
         let error = log_in(statuses).0.unwrap_err().to_string();
         assert!(error.ends_with(&statuses[0][..3]), "{error}");
     }
+}
+
+#[test]
+fn the_reason_of_a_refusal_is_shown_as_one_short_line() {
+    let error = |statuses| log_in(statuses).0.unwrap_err().to_string();
+    let expired = error(&[
+        r#"401 No|{"error":"invalid_client","error_description":"It has\n\u001b[2J\"expired\"","access_token":"abc"}"#,
+    ]);
+    let expected = r#"401; the provider says "invalid_client: It has\n\u001B[2J"expired"""#;
+    assert!(expired.ends_with(expected), "{expired}");
+    let echoed = error(&[r#"400 No|{"error":"bad header YTpi"}"#]);
+    assert!(echoed.ends_with(r#""bad header [hidden]""#), "{echoed}");
+    for other in [&["400 No|<html>"], &[r#"400 No|{"error":{}}"#]] {
+        assert!(error(other).ends_with("400"));
+    }
+    let long = format!(r#"400 No|{{"error":"{}"}}"#, "é".repeat(5000));
+    let long = error(vec![&*long.leak()].leak());
+    assert!(
+        long.chars().count() < 700 && long.ends_with("é...\""),
+        "{long}"
+    );
 }

@@ -2,7 +2,9 @@
 
 use std::{collections::BTreeMap, fmt, io, sync::Arc, time::Duration};
 
-use ottla_types::WallMs;
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use ottla_types::{WallMs, text::Quoted};
+use serde_json::Value;
 
 use crate::{Secret, kerberos::Gssapi};
 
@@ -47,4 +49,36 @@ pub struct HttpRequest {
     pub retry_backoff: Duration,
     /// The time after which no further attempt starts.
     pub retry_for: Duration,
+}
+
+/// The most characters of a provider's reason that are shown.
+const MAX_REASON_CHARS: usize = 500;
+
+/// The length from which a client secret is hidden in a reason. A shorter one would match ordinary words.
+const MIN_HIDDEN_BYTES: usize = 4;
+
+impl HttpRequest {
+    /// The `error` and `error_description` in the body of a refusal (RFC 6749, 5.2), as one quoted line of bounded length.
+    /// The request's credentials are hidden if the provider repeats them.
+    #[must_use]
+    pub fn refusal_reason(&self, body: &[u8]) -> Option<String> {
+        let body: Value = serde_json::from_slice(body).ok()?;
+        let parts = ["error", "error_description"].map(|name| body[name].as_str());
+        let mut reason = Vec::from_iter(parts.into_iter().flatten()).join(": ");
+        if let Some((authorization, _)) = &self.post {
+            let encoded = authorization.expose().trim_start_matches("Basic ");
+            let decoded = STANDARD.decode(encoded).unwrap_or_default();
+            let decoded = Secret::new(String::from_utf8_lossy(&decoded).into_owned());
+            let secret = decoded.expose().split_once(':').map_or("", |(_, it)| it);
+            for hidden in [encoded, secret] {
+                if hidden.len() >= MIN_HIDDEN_BYTES {
+                    reason = reason.replace(hidden, "[hidden]");
+                }
+            }
+        }
+        if let Some((end, _)) = reason.char_indices().nth(MAX_REASON_CHARS) {
+            reason.replace_range(end.., "...");
+        }
+        (!reason.is_empty()).then(|| Quoted(reason).to_string())
+    }
 }
