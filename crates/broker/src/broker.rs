@@ -532,15 +532,11 @@ fn log_recovery(directory: &Path, recovered: &Recovered) {
 
 fn check_protections(config: &BrokerConfig) -> Result<(), StartError> {
     let missing = config.missing_protections();
-    let settings = match missing.len() {
-        0 => return Ok(()),
-        1 => "the setting",
-        _ => "the settings",
-    };
-    let reasons: Vec<String> = missing.iter().map(ToString::to_string).collect();
-    let reasons = reasons.join("; ");
-    let message = format!("{reasons}. Remove {settings} to start without.");
-    Err(StartError::Unsupported(message))
+    if missing.is_empty() {
+        return Ok(());
+    }
+    let reasons: Vec<String> = missing.iter().map(|it| it.explanation()).collect();
+    Err(StartError::Unsupported(reasons.join(" ")))
 }
 
 fn registration(

@@ -66,7 +66,7 @@ pub enum ConfigError {
     },
     /// A `replica.selector.class` that is not built in.
     #[error(
-        "Class {class} of replica.selector.class could not be found. There is only {}",
+        "Class {class} of replica.selector.class could not be found. Ottla does not load Java plugins, and has only {}",
         RACK_AWARE_SELECTOR
     )]
     UnknownSelector {
@@ -388,7 +388,7 @@ pub enum Reason {
         value: String,
     },
     /// A class that does not come with Apache Kafka.
-    #[error("Class {0} could not be found.")]
+    #[error("Class {0} could not be found. Ottla does not load Java plugins.")]
     ClassNotFound(String),
     /// More local than total retention.
     #[error("Value must not be more than {key} property value: {limit}")]

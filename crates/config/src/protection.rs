@@ -24,6 +24,47 @@ pub struct MissingProtection {
     pub protection: &'static str,
 }
 
+impl MissingProtection {
+    /// The reason for refusing the start, with the remedy and its consequence.
+    #[must_use]
+    pub fn explanation(&self) -> String {
+        let key = &self.key;
+        let without = match base_name(key) {
+            "authorizer.class.name" => {
+                return format!(
+                    "{key} asks for another authorizer than the built-in one, and Ottla does not load Java plugins. \
+                     Set it to {STANDARD_AUTHORIZER}, which enforces the ACLs in the cluster's metadata. Rules that \
+                     are kept elsewhere, such as in ZooKeeper, must be created as ACLs with `ottla acls`. Without an \
+                     authorizer, every client may do everything."
+                );
+            }
+            "principal.builder.class" => {
+                "principals are the names from certificates and logins, so ACLs for the builder's principals, including \
+                 those that deny, may no longer match"
+            }
+            "create.topic.policy.class.name" => "only ACLs limit which topics clients create",
+            "alter.config.policy.class.name" => {
+                "only ACLs limit which configurations clients change"
+            }
+            "client.quota.callback.class" => {
+                "only the quotas that are set with `ottla configs` apply"
+            }
+            "max.connections" => "only the limits of the whole node apply to the listener",
+            "remote.log.storage.system.enable" => {
+                "records that are only in remote storage cannot be read"
+            }
+            _ => "the node runs without this protection",
+        };
+        let is_plugin = key.ends_with(".class") || key.ends_with(".class.name");
+        let cause = if is_plugin {
+            " Ottla does not load Java plugins."
+        } else {
+            ""
+        };
+        format!("{self}.{cause} The node starts without the setting, but then {without}.")
+    }
+}
+
 impl BrokerConfig {
     /// The settings of file, environment and command line that ask for a protection which this version does
     /// not have.
@@ -132,6 +173,42 @@ mod tests {
         ] {
             assert_eq!(missing_with(key, value), [key]);
         }
+    }
+
+    #[test]
+    fn a_refusal_states_the_consequence_of_its_remedy() {
+        let explained = |key: &str, value| {
+            let sources = Sources {
+                overrides: map(key, value).into_iter().collect(),
+                ..Sources::default()
+            };
+            sources.load().map_or_else(
+                |error| error.to_string(),
+                |it| it.config.missing_protections()[0].explanation(),
+            )
+        };
+        for class in ["kafka.security.authorizer.AclAuthorizer", "com.acme.Opa"] {
+            let text = explained("authorizer.class.name", class);
+            assert!(
+                text.contains(&format!("Set it to {STANDARD_AUTHORIZER}")),
+                "{text}"
+            );
+            assert!(text.ends_with("every client may do everything."), "{text}");
+        }
+        for key in [
+            "principal.builder.class",
+            "create.topic.policy.class.name",
+            "alter.config.policy.class.name",
+            "client.quota.callback.class",
+        ] {
+            for class in ["kafka.Plugin", "com.acme.Plugin"] {
+                let text = explained(key, class);
+                assert!(text.contains("does not load Java plugins"), "{text}");
+                assert!(!text.contains("without this protection"), "{text}");
+            }
+        }
+        let text = explained("listener.name.plaintext.max.connections", "1");
+        assert!(text.ends_with("apply to the listener."), "{text}");
     }
 
     #[test]

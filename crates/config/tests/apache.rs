@@ -197,7 +197,8 @@ fn configurations_are_accepted_and_refused_alike() {
         }
         .load();
         let outcome = outcome.map_or_else(|error| error.to_string(), |_| "OK".to_owned());
-        if outcome != expected {
+        // Ottla adds why it cannot find a class.
+        if outcome.trim_end_matches(" Ottla does not load Java plugins.") != expected {
             differences.push(format!("{line}\n    {outcome}"));
         }
     }

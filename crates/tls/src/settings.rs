@@ -152,7 +152,8 @@ impl Settings {
         for (key, known) in JAVA_SETTINGS {
             let is_other = |value: &&str| !known.iter().any(|it| it.eq_ignore_ascii_case(value));
             if let Some(value) = get(key).filter(|value| !value.is_empty()).filter(is_other) {
-                let reason = "Java classes and providers cannot be loaded. Remove the setting";
+                let reason = "Java classes and providers cannot be loaded. Without the setting, Ottla uses its own TLS \
+                              with the ssl.* stores, and none of the checks of that class";
                 return Err(invalid(key, value, reason));
             }
         }

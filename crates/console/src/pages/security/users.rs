@@ -227,7 +227,8 @@ async fn alter(
 pub(super) async fn delete(visit: Visit, form: Fields) -> Result<Response> {
     let name = visit.query.text("user");
     let mut change = Change::new(Section::Security, "Delete user", PATH).fact("User", name).destructive(
-        "The user can no longer log in. Open connections last until they authenticate again. The user's ACLs and quotas stay.",
+        "The user's password is no longer accepted. Delegation tokens that the user owns still log in as the user: expire them \
+         with ottla delegation-tokens. Open connections last until they authenticate again. The user's ACLs and quotas stay.",
     );
     if visit.session.user.as_deref() == Some(name) {
         change = change.warning("You are logged in as this user.");
