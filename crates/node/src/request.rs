@@ -6,6 +6,7 @@
 mod admit;
 mod api_row;
 mod call;
+mod changes;
 mod controller_calls;
 mod coordinator_calls;
 mod endpoints;
@@ -22,6 +23,7 @@ mod verification;
 pub(crate) use admit::{Refused, admit};
 pub(crate) use api_row::{Api, ServedOn};
 pub(crate) use call::{Call, RequestContext};
+pub(crate) use changes::{config_changes, created_acl};
 pub(crate) use coordinator_calls::answer_when_complete;
 pub(crate) use endpoints::node_endpoints;
 pub(crate) use envelope::EnvelopeHeader;

@@ -1,6 +1,6 @@
 //! [`Access`]: the authorization checks for one request.
 
-use std::ops::Deref;
+use std::{fmt::Display, ops::Deref};
 
 use ottla_metadata::ConfigKind;
 use ottla_protocol::ApiKey;
@@ -10,7 +10,10 @@ use ottla_security::{
 };
 use ottla_types::{ErrorCode, TopicId};
 
-use super::{Admission, Operation, Resource, acls::Check};
+use super::{
+    Admission, Operation, Resource,
+    acls::{Check, Purpose, log_changes},
+};
 use crate::{admission::Caller, context::NodeContext};
 
 /// The operations for which requests of an API need a right, by type of resource.
@@ -92,8 +95,8 @@ pub(crate) struct Access<'a> {
     client: Caller<'a>,
     api: ApiKey,
     rights: &'static Rights,
-    /// See [`Self::probing`].
-    is_probe: bool,
+    /// See [`Self::probing`] and [`Self::as_alternative`].
+    purpose: Purpose,
 }
 
 impl<'a> Access<'a> {
@@ -110,7 +113,7 @@ impl<'a> Access<'a> {
             client,
             api,
             rights,
-            is_probe: false,
+            purpose: Purpose::Required,
         }
     }
 
@@ -118,9 +121,29 @@ impl<'a> Access<'a> {
     /// there, and is left out of the audit log.
     pub(crate) const fn probing(self) -> Self {
         Self {
-            is_probe: true,
+            purpose: Purpose::Probe,
             ..self
         }
+    }
+
+    /// The same checks for a right that suffices, but is not the only way. A grant is in the audit log, and a denial is not.
+    pub(crate) const fn as_alternative(self) -> Self {
+        match self.purpose {
+            Purpose::Probe => self,
+            _ => Self {
+                purpose: Purpose::Alternative,
+                ..self
+            },
+        }
+    }
+
+    /// Writes a line to the audit log for each change that has passed its checks.
+    pub(crate) fn log_changes<I: IntoIterator<Item: Display>>(self, changes: impl FnOnce() -> I) {
+        log_changes(self.acl_client(), self.api, changes);
+    }
+
+    fn acl_client(self) -> Client<'a> {
+        Client::new(&self.client.identity.principal, self.client.peer.ip())
     }
 
     /// Whether any check can fail for lack of a right.
@@ -162,10 +185,15 @@ impl<'a> Access<'a> {
         admitted(is_allowed, asked, ErrorCode::CLUSTER_AUTHORIZATION_FAILED)
     }
 
-    /// Checks the right to create a topic automatically.
+    /// Checks the right to create a topic automatically, and logs the creation.
     pub(crate) fn creation(self, name: &str) -> Result<Admitted<&str>, ErrorCode> {
-        let is_allowed = self.probing().allows(Operation::Create, Resource::Cluster)
+        let is_allowed = self
+            .as_alternative()
+            .allows(Operation::Create, Resource::Cluster)
             || self.allows(Operation::Create, Resource::Topic(name));
+        if is_allowed {
+            self.log_changes(|| [format!("create topic {name}")]);
+        }
         admitted(is_allowed, name, ErrorCode::TOPIC_AUTHORIZATION_FAILED)
     }
 
@@ -207,7 +235,9 @@ impl<'a> Access<'a> {
 
     /// Checks the rights of an idempotent producer: that on the cluster, or that to write to some topic.
     pub(crate) fn idempotent_producer<T>(self, asked: T) -> Result<Admitted<T>, ErrorCode> {
-        let is_allowed = self.probing().may(self.rights.cluster, Resource::Cluster)
+        let is_allowed = self
+            .as_alternative()
+            .may(self.rights.cluster, Resource::Cluster)
             || self.allows(Operation::Write, Resource::AnyTopic);
         admitted(is_allowed, asked, ErrorCode::CLUSTER_AUTHORIZATION_FAILED)
     }
@@ -267,7 +297,7 @@ impl<'a> Access<'a> {
         ];
         actions
             .into_iter()
-            .any(|action| self.probing().allows_for_tokens(action))
+            .any(|action| self.as_alternative().allows_for_tokens(action))
     }
 
     /// Whether the client has a right that the row of the API does not declare, such as that to see the
@@ -291,11 +321,11 @@ impl<'a> Access<'a> {
     fn acls_allow(self, action: Action<'_>, is_for_any: bool) -> bool {
         self.context.authorizer().is_none_or(|authorizer| {
             let check = Check {
-                client: Client::new(&self.client.identity.principal, self.client.peer.ip()),
+                client: self.acl_client(),
                 action,
                 is_for_any,
                 api: self.api,
-                is_probe: self.is_probe,
+                purpose: self.purpose,
             };
             check.passes(authorizer, &self.context.image_cell().load())
         })
@@ -322,7 +352,8 @@ impl<'a> Access<'a> {
 
     fn may(self, right: Option<Operation>, resource: Resource<'_>) -> bool {
         let or_cluster = self.rights.or_cluster;
-        or_cluster.is_some_and(|operation| self.probing().allows(operation, Resource::Cluster))
+        or_cluster
+            .is_some_and(|operation| self.as_alternative().allows(operation, Resource::Cluster))
             || right.is_some_and(|operation| self.allows(operation, resource))
     }
 }

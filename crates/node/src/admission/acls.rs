@@ -1,18 +1,51 @@
 //! The check of one action against the ACLs of the metadata image, and the audit log.
 //!
-//! As in Apache Kafka, denials are logged at INFO and grants at DEBUG. Probes are logged at TRACE only.
+//! As in Apache Kafka, denials are logged at INFO and grants at DEBUG. Probes are logged at TRACE only. Each
+//! requested change has a DEBUG line of its own, also without an authorizer.
 
 use std::fmt;
 
 use ottla_metadata::Image;
 use ottla_protocol::ApiKey;
 use ottla_security::acl::{Action, Authorizer, Client, Decision, ResourceType};
-use tracing::{debug, info, trace};
+use ottla_types::text::Escaped;
+use tracing::{Level, debug, event_enabled, info, trace};
 
 use crate::context::has_metadata;
 
 /// Name of the audit logger.
 const AUDIT: &str = "kafka.authorizer.logger";
+
+/// The reason for a check, which decides the level of its line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// The request needs this right.
+    Required,
+    /// This right suffices, and another one is checked if it is denied.
+    Alternative,
+    /// The client has not asked for this resource.
+    Probe,
+}
+
+/// Logs the changes that a client has requested and may make. `changes` is called only if the lines are written.
+pub(super) fn log_changes<I: IntoIterator<Item: fmt::Display>>(
+    client: Client<'_>,
+    api: ApiKey,
+    changes: impl FnOnce() -> I,
+) {
+    if !event_enabled!(target: AUDIT, Level::DEBUG) {
+        return;
+    }
+    for change in changes() {
+        debug!(
+            target: AUDIT,
+            "Principal = {} from host = {} for request = {api} requested change = {}",
+            Escaped(client.principal),
+            client.host_text(),
+            Escaped(change)
+        );
+    }
+}
 
 /// One authorization.
 #[derive(Clone, Copy)]
@@ -22,8 +55,7 @@ pub(super) struct Check<'a> {
     /// Whether any resource of the type will do. The name in `action` is then only for the log.
     pub(super) is_for_any: bool,
     pub(super) api: ApiKey,
-    /// Whether the client has not asked for this resource, or has another way to it.
-    pub(super) is_probe: bool,
+    pub(super) purpose: Purpose,
 }
 
 impl Check<'_> {
@@ -39,10 +71,10 @@ impl Check<'_> {
             authorizer.decide(acls, self.client, action)
         };
         let line = AuditLine(self, decision);
-        match (self.is_probe, decision.is_allowed()) {
-            (true, _) => trace!(target: AUDIT, "{line}"),
-            (false, true) => debug!(target: AUDIT, "{line}"),
-            (false, false) => info!(target: AUDIT, "{line}"),
+        match (self.purpose, decision.is_allowed()) {
+            (Purpose::Probe, _) | (Purpose::Alternative, false) => trace!(target: AUDIT, "{line}"),
+            (_, true) => debug!(target: AUDIT, "{line}"),
+            (Purpose::Required, false) => info!(target: AUDIT, "{line}"),
         }
         decision.is_allowed()
     }
@@ -74,7 +106,7 @@ impl fmt::Display for AuditLine<'_> {
             f,
             "Principal = {} is {} operation = {} from host = {} on resource = {resource_type}:LITERAL:{} for request \
              = {} with resourceRefCount = 1 based on rule {decision}",
-            client.principal.as_str().escape_debug(),
+            Escaped(client.principal),
             if decision.is_allowed() {
                 "Allowed"
             } else {
@@ -82,7 +114,7 @@ impl fmt::Display for AuditLine<'_> {
             },
             action.operation,
             client.host_text(),
-            action.resource_name.escape_debug(),
+            Escaped(action.resource_name),
             api.name(),
         )?;
         if decision == Decision::DefaultDeny {

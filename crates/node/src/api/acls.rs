@@ -19,7 +19,7 @@ use ottla_types::ErrorCode;
 
 use crate::{
     admission::Admitted,
-    request::{Call, Reply, code_and_message, lacks_cluster_right},
+    request::{Call, Reply, code_and_message, created_acl, lacks_cluster_right},
 };
 
 /// The filter in a struct with the fields of a DescribeAcls request.
@@ -103,19 +103,7 @@ pub(crate) fn create(call: &mut Call<'_>, request: Admitted<CreateAclsRequest<'_
     if let Err(refusal) = check_authorizer(call) {
         return call.respond(created(vec![Err(refusal); count]));
     }
-    let acls = request.creations.iter().map(|asked| {
-        let pattern_type = PatternType(asked.resource_pattern_type);
-        Acl::new(
-            (
-                ResourceType(asked.resource_type),
-                &asked.resource_name,
-                pattern_type,
-            ),
-            (&asked.principal, &asked.host),
-            AclOperation(asked.operation),
-            Permission(asked.permission_type),
-        )
-    });
+    let acls = request.creations.iter().map(created_acl);
     let command = CreateAcls::new(acls.collect());
     call.decide(
         request.map(CreateAclsRequest::into_owned),
@@ -164,8 +152,12 @@ pub(crate) fn delete(call: &mut Call<'_>, request: Admitted<DeleteAclsRequest<'_
     call.decide(
         request.map(DeleteAclsRequest::into_owned),
         DeleteAcls::new(filters),
-        move |_, outcomes| {
-            deleted(outcomes.unwrap_or_else(|code| vec![Err(Refusal::bare(code)); count]))
+        move |call, outcomes| {
+            let outcomes = outcomes.unwrap_or_else(|code| vec![Err(Refusal::bare(code)); count]);
+            let acls = outcomes.iter().flatten().flatten();
+            call.access()
+                .log_changes(|| acls.map(|acl| format!("delete {acl}")));
+            deleted(outcomes)
         },
     )
 }

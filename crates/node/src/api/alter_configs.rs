@@ -26,7 +26,9 @@ use self::check::{Key, check};
 use crate::{
     admission::Admitted,
     partitions::Output,
-    request::{CONTROLLER_TIMEOUT_MS, Call, Outcome, Refusal, Reply, code_and_message},
+    request::{
+        CONTROLLER_TIMEOUT_MS, Call, Outcome, Refusal, Reply, code_and_message, config_changes,
+    },
 };
 
 /// The outcomes for resources.
@@ -106,6 +108,10 @@ fn change_loggers(
     validate_only: bool,
 ) -> Result<(), ControllerRefusal> {
     let changes: Vec<ConfigChange> = resource.configs.iter().map(change).collect();
+    // Before the change, which may turn the audit log off.
+    if !validate_only {
+        call.access().log_changes(|| config_changes(resource));
+    }
     call.node.loggers().change(&changes, validate_only)?;
     if !validate_only {
         call.out.push(Output::LogLevels);

@@ -22,6 +22,8 @@ pub(crate) fn handle(
     request: Admitted<AlterReplicaLogDirsRequest<'_>>,
 ) -> Reply {
     let results = each(&request, |partition, path| {
+        call.access()
+            .log_changes(|| [format!("move partition {partition} to {path}")]);
         let partition = request.with(partition);
         call.node
             .partitions()

@@ -54,6 +54,8 @@ pub(crate) fn create(call: &mut Call<'_>, request: CreateDelegationTokenRequest<
         Ok(request) => request.map(CreateDelegationTokenRequest::into_owned),
         Err(code) => return call.respond(created(call, &owner, Err(code))),
     };
+    call.access()
+        .log_changes(|| [format!("create a delegation token for {owner}")]);
     let renewers = request.renewers.iter();
     let renewers = renewers.map(|it| Principal::new(&it.principal_type, &it.principal_name));
     let command = CreateDelegationToken::new(
@@ -87,6 +89,8 @@ fn created(
     }
     match outcome.and_then(|created| Ok((created, key(call)?))) {
         Ok(((id, token), key)) => {
+            call.access()
+                .log_changes(|| [format!("issue delegation token {id} for {owner}")]);
             response.issue_timestamp_ms = token.issue_timestamp;
             response.expiry_timestamp_ms = token.expiration_timestamp;
             response.max_timestamp_ms = token.max_timestamp;
@@ -107,7 +111,7 @@ pub(crate) fn renew(call: &mut Call<'_>, request: RenewDelegationTokenRequest<'_
     match admit_change(
         call,
         &request.hmac,
-        ChangeTokenExpiry::renew,
+        ("renew", ChangeTokenExpiry::renew),
         request.renew_period_ms,
     ) {
         Ok(command) => call.decide(
@@ -128,7 +132,7 @@ pub(crate) fn expire(call: &mut Call<'_>, request: ExpireDelegationTokenRequest<
     match admit_change(
         call,
         &request.hmac,
-        ChangeTokenExpiry::expire,
+        ("expire", ChangeTokenExpiry::expire),
         request.expiry_time_period_ms,
     ) {
         Ok(command) => call.decide(
@@ -140,11 +144,14 @@ pub(crate) fn expire(call: &mut Call<'_>, request: ExpireDelegationTokenRequest<
     }
 }
 
+/// Creates a command from the token's id, the client and a period.
+type ExpiryCommand = fn(Option<String>, Principal, i64) -> ChangeTokenExpiry;
+
 /// The command for the token with this HMAC. No ACL applies: the controller accepts only owners and renewers.
 fn admit_change(
     call: &Call<'_>,
     hmac: &[u8],
-    command: fn(Option<String>, Principal, i64) -> ChangeTokenExpiry,
+    (verb, command): (&str, ExpiryCommand),
     period_ms: i64,
 ) -> Result<Admitted<ChangeTokenExpiry>, ErrorCode> {
     check_login(call)?;
@@ -154,6 +161,8 @@ fn admit_change(
         .ok()
         .and_then(|key| ids.find(|id| is_delegation_token_hmac(key, id, hmac)));
     let own = &call.connection.identity.principal;
+    call.access()
+        .log_changes(|| id.map(|id| format!("{verb} delegation token {id}")));
     call.access()
         .token_owner(own, command(id.map(str::to_owned), own.clone(), period_ms))
 }

@@ -103,7 +103,7 @@ fn admit(
     topic: &TopicSelector,
 ) -> Result<Admitted<()>, DeletedTopic> {
     let access = call.access();
-    if let Ok(right) = access.probing().cluster(()) {
+    if let Ok(right) = access.as_alternative().cluster(()) {
         return Ok(right);
     }
     let by_id = image.topics().by_id(topic.id).map(|it| &*it.name);

@@ -98,7 +98,7 @@ macro_rules! apis {
                     Ok(request) => call_handler!(call, request, $handler $(, $refuse)?),
                     Err(fault) => {
                         let key = call.context.api.key;
-                        call.connection.closing(format_args!("its {key:?} request cannot be read: {fault}"));
+                        call.connection.closing(format_args!("its {key}({}) request cannot be read: {fault}", key.0));
                         Reply::Close
                     }
                 },)?)*

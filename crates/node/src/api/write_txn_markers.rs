@@ -17,7 +17,7 @@ use ottla_records::control::EndTxnMarker;
 use ottla_transactions::{Producer, TransactionVersion};
 use ottla_types::{
     ErrorCode, Mono, PartitionIndex, ProducerEpoch, ProducerId, RequestToken, Saturate,
-    TopicPartition,
+    TopicPartition, text::joined,
 };
 
 use crate::{
@@ -48,6 +48,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<WriteTxnMarkersReque
     let mut calls = Vec::new();
     for marker in &request.markers {
         let written = marker_of(marker);
+        call.access().log_changes(|| changes(marker));
         for topic in &marker.topics {
             let name: Arc<str> = topic.name.as_ref().into();
             for index in &topic.partition_indexes {
@@ -93,6 +94,23 @@ pub(crate) fn refuse(call: &Call<'_>, request: &WriteTxnMarkersRequest<'_>) -> R
         }
     }
     state.respond(call)
+}
+
+/// The marker's lines in the audit log.
+fn changes(marker: &WritableTxnMarker<'_>) -> impl Iterator<Item = String> {
+    let verb = if marker.transaction_result {
+        "commit"
+    } else {
+        "abort"
+    };
+    marker.topics.iter().map(move |topic| {
+        format!(
+            "{verb} the transaction of producer {} in topic {}, partitions {}",
+            marker.producer_id,
+            topic.name,
+            joined(&topic.partition_indexes)
+        )
+    })
 }
 
 fn marker_of(marker: &WritableTxnMarker<'_>) -> ProducerMarker {

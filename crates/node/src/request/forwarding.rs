@@ -11,14 +11,16 @@ use ottla_protocol::{ApiKey, DecodeError, Reader, Request, Response, messages};
 use ottla_quorum::{Envelope, ForwardedClient, MetadataCommand, MetadataReply};
 use ottla_types::ErrorCode;
 
-use super::{call::Call, reply::Reply};
+use super::{call::Call, changes::Audited, reply::Reply};
 use crate::admission::Admitted;
 
 /// Timeout for the controller's reply to a request that has none.
 pub(crate) const CONTROLLER_TIMEOUT_MS: i32 = 30_000;
 
 /// A request that brokers forward to the controller.
-pub(crate) trait Forwardable: Request + Send + Sync + RefUnwindSafe + 'static {
+pub(crate) trait Forwardable:
+    Request + Audited + Send + Sync + RefUnwindSafe + 'static
+{
     type Response: Response;
 
     fn decode_response(body: &mut Reader<'_>, version: i16) -> Result<Self::Response, DecodeError>;
@@ -89,6 +91,8 @@ impl Call<'_> {
         timeout_ms: i32,
         respond: impl FnOnce(&Call<'_>, Outcome<R::Response>) -> Reply + Send + 'static,
     ) -> Reply {
+        self.access()
+            .log_changes(|| request.changes(&self.node.image()));
         let (client, version) = (self.forwarded_client(), self.version());
         let command =
             request.map(|request| command.in_envelope(Envelope::new(client, version, request)));

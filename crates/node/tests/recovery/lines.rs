@@ -6,16 +6,21 @@ use std::{
 };
 
 use tracing::{
-    Event, Metadata, Subscriber,
+    Event, Level, Metadata, Subscriber,
     field::{Field, Visit},
     span,
+    subscriber::Interest,
 };
 
-/// Collects the messages of level INFO and above of this thread.
+/// Collects the messages of this thread, by default those of level INFO and above.
 #[derive(Clone, Default)]
-pub(crate) struct Lines(Arc<Mutex<Vec<String>>>);
+pub(crate) struct Lines(Arc<Mutex<Vec<String>>>, Option<Level>);
 
 impl Lines {
+    pub(crate) fn down_to(level: Level) -> Self {
+        Self(Arc::default(), Some(level))
+    }
+
     /// Takes the messages since the last call.
     pub(crate) fn take(&self) -> Vec<String> {
         std::mem::take(&mut *self.0.lock().expect("no panic"))
@@ -41,8 +46,13 @@ impl Visit for Text {
 }
 
 impl Subscriber for Lines {
+    /// The answer must not be cached, since tests on other threads have other levels.
+    fn register_callsite(&self, _: &'static Metadata<'static>) -> Interest {
+        Interest::sometimes()
+    }
+
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        *metadata.level() <= tracing::Level::INFO
+        *metadata.level() <= self.1.unwrap_or(Level::INFO)
     }
 
     fn event(&self, event: &Event<'_>) {

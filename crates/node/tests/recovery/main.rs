@@ -1,5 +1,6 @@
-//! Recovery from everyday failures, and the log lines that explain them.
+//! Recovery from everyday failures, the log lines that explain them, and the audit log.
 
+mod audit;
 mod coordinators;
 mod disks;
 mod eligible_leaders;

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use ottla_types::text::Escaped;
+
 use super::{AclOperation, PatternType, Permission, ResourceType};
 
 /// The only name of the resource type `CLUSTER`.
@@ -111,10 +113,10 @@ impl fmt::Display for Acl {
             "StandardAcl[resourceType={}, resourceName={}, patternType={}, principal={}, host={}, operation={}, \
              permissionType={}]",
             self.resource_type,
-            self.resource_name.escape_debug(),
+            Escaped(&self.resource_name),
             self.pattern_type,
-            self.principal.escape_debug(),
-            self.host.escape_debug(),
+            Escaped(&self.principal),
+            Escaped(&self.host),
             self.operation,
             self.permission
         )
