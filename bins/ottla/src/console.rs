@@ -118,6 +118,9 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<(), String> {
         if let Some(mechanisms) = access.login {
             console = console.login(mechanisms);
         }
+        if let Some(claim) = access.token_user_claim {
+            console = console.token_user_claim(claim);
+        }
         ottla_http::serve(listener, console.router(), options, signals.received()).await;
         Ok(())
     })

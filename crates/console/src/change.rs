@@ -26,6 +26,7 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Redirect, Response},
 };
+use ottla_types::text::{Escaped, Quoted};
 
 use tokio::time::{sleep, timeout};
 
@@ -51,6 +52,7 @@ pub(crate) struct Change {
     facts: Vec<(String, String)>,
     columns: Vec<String>,
     rows: Vec<Vec<String>>,
+    logs_rows: bool,
     commands: Vec<CommandLine>,
     warnings: Vec<String>,
     is_destructive: bool,
@@ -93,6 +95,7 @@ impl Change {
             facts: Vec::new(),
             columns: Vec::new(),
             rows: Vec::new(),
+            logs_rows: false,
             commands: Vec::new(),
             warnings: Vec::new(),
             is_destructive: false,
@@ -114,6 +117,12 @@ impl Change {
     ) -> Self {
         self.columns = columns.iter().map(|it| (*it).to_owned()).collect();
         self.rows = rows.into_iter().collect();
+        self
+    }
+
+    /// Adds the rows of the table to the log line, for a change whose path and result do not name its resources.
+    pub(crate) const fn log_rows(mut self) -> Self {
+        self.logs_rows = true;
         self
     }
 
@@ -176,12 +185,15 @@ impl Change {
     ) -> Result<Response> {
         let result = action.await;
         visit.session.sampler.invalidate();
-        let user = visit.session.user.as_deref();
+        let (user, path) = (visit.session.logged_user(), Escaped(&visit.path));
+        let rows = self.rows.iter().map(|row| row.join(" | "));
+        let details = self.logs_rows.then(|| Vec::from_iter(rows).join("; "));
+        let details = details.map(|it| tracing::field::display(Quoted(it)));
         // A change that fails may have taken effect in part.
         let Done { message, next } = result.inspect_err(|error| {
-            tracing::warn!(?user, path = ?visit.path, error = ?error.message, "Console: {} failed", self.title);
+            tracing::warn!(%user, %path, error = %Quoted(&error.message), details, "Console: {} failed", self.title);
         })?;
-        tracing::info!(?user, path = ?visit.path, result = ?message, "Console: {}", self.title);
+        tracing::info!(%user, %path, result = %Quoted(&message), details, "Console: {}", self.title);
         let commands = self.commands.clone();
         let id = visit.session.keep(Receipt { message, commands })?;
         Ok(Redirect::to(&links::with_query(&next, [("done", &*id)])).into_response())

@@ -44,6 +44,7 @@ impl Console {
             settings: Settings {
                 connector,
                 mechanisms: None,
+                token_user_claim: "sub".to_owned(),
                 read_only: false,
                 allowed_hosts: Vec::new(),
                 https: false,
@@ -70,6 +71,13 @@ impl Console {
         let supported = mechanisms.into_iter().filter(|it| Self::supports(*it));
         self.settings.mechanisms = Some(supported.collect());
         self.settings.needs_command_config = true;
+        self
+    }
+
+    /// Sets the claim of an OAuth token that names the person in pages and in the log. It should be the brokers'
+    /// `sasl.oauthbearer.sub.claim.name`. Default: `sub`.
+    pub fn token_user_claim(mut self, claim: impl Into<String>) -> Self {
+        self.settings.token_user_claim = claim.into();
         self
     }
 

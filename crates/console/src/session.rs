@@ -4,6 +4,7 @@ use std::{collections::VecDeque, sync::Arc};
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use ottla_client::{Admin, Connector};
+use ottla_types::text::Escaped;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -15,6 +16,18 @@ use crate::{
 
 /// The most results of changes that a session remembers.
 const MAX_RECEIPTS: usize = 16;
+
+/// The name of a person whose token is not accepted yet, or does not reveal its principal.
+pub(crate) const TOKEN_USER: &str = "OAuth token";
+
+/// A [`Session::user`] for the log: the principal as an ACL names it, if that is known.
+pub(crate) fn logged_user(user: Option<&str>) -> String {
+    match user {
+        None => "(no login)".to_owned(),
+        Some(TOKEN_USER) => format!("({TOKEN_USER})"),
+        Some(name) => format!("User:{}", Escaped(name)),
+    }
+}
 
 /// The result of a change, which the next page shows.
 #[derive(Clone, Debug)]
@@ -43,6 +56,11 @@ impl Session {
             receipts: Mutex::default(),
             has_ended: watch::Sender::new(false),
         })
+    }
+
+    /// The person, for the log.
+    pub(crate) fn logged_user(&self) -> String {
+        logged_user(self.user.as_deref())
     }
 
     /// Stores `receipt`, and returns its id.

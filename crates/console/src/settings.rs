@@ -8,6 +8,8 @@ pub(crate) struct Settings {
     pub(crate) connector: Connector,
     /// The mechanisms of the login page. `None` if there is no login.
     pub(crate) mechanisms: Option<Vec<Mechanism>>,
+    /// The claim of an OAuth token that has the user name.
+    pub(crate) token_user_claim: String,
     pub(crate) read_only: bool,
     pub(crate) allowed_hosts: Vec<String>,
     pub(crate) https: bool,

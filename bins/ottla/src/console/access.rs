@@ -2,6 +2,7 @@
 
 use ottla_client::{ClientConfig, Connector, sasl::Mechanism};
 use ottla_config::Properties;
+use ottla_types::text::Quoted;
 
 use super::Arguments;
 
@@ -11,6 +12,8 @@ pub(super) struct Access {
     pub(super) connector: Connector,
     /// The mechanisms of the login page, if there is one.
     pub(super) login: Option<Vec<Mechanism>>,
+    /// The claim of an OAuth token that has the user name, if the file sets it.
+    pub(super) token_user_claim: Option<String>,
     pub(super) warnings: Vec<String>,
 }
 
@@ -33,7 +36,7 @@ impl Access {
         };
         let unread = file.iter().filter(|(key, _)| !is_read(key));
         let mut warnings: Vec<_> = unread
-            .map(|(key, _)| format!("The console does not use the property {key:?}"))
+            .map(|(key, _)| format!("The console does not use the property {}", Quoted(&key)))
             .collect();
         if arguments.use_file_credentials {
             warnings.push(
@@ -42,6 +45,7 @@ impl Access {
             return Ok(Self {
                 connector: connect(file.iter().collect())?,
                 login: None,
+                token_user_claim: None,
                 warnings,
             });
         }
@@ -85,9 +89,11 @@ impl Access {
         let tls = file
             .iter()
             .filter(|(key, _)| key.starts_with("ssl.") && is_lent(key));
+        let claim = file.get("sasl.oauthbearer.sub.claim.name").map(str::trim);
         Ok(Self {
             connector: connect(tls.chain([("security.protocol", transport)]).collect())?,
             login: uses_sasl.then(|| mechanisms(arguments, file)).transpose()?,
+            token_user_claim: claim.filter(|it| !it.is_empty()).map(str::to_owned),
             warnings,
         })
     }
@@ -99,7 +105,7 @@ fn mechanisms(arguments: &Arguments, file: &Properties) -> Result<Vec<Mechanism>
     }
     let name = file.get("sasl.mechanism").unwrap_or("GSSAPI");
     let mechanism = super::mechanism(name).map_err(|choices| {
-        format!("sasl.mechanism is {name:?}, but {choices}. Choose one with --login, or see --use-file-credentials")
+        format!("sasl.mechanism is {}, but {choices}. Choose one with --login, or see --use-file-credentials", Quoted(&name))
     })?;
     Ok(vec![mechanism])
 }

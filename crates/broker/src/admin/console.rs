@@ -124,5 +124,9 @@ fn create(shared: &Shared, choice: &Choice) -> Result<Router, String> {
     if !choice.mechanisms.is_empty() {
         console = console.login(choice.mechanisms.iter().copied());
     }
+    let server = shared.parts.sasl.server(&choice.listener);
+    if let Some(claim) = server.and_then(|it| it.token_user_claim()) {
+        console = console.token_user_claim(claim);
+    }
     Ok(console.router())
 }

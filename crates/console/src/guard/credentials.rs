@@ -7,23 +7,21 @@ use ottla_client::{
     Admin, Connector, Secret,
     sasl::{self, Host, HttpRequest, Mechanism},
 };
-use ottla_security::kerberos::Gssapi;
+use ottla_security::{kerberos::Gssapi, sasl::unverified_token_user};
 use ottla_types::WallMs;
 
 use crate::{
     error::{Error, Result},
     form::Fields,
+    session::TOKEN_USER,
 };
 
 const MAX_USER_BYTES: usize = 255;
 
-/// The name of a person who has logged in with a token, which need not reveal its principal.
-const TOKEN_USER: &str = "OAuth token";
-
 /// A person's claim to an identity.
 pub(super) struct Credentials {
     pub(super) connector: Connector,
-    /// The user name. A token has none.
+    /// The user name. A token has one only after [`Credentials::name_token_user`].
     pub(super) user: Option<String>,
 }
 
@@ -61,6 +59,13 @@ impl Credentials {
             connector: template.with_password(mechanism, user, password)?,
             user: Some(user.to_owned()),
         })
+    }
+
+    /// Takes the user name from the token in `form`. To be called once a broker has accepted the token.
+    pub(super) fn name_token_user(&mut self, form: &Fields, claim: &str) {
+        if self.user.is_none() {
+            self.user = unverified_token_user(form.text("token"), claim);
+        }
     }
 
     pub(super) fn display_name(&self) -> String {

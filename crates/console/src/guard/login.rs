@@ -10,6 +10,7 @@ use axum::{
 };
 use ottla_client::sasl::Mechanism;
 use ottla_http::Peer;
+use ottla_types::text::Quoted;
 use tokio::time::Instant;
 
 use super::{
@@ -23,7 +24,7 @@ use crate::{
     error::{Error, Result},
     form::Fields,
     links,
-    session::random_token,
+    session::{logged_user, random_token},
     settings::Settings,
     ui::render,
 };
@@ -77,17 +78,23 @@ impl Door {
         };
         let attempt = async {
             let mechanisms = settings.mechanisms.as_deref().unwrap_or_default();
-            let credentials = Credentials::read(&settings.connector, mechanisms, &form)?;
+            let mut credentials = Credentials::read(&settings.connector, mechanisms, &form)?;
             let user = credentials.display_name();
             if !self.attempts.begin(address, &user, Instant::now()) {
                 let message = "Too many logins have failed. Wait for a minute.";
                 return Err(Error::new(StatusCode::TOO_MANY_REQUESTS, message));
             }
             let verified = credentials.verify().await;
+            let from = address
+                .map(|it| format!(" address={it}"))
+                .unwrap_or_default();
             verified.inspect_err(|error| {
-                tracing::warn!(?user, ?address, "Console: a login failed: {error}")
+                let user = Quoted(&user);
+                tracing::warn!("Console: a login failed: {error} user={user}{from}");
             })?;
-            tracing::info!(?user, ?address, "Console: logged in");
+            credentials.name_token_user(&form, &settings.token_user_claim);
+            let principal = logged_user(Some(&credentials.display_name()));
+            tracing::info!("Console: logged in user={principal}{from}");
             self.attempts.succeed(address, &user);
             previous.inspect(|it| it.session.end());
             self.sessions.begin(credentials)

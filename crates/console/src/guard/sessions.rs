@@ -53,7 +53,7 @@ impl Login {
             .as_ref()
             .is_err_and(|it| it.status == StatusCode::UNAUTHORIZED)
         {
-            tracing::info!(user = ?self.session.user, "Console: the credentials of a session are no longer valid");
+            tracing::info!(user = %self.session.logged_user(), "Console: the credentials of a session are no longer valid");
             self.session.end();
         }
         result

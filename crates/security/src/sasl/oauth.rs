@@ -9,3 +9,11 @@ mod message;
 pub(super) mod server;
 mod signed;
 mod unsecured;
+
+/// The user name in the claim `claim` of a JSON Web Token. The token is not verified, so rely on the name only after a
+/// broker has accepted the token.
+#[must_use]
+pub fn unverified_token_user(token: &str, claim: &str) -> Option<String> {
+    let jwt = jwt::Jwt::parse(token.trim()).ok()?;
+    Some(jwt.subject(claim).ok()?.trim().to_owned())
+}

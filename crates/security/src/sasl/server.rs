@@ -92,6 +92,15 @@ impl Server {
         self.enabled.iter().map(|enabled| enabled.mechanism)
     }
 
+    /// The claim of an OAuth token that has the user name. `None` if OAUTHBEARER is not enabled.
+    #[must_use]
+    pub fn token_user_claim(&self) -> Option<&str> {
+        self.enabled.iter().find_map(|it| match &it.verifier {
+            Verifier::OAuth(verifier) => Some(verifier.subject_claim()),
+            _ => None,
+        })
+    }
+
     /// The largest frame that a client may send before it is authenticated.
     #[must_use]
     pub const fn request_max_bytes(&self) -> usize {

@@ -9,6 +9,7 @@ use ottla_client::{
     Admin,
     admin::balance::{BalanceError, Event, Goal, Plan, Progress, Run},
 };
+use ottla_types::text::Quoted;
 use parking_lot::Mutex;
 use tokio::{task::JoinHandle, time::Instant};
 
@@ -125,7 +126,7 @@ impl Runs {
             let outcome = match perform(&admin, work, throttle, &shared).await {
                 Ok(outcome) => outcome,
                 Err(error) => {
-                    tracing::warn!(error = ?error.to_string(), "A balance or drain has stopped");
+                    tracing::warn!(error = %Quoted(&error), "A balance or drain has stopped");
                     Outcome::Failed(error.to_string())
                 }
             };
@@ -229,7 +230,7 @@ impl Report {
             Event::NotElected(partition, error) => {
                 format!("The preferred leader of {partition} was not elected: {error}")
             }
-            other => format!("{other:?}"),
+            _ => "The run has reported an event that this console does not know.".to_owned(),
         };
         if self.warnings.len() < MAX_WARNINGS && !self.warnings.contains(&warning) {
             self.warnings.push(warning);

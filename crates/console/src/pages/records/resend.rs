@@ -15,7 +15,10 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use ottla_client::partition_for_key;
-use ottla_types::Saturate;
+use ottla_types::{
+    Saturate,
+    text::{Escaped, Quoted},
+};
 use tokio::time::Instant;
 
 use super::{
@@ -376,7 +379,7 @@ impl Shipment {
                     first.record.offset,
                     first.topic,
                 );
-                tracing::warn!(user = ?context.visit.session.user, path = ?context.visit.path, result = ?message, "Console: Send records");
+                tracing::warn!(user = %context.visit.session.logged_user(), path = %Escaped(&context.visit.path), result = %Quoted(&message), "Console: Send records");
                 return Err(Error::new(error.status, message));
             }
             for Letter { record, .. } in batch {

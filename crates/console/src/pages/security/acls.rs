@@ -151,7 +151,8 @@ fn describe(visit: &Visit, title: &str, options: &[&str], acls: &[Acl]) -> Chang
         ]
     });
     let change = Change::new(Section::Security, title, PATH)
-        .table(&["Principal", "Rule", "Resource", "Host"], rows);
+        .table(&["Principal", "Rule", "Resource", "Host"], rows)
+        .log_rows();
     let start = options
         .iter()
         .fold(visit.command("acls"), |line, option| line.arg(option));

@@ -64,6 +64,13 @@ impl Verifier {
         matches!(self.0, Validator::Unsecured(_))
     }
 
+    pub(crate) fn subject_claim(&self) -> &str {
+        match &self.0 {
+            Validator::Signed(it) => &it.subject_claim,
+            Validator::Unsecured(it) => &it.subject_claim,
+        }
+    }
+
     /// Checks a client's message. A bad token gets a challenge with the error, and the rejection follows the client's
     /// acknowledgement.
     pub(crate) fn verify(

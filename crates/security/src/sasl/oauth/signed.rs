@@ -23,7 +23,7 @@ pub(super) struct Validator {
     keys: Keys,
     audiences: Vec<String>,
     issuer: Option<String>,
-    subject_claim: String,
+    pub(super) subject_claim: String,
     scope_claim: String,
     skew_ms: i64,
 }

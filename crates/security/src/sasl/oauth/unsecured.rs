@@ -23,7 +23,7 @@ fn number(module: &Module, name: &str, default: &str) -> Result<u32, ConfigError
 /// The counterpart of `OAuthBearerUnsecuredValidatorCallbackHandler`.
 #[derive(Debug)]
 pub(super) struct Validator {
-    subject_claim: String,
+    pub(super) subject_claim: String,
     scope_claim: String,
     pub(super) required_scope: Vec<String>,
     skew_ms: i64,
