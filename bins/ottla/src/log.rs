@@ -20,6 +20,7 @@ use std::{
 
 use jiff::{Timestamp, tz::TimeZone};
 use ottla_broker::{LogLevel, Loggers};
+use ottla_types::text::Escaped;
 use tracing::{
     Event, Level, Metadata, Subscriber,
     field::{Field, Visit},
@@ -184,6 +185,10 @@ fn level_of(level: Level) -> LogLevel {
 struct Text(String);
 
 impl Visit for Text {
+    fn record_str(&mut self, field: &Field, value: &str) {
+        self.record_debug(field, &format_args!("{value}"));
+    }
+
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
         let written = match field.name() {
             "message" => write!(self.0, "{value:?}"),
@@ -196,17 +201,10 @@ impl Visit for Text {
 
 /// The text as one line of bounded length: clients choose parts of it.
 fn printable(text: &str) -> String {
-    let mut line = String::with_capacity(text.len());
-    for character in text.chars() {
-        if line.len() >= LINE_MAX {
-            line.push_str("...");
-            break;
-        }
-        if character.is_control() {
-            line.extend(character.escape_default());
-        } else {
-            line.push(character);
-        }
+    let mut line = Escaped(&text[..text.ceil_char_boundary(LINE_MAX + 1)]).to_string();
+    if line.len() > LINE_MAX {
+        line.truncate(line.floor_char_boundary(LINE_MAX));
+        line.push_str("...");
     }
     line
 }
@@ -220,7 +218,8 @@ mod tests {
 
     #[test]
     fn a_message_is_one_line_of_bounded_length() {
-        assert_eq!(printable("a\nb\x1b[31m \u{e9}"), "a\\nb\\u{1b}[31m \u{e9}");
+        assert_eq!(printable("a\nb\x1b[31m \u{e9}"), "a\\nb\\u001B[31m \u{e9}");
+        assert_eq!(printable("O=A\\, \"B\"\u{2028}"), r#"O=A\, "B"\u2028"#);
         let long = "x".repeat(100_000);
         assert_eq!(printable(&long).len(), LINE_MAX + 3);
     }

@@ -23,6 +23,7 @@ use std::{ffi::OsString, process::ExitCode};
 
 use clap::Parser;
 use ottla_cli::{Io, closest, tool_for};
+use ottla_types::text::Escaped;
 
 const SERVER: &str = "server-start";
 
@@ -131,7 +132,7 @@ fn unknown(typed: &str) -> String {
         closest(command_name(typed), names).map(|name| format!("\nDid you mean `ottla {name}`?"));
     format!(
         "there is no command {}; `ottla help` lists them{}",
-        typed.escape_debug(),
+        Escaped(typed),
         suggestion.unwrap_or_default()
     )
 }

@@ -1,9 +1,11 @@
-//! The lines that the server logs at a start, and about connections.
+//! The lines that the server logs at a start, and about connections, and the form of all lines.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::{
+    fs,
     io::{Read as _, Write as _},
     net::TcpStream,
+    path::Path,
     process::Command,
 };
 
@@ -73,4 +75,55 @@ fn json_lines_have_the_url_of_the_admin_listener() {
             "{part} in {log}"
         );
     }
+}
+
+/// The sources whose messages can reach the log of the server, the console or the mirror.
+const LOGGING: &str = "bins/ottla crates/broker crates/console crates/groups crates/http crates/links crates/login \
+    crates/metadata crates/mirror crates/net crates/node crates/quorum crates/raft crates/replication crates/shares \
+    crates/storage crates/transactions";
+
+/// The lines below `path` that format a value for programmers, outside of tests, assertions and `Debug` itself.
+fn find_debug_formatting(path: &Path, found: &mut Vec<String>) {
+    if path.ends_with("tests") || path.ends_with("tests.rs") {
+        return;
+    }
+    if path.is_dir() {
+        let entries = fs::read_dir(path).unwrap();
+        return entries.for_each(|it| find_debug_formatting(&it.unwrap().path(), found));
+    }
+    let text = String::from_utf8_lossy(&fs::read(path).unwrap()).into_owned();
+    let is_rust = path.extension().is_some_and(|it| it == "rs");
+    let source = text
+        .split("#[cfg(test)]\nmod tests {")
+        .next()
+        .filter(|_| is_rust);
+    let mut exempt_below = None;
+    for (index, line) in source.unwrap_or_default().lines().enumerate() {
+        let code = line.trim_start();
+        let indent = line.len() - code.len();
+        if code.is_empty() || code.starts_with("//") || exempt_below.is_some_and(|it| indent > it) {
+            continue;
+        }
+        let has = |parts: &[&str]| parts.iter().any(|part| code.contains(part));
+        exempt_below =
+            has(&["Debug for ", "fn record_debug", "assert", "panic!("]).then_some(indent);
+        let is_field = code.starts_with('?') || has(&["!(?", " = ?", ", ?"]);
+        if exempt_below.is_none() && (is_field || has(&[":?}", ":#?}", "escape_debug"])) {
+            found.push(format!("{}:{}: {code}", path.display(), index + 1));
+        }
+    }
+}
+
+#[test]
+fn no_message_uses_debug_formatting() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let mut found = Vec::new();
+    for package in LOGGING.split(' ') {
+        find_debug_formatting(&root.join(package).join("src"), &mut found);
+    }
+    assert!(
+        found.is_empty(),
+        "use Display, or Escaped, Quoted or joined of ottla_types::text:\n{}",
+        found.join("\n")
+    );
 }

@@ -279,7 +279,10 @@ fn load_coordinator(dispatch: &Dispatch, partition: Arc<Partition>) {
     let mut out = Vec::new();
     let now = dispatch.clock.now();
     if let Err(code) = dispatch.node.load_coordinator(now, &partition, &mut out) {
-        error!("The coordinator of {partition:?} cannot be loaded: {code:?}");
+        error!(
+            "The coordinator of {} cannot be loaded: {code}",
+            partition.name()
+        );
     } else if partition.holds_transaction_state() {
         dispatch
             .metrics

@@ -17,6 +17,7 @@ use std::{
     task::Poll,
 };
 
+use ottla_types::text::Escaped;
 use parking_lot::Mutex;
 use tokio::{sync::watch, task::JoinError};
 use tracing::error;
@@ -112,7 +113,7 @@ impl Failure {
         );
         // First, since the logging backend may be what has panicked.
         self.set(&cause);
-        error!("Encountered fatal fault: {}", cause.escape_debug());
+        error!("Encountered fatal fault: {}", Escaped(cause));
     }
 }
 

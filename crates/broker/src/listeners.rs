@@ -119,9 +119,13 @@ impl Servers {
         stop.send_replace(true);
         let running = std::mem::take(running);
         runtime.block_on(async move {
-            if tokio::time::timeout(DRAIN_TIMEOUT, running.join_all()).await.is_err() {
-warn!("Stopping although requests are still being handled after {DRAIN_TIMEOUT:?}. A disk may hang.");
-}
+            let drained = tokio::time::timeout(DRAIN_TIMEOUT, running.join_all()).await;
+            if drained.is_err() {
+                warn!(
+                    "Stopping although requests are still being handled after {} s. A disk may hang.",
+                    DRAIN_TIMEOUT.as_secs()
+                );
+            }
         });
     }
 }

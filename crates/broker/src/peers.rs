@@ -12,7 +12,7 @@ use std::{collections::BTreeMap, fmt, io, sync::Arc, time::Duration};
 use ottla_config::BrokerConfig;
 use ottla_links::{Address, LinkEvent, LinkId, LinkOrder};
 use ottla_protocol::{Frame, FrameSplitter};
-use ottla_types::Saturate;
+use ottla_types::{Saturate, text::Escaped};
 use parking_lot::Mutex;
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
@@ -208,12 +208,7 @@ impl Peer {
 impl fmt::Display for Peer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Address { host, port } = &self.address;
-        write!(
-            f,
-            "[{}] The node at {}:{port}",
-            self.client,
-            host.escape_debug()
-        )
+        write!(f, "[{}] The node at {}:{port}", self.client, Escaped(host))
     }
 }
 

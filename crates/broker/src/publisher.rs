@@ -23,7 +23,7 @@ use ottla_config::{BrokerConfig, ConfigMap, Network};
 use ottla_metadata::Image;
 use ottla_node::{ApplyFault, Node, Output};
 use ottla_quorum::{QuorumOutput, Summary};
-use ottla_types::{Mono, Offset};
+use ottla_types::{Mono, Offset, text::Escaped};
 use tracing::{info, warn};
 
 use crate::{
@@ -268,7 +268,7 @@ fn report_misplaced_keys(config: &BrokerConfig) {
     if !keys.is_empty() {
         warn!(target: "ottla_broker::tls",
             "These settings have no effect, since they name no SSL or SASL_SSL listener in lower case: {}",
-            keys.join(", ").escape_debug()
+            Escaped(keys.join(", "))
         );
     }
 }

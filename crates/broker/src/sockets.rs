@@ -10,7 +10,7 @@ use std::{
 
 use ottla_config::{BrokerConfig, Endpoint, Listeners, Network};
 use ottla_net::{BindOptions, Limits, Listener, ListenerRole, QuotaLimits};
-use ottla_types::Saturate;
+use ottla_types::{Saturate, text::Quoted};
 use rustix::io::Errno;
 use tracing::warn;
 
@@ -130,7 +130,8 @@ pub(crate) fn quota_limits(network: &Network) -> QuotaLimits {
         Ok(address) => Some((address.ip().to_canonical(), (*limit).saturate())),
         Err(error) => {
             warn!(
-                "Ignoring {host:?} in max.connections.per.ip.overrides: {error}. Correct the name, or use its address."
+                "Ignoring {} in max.connections.per.ip.overrides: {error}. Correct the name, or use its address.",
+                Quoted(&host)
             );
             None
         }

@@ -11,6 +11,7 @@ use ottla_node::ConfigCheck;
 use ottla_security::{MappingRules, Principal};
 use ottla_tls::{ConfigError, Context, RotationRules};
 pub(crate) use ottla_tls::{SharedContext, TlsError};
+use ottla_types::text::Quoted;
 use tracing::{error, info, warn};
 
 use crate::{StartError, clock::Clock};
@@ -102,7 +103,8 @@ impl Tls {
         match rules.name_of(subject) {
             Some(name) => Ok(Some(Principal::user(&name))),
             None => Err(format!(
-                "no rule in {MAPPING_RULES} applies to {subject:?}; the rules are [{rules}]"
+                "no rule in {MAPPING_RULES} applies to {}; the rules are [{rules}]",
+                Quoted(&subject)
             )),
         }
     }

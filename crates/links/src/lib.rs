@@ -40,7 +40,7 @@ use ottla_protocol::{
     },
     parse_response,
 };
-use ottla_types::{ErrorCode, Mono};
+use ottla_types::{ErrorCode, Mono, text::Escaped};
 use tracing::{debug, warn};
 
 /// Id of a connection to another node. Ids are never reused.
@@ -306,7 +306,7 @@ impl<P: Copy + Ord, T> Links<P, T> {
             warn!(
                 "Closing the connection to {}:{} after a response that does not match its request. Check that the \
                  address is a plaintext listener of a Kafka node.",
-                address.host.escape_debug(),
+                Escaped(&address.host),
                 address.port
             );
             self.close(purpose, &address);

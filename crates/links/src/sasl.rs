@@ -11,7 +11,7 @@ use ottla_protocol::{
     },
     parse_response,
 };
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, text::Quoted};
 use thiserror::Error;
 
 const VERSION: i16 = 1;
@@ -25,13 +25,13 @@ pub enum LoginFault {
     #[error("a SASL message is malformed")]
     Malformed,
     /// The listener does not offer the mechanism. Has those that it offers.
-    #[error("its listener offers only the mechanisms {0:?}")]
+    #[error("its listener offers only the mechanisms {}", Quoted(.0.join(",")))]
     Mechanism(Vec<String>),
     /// The listener does not use SASL, or refuses to renew the session yet.
     #[error("its listener expects no SASL handshake")]
     Unexpected,
     /// The node has refused the credentials. Has its message.
-    #[error("it answers {0:?}")]
+    #[error("it answers {0}")]
     Refused(String),
 }
 

@@ -5,7 +5,7 @@ use ottla_types::ErrorCode;
 /// Why a command was refused: an error code and a message for the client. It is a normal reply, not an error
 /// of the controller.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{code:?}: {}", message.as_deref().unwrap_or("no message"))]
+#[error("{code}({}): {}", code.0, message.as_deref().unwrap_or("no message"))]
 pub struct Refusal {
     /// Kafka's code.
     pub code: ErrorCode,

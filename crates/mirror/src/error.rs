@@ -21,7 +21,7 @@ pub enum MirrorError {
     Task(String),
     /// The stop took too long. Nothing is lost: the next process continues from the last committed positions.
     #[error(
-        "Work in progress was abandoned after {0:?}. The next start continues from the last committed positions"
+        "Work in progress was abandoned after {} s. The next start continues from the last committed positions", .0.as_secs_f64()
     )]
     StopTimedOut(Duration),
 }

@@ -110,7 +110,8 @@ async fn check(cluster: &Cluster, patience: Duration) -> Result<(), ClientError>
         topics: Some(Default::default()),
         ..MetadataRequest::default()
     };
-    let silent = |_| ClientError::Timeout(format!("no response in {patience:?}").into());
+    let silent =
+        |_| ClientError::Timeout(format!("no response in {} s", patience.as_secs_f64()).into());
     let reply = timeout(patience, connection.call(&request))
         .await
         .map_err(silent)??;

@@ -102,6 +102,18 @@ pub(crate) enum End {
     TooSlow,
 }
 
+impl End {
+    const fn text(&self) -> &'static str {
+        match self {
+            Self::Complete => "all responses were sent",
+            Self::Idle => "it was idle",
+            Self::Deadline => "its deadline has passed",
+            Self::Evicted => "the broker has too many connections",
+            Self::TooSlow => "it does not read its responses",
+        }
+    }
+}
+
 impl<S: Service> Connection<S> {
     pub(crate) fn open(parts: Parts<S>) -> Self {
         let session = parts.service.opened(&parts.peer);
@@ -173,7 +185,11 @@ impl<S: Service> Connection<S> {
                 peer.listener
             ),
             Ok(reason) => {
-                tracing::debug!("The connection from {} has ended: {reason:?}.", peer.peer);
+                tracing::debug!(
+                    "The connection from {} has ended: {}.",
+                    peer.peer,
+                    reason.text()
+                );
             }
             Err(error) => {
                 tracing::debug!("The connection from {} has failed: {error}.", peer.peer);

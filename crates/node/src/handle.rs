@@ -6,7 +6,7 @@ mod delay;
 use std::borrow::Cow;
 
 use ottla_protocol::{ApiKey, messages::ProduceRequest, parse_request};
-use ottla_types::{Now, RequestToken};
+use ottla_types::{Now, RequestToken, text::Escaped};
 use ottla_wire::Reader;
 
 use crate::{
@@ -180,8 +180,10 @@ impl Node {
                 match ProduceRequest::decode(&mut body, context.version) {
                     Ok(request) => ParsedRequest::Produce(context, client_id, request),
                     Err(fault) => {
-                        connection
-                            .closing(format_args!("its {key:?} request cannot be read: {fault}"));
+                        connection.closing(format_args!(
+                            "its {key}({}) request cannot be read: {fault}",
+                            key.0
+                        ));
                         ParsedRequest::Close
                     }
                 }
@@ -200,13 +202,13 @@ impl Node {
                 connection.closing(format_args!(
                     "the ACLs are not loaded yet, and until then only super.users are served, on \
                      early.start.listeners. The principals of all controllers must be super users; this is {}",
-                    connection.identity.principal.as_str().escape_debug()
+                    Escaped(connection.identity.principal.as_str())
                 ));
                 ParsedRequest::Close
             }
             Err(Refused::Close) => {
                 connection.closing(format_args!(
-                    "it sent a {key:?} request of version {version}, which this listener does not serve"
+                    "it sent a {key}({}) request of version {version}, which this listener does not serve", key.0
                 ));
                 ParsedRequest::Close
             }

@@ -32,7 +32,7 @@ use ottla_storage::{
     fs::{Access, FileSystem},
     snapshot::{self, Snapshot, SnapshotError, SnapshotId},
 };
-use ottla_types::{LeaderEpoch, Now, Offset, Saturate, WallMs};
+use ottla_types::{LeaderEpoch, Now, Offset, Saturate, WallMs, text::Escaped};
 use ottla_wire::{EncodeError, Reader};
 use tracing::warn;
 
@@ -80,12 +80,12 @@ pub enum MetadataLogError {
         .0.display()
     )]
     NoQuorumState(PathBuf),
-    #[error("committed records of the metadata quorum would be truncated: {0:?}. {DIVERGED}")]
+    #[error("committed records of the metadata quorum would be truncated: {0}. {DIVERGED}")]
     Quorum(ottla_raft::Fault),
     #[error("Shutting down because couldn't communicate offline log dir {0} with controllers")]
     DirectoryNotReported(ottla_types::Uuid),
     #[deprecated(note = "never returned: a quorum may have several voters")]
-    #[error("the controller quorum has several voters: {0:?}")]
+    #[error("the controller quorum has several voters: {}", ottla_types::text::joined(.0))]
     ManyVoters(Vec<ottla_types::BrokerId>),
     #[error("quorum-state: {0}")]
     QuorumState(#[from] QuorumStateError),
@@ -106,7 +106,7 @@ pub enum MetadataLogError {
     #[error(
         "the cluster uses {} level {level}, but this release supports only levels {min} to {max}. Run a release \
          that supports it",
-        name.escape_debug()
+        Escaped(name)
     )]
     UnsupportedFeature {
         name: String,

@@ -6,7 +6,7 @@ use ottla_config::BrokerConfig;
 use ottla_links::Address;
 use ottla_protocol::messages::VotersRecord;
 use ottla_raft::Destination;
-use ottla_types::BrokerId;
+use ottla_types::{BrokerId, text::Escaped};
 
 /// Addresses of controllers, learnt from the configuration, the metadata log and the messages of other members.
 #[derive(Debug)]
@@ -77,7 +77,7 @@ impl Members {
     /// All known addresses, for a log line.
     pub(crate) fn describe(&self) -> String {
         let all: BTreeSet<_> = self.known.values().chain(&self.bootstrap).collect();
-        let text = |it: &Address| format!("{}:{}", it.host.escape_debug(), it.port);
+        let text = |it: &Address| format!("{}:{}", Escaped(&it.host), it.port);
         all.into_iter().map(text).collect::<Vec<_>>().join(", ")
     }
 

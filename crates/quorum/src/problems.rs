@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, time::Duration};
 use ottla_links::Address;
 use ottla_metadata::{Image, Refusal};
 use ottla_raft::Response;
-use ottla_types::{BrokerId, ErrorCode, Mono};
+use ottla_types::{BrokerId, ErrorCode, Mono, text::Escaped};
 use tracing::{info, warn};
 
 use super::{Quorum, QuorumOutput, timing};
@@ -112,7 +112,9 @@ impl Quorum {
     /// Reports that two nodes lead in the same epoch.
     pub(crate) fn report_conflict(&mut self, now: Mono, fault: &ottla_raft::Fault) {
         self.problems.report(now, Subject::ConflictingLeaders, || {
-            format!("The members of the metadata quorum disagree about its leader ({fault:?}). {DIVERGED}")
+            format!(
+                "The members of the metadata quorum disagree about its leader ({fault}). {DIVERGED}"
+            )
         });
     }
 
@@ -164,7 +166,7 @@ impl Quorum {
         }
         let (subject, host, port) = (
             Subject::Member(from.clone()),
-            from.host.escape_debug(),
+            Escaped(&from.host),
             from.port,
         );
         let remedy = match error {
@@ -189,7 +191,7 @@ impl Quorum {
         };
         let cluster = &self.controller_config.cluster_id;
         self.problems.report(now, subject, || {
-            format!("The node at {host}:{port} refuses quorum requests of cluster {cluster} with {error:?}. {remedy}")
+            format!("The node at {host}:{port} refuses quorum requests of cluster {cluster} with {error}. {remedy}")
         });
     }
 
@@ -240,8 +242,8 @@ pub(crate) fn explain(refusal: &Refusal) -> String {
         _ => "See the log of the active controller.",
     };
     match &refusal.message {
-        Some(message) => format!("{:?} ({message:?}). {remedy}", refusal.code),
-        None => format!("{:?}. {remedy}", refusal.code),
+        Some(message) => format!("{} ({}). {remedy}", refusal.code, Escaped(message)),
+        None => format!("{}. {remedy}", refusal.code),
     }
 }
 

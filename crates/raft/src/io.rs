@@ -227,3 +227,26 @@ pub enum Fault {
         named: BrokerId,
     },
 }
+
+impl std::fmt::Display for Fault {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::TruncationBelowHighWatermark { to, high_watermark } => {
+                write!(
+                    f,
+                    "the log would end at offset {to}, below its high watermark {high_watermark}"
+                )
+            }
+            Self::ConflictingLeader {
+                epoch,
+                known,
+                named,
+            } => {
+                write!(
+                    f,
+                    "epoch {epoch} has the leader {known}, but a message names {named}"
+                )
+            }
+        }
+    }
+}

@@ -60,7 +60,7 @@ use std::{
     sync::Arc,
 };
 
-use ottla_types::{BrokerEpoch, TopicId, TopicPartition, Uuid};
+use ottla_types::{BrokerEpoch, TopicId, TopicPartition, Uuid, text::Escaped};
 
 pub use self::{
     checkpoint::{OffsetCheckpoint, PartitionOffsets},
@@ -264,7 +264,7 @@ impl LogDirectory {
                     OffsetCheckpoint::Cleaner => "logs are compacted from their start",
                 };
                 // The error quotes a line of any length and content.
-                let cause = error.to_string().escape_debug().to_string();
+                let cause = Escaped(&error).to_string();
                 tracing::warn!("Ignoring a damaged checkpoint, so {effect}: {cause:.500}");
                 Ok(PartitionOffsets::new())
             }

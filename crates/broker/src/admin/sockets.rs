@@ -6,6 +6,7 @@ use std::{
 };
 
 use ottla_config::BrokerConfig;
+use ottla_types::text::{Escaped, Quoted};
 use tracing::{info, warn};
 
 use super::{agent::Agent, exposure};
@@ -29,7 +30,7 @@ pub(super) fn bind_admin(
         return Ok(None);
     }
     let invalid = |reason: String| StartError::Admin {
-        reason: format!("ottla.admin.listener={}: {reason}", text.escape_debug()),
+        reason: format!("ottla.admin.listener={}: {reason}", Escaped(text)),
     };
     let parts = text
         .rsplit_once(':')
@@ -76,7 +77,10 @@ pub(super) fn bind_agent(
             return Ok(None);
         }
         Some(Ok(agent)) => agent.read_filters().map(|filters| (agent, filters)),
-        Some(Err(argument)) => Err(format!("its argument {argument:?} is not [HOST:]PORT:FILE")),
+        Some(Err(argument)) => Err(format!(
+            "its argument {} is not [HOST:]PORT:FILE",
+            Quoted(&argument)
+        )),
     };
     let (agent, filters) = match agent {
         Ok(found) => found,

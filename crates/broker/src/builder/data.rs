@@ -6,6 +6,7 @@ use std::{
 };
 
 use ottla_storage::{directory::meta_properties::MetaProperties, fs::FileSystem};
+use ottla_types::text::{Quoted, joined};
 use tempfile::TempDir;
 
 use super::MAX_NODES;
@@ -38,7 +39,8 @@ impl Data {
                 temporary,
             }),
             _ => Err(StartError::InvalidArgument(format!(
-                "the directory {path:?} must be UTF-8, without \",\" or \"${{\""
+                "the directory {} must be UTF-8, without \",\" or \"${{\"",
+                Quoted(path.display())
             ))),
         }
     }
@@ -65,15 +67,17 @@ impl Data {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
                 read => read.map_err(StartError::system("read meta.properties"))?,
             };
-            let properties = MetaProperties::parse(&bytes)
-                .map_err(|error| StartError::InvalidArgument(format!("{path:?}: {error}")))?;
+            let properties = MetaProperties::parse(&bytes).map_err(|error| {
+                StartError::InvalidArgument(format!("{}: {error}", Quoted(path.display())))
+            })?;
             stored.push((id, properties.cluster_id));
         }
         let ids: Vec<i32> = stored.iter().map(|(id, _)| *id).collect();
         if !ids.is_empty() && !ids.iter().copied().eq(1..=nodes) {
             return Err(StartError::InvalidArgument(format!(
-                "{:?} has the data of the nodes {ids:?}, and cannot be used for {nodes} node(s)",
-                self.path
+                "{} has the data of the nodes [{}], and cannot be used for {nodes} node(s)",
+                Quoted(&self.path),
+                joined(&ids)
             )));
         }
         match stored.into_iter().find_map(|(_, cluster_id)| cluster_id) {

@@ -21,7 +21,7 @@ use ottla_protocol::{
     },
     parse_response,
 };
-use ottla_types::{BrokerId, ErrorCode, Mono, Saturate};
+use ottla_types::{BrokerId, ErrorCode, Mono, Saturate, text::Quoted};
 
 use super::Topic;
 use crate::{Broker, StartError, clock::Clock};
@@ -65,7 +65,7 @@ impl Deadline {
     }
 
     pub(super) fn error(self, state: &str) -> StartError {
-        StartError::NotReady(format!("after {:?}, {state}", self.timeout))
+        StartError::NotReady(format!("after {} s, {state}", self.timeout.as_secs_f64()))
     }
 }
 
@@ -167,7 +167,10 @@ impl Probe<'_> {
             let (name, code) = (topic.name, topic.error_code);
             if code != ErrorCode::NONE && code != ErrorCode::TOPIC_ALREADY_EXISTS {
                 let message = topic.error_message.unwrap_or_default();
-                let state = format!("the topic {name:?} cannot be created ({code}): {message}");
+                let state = format!(
+                    "the topic {} cannot be created ({code}): {message}",
+                    Quoted(&name)
+                );
                 return Err(Pending::of(code, state));
             }
         }
@@ -203,7 +206,10 @@ impl Probe<'_> {
             let image = broker.node().image();
             let mut names = topics.iter().map(|it| &*it.name).chain([OFFSETS_TOPIC]);
             if let Some(name) = names.find(|name| image.topics().by_name(name).is_none()) {
-                return Err(Pending::Retry(format!("the topic {name:?} does not exist")));
+                return Err(Pending::Retry(format!(
+                    "the topic {} does not exist",
+                    Quoted(&name)
+                )));
             }
             self.check_replicas(&image)?;
         }

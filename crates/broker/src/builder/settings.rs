@@ -4,6 +4,7 @@
 use std::{collections::BTreeMap, fmt};
 
 use ottla_config::{BrokerConfig, SecurityProtocol, Sources, Warning};
+use ottla_types::text::Quoted;
 use tracing::warn;
 
 use super::{data::Data, ports::Ports};
@@ -90,7 +91,8 @@ impl Settings {
             }
             if let Some(node) = node.filter(|node| !(1..=self.nodes).contains(node)) {
                 return Err(StartError::InvalidArgument(format!(
-                    "{key:?} is set on node {node}, but the ids are 1 to {}",
+                    "{} is set on node {node}, but the ids are 1 to {}",
+                    Quoted(&key),
                     self.nodes
                 )));
             }
@@ -139,7 +141,8 @@ impl Settings {
         for warning in &loaded.warnings {
             if let Warning::UnknownKey { key } | Warning::RemovedKey { key } = warning {
                 return Err(StartError::InvalidArgument(format!(
-                    "{key:?} is not a broker setting"
+                    "{} is not a broker setting",
+                    Quoted(&key)
                 )));
             }
             warn!("{warning}");

@@ -11,6 +11,7 @@ use ottla_links::{
 };
 use ottla_protocol::Frame;
 use ottla_security::sasl::{Client, ClientExchange, LoginError, renewal_delay};
+use ottla_types::text::Escaped;
 use parking_lot::Mutex;
 use tokio::{
     runtime::Handle,
@@ -88,7 +89,7 @@ impl PeerLogin {
     }
 
     fn report(&self, address: &Address, failure: &Failure) {
-        let (host, port) = (address.host.escape_debug(), address.port);
+        let (host, port) = (Escaped(&address.host), address.port);
         let mechanism = self.client.mechanism();
         let message = format!(
             "Failed authentication with the node at {host}:{port} ({mechanism}): {failure}."

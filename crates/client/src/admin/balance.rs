@@ -104,7 +104,7 @@ pub enum BalanceError {
     #[error("Another client has changed the replicas of {0} or cancelled its move.")]
     Changed(TopicPartition),
     /// The record of the run has an entry that this version does not know.
-    #[error("The client metrics subscription {name} is not the record of a run: {0:?}", name = journal::NAME)]
+    #[error("The client metrics subscription {name} is not the record of a run: {}", ottla_types::text::Quoted(.0), name = journal::NAME)]
     Unreadable(String),
 }
 

@@ -9,6 +9,7 @@ use std::{
 };
 
 use ottla_config::Properties;
+use ottla_types::text::Escaped;
 
 use super::filter::Patterns;
 
@@ -101,8 +102,7 @@ pub(crate) fn shown(text: &str) -> String {
     for (index, c) in text.chars().enumerate() {
         match c {
             _ if index == MAX_SHOWN_CHARS => return shown + "...",
-            '\\' | '"' | '\'' => shown.push(c),
-            _ => shown.extend(c.escape_debug()),
+            _ => shown.push_str(&Escaped(c).to_string()),
         }
     }
     shown

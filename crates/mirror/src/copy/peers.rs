@@ -10,6 +10,7 @@ use ottla_client::{
     admin::groups::{GroupKind, GroupMember},
 };
 use ottla_protocol::hash::murmur2;
+use ottla_types::text::Escaped;
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -63,8 +64,8 @@ pub(super) async fn run(shared: &Shared) -> Infallible {
                 "The member {} at {} has other topic filters, another replication policy or another positions topic, \
                  so some partitions are not copied. Run all processes of the flow with the same file, or give each \
                  file its own {}.group.id.",
-                other.client_id.escape_debug(),
-                other.host.escape_debug(),
+                Escaped(&other.client_id),
+                Escaped(&other.host),
                 flow.target.name,
             )
         });

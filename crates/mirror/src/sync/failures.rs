@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use ottla_types::text::Escaped;
+
 use crate::status::FlowStatus;
 
 /// The most failures of one job that are listed. The others are counted.
@@ -36,7 +38,7 @@ impl Failures {
         let mut listed = BTreeMap::new();
         for (name, error) in errors.by_ref().take(MOST_LISTED) {
             // Group ids, and messages that quote a setting, can contain any character.
-            let subject = format!("{activity} {}", name.escape_debug());
+            let subject = format!("{activity} {}", Escaped(name));
             listed.insert(subject, error.replace(char::is_control, " "));
         }
         if errors.len() > 0 {

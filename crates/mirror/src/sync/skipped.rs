@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::{ClientError, ErrorCode};
+use ottla_types::text::Escaped;
 use parking_lot::Mutex;
 
 use crate::config::Flow;
@@ -103,6 +104,6 @@ impl Skipped {
 }
 
 fn list<'a>(keys: impl IntoIterator<Item = &'a String>) -> String {
-    let keys = keys.into_iter().map(|it| it.escape_debug().to_string());
+    let keys = keys.into_iter().map(|it| Escaped(it).to_string());
     keys.collect::<Vec<_>>().join(", ")
 }

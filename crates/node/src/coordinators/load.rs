@@ -121,10 +121,10 @@ impl<M: Machine> Coordinators<M> {
             coordinator.next_load.set(now.mono + state.retry_pause, out);
             error!(
                 "The {kind} cannot load {name} at offset {offset}: {}. Its clients get \
-                 COORDINATOR_LOAD_IN_PROGRESS; the next attempt is in {:?}. Inspect the segment with `ottla \
+                 COORDINATOR_LOAD_IN_PROGRESS; the next attempt is in {} ms. Inspect the segment with `ottla \
                  dump-log`, and move the leadership if another replica is intact.",
                 with_causes(&*cause),
-                state.retry_pause
+                state.retry_pause.as_millis()
             );
             return Err(code);
         }

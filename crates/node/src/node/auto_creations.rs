@@ -8,7 +8,7 @@ use std::{
 use ottla_config::{ConfigSource, describe_broker};
 use ottla_metadata::{CreateTopics, NewTopic, Refusal};
 use ottla_quorum::{ForwardedClient, MetadataCommand, MetadataRequest};
-use ottla_types::{ErrorCode, Mono};
+use ottla_types::{ErrorCode, Mono, text::Quoted};
 use parking_lot::Mutex;
 use tracing::{info, warn};
 
@@ -79,7 +79,8 @@ impl AutoCreations {
         };
         let (code, message) = (refusal.code, refusal.message.as_deref().unwrap_or_default());
         warn!(
-            "Topic {name:?} cannot be created ({code}). {message} {users} cannot work without it. {remedy}."
+            "Topic {} cannot be created ({code}). {message} {users} cannot work without it. {remedy}.",
+            Quoted(&name)
         );
     }
 
@@ -87,7 +88,10 @@ impl AutoCreations {
     pub(crate) fn created(&self, name: &str) {
         let mut warned = self.warned.lock();
         if warned.extract_if(.., |_, (topic, _)| topic == name).count() > 0 {
-            info!("Topic {name:?}, which could not be created earlier, exists now.");
+            info!(
+                "Topic {}, which could not be created earlier, exists now.",
+                Quoted(&name)
+            );
         }
     }
 }

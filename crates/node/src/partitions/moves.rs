@@ -35,6 +35,7 @@ use ottla_storage::{
 };
 use ottla_types::{
     ErrorCode, LeaderEpoch, Now, Offset, PartitionIndex, TopicId, TopicPartition, Uuid,
+    text::Quoted,
 };
 use parking_lot::Mutex;
 use tracing::warn;
@@ -258,8 +259,9 @@ impl HostedPartitions {
             Ok(()) => ErrorCode::NONE,
             Err(error) => {
                 warn!(
-                    "Partition {} cannot be moved to {path:?}: {}",
+                    "Partition {} cannot be moved to {}: {}",
                     partition.name(),
+                    Quoted(&path),
                     with_causes(&error)
                 );
                 ErrorCode::KAFKA_STORAGE_ERROR

@@ -116,7 +116,8 @@ impl Call<'_> {
             encode_response(version, correlation_id, response).inspect_err(|error| {
                 let key = self.context.api.key;
                 self.connection.closing(format_args!(
-                    "its {key:?} response of version {version} cannot be encoded: {error}"
+                    "its {key}({}) response of version {version} cannot be encoded: {error}",
+                    key.0
                 ));
             })
         };

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use ottla_protocol::ApiKey;
+use ottla_types::text::Quoted;
 use tracing::warn;
 
 use crate::admission::ConnectionFacts;
@@ -21,9 +22,9 @@ pub(crate) const fn waits_by_design(api_key: ApiKey) -> bool {
 /// Logs a slow request.
 pub(crate) fn log_slow(connection: &ConnectionFacts, api_key: ApiKey, took: Duration) {
     warn!(
-        "Slow request: {} from client {:?} at {} took {} ms.",
+        "Slow request: {} from client {} at {} took {} ms.",
         api_key.name(),
-        connection.client_id.get().map_or("", |id| id),
+        Quoted(connection.client_id.get().map_or("", |id| id)),
         connection.peer,
         took.as_millis()
     );

@@ -24,7 +24,10 @@ use ottla_security::{
     Identity,
     sasl::{Mechanism, Rejection, Server, ServerExchange},
 };
-use ottla_types::{ErrorCode, Mono, Now, RequestToken, Saturate, WallMs};
+use ottla_types::{
+    ErrorCode, Mono, Now, RequestToken, Saturate, WallMs,
+    text::{Escaped, Quoted},
+};
 
 use super::accounts::ImageAccounts;
 use crate::{admission::ConnectionFacts, node::Node, request::Reply};
@@ -140,7 +143,7 @@ impl Login {
             ApiKey::SASL_HANDSHAKE => self.handshake(turn, &header, body),
             ApiKey::API_VERSIONS if may_greet => self.greet(turn),
             key => turn.close(format_args!(
-                "it sent a {key:?} request instead of a SASL handshake. Check its security.protocol"
+                "it sent a {key}({}) request instead of a SASL handshake. Check its security.protocol", key.0
             )),
         }
     }
@@ -194,7 +197,10 @@ impl Login {
         let Some(exchange) = mechanism.and_then(|it| self.server.exchange(it)) else {
             response.error_code = ErrorCode::UNSUPPORTED_SASL_MECHANISM;
             let name: String = request.mechanism.chars().take(40).collect();
-            let reason = format_args!("the mechanism {name:?} is not in sasl.enabled.mechanisms");
+            let reason = format_args!(
+                "the mechanism {} is not in sasl.enabled.mechanisms",
+                Quoted(&name)
+            );
             return turn.fail(reason, turn.encode(header, &response));
         };
         self.state = match &self.granted {
@@ -224,7 +230,7 @@ impl Login {
         };
         let key = ApiKey(header.request_api_key);
         if key != ApiKey::SASL_AUTHENTICATE {
-            let reason = format_args!("it sent a {key:?} request during the exchange");
+            let reason = format_args!("it sent a {key}({}) request during the exchange", key.0);
             return turn.fail(reason, illegal_state(&header));
         }
         let Ok(request) = SaslAuthenticateRequest::decode(&mut body, header.request_api_version)
@@ -278,8 +284,8 @@ impl Login {
                 [previous, &identity].map(|it| it.principal.as_str().replacen(':', ".", 1));
             return Err(Rejection::public(format_args!(
                 "Cannot change principals during re-authentication from {}: {}",
-                from.escape_debug(),
-                to.escape_debug()
+                Escaped(from),
+                Escaped(to)
             )));
         }
         let left = |expires: WallMs| {

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use ottla_types::text::Escaped;
+
 use super::{
     mechanism::Mechanism,
     settings::{Properties, text},
@@ -113,7 +115,7 @@ impl Acceptor {
         let name = context.client_name();
         let name = name.ok_or_else(|| Rejection::private("the ticket names no client"))?;
         let user = self.rules.apply(name);
-        let user = user.map_err(|reason| Rejection::private(reason.escape_debug()))?;
+        let user = user.map_err(|reason| Rejection::private(Escaped(reason)))?;
         let authentication = Authentication::Sasl(Mechanism::Gssapi);
         Ok(Step {
             token: None,
@@ -125,7 +127,7 @@ impl Acceptor {
 
 impl From<Failure> for Rejection {
     fn from(failure: Failure) -> Self {
-        let mut rejection = Self::private(failure.message.escape_debug());
+        let mut rejection = Self::private(Escaped(&failure.message));
         rejection.is_retriable = failure.is_retriable;
         rejection
     }

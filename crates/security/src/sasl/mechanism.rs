@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use ottla_types::text::Escaped;
+
 use super::{ConfigError, scram::Hash};
 
 /// A SASL mechanism.
@@ -38,7 +40,7 @@ impl Mechanism {
     pub fn configured(key: &str, name: &str) -> Result<Self, ConfigError> {
         Self::named(name).ok_or_else(|| {
             let known: Vec<_> = Self::ALL.iter().map(|it| it.name()).collect();
-            let (name, known) = (name.escape_debug(), known.join(", "));
+            let (name, known) = (Escaped(name), known.join(", "));
             ConfigError::new(key, format!("the SASL mechanism {name} is none of {known}"))
         })
     }

@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeMap, str::FromStr, time::Duration};
 
+use ottla_types::text::{Escaped, Quoted};
+
 use super::mechanism::Mechanism;
 use crate::{
     config_error::ConfigError,
@@ -30,7 +32,7 @@ pub(crate) fn class<'k>(
     };
     let short = name.strip_prefix("org.apache.kafka.common.security.");
     let found = known.iter().copied().find(|it| Some(*it) == short);
-    let reason = || format!("Ottla cannot load the Java class {}", name.escape_debug());
+    let reason = || format!("Ottla cannot load the Java class {}", Escaped(name));
     found
         .map(Some)
         .ok_or_else(|| ConfigError::new(key, reason()))
@@ -46,7 +48,12 @@ pub(crate) fn number<T: FromStr + PartialOrd + Default>(
         return Ok(default);
     };
     let number = value.parse().ok().filter(|number| *number >= T::default());
-    number.ok_or_else(|| ConfigError::new(key, format!("{value:?} is not a number of 0 or more")))
+    number.ok_or_else(|| {
+        ConfigError::new(
+            key,
+            format!("{} is not a number of 0 or more", Quoted(&value)),
+        )
+    })
 }
 
 /// The value of a key that is given in milliseconds.

@@ -9,7 +9,7 @@ use std::{
     sync::Arc,
 };
 
-use ottla_types::{Saturate, TopicId, Uuid};
+use ottla_types::{Saturate, TopicId, Uuid, text::Quoted};
 
 use super::{
     Content, JOURNAL,
@@ -197,7 +197,8 @@ impl Leftover {
         for (name, pieces) in &self.logs {
             if !compare::is_partition(name) {
                 tracing::warn!(
-                    "Skipping journal entries for {name:?}, which is not the name of a partition"
+                    "Skipping journal entries for {}, which is not the name of a partition",
+                    Quoted(&name)
                 );
             } else if !self.lacks_beginning(&self.directory.join(name), pieces)? {
                 self.write_log(&*journal, name, pieces, &mut written)?;

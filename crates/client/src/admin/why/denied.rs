@@ -1,5 +1,7 @@
 //! The diagnosis of a denied request.
 
+use ottla_types::text::{Escaped, Quoted};
+
 mod access;
 #[cfg(test)]
 mod tests;
@@ -77,7 +79,7 @@ fn explain(acls: &[Acl], access: &Access) -> Diagnosis {
     let bound = acls
         .iter()
         .filter(|acl| acl.host != "*" && access.is_on(acl) && access.is_for(acl));
-    let hosts = BTreeSet::from_iter(bound.map(|acl| acl.host.escape_debug().to_string()));
+    let hosts = BTreeSet::from_iter(bound.map(|acl| Escaped(&acl.host).to_string()));
     if access.host.is_none() && !hosts.is_empty() {
         let note = format!(
             "The answer depends on the client's address: some ACLs are only for {}.",
@@ -228,7 +230,7 @@ fn related(index: &AclIndex, access: &Access) -> Option<Finding> {
 fn rule(acl: &Acl) -> String {
     let host = match &*acl.host {
         "*" => String::new(),
-        host => format!(" from {}", host.escape_debug()),
+        host => format!(" from {}", Escaped(host)),
     };
     let prefix = if acl.pattern_type == PatternType::PREFIXED {
         " prefix"
@@ -236,12 +238,12 @@ fn rule(acl: &Acl) -> String {
         ""
     };
     format!(
-        "{} {:?}{host} to {} {}{prefix} {:?}",
+        "{} {}{host} to {} {}{prefix} {}",
         acl.permission,
-        acl.principal,
+        Quoted(&acl.principal),
         acl.operation,
         access::type_name(acl.resource_type),
-        acl.resource_name
+        Quoted(&acl.resource_name)
     )
 }
 

@@ -1,5 +1,7 @@
 //! The facts for the diagnosis of a group's lag.
 
+use ottla_types::text::Quoted;
+
 mod explain;
 #[cfg(test)]
 mod tests;
@@ -74,7 +76,7 @@ async fn find(admin: &Admin, group: &str) -> Result<GroupLag, ClientError> {
     }
     Err(ClientError::Api {
         code: ErrorCode::GROUP_ID_NOT_FOUND,
-        message: Some(format!("Group {group:?} does not exist.").into()),
+        message: Some(format!("Group {} does not exist.", Quoted(&group)).into()),
     })
 }
 

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
 use ottla_metadata::ClientQuotas;
 use ottla_security::quota::{Client, Limits, Name, Rate, Window};
-use ottla_types::Mono;
+use ottla_types::{Mono, text::Quoted};
 use parking_lot::Mutex;
 
 use super::{Quota, name_in};
@@ -39,8 +39,9 @@ impl ConnectionRates {
                     Ok(address) => limits.set(Name::Absent, Name::Exact(&text(address)), *quota),
                     // Only Apache Kafka's controller stores host names.
                     Err(_) => tracing::warn!(
-                        "Ignoring the connection_creation_rate of {name:?}, which is not an IP address. Set it for \
-                         the host's addresses."
+                        "Ignoring the connection_creation_rate of {}, which is not an IP address. Set it for \
+                         the host's addresses.",
+                        Quoted(&name)
                     ),
                 },
                 _ => {}

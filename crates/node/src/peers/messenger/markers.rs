@@ -13,7 +13,7 @@ use ottla_protocol::messages::{
     write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic},
 };
 use ottla_transactions::{Markers, Producer};
-use ottla_types::{BrokerId, ErrorCode, Mono, PartitionIndex, TopicPartition};
+use ottla_types::{BrokerId, ErrorCode, Mono, PartitionIndex, TopicPartition, text::Quoted};
 use tracing::{info, warn};
 
 use super::questions::by_topic;
@@ -198,7 +198,7 @@ impl MarkerQueue {
                     | ErrorCode::TRANSACTION_COORDINATOR_FENCED) => {
                         let (id, name) = (&key.1, &partition.topic);
                         warn!(
-                            "The leader of {name}-{} has refused the marker for the transaction of {id}: {code:?}.",
+                            "The leader of {name}-{} has refused the marker for the transaction of {id}: {code}.",
                             partition.partition.0
                         );
                         is_refused = true;
@@ -223,9 +223,9 @@ impl Ending {
     fn report_if_late(&mut self, now: Mono) {
         if self.report_at.take_if(|at| *at <= now).is_some() {
             warn!(
-                "The transaction of {:?} cannot end: its markers are not written to {} ({}). read_committed \
+                "The transaction of {} cannot end: its markers are not written to {} ({}). read_committed \
                  consumers wait meanwhile. Check that these partitions have leaders and enough in-sync replicas.",
-                self.order.transactional_id,
+                Quoted(&self.order.transactional_id),
                 Summary::from_iter(self.missing.keys()),
                 self.last_error
             );
@@ -250,8 +250,8 @@ impl Ending {
         }
         if self.missing.is_empty() && self.report_at.is_none() {
             info!(
-                "The transaction of {:?} has all its markers now.",
-                self.order.transactional_id
+                "The transaction of {} has all its markers now.",
+                Quoted(&self.order.transactional_id)
             );
         }
         let event = MarkersWritten {

@@ -23,7 +23,7 @@ use ottla_protocol::messages::{
 use ottla_shares::{
     DeliveryState, Reply, Request, SharePartitionKey, StateBatch, StateSummary, StoredState,
 };
-use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Mono, Offset, TopicId};
+use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Mono, Offset, TopicId, text::Quoted};
 use tracing::warn;
 
 use super::notify_receiver;
@@ -221,9 +221,10 @@ impl StateQueue {
         if now >= self.next_warning {
             self.next_warning = now + PATIENCE;
             warn!(
-                "The state of share group {:?} could not be read or stored for {PATIENCE:?}: {code}. Check that \
+                "The state of share group {} could not be read or stored for {} s: {code}. Check that \
                  {SHARE_STATE_TOPIC} has leaders and enough in-sync replicas.",
-                queued.asked.request.key().group
+                Quoted(&queued.asked.request.key().group),
+                PATIENCE.as_secs()
             );
         }
         self.finish(node, queued, Reply::Refused(code), out);

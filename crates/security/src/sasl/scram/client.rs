@@ -1,6 +1,7 @@
 //! The client's side of a SCRAM exchange.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use ottla_types::text::Escaped;
 use subtle::ConstantTimeEq as _;
 use zeroize::Zeroizing;
 
@@ -87,7 +88,7 @@ impl Proved {
         if let Some(error) = take(&mut rest, "e=") {
             return Err(LoginError::Server(format!(
                 "SCRAM authentication failed with error: {}",
-                error.escape_debug()
+                Escaped(error)
             )));
         }
         match take_bytes(&mut rest, "v=") {

@@ -6,6 +6,7 @@ use ottla_security::{
     Principal,
     acl::{Acl, AclFilter, AclOperation, Action, CLUSTER_NAME, PatternType, ResourceType},
 };
+use ottla_types::text::Quoted;
 
 use crate::admin::acls::supported_operations;
 
@@ -56,7 +57,8 @@ impl Access {
         let Some((_, operation)) = operations().find(|(name, _)| is_same(operation, name)) else {
             let names = Vec::from_iter(operations().map(|(name, _)| name)).join(", ");
             return Err(InvalidAccess(format!(
-                "{operation:?} is not an operation. The operations are {names}."
+                "{} is not an operation. The operations are {names}.",
+                Quoted(&operation)
             )));
         };
         let (kind, name) = match resource.split_once(':') {
@@ -67,7 +69,8 @@ impl Access {
         else {
             let names = TYPES.map(|(name, _)| name).join(", ");
             return Err(InvalidAccess(format!(
-                "{kind:?} is not a resource type. The types are {names}."
+                "{} is not a resource type. The types are {names}.",
+                Quoted(&kind)
             )));
         };
         let supported = supported_operations(resource_type);
@@ -127,8 +130,8 @@ impl Access {
     pub(super) fn who(&self) -> String {
         let host = self.host.map(|host| format!(" at {host}"));
         format!(
-            "Principal {:?}{}",
-            self.principal.as_str(),
+            "Principal {}{}",
+            Quoted(self.principal.as_str()),
             host.unwrap_or_default()
         )
     }
@@ -138,10 +141,10 @@ impl Access {
         match self.resource_type {
             ResourceType::CLUSTER => format!("{} the cluster", self.operation),
             other => format!(
-                "{} {} {:?}",
+                "{} {} {}",
                 self.operation,
                 type_name(other),
-                self.resource_name
+                Quoted(&self.resource_name)
             ),
         }
     }

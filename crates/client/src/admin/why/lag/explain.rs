@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_types::{ErrorCode, TopicPartition};
+use ottla_types::{
+    ErrorCode, TopicPartition,
+    text::{Escaped, Quoted},
+};
 
 use super::Facts;
 use crate::admin::{
@@ -70,8 +73,9 @@ impl Facts {
         };
         let members = counted(group.members.len(), "member");
         format!(
-            "Group {:?} {lag}. It is {}, with {members}.",
-            group.id, group.state
+            "Group {} {lag}. It is {}, with {members}.",
+            Quoted(&group.id),
+            group.state
         )
     }
 
@@ -296,7 +300,7 @@ impl Facts {
             .and_then(|ids| ids.get(&producer));
         let owner = id.map_or_else(
             || format!("producer {producer}"),
-            |id| format!("transactional id {id:?}"),
+            |id| format!("transactional id {}", Quoted(&id)),
         );
         let mut finding = Finding::new(
             Cause::OpenTransaction,
@@ -405,7 +409,7 @@ impl Facts {
                 .get(&EntityType::ClientId)
                 .and_then(Option::as_deref);
             let parts = quotas.entity.names.iter().map(|(kind, name)| match name {
-                Some(name) => format!("{} {name:?}", kind.name()),
+                Some(name) => format!("{} {}", kind.name(), Quoted(&name)),
                 None => format!("every {}", kind.name()),
             });
             let applies = !client_ids.is_empty() && client.is_none_or(|it| client_ids.contains(it));
@@ -451,9 +455,9 @@ fn who(partition: &Behind<'_>) -> String {
         || "no member".to_owned(),
         |it| {
             format!(
-                "client {:?} at {}",
-                it.client_id,
-                it.host.trim_start_matches('/').escape_debug()
+                "client {} at {}",
+                Quoted(&it.client_id),
+                Escaped(it.host.trim_start_matches('/'))
             )
         },
     )

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use ottla_types::TopicPartition;
+use ottla_types::{
+    TopicPartition,
+    text::{Escaped, Quoted},
+};
 
 use super::{Directories, Facts};
 use crate::{
@@ -224,7 +227,7 @@ impl<'a> View<'a> {
             listed(
                 self.directories(broker)
                     .filter(|it| is_meant(it))
-                    .map(|it| format!("{:?}", it.path)),
+                    .map(|it| format!("{}", Quoted(&it.path))),
             )
         };
         let about = |text: String| Finding::new(cause, text);
@@ -252,7 +255,7 @@ impl<'a> View<'a> {
             Cause::BrokerUnreachable => about(format!(
                 "Broker {broker} is not fenced, but does not answer at {}, and is out of sync in {names}. Check the \
                  process, its advertised.listeners and the network.",
-                self.facts.running.get(&broker).map(|it| format!("{}:{}", it.host.escape_debug(), it.port))?
+                self.facts.running.get(&broker).map(|it| format!("{}:{}", Escaped(&it.host), it.port))?
             ))
             .step("See which brokers answer", "broker-api-versions", &[]),
             Cause::LogDirOffline => show_directories(about(format!(
