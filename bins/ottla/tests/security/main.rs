@@ -1,6 +1,7 @@
 //! TLS, SASL and ACLs on real processes.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod audit;
 mod manual;
 #[path = "../page/mod.rs"]
 mod page;

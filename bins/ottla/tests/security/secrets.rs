@@ -496,6 +496,7 @@ fn no_secret_appears_in_logs_errors_debug_output_or_responses() {
     for expected in [" TRACE ", " DEBUG ", "Failed authentication"] {
         assert!(log.contains(expected), "no {expected:?} in\n{log}");
     }
+    crate::audit::assert_no_debug_formatting(&log);
     search.printed.push(("the server's log".to_owned(), log));
     search.assert_nothing_is_found();
 }
