@@ -179,11 +179,10 @@ mod tests {
             // The claims are {"sub":"alice"}.
             let form = format!("mechanism=OAUTHBEARER&token=e30.eyJzdWIiOiJhbGljZSJ9.{signature}");
             let form = Fields::decode(form.as_bytes());
-            sessions.begin(Credentials::read(
-                &template,
-                &[Mechanism::OAuthBearer],
-                &form,
-            )?)?;
+            let mut credentials = Credentials::read(&template, &[Mechanism::OAuthBearer], &form)?;
+            credentials.name_token_user(&form, "sub");
+            assert_eq!(credentials.display_name(), "alice");
+            sessions.begin(credentials)?;
         }
         let others = (0..MAX_SESSIONS).filter(|it| begin(&sessions, &it.to_string()).is_ok());
         assert_eq!(others.count(), MAX_SESSIONS - MAX_PER_USER - 1);
