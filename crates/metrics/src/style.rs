@@ -75,7 +75,7 @@ impl Style {
 
 /// The error for a name that is no [`Style`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("unknown metric style {0:?}; the styles are {known}", known = known_styles())]
+#[error("unknown metric style {}; the styles are {known}", ottla_types::text::Quoted(.0), known = known_styles())]
 pub struct UnknownStyle(String);
 
 fn known_styles() -> String {

@@ -6,6 +6,8 @@ mod tokens;
 
 use std::{collections::BTreeMap, io};
 
+use ottla_types::text::Escaped;
+
 use self::tokens::{BYTE_ORDER_MARK, Token, Tokens};
 use crate::{Secret, config_error::ConfigError, host::Host, jvm};
 
@@ -85,7 +87,7 @@ pub fn parse_file(
     let mut sections = BTreeMap::new();
     while let Some(name) = tokens.next() {
         let added = section(name, &mut tokens, property).and_then(|(name, modules)| {
-            let twice = format!("The section '{}' appears twice", name.escape_debug());
+            let twice = format!("The section '{}' appears twice", Escaped(&name));
             sections
                 .insert(name, modules)
                 .map_or(Ok(()), |_| Err(twice))
@@ -128,7 +130,7 @@ fn section(
             Some(_) => "empty",
             None => "not set",
         };
-        let key = key.escape_debug();
+        let key = Escaped(&key);
         Err(format!(
             "The value of '{key}' names a system property that is {fault}"
         ))
@@ -162,7 +164,7 @@ fn module(class: Token, tokens: &mut Tokens<'_>, expand: Expand<'_>) -> Result<M
     {
         return Err(format!(
             "Invalid login module control flag '{}' in JAAS config",
-            flag.escape_debug()
+            Escaped(&flag)
         ));
     }
     let Token::Text(class) = class else {
@@ -177,7 +179,7 @@ fn options(
     expand: Expand<'_>,
 ) -> Result<BTreeMap<String, Secret>, String> {
     let no_value = |key: &str| {
-        let key = key.escape_debug();
+        let key = Escaped(&key);
         format!("Value not specified for key '{key}' in JAAS config")
     };
     let mut options = BTreeMap::new();
@@ -194,7 +196,7 @@ fn options(
             return Err(match previous {
                 Some(previous) => format!(
                     "Value not specified for the key after '{}' in JAAS config",
-                    previous.escape_debug()
+                    Escaped(&previous)
                 ),
                 None => no_value(&key),
             });
@@ -202,7 +204,7 @@ fn options(
         let value = match tokens.next() {
             Some(Token::Text(value)) => value,
             Some(Token::SingleQuoted(_)) => {
-                let key = key.escape_debug();
+                let key = Escaped(&key);
                 return Err(format!(
                     "The value of '{key}' needs double quotes in a JAAS file"
                 ));
@@ -231,7 +233,7 @@ pub(crate) fn find(
             key,
             format!(
                 "Ottla cannot load the Java class {}",
-                unknown.class.escape_debug()
+                Escaped(&unknown.class)
             ),
         )),
         None => {

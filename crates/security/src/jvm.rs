@@ -4,6 +4,8 @@ mod words;
 
 use std::{collections::BTreeMap, fmt, io};
 
+use ottla_types::text::Escaped;
+
 use crate::{Secret, config_error::ConfigError};
 
 /// The variables with JVM options, lowest precedence first. `bin/kafka-run-class.sh` puts those with
@@ -76,7 +78,7 @@ impl Property {
 
 impl fmt::Display for Property {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "-D{} in {}", self.name.escape_debug(), self.origin)
+        write!(f, "-D{} in {}", Escaped(&self.name), self.origin)
     }
 }
 
@@ -173,7 +175,7 @@ impl Reader<'_> {
                 };
                 self.options.properties.insert(name.to_owned(), property);
             } else if SECURITY_WORDS.iter().any(|it| name.contains(it)) {
-                let name = name.escape_debug();
+                let name = Escaped(&name);
                 return Err(format!(
                     "-D{name} is in quotes, which Kafka's scripts pass on to Java. Remove the quotes"
                 ));

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, fmt};
 
-use ottla_types::BrokerId;
+use ottla_types::{BrokerId, text::Quoted};
 
 use super::removed::is_removed;
 use crate::{
@@ -270,11 +270,17 @@ impl fmt::Display for Warning {
                 intended,
             } => write!(
                 f,
-                "{key} means {intended:?}, but the data is in {literal:?}, from a literal reading of the \
-                 configuration. That directory stays in use. To change this, stop the node and move it"
+                "{key} means {}, but the data is in {}, from a literal reading of the \
+                 configuration. That directory stays in use. To change this, stop the node and move it",
+                Quoted(intended),
+                Quoted(literal)
             ),
             Self::SuspiciousPath { key, path, cause } => {
-                write!(f, "{key} uses the path {path:?} as written: {cause}")
+                write!(
+                    f,
+                    "{key} uses the path {} as written: {cause}",
+                    Quoted(path)
+                )
             }
             Self::NoProvider { key } => write!(
                 f,
@@ -286,7 +292,8 @@ impl fmt::Display for Warning {
             ),
             Self::JoinedSuperUsers { entry } => write!(
                 f,
-                "super.users has {entry:?} as one principal. Separate principals with semicolons"
+                "super.users has {} as one principal. Separate principals with semicolons",
+                Quoted(entry)
             ),
             Self::NoClientAuth { listener } => write!(
                 f,

@@ -2,6 +2,7 @@
 
 use ottla_security::{Secret, jvm::Property, sasl::ConfigError as Refusal};
 use ottla_tls::{ConfigError, Context, Settings, TrustStore};
+use ottla_types::text::Quoted;
 
 use super::refusal;
 use crate::System;
@@ -261,8 +262,9 @@ impl System {
                     }
                 } else if !is_unused(entry) {
                     let reason = format!(
-                        "Ottla cannot enforce the entry {entry:?}. Remove it only if ssl.cipher.suites and the \
-                         certificates that your authorities issue meet your policy"
+                        "Ottla cannot enforce the entry {}. Remove it only if ssl.cipher.suites and the \
+                         certificates that your authorities issue meet your policy",
+                        Quoted(&entry)
                     );
                     return Err(file.refusal(key, &reason));
                 }
