@@ -80,7 +80,7 @@ fn json_lines_have_the_url_of_the_admin_listener() {
 /// The sources whose messages can reach the log of the server, the console or the mirror.
 const LOGGING: &str = "bins/ottla crates/broker crates/console crates/groups crates/http crates/links crates/login \
     crates/metadata crates/mirror crates/net crates/node crates/quorum crates/raft crates/replication crates/security \
-    crates/shares crates/storage crates/transactions";
+    crates/shares crates/storage crates/tls crates/transactions";
 
 /// The lines below `path` that format a value for programmers, outside of tests, assertions and `Debug` itself.
 fn find_debug_formatting(path: &Path, found: &mut Vec<String>) {

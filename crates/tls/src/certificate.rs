@@ -1,41 +1,45 @@
 //! The fields of X.509 certificates that this crate uses.
 
-use std::{fmt, net::IpAddr};
+mod alt_name;
+mod extensions;
+mod signature;
 
+use std::fmt;
+
+use ottla_types::text::Quoted;
 use rustls::pki_types::{CertificateDer, SubjectPublicKeyInfoDer};
-use x509_parser::{
-    certificate::X509Certificate, extensions::GeneralName, prelude::FromDer, time::ASN1Time,
-    x509::X509Version,
-};
+use x509_parser::{certificate::X509Certificate, prelude::FromDer, time::ASN1Time};
 
-use crate::name;
+use self::extensions::Extensions;
+pub(crate) use self::{
+    alt_name::{AltName, is_email, list},
+    extensions::{NameConstraints, full_names},
+    signature::{ALGORITHMS, Signed},
+};
+use crate::name::{self, Name};
 
 /// A certificate of a key store or trust store.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone)]
 pub struct Certificate {
     pub(crate) der: CertificateDer<'static>,
-    /// The components of the subject, most specific first.
+    /// The version as it is spoken of: 1, 2 or 3.
+    pub(crate) version: u32,
+    pub(crate) serial: Vec<u8>,
+    /// The components of the subject as text, most specific first.
     pub(crate) subject: Vec<String>,
     pub(crate) issuer: Vec<String>,
+    pub(crate) subject_name: Name,
+    pub(crate) issuer_name: Name,
     pub(crate) subject_der: Vec<u8>,
-    pub(crate) issuer_der: Vec<u8>,
     pub(crate) public_key: SubjectPublicKeyInfoDer<'static>,
+    /// The most specific common name in the subject.
     pub(crate) common_name: Option<String>,
-    pub(crate) alt_names: Vec<AltName>,
-    pub(crate) is_version_1: bool,
-    /// Whether it may sign other certificates.
-    pub(crate) is_authority: bool,
-    pub(crate) has_name_constraints: bool,
-    not_before: ASN1Time,
-    not_after: ASN1Time,
-}
-
-/// A subject alternative name.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum AltName {
-    Dns(String),
-    Ip(IpAddr),
-    Other(String),
+    /// The e-mail addresses in the subject.
+    pub(crate) email_addresses: Vec<String>,
+    pub(crate) extensions: Extensions,
+    pub(crate) signed: Signed,
+    not_before: i64,
+    not_after: i64,
 }
 
 impl Certificate {
@@ -43,26 +47,34 @@ impl Certificate {
         let ([], parsed) = X509Certificate::from_der(der).ok()? else {
             return None;
         };
-        let alt_names = parsed.subject_alternative_name().ok()?;
-        let alt_names = alt_names.iter().flat_map(|it| &it.value.general_names);
-        let common_name = parsed.subject().iter_common_name().last();
-        let is_version_1 = parsed.version() == X509Version::V1;
-        let is_self_issued = parsed.subject().as_raw() == parsed.issuer().as_raw();
+        let (subject, algorithm) = (parsed.subject(), &parsed.signature_algorithm);
+        let addresses = subject.iter_email();
+        let mut extensions = Extensions::parse(parsed.extensions());
+        if let Some(flaw) = flaw_of(&parsed, &extensions) {
+            extensions.flaw = Some(flaw.to_owned());
+        }
         Some(Self {
             der: der.to_vec().into(),
-            subject: name::components(parsed.subject())?,
+            version: parsed.version().0.saturating_add(1),
+            serial: serial_number(parsed.raw_serial()),
+            subject: name::components(subject)?,
             issuer: name::components(parsed.issuer())?,
-            subject_der: parsed.subject().as_raw().to_vec(),
-            issuer_der: parsed.issuer().as_raw().to_vec(),
+            subject_name: Name::of(subject),
+            issuer_name: Name::of(parsed.issuer()),
+            subject_der: subject.as_raw().to_vec(),
             public_key: parsed.public_key().raw.to_vec().into(),
-            common_name: common_name.and_then(|it| name::text(it.attr_value())),
-            alt_names: alt_names.map(AltName::of).collect(),
-            is_version_1,
-            // Version 1 has no extensions, so its roots cannot say that they are authorities.
-            is_authority: parsed.is_ca() || is_version_1 && is_self_issued,
-            has_name_constraints: parsed.name_constraints().ok()?.is_some(),
-            not_before: parsed.validity().not_before,
-            not_after: parsed.validity().not_after,
+            common_name: name::common_name(subject),
+            email_addresses: addresses
+                .filter_map(|it| name::text(it.attr_value()))
+                .collect(),
+            extensions,
+            signed: Signed::new(
+                parsed.tbs_certificate.as_ref(),
+                algorithm,
+                &parsed.signature_value.data,
+            ),
+            not_before: parsed.validity().not_before.timestamp(),
+            not_after: parsed.validity().not_after.timestamp(),
         })
     }
 
@@ -75,7 +87,7 @@ impl Certificate {
     /// The last second in which the certificate is valid, in seconds since the Unix epoch.
     #[must_use]
     pub fn not_after(&self) -> i64 {
-        self.not_after.timestamp()
+        self.not_after
     }
 
     /// [`Self::not_after`] as text, such as `2030-01-31 12:00:00 UTC`.
@@ -84,32 +96,97 @@ impl Certificate {
         date(self.not_after)
     }
 
-    /// Checks the period of validity against `now`, in seconds since the Unix epoch.
+    pub(crate) fn not_before(&self) -> i64 {
+        self.not_before
+    }
+
+    /// Checks the period of validity against `now`, in seconds since the Unix epoch. A refusal is a predicate, such as
+    /// `expired on DATE`.
     pub(crate) fn check_dates(&self, now: i64) -> Result<(), String> {
-        if now < self.not_before.timestamp() {
-            return Err(format!("it is not valid before {}", date(self.not_before)));
+        if now < self.not_before {
+            return Err(format!("is not valid before {}", date(self.not_before)));
         }
-        if now > self.not_after() {
-            return Err(format!("it expired on {}", self.expiry()));
+        if now > self.not_after {
+            return Err(format!("expired on {}", self.expiry()));
         }
         Ok(())
     }
 
+    /// Whether the names suggest that `issuer` has issued this certificate. It only orders the chains of key stores.
     pub(crate) fn is_issued_by(&self, issuer: &Self) -> bool {
-        self.issuer_der == issuer.subject_der || self.issuer == issuer.subject
+        self.issuer_name == issuer.subject_name || self.issuer == issuer.subject
+    }
+
+    pub(crate) fn is_self_issued(&self) -> bool {
+        self.issuer_name == self.subject_name
+    }
+
+    pub(crate) fn quoted_issuer(&self) -> String {
+        Quoted(&self.issuer.join(",")).to_string()
+    }
+
+    /// The subject alternative names that could be read.
+    pub(crate) fn alt_names(&self) -> &[AltName] {
+        self.extensions
+            .alt_names
+            .as_ref()
+            .map_or(&[], |it| &it.names)
+    }
+
+    pub(crate) fn has_malformed_alt_names(&self) -> bool {
+        self.extensions
+            .alt_names
+            .as_ref()
+            .is_some_and(|it| it.is_malformed)
     }
 }
 
-fn date(time: ASN1Time) -> String {
+/// A violation of RFC 5280, section 4.1, for which Java refuses to read a certificate.
+fn flaw_of(parsed: &X509Certificate<'_>, extensions: &Extensions) -> Option<&'static str> {
+    let has_critical_names = extensions
+        .alt_names
+        .as_ref()
+        .is_some_and(|it| it.is_critical);
+    if parsed.version().0 > 2 || parsed.version().0 < 2 && !parsed.extensions().is_empty() {
+        Some("has an unknown version, or extensions before version 3")
+    } else if parsed.signature_algorithm.algorithm != parsed.tbs_certificate.signature.algorithm {
+        Some("names two different signature algorithms")
+    } else if parsed.issuer().iter().next().is_none() {
+        Some("has no issuer")
+    } else if parsed.subject().iter().next().is_none() && !has_critical_names {
+        Some("has neither a subject nor critical alternative names")
+    } else {
+        None
+    }
+}
+
+/// The bytes of a serial number without leading zeros, so that equal numbers have equal bytes.
+pub(crate) fn serial_number(bytes: &[u8]) -> Vec<u8> {
+    bytes.iter().copied().skip_while(|it| *it == 0).collect()
+}
+
+/// A time in seconds since the Unix epoch as text.
+pub(crate) fn date(seconds: i64) -> String {
+    let Ok(time) = ASN1Time::from_timestamp(seconds) else {
+        return format!("{seconds} seconds after 1970");
+    };
     let time = time.to_datetime();
     let (hour, minute, second) = time.to_hms();
     format!("{} {hour:02}:{minute:02}:{second:02} UTC", time.date())
 }
 
+impl PartialEq for Certificate {
+    fn eq(&self, other: &Self) -> bool {
+        self.der == other.der
+    }
+}
+
+impl Eq for Certificate {}
+
 /// Prints the subject in quotes, with control characters escaped.
 impl fmt::Display for Certificate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?}", self.subject())
+        Quoted(&self.subject()).fmt(f)
     }
 }
 
@@ -117,34 +194,4 @@ impl fmt::Debug for Certificate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Certificate({self})")
     }
-}
-
-impl AltName {
-    fn of(name: &GeneralName<'_>) -> Self {
-        match *name {
-            GeneralName::DNSName(name) => Self::Dns(name.to_owned()),
-            GeneralName::IPAddress(bytes) => match (bytes.try_into(), bytes.try_into()) {
-                (Ok::<[u8; 4], _>(v4), _) => Self::Ip(v4.into()),
-                (_, Ok::<[u8; 16], _>(v6)) => Self::Ip(v6.into()),
-                _ => Self::Other(name.to_string()),
-            },
-            _ => Self::Other(name.to_string()),
-        }
-    }
-}
-
-impl fmt::Display for AltName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Dns(name) => write!(f, "DNS:{}", name.escape_debug()),
-            Self::Ip(address) => write!(f, "IP:{address}"),
-            Self::Other(text) => write!(f, "{}", text.escape_debug()),
-        }
-    }
-}
-
-/// The names as a list for messages.
-pub(crate) fn list(names: &[AltName]) -> String {
-    let names: Vec<String> = names.iter().map(ToString::to_string).collect();
-    format!("[{}]", names.join(", "))
 }

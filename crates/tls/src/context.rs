@@ -2,6 +2,7 @@
 
 use std::{fmt, future::poll_fn, io, net::Ipv4Addr, sync::Arc};
 
+use ottla_types::text::Quoted;
 use rustls::{
     ClientConfig, ServerConfig,
     client::{Resumption, UnbufferedClientConnection},
@@ -15,6 +16,7 @@ use crate::{
     Certificate, ClientAuth, ConfigError, Settings, TlsError, TlsStream,
     keys::Keys,
     protocols::Protocols,
+    revocation::RevocationFile,
     settings::{CIPHER_SUITES, KEYSTORE_LOCATION},
     store,
     stream::Session,
@@ -24,7 +26,7 @@ use crate::{
 
 /// The keys, trusted certificates and protocols of one side of TLS connections.
 ///
-/// The stores are read once. Sessions are never resumed, so every connection is verified with the current stores.
+/// The stores are read once, and the revocation lists whenever their file has changed. Sessions are never resumed, so every connection is verified with the current stores.
 pub struct Context {
     pub(crate) client: Arc<ClientConfig>,
     pub(crate) server: Arc<ServerConfig>,
@@ -53,7 +55,17 @@ impl Context {
             ..default_provider()
         });
         let algorithms = provider.signature_verification_algorithms;
-        let verifier = Arc::new(Verifier::new(settings, trust.clone(), algorithms));
+        let revocation = settings
+            .crl_file
+            .as_deref()
+            .map(RevocationFile::open)
+            .transpose()?;
+        let verifier = Arc::new(Verifier::new(
+            settings,
+            trust.clone(),
+            revocation,
+            algorithms,
+        ));
         let unusable = |error: rustls::Error| ConfigError::new(CIPHER_SUITES, error.to_string());
 
         let mut client = ClientConfig::builder_with_provider(Arc::clone(&provider))
@@ -100,8 +112,8 @@ impl Context {
             }
             [_] => {}
             [first, ..] => context.warnings.push(format!(
-                "The key store has several keys. Clients that support its algorithm get the key {:?}.",
-                first.alias
+                "The key store has several keys. Clients that support its algorithm get the key {}.",
+                Quoted(&first.alias)
             )),
         }
         if settings.client_auth != ClientAuth::None && context.trust.is_none() {
@@ -118,6 +130,15 @@ impl Context {
     #[must_use]
     pub fn warnings(&self) -> &[String] {
         &self.warnings
+    }
+
+    /// Sentences about revocation lists that have expired or will soon, at `now` in seconds since the Unix epoch.
+    ///
+    /// Reads their file again if it has changed.
+    #[must_use]
+    pub fn revocation_warnings(&self, now: i64) -> Vec<String> {
+        let file = self.verifier.revocation.as_ref();
+        file.map_or_else(Vec::new, |it| it.current().expiry_warnings(now))
     }
 
     /// The certificates that this side presents, with their issuers. The preferred key's certificate is first.
@@ -143,9 +164,11 @@ impl Context {
             // An address is not sent to the server.
             Err(_) if !self.verifier.verify_host_name => Ipv4Addr::UNSPECIFIED.into(),
             Err(_) => {
-                return Err(
-                    TlsError(format!("no certificate can be for the host name {host:?}")).into(),
-                );
+                return Err(TlsError(format!(
+                    "no certificate can be for the host name {}",
+                    Quoted(host)
+                ))
+                .into());
             }
         };
         let session = UnbufferedClientConnection::new(Arc::clone(&self.client), name);

@@ -76,10 +76,13 @@ impl From<rustls::Error> for TlsError {
                 "the client has sent no certificate, but ssl.client.auth is required".to_owned()
             }
             Error::AlertReceived(alert) => {
-                format!("the peer has sent the alert {alert:?}{}", meaning(alert))
+                let name = alert
+                    .as_str()
+                    .map_or_else(|| u8::from(alert).to_string(), str::to_owned);
+                format!("the peer has sent the alert {name}{}", meaning(alert))
             }
-            Error::PeerIncompatible(reason) => format!(
-                "there is no common protocol version, cipher suite or signature algorithm ({reason:?}); check \
+            Error::PeerIncompatible(_) => format!(
+                "there is no common protocol version, cipher suite or signature algorithm ({error}); check \
                  ssl.enabled.protocols and ssl.cipher.suites"
             ),
             other => other.to_string(),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_types::java::sort_like_hash_map;
+use ottla_types::{java::sort_like_hash_map, text::Quoted};
 use rustls::{
     SignatureAlgorithm, SignatureScheme,
     client::ResolvesClientCert,
@@ -31,7 +31,7 @@ impl Key {
         chain: Vec<Certificate>,
     ) -> Result<Self, String> {
         let Some(own) = chain.first() else {
-            return Err(format!("the key {alias:?} has no certificate"));
+            return Err(format!("the key {} has no certificate", Quoted(alias)));
         };
         let key = any_supported_type(&Zeroizing::new(key)).map_err(|_| {
             format!(
@@ -96,8 +96,9 @@ impl ResolvesClientCert for Keys {
             .iter()
             .filter_map(|der| crate::name::parse(der))
             .collect();
-        let is_trusted =
-            |it: &Certificate| trusted.contains(&it.issuer) || trusted.contains(&it.subject);
+        let is_trusted = |it: &Certificate| {
+            trusted.contains(&it.issuer_name) || trusted.contains(&it.subject_name)
+        };
         let fits = |key: &&Key| {
             key.can_sign(schemes) && (trusted.is_empty() || key.chain.iter().any(is_trusted))
         };

@@ -20,14 +20,18 @@
 //! ```
 
 mod authority;
+mod ber;
 mod certificate;
 mod context;
 mod error;
+mod fuzzing;
+mod host;
 mod https;
 mod keys;
 mod name;
 mod peer_trust;
 mod protocols;
+mod revocation;
 mod rotation;
 mod settings;
 mod store;
@@ -39,6 +43,8 @@ pub use authority::{Authority, Issued};
 pub use certificate::Certificate;
 pub use context::Context;
 pub use error::{ConfigError, TlsError};
+#[doc(hidden)]
+pub use fuzzing::fuzz_chain;
 pub use https::https_agent;
 pub use rotation::{RotationRules, SharedContext};
 pub use settings::{ClientAuth, KeyStore, Settings, TrustStore};

@@ -1,5 +1,6 @@
 //! Protocol versions and cipher suites.
 
+use ottla_types::text::Escaped;
 use rustls::{
     SupportedCipherSuite, SupportedProtocolVersion,
     crypto::aws_lc_rs::DEFAULT_CIPHER_SUITES,
@@ -63,7 +64,7 @@ fn versions(
                 ));
             }
             _ => {
-                let summary = format!("Unsupported protocol: {}", name.escape_debug());
+                let summary = format!("Unsupported protocol: {}", Escaped(name));
                 return Err(ConfigError::new(ENABLED_PROTOCOLS, summary));
             }
         }
@@ -87,10 +88,10 @@ fn suites(
         match DEFAULT_CIPHER_SUITES.iter().find(|it| name(it) == *wanted) {
             Some(suite) => suites.push(*suite),
             None if wanted.starts_with("TLS_") || wanted.starts_with("SSL_") => {
-                skipped.push(wanted.escape_debug().to_string());
+                skipped.push(Escaped(wanted).to_string());
             }
             None => {
-                let summary = format!("Unsupported CipherSuite: {}", wanted.escape_debug());
+                let summary = format!("Unsupported CipherSuite: {}", Escaped(wanted));
                 return Err(ConfigError::new(CIPHER_SUITES, summary));
             }
         }

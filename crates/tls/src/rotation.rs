@@ -3,13 +3,14 @@
 use std::{net::Ipv4Addr, sync::Arc};
 
 use parking_lot::RwLock;
-use rustls::{ClientConnection, Connection, ServerConnection};
+use rustls::{ClientConnection, Connection, ServerConnection, pki_types::UnixTime};
 
 use crate::{
     ConfigError, Context, TlsError,
     certificate::list,
+    keys::Key,
     settings::{KEYSTORE_LOCATION, TRUSTSTORE_LOCATION},
-    verifier::Verifier,
+    verifier::{Verifier, seconds},
 };
 
 /// A [`Context`] that can be replaced. Open connections keep the one with which they began. Clones share it.
@@ -55,7 +56,8 @@ impl Context {
         self.own_certificates().eq(other.own_certificates()) && own == others
     }
 
-    /// Applies Apache Kafka's checks to a context that is to replace this one.
+    /// Applies Apache Kafka's checks to a context that is to replace this one, and refuses new certificates that are
+    /// not valid now.
     ///
     /// # Errors
     /// The first difference that `rules` does not allow.
@@ -86,15 +88,19 @@ impl Context {
                 ));
             }
             if !rules.allow_san_changes
-                && !old.alt_names.iter().all(|it| new.alt_names.contains(it))
+                && !old
+                    .alt_names()
+                    .iter()
+                    .all(|it| new.alt_names().contains(it))
             {
                 return refuse(format!(
                     "Keystore SubjectAltNames do not match:  existing={{alias={old_alias}, SAN={}}}, new={{alias={new_alias}, SAN={}}}",
-                    list(&old.alt_names),
-                    list(&new.alt_names)
+                    list(old.alt_names()),
+                    list(new.alt_names())
                 ));
             }
         }
+        self.check_new_dates(new, seconds(UnixTime::now()))?;
         if self.trust.is_none() && new.trust.is_some() {
             let text = "Cannot add SSL truststore to an existing listener for which no truststore was configured.";
             return Err(ConfigError::new(TRUSTSTORE_LOCATION, text));
@@ -116,6 +122,23 @@ impl Context {
                     let text = "The old and the new stores do not accept each other";
                     ConfigError::new(KEYSTORE_LOCATION, text).because(error.0)
                 })?;
+        }
+        Ok(())
+    }
+
+    /// Checks the dates of each changed key's certificate and of its issuer. Certificates further up are often
+    /// replaced by ones in the peers' trust stores, and so is a root.
+    fn check_new_dates(&self, new: &Self, now: i64) -> Result<(), ConfigError> {
+        let is_changed = |key: &&Key| self.keys.keys.iter().all(|old| old.chain != key.chain);
+        for key in new.keys.keys.iter().filter(is_changed) {
+            let issuer = key.chain.get(1).filter(|it| !it.is_self_issued());
+            for certificate in key.chain.first().into_iter().chain(issuer) {
+                certificate.check_dates(now).map_err(|reason| {
+                    let text =
+                        format!("The certificate {certificate} in the new key store {reason}.");
+                    ConfigError::new(KEYSTORE_LOCATION, text)
+                })?;
+            }
         }
         Ok(())
     }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use ottla_security::Secret;
+use ottla_types::text::Escaped;
 
 use crate::ConfigError;
 
@@ -16,6 +17,7 @@ pub(crate) const TRUSTSTORE_LOCATION: &str = "ssl.truststore.location";
 pub(crate) const TRUSTSTORE_PASSWORD: &str = "ssl.truststore.password";
 pub(crate) const TRUSTSTORE_TYPE: &str = "ssl.truststore.type";
 pub(crate) const TRUSTSTORE_CERTIFICATES: &str = "ssl.truststore.certificates";
+pub(crate) const CRL_LOCATION: &str = "ottla.ssl.crl.location";
 pub(crate) const ENABLED_PROTOCOLS: &str = "ssl.enabled.protocols";
 pub(crate) const CIPHER_SUITES: &str = "ssl.cipher.suites";
 pub(crate) const PROTOCOL: &str = "ssl.protocol";
@@ -50,6 +52,9 @@ pub struct Settings {
     pub key_store: Option<KeyStore>,
     /// The trusted certificates. With `None`, those of the operating system are used.
     pub trust_store: Option<TrustStore>,
+    /// A file of certificate revocation lists in PEM or DER (`ottla.ssl.crl.location`), which is read again when it
+    /// changes. With it, every issuer in a peer's chain must have a current list in the file.
+    pub crl_file: Option<PathBuf>,
     /// The protocol versions, `TLSv1.2` and `TLSv1.3` (`ssl.enabled.protocols`). Empty means both.
     pub enabled_protocols: Vec<String>,
     /// Whether a client offers TLS 1.3 if that is enabled. False for `ssl.protocol=TLSv1.2`.
@@ -67,7 +72,7 @@ pub struct Settings {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum KeyStore {
-    /// A JKS or PKCS12 file.
+    /// A JKS, JCEKS or PKCS12 file.
     File {
         /// The file.
         path: PathBuf,
@@ -100,7 +105,7 @@ pub enum KeyStore {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum TrustStore {
-    /// A JKS or PKCS12 file.
+    /// A JKS, JCEKS or PKCS12 file.
     File {
         /// The file.
         path: PathBuf,
@@ -133,6 +138,7 @@ impl Default for Settings {
         Self {
             key_store: None,
             trust_store: None,
+            crl_file: None,
             enabled_protocols: Vec::new(),
             offer_tls13: true,
             cipher_suites: Vec::new(),
@@ -143,7 +149,7 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Reads Apache Kafka's `ssl.*` properties. `get` returns the value of a property that is set. No file is read.
+    /// Reads Apache Kafka's `ssl.*` properties, and `ottla.ssl.crl.location`. `get` returns the value of a property that is set. No file is read.
     ///
     /// # Errors
     /// A value is invalid, contradicts another one, or selects a Java implementation.
@@ -167,6 +173,9 @@ impl Settings {
         Ok(Self {
             key_store: key_store(&get)?,
             trust_store: trust_store(&get)?,
+            crl_file: get(CRL_LOCATION)
+                .filter(|it| !it.is_empty())
+                .map(PathBuf::from),
             enabled_protocols: list(ENABLED_PROTOCOLS),
             cipher_suites: list(CIPHER_SUITES),
             offer_tls13: match choice(PROTOCOL, "TLS").as_str() {
@@ -190,7 +199,7 @@ impl Settings {
 }
 
 fn invalid(key: &'static str, value: &str, reason: &str) -> ConfigError {
-    let value = value.escape_debug();
+    let value = Escaped(value);
     ConfigError::new(
         key,
         format!("Invalid value {value} for configuration {key}"),
@@ -205,9 +214,9 @@ fn store_type<'a>(
 ) -> Result<(&'a str, bool), ConfigError> {
     let format = value.unwrap_or("JKS");
     match format.to_ascii_uppercase().as_str() {
-        "JKS" | "PKCS12" => Ok((format, false)),
+        "JKS" | "JCEKS" | "PKCS12" => Ok((format, false)),
         "PEM" => Ok((format, true)),
-        _ => Err(invalid(key, format, "it must be JKS, PKCS12 or PEM")),
+        _ => Err(invalid(key, format, "it must be JKS, JCEKS, PKCS12 or PEM")),
     }
 }
 

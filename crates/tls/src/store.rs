@@ -1,5 +1,6 @@
-//! Reads key stores and trust stores.
+//! Reads key stores, trust stores and files of revocation lists.
 
+mod encryption;
 mod jks;
 mod pem;
 mod pkcs12;
@@ -12,6 +13,7 @@ use zeroize::Zeroizing;
 
 use crate::{
     Certificate, ConfigError, KeyStore, TrustStore,
+    ber::Value,
     keys::{Key, Keys},
     settings::{
         KEY_PASSWORD, KEYSTORE_CHAIN, KEYSTORE_KEY, KEYSTORE_LOCATION, KEYSTORE_PASSWORD,
@@ -49,13 +51,22 @@ impl Fault {
     /// `settings` are the names of the store's content, type and password.
     fn into_error(self, summary: &str, settings: [&'static str; 3]) -> ConfigError {
         let [content, format, password] = settings;
-        let (setting, cause) = match self {
-            Self::Content(cause) => (content, cause),
-            Self::Format(cause) => (format, cause.to_owned()),
-            Self::Password(cause) => (password, cause.to_owned()),
-            Self::KeyPassword(cause) => (KEY_PASSWORD, cause.to_owned()),
+        let setting = match self {
+            Self::Content(_) => content,
+            Self::Format(_) => format,
+            Self::Password(_) => password,
+            Self::KeyPassword(_) => KEY_PASSWORD,
         };
-        ConfigError::new(setting, summary).because(cause)
+        ConfigError::new(setting, summary).because(self.into_cause())
+    }
+
+    fn into_cause(self) -> String {
+        match self {
+            Self::Content(cause) => cause,
+            Self::Format(cause) | Self::Password(cause) | Self::KeyPassword(cause) => {
+                cause.to_owned()
+            }
+        }
     }
 }
 
@@ -145,6 +156,24 @@ pub(crate) fn load_trusted(store: &TrustStore) -> Result<Vec<Certificate>, Confi
     certificates.map_err(|fault| fault.into_error(&summary, settings))
 }
 
+/// Reads a file of revocation lists, in PEM or in DER one after the other. Returns the lists in DER, or the cause.
+pub(crate) fn load_revocation_lists(path: &Path) -> Result<Vec<Vec<u8>>, String> {
+    let parse = |bytes: Zeroizing<Vec<u8>>| {
+        if !matches!(bytes[..], [0x30, 0x81..=0x84, ..] | [0x30, _, 0x30, ..]) {
+            return pem::revocation_lists(&bytes);
+        }
+        let (mut lists, mut rest) = (Vec::new(), &bytes[..]);
+        while !rest.trim_ascii().is_empty() {
+            let list =
+                Value::parse(rest).ok_or_else(|| Fault::content("it is truncated or damaged"))?;
+            lists.push(list.encoded.to_vec());
+            rest = &rest[list.encoded.len()..];
+        }
+        Ok(lists)
+    };
+    read(path).and_then(parse).map_err(Fault::into_cause)
+}
+
 fn expose(password: &Option<Secret>) -> Option<&str> {
     password.as_ref().map(Secret::expose)
 }
@@ -176,17 +205,16 @@ fn read(path: &Path) -> Result<Zeroizing<Vec<u8>>, Fault> {
     Ok(bytes)
 }
 
-/// Parses a JKS or PKCS12 store. The keys are returned only if there is a `key_password`.
+/// Parses a JKS, JCEKS or PKCS12 store. The keys are returned only if there is a `key_password`.
 fn binary(
     bytes: &[u8],
     password: Option<&str>,
     key_password: Option<&str>,
 ) -> Result<Vec<Entry>, Fault> {
     match bytes {
-        [0xfe, 0xed, 0xfe, 0xed, ..] => jks::parse(bytes, password, key_password),
-        [0xce, 0xce, 0xce, 0xce, ..] => Err(Fault::content(
-            "JCEKS is not supported; convert the file with keytool -importkeystore -deststoretype PKCS12",
-        )),
+        [0xfe, 0xed, 0xfe, 0xed, ..] | [0xce, 0xce, 0xce, 0xce, ..] => {
+            jks::parse(bytes, password, key_password)
+        }
         [0x30, 0x80..=0x84, ..] => pkcs12::parse(bytes, password, key_password),
         _ if pem::is_pem(bytes) => Err(Fault::Format("it is a PEM file, so the type must be PEM")),
         [] => Err(Fault::content("the file is empty")),
@@ -201,6 +229,10 @@ fn certificate(der: &[u8]) -> Result<Certificate, Fault> {
 /// Runs the parsers of this crate on arbitrary bytes, for the fuzz target. Not part of the stable API.
 pub fn fuzz(bytes: &[u8]) {
     drop(jks::parse(bytes, None, Some("secret")));
+    // Only a fuzzing build limits the key derivations enough for mutated input.
+    if cfg!(fuzzing) {
+        drop(pkcs12::parse(bytes, None, Some("secret")));
+    }
     drop(pem::key_entry(Vec::new(), bytes, None));
     drop(pem::certificates(bytes));
     drop(certificate(bytes));

@@ -1,29 +1,28 @@
 //! The decision whether a peer's certificate is trusted, and whether it is for a host.
 //!
-//! webpki validates the path. Kafka clusters commonly have three kinds of certificates that Java accepts and webpki does
-//! not. They are accepted if a trust store is configured, but never on the word of the system's authorities:
-//!
-//! - a certificate that is itself in the trust store
-//! - an X.509 version 1 certificate, which `openssl x509 -req` writes if it is given no extensions
-//! - a host name in the common name, if the certificate has no DNS name as a subject alternative name
+//! The rules are those of RFC 5280, as the JDK applies them for Apache Kafka. Decision record 0005 explains why they
+//! are not left to webpki. A chain that ends at one of the system's authorities must satisfy webpki too, since public
+//! authorities rely on the stricter rules of the web.
 
-use std::sync::LazyLock;
+mod names;
+mod path;
+mod policies;
+mod search;
 
-use rustls::pki_types::{
-    CertificateDer, ServerName, SignatureVerificationAlgorithm, TrustAnchor, UnixTime,
-};
-use webpki::{EndEntityCert, KeyUsage, RawPublicKeyEntity};
-use x509_parser::{certificate::X509Certificate, extensions::ParsedExtension, prelude::FromDer};
+use std::{sync::LazyLock, time::Duration};
+
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use webpki::{EndEntityCert, KeyUsage};
 
 use crate::{
     Certificate,
-    certificate::{AltName, list},
+    certificate::ALGORITHMS,
+    host::{self, NamedBy},
+    revocation::RevocationLists,
 };
 
-/// The most intermediate certificates above one of version 1; webpki has the same limit.
-const MAX_INTERMEDIATES: usize = 6;
-
-type Algorithms = &'static [&'static dyn SignatureVerificationAlgorithm];
+/// The most certificates that a peer may send, as in Java.
+const MAX_CHAIN: usize = 10;
 
 /// The operating system's certificate authorities, which are read at their first use.
 pub(crate) static SYSTEM: LazyLock<Trust> = LazyLock::new(|| {
@@ -36,9 +35,9 @@ pub(crate) static SYSTEM: LazyLock<Trust> = LazyLock::new(|| {
         origin.push_str(&format!(" (it could not be read completely: {error})"));
     }
     Trust {
+        certificates: certificates.collect(),
         origin,
-        is_configured: false,
-        ..Trust::new(certificates.collect())
+        is_public: true,
     }
 });
 
@@ -46,195 +45,175 @@ pub(crate) static SYSTEM: LazyLock<Trust> = LazyLock::new(|| {
 #[derive(Debug)]
 pub(crate) struct Trust {
     pub(crate) certificates: Vec<Certificate>,
-    /// The authorities among the certificates. The others are trusted as themselves, but not as issuers.
-    anchors: Vec<TrustAnchor<'static>>,
     /// The name of the store in messages.
     origin: String,
-    is_configured: bool,
+    is_public: bool,
+}
+
+/// The side of a connection that a peer is on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    Client,
+    Server,
+}
+
+/// A peer's claim, and the conditions under which it is checked.
+pub(crate) struct Claim<'a> {
+    pub(crate) own: &'a Certificate,
+    pub(crate) intermediates: &'a [CertificateDer<'a>],
+    pub(crate) role: Role,
+    /// The host that the certificate must name.
+    pub(crate) host: Option<&'a ServerName<'a>>,
+    pub(crate) revoked: Option<&'a RevocationLists>,
+    /// The time in seconds since the Unix epoch.
+    pub(crate) now: i64,
+}
+
+/// The parts of a [`Claim`] that a path is checked with.
+struct Peer<'a> {
+    own: &'a Certificate,
+    intermediates: Vec<Certificate>,
+    role: Role,
+    /// The part of the certificate that has matched the host name.
+    host: Option<NamedBy>,
+    now: i64,
 }
 
 impl Trust {
     pub(crate) fn new(certificates: Vec<Certificate>) -> Self {
-        let authorities = certificates.iter().filter(|it| it.is_authority);
-        let anchors = authorities.filter_map(|it| webpki::anchor_from_trusted_cert(&it.der).ok());
         Self {
-            anchors: anchors.map(|anchor| anchor.to_owned()).collect(),
             certificates,
             origin: "the trust store".to_owned(),
-            is_configured: true,
+            is_public: false,
         }
     }
 
-    /// Checks the dates of a peer's certificate, and its path to a trusted one. Returns the reason of a refusal.
-    pub(crate) fn verify(
+    /// Checks a peer's certificate. Returns the reason of a refusal.
+    pub(crate) fn verify(&self, claim: &Claim<'_>) -> Result<(), String> {
+        let Claim { own, now, .. } = *claim;
+        if claim.intermediates.len() >= MAX_CHAIN {
+            return Err(format!("its chain has more than {MAX_CHAIN} certificates"));
+        }
+        let intermediates = claim.intermediates.iter().map(|it| Certificate::parse(it));
+        let intermediates: Option<Vec<_>> = intermediates.collect();
+        let intermediates = intermediates.ok_or("its chain has a malformed certificate")?;
+        for certificate in [own].into_iter().chain(&intermediates) {
+            if let Some(flaw) = &certificate.extensions.flaw {
+                return Err(format!(
+                    "{certificate} in its chain is malformed: it {flaw}"
+                ));
+            }
+        }
+        own.check_dates(now)
+            .map_err(|reason| format!("it {reason}"))?;
+
+        // An untrusted certificate is reported as such, even if it is for another host too.
+        let named_by = claim.host.map(|host| host::verify(own, host)).transpose();
+        let peer = Peer {
+            own,
+            intermediates,
+            role: claim.role,
+            host: named_by.as_ref().ok().copied().flatten(),
+            now,
+        };
+        let is_trusted_itself = self.certificates.contains(own);
+        let path = (!is_trusted_itself)
+            .then(|| search::find(self, &peer))
+            .transpose()?;
+        named_by?;
+        if let Some(path) = path.as_ref().filter(|_| self.is_public) {
+            verify_for_the_web(claim, path.anchor)?;
+        }
+        claim.revoked.map_or(Ok(()), |lists| {
+            self.check_revocation(lists, &peer, path.as_ref())
+        })
+    }
+
+    /// The trusted certificates with the name of a certificate's issuer.
+    fn issuers_of<'a>(
+        &'a self,
+        certificate: &'a Certificate,
+    ) -> impl Iterator<Item = &'a Certificate> {
+        let all = self.certificates.iter();
+        all.filter(|it| it.subject_name == certificate.issuer_name)
+    }
+
+    /// Requires a current list for each certificate of the path. A certificate in the trust store needs none, but is
+    /// refused if a list from one of its issuers in the store names it.
+    fn check_revocation(
         &self,
-        own: &Certificate,
-        intermediates: &[CertificateDer<'_>],
-        usage: KeyUsage,
-        algorithms: Algorithms,
-        now: UnixTime,
+        lists: &RevocationLists,
+        peer: &Peer<'_>,
+        path: Option<&path::Path<'_>>,
     ) -> Result<(), String> {
-        let seconds = now.as_secs().try_into().unwrap_or(i64::MAX);
-        own.check_dates(seconds)?;
-        if self.is_configured && self.certificates.iter().any(|it| it.der == own.der) {
-            return Ok(());
+        if let Some(path) = path {
+            for (index, (certificate, issuer)) in path.links().enumerate() {
+                let status = lists.verify(certificate, issuer, peer.now);
+                status.map_err(|reason| path.blame(index, &reason))?;
+            }
         }
-        if self.is_configured && own.is_version_1 {
-            return self.verify_version_1(own, intermediates, algorithms, seconds);
+        let mut trusted = path.map_or(peer.own, |it| it.anchor);
+        for _ in 0..MAX_CHAIN {
+            let mut issuers = self.issuers_of(trusted).chain(&peer.intermediates);
+            let is_issuer = |it: &&Certificate| {
+                it.subject_name == trusted.issuer_name && trusted.signed.is_signed_by(it)
+            };
+            let issuer = (!trusted.is_self_issued()).then(|| issuers.find(is_issuer));
+            let Some(issuer) = issuer.flatten() else {
+                break;
+            };
+            if let Some(reason) = lists.revocation_of(trusted, issuer) {
+                return Err(format!("{trusted} is in {}, but {reason}", self.origin));
+            }
+            trusted = issuer;
         }
-        let verified = EndEntityCert::try_from(&own.der).and_then(|own| {
-            own.verify_for_usage(
-                algorithms,
-                &self.anchors,
-                intermediates,
-                now,
-                usage,
-                None,
-                None,
-            )
-            .map(drop)
-        });
-        verified.map_err(|error| self.explain(own, &error))
+        Ok(())
     }
+}
 
-    fn explain(&self, own: &Certificate, error: &webpki::Error) -> String {
-        use webpki::Error;
-        match error {
-            Error::UnknownIssuer | Error::InvalidSignatureForPublicKey => self.unknown_issuer(own),
-            Error::CaUsedAsEndEntity => {
-                format!("it is self-signed or belongs to an authority, and is not in {}", self.origin)
-            }
-            Error::CertExpired { .. } => "the certificate of one of its issuers has expired".to_owned(),
-            Error::CertNotValidYet { .. } => {
-                "the certificate of one of its issuers is not valid yet".to_owned()
-            }
-            Error::RequiredEkuNotFoundContext(_) => {
-                "its extended key usage does not allow this use (servers need serverAuth, clients clientAuth, and \
-                 brokers both)"
-                    .to_owned()
-            }
-            Error::UnsupportedSignatureAlgorithmContext(_)
-            | Error::UnsupportedSignatureAlgorithmForPublicKeyContext(_) => {
-                "it is signed with an unsupported algorithm, such as SHA-1 or DSA".to_owned()
-            }
-            other => format!("its chain is invalid ({other})"),
-        }
-    }
-
-    fn unknown_issuer(&self, own: &Certificate) -> String {
-        let issuer = own.issuer.join(",");
+/// Applies the rules of the web, such as the extended key usage of issuers, and no host in the common name.
+fn verify_for_the_web(claim: &Claim<'_>, anchor: &Certificate) -> Result<(), String> {
+    let now = Duration::from_secs(claim.now.try_into().unwrap_or(0));
+    let usage = match claim.role {
+        Role::Client => KeyUsage::client_auth(),
+        Role::Server => KeyUsage::server_auth(),
+    };
+    let verify = || {
+        let own = EndEntityCert::try_from(&claim.own.der)?;
+        let anchors = [webpki::anchor_from_trusted_cert(&anchor.der)?];
+        let now = UnixTime::since_unix_epoch(now);
+        own.verify_for_usage(
+            ALGORITHMS.all,
+            &anchors,
+            claim.intermediates,
+            now,
+            usage,
+            None,
+            None,
+        )?;
+        claim
+            .host
+            .map_or(Ok(()), |host| own.verify_is_valid_for_subject_name(host))
+    };
+    verify().map_err(|error| {
+        // The name of the variant, without the fields that some have.
+        let rule: String = error.to_string().chars().take_while(char::is_ascii_alphanumeric).collect();
         format!(
-            "no chain leads from its issuer {issuer:?} to a certificate in {}",
-            self.origin
+            "it breaks a rule for public authorities ({rule}). If {anchor} is a private authority, name it in \
+             ssl.truststore.location"
         )
-    }
-
-    /// Follows the chain in the order in which it was sent. Issuers with constraints other than a path length are refused.
-    fn verify_version_1(
-        &self,
-        own: &Certificate,
-        intermediates: &[CertificateDer<'_>],
-        algorithms: Algorithms,
-        now: i64,
-    ) -> Result<(), String> {
-        let mut intermediates = intermediates.iter().take(MAX_INTERMEDIATES).zip(0..);
-        let mut last = own.clone();
-        loop {
-            let signs = |issuer: &Certificate| has_signed(issuer, &last, algorithms);
-            if self.certificates.iter().any(signs) {
-                return Ok(());
-            }
-            let next = intermediates.next();
-            let next = next.filter(|(der, below)| is_plain_authority(der, *below));
-            let next = next
-                .and_then(|(der, _)| Certificate::parse(der))
-                .filter(signs);
-            last = next.ok_or_else(|| self.unknown_issuer(own))?;
-            last.check_dates(now)
-                .map_err(|reason| format!("its issuer {last} is refused: {reason}"))?;
-        }
-    }
-
-    /// Checks that a verified certificate is for `host`. Returns the reason of a refusal.
-    pub(crate) fn verify_host(
-        &self,
-        own: &Certificate,
-        intermediates: &[CertificateDer<'_>],
-        host: &ServerName<'_>,
-    ) -> Result<(), String> {
-        let by_alt_name = EndEntityCert::try_from(&own.der)
-            .and_then(|own| own.verify_is_valid_for_subject_name(host));
-        if by_alt_name.is_ok() {
-            return Ok(());
-        }
-        let has_dns_name = own.alt_names.iter().any(|it| matches!(it, AltName::Dns(_)));
-        if let (ServerName::DnsName(host), Some(name)) = (host, &own.common_name)
-            && !has_dns_name
-            && self.allows_common_name(intermediates)
-            && matches_host(name, host.as_ref())
-        {
-            return Ok(());
-        }
-        Err(format!(
-            "it is not for the host {}; its subject alternative names are {}",
-            host.to_str(),
-            list(&own.alt_names)
-        ))
-    }
-
-    /// webpki applies name constraints to the alternative names only, so a common name must not evade them.
-    fn allows_common_name(&self, intermediates: &[CertificateDer<'_>]) -> bool {
-        let is_free = |it: &Certificate| !it.has_name_constraints;
-        self.is_configured
-            && self.certificates.iter().all(is_free)
-            && intermediates
-                .iter()
-                .all(|der| Certificate::parse(der).as_ref().is_some_and(is_free))
-    }
+    })
 }
 
-fn has_signed(issuer: &Certificate, certificate: &Certificate, algorithms: Algorithms) -> bool {
-    if !issuer.is_authority || issuer.has_name_constraints || !certificate.is_issued_by(issuer) {
-        return false;
-    }
-    let (Ok(key), Ok((_, parsed))) = (
-        RawPublicKeyEntity::try_from(&issuer.public_key),
-        X509Certificate::from_der(&certificate.der),
-    ) else {
-        return false;
-    };
-    let (message, signature) = (
-        parsed.tbs_certificate.as_ref(),
-        &parsed.signature_value.data,
-    );
-    algorithms
-        .iter()
-        .any(|algorithm| key.verify_signature(*algorithm, message, signature).is_ok())
-}
-
-/// Whether a certificate may sign others for any purpose, with `below` intermediate certificates under it.
-fn is_plain_authority(der: &[u8], below: u32) -> bool {
-    let Ok((_, parsed)) = X509Certificate::from_der(der) else {
-        return false;
-    };
-    parsed.is_ca()
-        && parsed
-            .iter_extensions()
-            .all(|extension| match extension.parsed_extension() {
-                ParsedExtension::BasicConstraints(it) => {
-                    it.path_len_constraint.is_none_or(|max| below <= max)
-                }
-                ParsedExtension::KeyUsage(usage) => usage.key_cert_sign(),
-                ParsedExtension::ExtendedKeyUsage(usage) => usage.server_auth && usage.client_auth,
-                _ => !extension.critical,
-            })
-}
-
-/// Compares a common name with a host name. A leading `*` stands for one label.
-fn matches_host(name: &str, host: &str) -> bool {
-    let host = host.trim_end_matches('.');
-    match (name.strip_prefix("*."), host.split_once('.')) {
-        (Some(domain), Some((_, rest))) => domain.eq_ignore_ascii_case(rest),
-        _ => name.eq_ignore_ascii_case(host),
+/// Runs each rule for paths on a chain that ends with its anchor, for the fuzz target.
+pub(crate) fn check_without_signatures(chain: &[Certificate]) {
+    if let Some((anchor, certificates)) = chain.split_last() {
+        let certificates = certificates.iter().take(MAX_CHAIN).collect();
+        let path = path::Path {
+            certificates,
+            anchor,
+        };
+        drop(names::verify(&path, Some(NamedBy::CommonName)));
+        drop(policies::verify(&path));
     }
 }

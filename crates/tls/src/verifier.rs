@@ -10,11 +10,12 @@ use rustls::{
     pki_types::{CertificateDer, ServerName, UnixTime},
     server::danger::{ClientCertVerified, ClientCertVerifier},
 };
-use webpki::{KeyUsage, RawPublicKeyEntity};
+use webpki::RawPublicKeyEntity;
 
 use crate::{
     Certificate, ClientAuth, Settings, TlsError,
-    trust::{SYSTEM, Trust},
+    revocation::RevocationFile,
+    trust::{Claim, Role, SYSTEM, Trust},
 };
 
 /// The most bytes of trusted names that a server sends. Java refuses handshake messages above 32 KiB.
@@ -25,6 +26,7 @@ const MAX_HINT_BYTES: usize = 30_000;
 pub(crate) struct Verifier {
     /// `None` for the system's trust store.
     trust: Option<Arc<Trust>>,
+    pub(crate) revocation: Option<Arc<RevocationFile>>,
     /// The names of the trusted certificates, by which a client selects its own.
     hints: Vec<DistinguishedName>,
     algorithms: WebPkiSupportedAlgorithms,
@@ -36,6 +38,7 @@ impl Verifier {
     pub(crate) fn new(
         settings: &Settings,
         trust: Option<Arc<Trust>>,
+        revocation: Option<RevocationFile>,
         algorithms: WebPkiSupportedAlgorithms,
     ) -> Self {
         let names = || {
@@ -51,14 +54,42 @@ impl Verifier {
                 .map(|name| name.clone().into())
                 .collect(),
             trust,
+            revocation: revocation.map(Arc::new),
             algorithms,
             client_auth: settings.client_auth,
             verify_host_name: settings.verify_host_name,
         }
     }
 
-    fn trust(&self) -> &Trust {
-        self.trust.as_deref().unwrap_or_else(|| &SYSTEM)
+    /// Checks a chain. The peer gets the alert `certificate_unknown` whatever the reason is, as from Java.
+    fn verify(
+        &self,
+        own: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        role: Role,
+        host: Option<&ServerName<'_>>,
+        now: UnixTime,
+    ) -> Result<(), Error> {
+        let own = &parse(own)?;
+        let revoked = self.revocation.as_ref().map(|it| it.current());
+        let claim = Claim {
+            own,
+            intermediates,
+            role,
+            host,
+            revoked: revoked.as_deref(),
+            now: seconds(now),
+        };
+        let trust = self.trust.as_deref().unwrap_or_else(|| &SYSTEM);
+        trust.verify(&claim).map_err(|reason| {
+            let whose = if role == Role::Server {
+                "server"
+            } else {
+                "client"
+            };
+            let text = format!("the {whose}'s certificate {own} is refused: {reason}");
+            CertificateError::Other(OtherError(Arc::new(TlsError(text)))).into()
+        })
     }
 
     // The signatures are verified with the bare public key, since webpki does not parse certificates of version 1.
@@ -100,10 +131,9 @@ fn parse(der: &[u8]) -> Result<Certificate, Error> {
     Certificate::parse(der).ok_or_else(|| CertificateError::BadEncoding.into())
 }
 
-/// The peer gets the alert `certificate_unknown` whatever the reason is, as from Java.
-fn refusal(whose: &str, certificate: &Certificate, reason: &str) -> Error {
-    let text = format!("the {whose}'s certificate {certificate} is refused: {reason}");
-    CertificateError::Other(OtherError(Arc::new(TlsError(text)))).into()
+/// A time in seconds since the Unix epoch.
+pub(crate) fn seconds(time: UnixTime) -> i64 {
+    time.as_secs().try_into().unwrap_or(i64::MAX)
 }
 
 impl ServerCertVerifier for Verifier {
@@ -115,17 +145,8 @@ impl ServerCertVerifier for Verifier {
         _ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let (own, trust) = (parse(own)?, self.trust());
-        let refuse = |reason: String| refusal("server", &own, &reason);
-        let usage = KeyUsage::server_auth();
-        trust
-            .verify(&own, intermediates, usage, self.algorithms.all, now)
-            .map_err(refuse)?;
-        if self.verify_host_name {
-            trust
-                .verify_host(&own, intermediates, host)
-                .map_err(refuse)?;
-        }
+        let host = Some(host).filter(|_| self.verify_host_name);
+        self.verify(own, intermediates, Role::Server, host, now)?;
         Ok(ServerCertVerified::assertion())
     }
 
@@ -171,10 +192,7 @@ impl ClientCertVerifier for Verifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        let (own, usage) = (parse(own)?, KeyUsage::client_auth());
-        self.trust()
-            .verify(&own, intermediates, usage, self.algorithms.all, now)
-            .map_err(|reason| refusal("client", &own, &reason))?;
+        self.verify(own, intermediates, Role::Client, None, now)?;
         Ok(ClientCertVerified::assertion())
     }
 

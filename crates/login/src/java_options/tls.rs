@@ -171,7 +171,7 @@ impl System {
                     .into_iter()
                     .filter_map(|name| self.option_if(name, "false")),
             )
-            .chain(lengths.filter(|it| it.value().parse().is_ok_and(|length: u32| length < 8)));
+            .chain(lengths.filter(|it| it.value().parse().is_ok_and(|length: u32| length < 10)));
         let reason = "Ottla cannot enforce this restriction. Remove the option only if ssl.enabled.protocols and \
                       ssl.cipher.suites can meet your policy";
         restrictions
@@ -185,12 +185,11 @@ impl System {
         let other = |suffix, known: &[&str]| {
             part(suffix).filter(|it| !known.contains(&it.value().to_uppercase().as_str()))
         };
-        let unsupported = other("Type", &["JKS", "PKCS12"])
+        let unsupported = other("Type", &["JKS", "JCEKS", "PKCS12"])
             .or_else(|| other("Provider", &["SUN", "SUNJSSE"]))
             .or_else(|| part("").filter(|it| it.value() == "NONE"));
         if let Some(option) = unsupported {
-            let reason =
-                "Ottla reads only JKS and PKCS12 files here. Set ssl.truststore.location instead";
+            let reason = "Ottla reads only JKS, JCEKS and PKCS12 files here. Set ssl.truststore.location instead";
             return Err(refusal(option, reason));
         }
         let Some(option) = part("") else {

@@ -1,26 +1,26 @@
-//! The Java KeyStore format.
+//! The Java KeyStore formats JKS and JCEKS.
 //!
-//! A file is a list of entries, followed by a SHA-1 digest of the password and the content. Each key is encrypted with a
-//! key stream of chained SHA-1 digests.
+//! A file is a list of entries, followed by a SHA-1 digest of the password and the content. JKS encrypts each key with a
+//! key stream of chained SHA-1 digests, and JCEKS with 3DES.
 
 use aws_lc_rs::{
     constant_time::verify_slices_are_equal,
     digest::{Context, Digest, SHA1_FOR_LEGACY_USE_ONLY},
 };
-use pkcs8::{ObjectIdentifier, der::Decode};
-use pkcs12::pbe_params::EncryptedPrivateKeyInfo;
 use rustls::pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer};
 use zeroize::Zeroizing;
 
-use super::{Entry, Fault, certificate};
-use crate::Certificate;
+use super::{Entry, Fault, certificate, encryption};
+use crate::{Certificate, ber::Value};
 
 const DIGEST: usize = 20;
 /// The constant that the format mixes into the digest of a file.
 const DIGEST_SALT: &[u8] = b"Mighty Aphrodite";
-const KEY_PROTECTION: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.6.1.4.1.42.2.17.1.1");
+const KEY_PROTECTION: &str = "1.3.6.1.4.1.42.2.17.1.1";
 const KEY_ENTRY: u32 = 1;
 const CERTIFICATE_ENTRY: u32 = 2;
+/// A serialized Java object, whose end cannot be found without decoding it.
+const SECRET_ENTRY: u32 = 3;
 
 pub(super) fn parse(
     bytes: &[u8],
@@ -46,6 +46,12 @@ pub(super) fn parse(
         let (key, count) = match kind {
             KEY_ENTRY => (Some(input.bytes()?), input.u32()?),
             CERTIFICATE_ENTRY => (None, 1),
+            SECRET_ENTRY => {
+                return Err(Fault::content(
+                    "a JCEKS store with secret keys is not supported; convert it with keytool -importkeystore \
+                     -deststoretype PKCS12",
+                ));
+            }
             _ => return Err(damaged()),
         };
         let chain = (0..count).map(|_| input.certificate(version));
@@ -62,13 +68,18 @@ pub(super) fn parse(
 }
 
 fn decrypt(der: &[u8], password: &str) -> Result<PrivateKeyDer<'static>, Fault> {
-    let info = EncryptedPrivateKeyInfo::from_der(der).map_err(|_| damaged())?;
-    if info.encryption_algorithm.oid != KEY_PROTECTION {
-        return Err(Fault::content(
-            "a key is encrypted with an unknown algorithm",
-        ));
+    let [algorithm, data] = Value::parse(der)
+        .and_then(|it| it.first())
+        .ok_or_else(damaged)?;
+    if algorithm
+        .first()
+        .and_then(|[oid]| oid.oid())
+        .ok_or_else(damaged)?
+        != KEY_PROTECTION
+    {
+        return encryption::decrypt_key(der, password);
     }
-    let data = info.encrypted_data.as_bytes();
+    let data = data.octets().ok_or_else(damaged)?;
     let (salt, data) = data.split_first_chunk::<DIGEST>().ok_or_else(damaged)?;
     let (data, check) = data.split_last_chunk::<DIGEST>().ok_or_else(damaged)?;
     let password = utf16(password);

@@ -4,22 +4,13 @@
 //! file has none.
 
 use base64::{Engine, engine::general_purpose::STANDARD};
-use cbc::cipher::{BlockModeDecrypt, KeyIvInit, block_padding::Pkcs7};
-use pkcs8::{EncryptedPrivateKeyInfoRef, ObjectIdentifier, PrivateKeyInfoRef, der::Decode};
-use pkcs12::{
-    kdf::{Pkcs12KeyType, derive_key_utf8},
-    pbe_params::{EncryptedPrivateKeyInfo, Pkcs12PbeParams},
-};
 use rustls::pki_types::PrivateKeyDer;
 use zeroize::Zeroizing;
 
-use super::{Entry, Fault, certificate};
-use crate::Certificate;
+use super::{Entry, Fault, certificate, encryption};
+use crate::{Certificate, ber::Value};
 
 const BEGIN: &str = "-----BEGIN ";
-/// pbeWithSHAAnd3-KeyTripleDES-CBC (RFC 7292), the only encryption that Apache Kafka reads on Java 17.
-const SHA1_3DES: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.12.1.3");
-const WRONG_PASSWORD: Fault = Fault::KeyPassword("the password of the key is wrong");
 
 pub(super) fn is_pem(bytes: &[u8]) -> bool {
     bytes.windows(BEGIN.len()).any(|it| it == BEGIN.as_bytes())
@@ -28,7 +19,15 @@ pub(super) fn is_pem(bytes: &[u8]) -> bool {
 /// All certificates of a text, at least one.
 pub(super) fn certificates(text: &[u8]) -> Result<Vec<Certificate>, Fault> {
     let blocks = blocks(text, "CERTIFICATE")?;
-    blocks.iter().map(|block| certificate(&block.der)).collect()
+    // In a TRUSTED CERTIFICATE block, OpenSSL's trust settings follow the certificate. Java ignores them too.
+    let first = |block: &Block| certificate(Value::parse(&block.der).map_or(&[], |it| it.encoded));
+    blocks.iter().map(first).collect()
+}
+
+/// All revocation lists of a text in DER, at least one.
+pub(super) fn revocation_lists(text: &[u8]) -> Result<Vec<Vec<u8>>, Fault> {
+    let blocks = blocks(text, "CRL")?;
+    Ok(blocks.iter().map(|block| block.der.to_vec()).collect())
 }
 
 /// The store that consists of the only key in `text` and its `chain`.
@@ -51,9 +50,7 @@ pub(super) fn key_entry(
         ));
     }
     let key = match (label.as_str(), password) {
-        ("ENCRYPTED PRIVATE KEY", Some(password)) => {
-            PrivateKeyDer::Pkcs8(decrypt(der, password)?.into())
-        }
+        ("ENCRYPTED PRIVATE KEY", Some(password)) => encryption::decrypt_key(der, password)?,
         ("ENCRYPTED PRIVATE KEY", None) => {
             return Err(Fault::KeyPassword(
                 "the key is encrypted, but no password is set",
@@ -101,7 +98,9 @@ fn blocks(text: &[u8], kind: &str) -> Result<Vec<Block>, Fault> {
                 "has OpenSSL's traditional encryption; convert it with openssl pkcs8 -topk8",
             ));
         }
-        let body = Zeroizing::new(body.split_whitespace().collect::<String>());
+        // Header lines, such as `Comment: …`, come before the data.
+        let lines = body.lines().filter(|line| !line.contains(':'));
+        let body = Zeroizing::new(lines.flat_map(str::split_whitespace).collect::<String>());
         let der = STANDARD
             .decode(&*body)
             .map_err(|_| malformed("is not valid base64"))?;
@@ -116,41 +115,4 @@ fn blocks(text: &[u8], kind: &str) -> Result<Vec<Block>, Fault> {
         )));
     }
     Ok(blocks)
-}
-
-/// Decrypts a PKCS #8 key.
-fn decrypt(der: &[u8], password: &str) -> Result<Vec<u8>, Fault> {
-    let unsupported = || {
-        Fault::content(
-            "the key's encryption is not supported; convert it with openssl pkcs8 -topk8 -v2 aes256",
-        )
-    };
-    let info = EncryptedPrivateKeyInfo::from_der(der).map_err(|_| unsupported())?;
-    if info.encryption_algorithm.oid != SHA1_3DES {
-        let info = EncryptedPrivateKeyInfoRef::from_der(der).map_err(|_| unsupported())?;
-        if info.encryption_algorithm.pbes2().is_none() {
-            return Err(unsupported());
-        }
-        let key = info.decrypt(password).map_err(|_| WRONG_PASSWORD)?;
-        return Ok(key.as_bytes().to_vec());
-    }
-    let parameters = info
-        .encryption_algorithm
-        .parameters
-        .ok_or_else(unsupported)?;
-    let Pkcs12PbeParams { salt, iterations } = parameters.decode_as().map_err(|_| unsupported())?;
-    let derive = |kind, length| {
-        derive_key_utf8::<sha1::Sha1>(password, salt.as_bytes(), kind, iterations, length)
-            .map(Zeroizing::new)
-            .map_err(|_| WRONG_PASSWORD)
-    };
-    let (key, iv) = (
-        derive(Pkcs12KeyType::EncryptionKey, 24)?,
-        derive(Pkcs12KeyType::Iv, 8)?,
-    );
-    let cipher =
-        cbc::Decryptor::<des::TdesEde3>::new_from_slices(&key, &iv).map_err(|_| unsupported())?;
-    let key = cipher.decrypt_padded_vec::<Pkcs7>(info.encrypted_data.as_bytes());
-    let is_key = |key: &Vec<u8>| PrivateKeyInfoRef::from_der(key).is_ok();
-    key.ok().filter(is_key).ok_or(WRONG_PASSWORD)
 }

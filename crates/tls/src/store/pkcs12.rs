@@ -1,9 +1,11 @@
 //! PKCS12 stores: links the decoded keys with their certificate chains.
 
-use p12_keystore::{Pkcs12Archive, error::Error};
+mod archive;
+
 use rustls::pki_types::PrivatePkcs8KeyDer;
 
-use super::{Entry, Fault, certificate};
+use self::archive::{Archive, Attributes};
+use super::{Entry, Fault, encryption};
 use crate::Certificate;
 
 pub(super) fn parse(
@@ -11,66 +13,65 @@ pub(super) fn parse(
     password: Option<&str>,
     key_password: Option<&str>,
 ) -> Result<Vec<Entry>, Fault> {
-    let archive = Pkcs12Archive::from_pkcs12(bytes, password.unwrap_or_default())
-        .map_err(|error| fault(&error, password.is_some()))?;
-    if key_password.is_some() && key_password != password && !archive.keys.is_empty() {
-        return Err(Fault::KeyPassword(
-            "the key of a PKCS12 store has the password of the store, so leave the key password out",
-        ));
-    }
-    let certificates = archive
-        .certs
-        .iter()
-        .map(|bag| certificate(bag.cert.as_der()));
-    let certificates: Vec<Certificate> = certificates.collect::<Result<_, _>>()?;
-    let bags = || archive.certs.iter().zip(&certificates);
-
+    let Archive { keys, certificates } = Archive::parse(bytes, password)?;
     let mut entries = Vec::new();
-    for key in &archive.keys {
-        let id = key.local_key_id.as_ref().map(AsRef::<[u8]>::as_ref);
-        let own = bags().find(|(bag, _)| bag.local_key_id.as_deref() == id);
-        let der = || PrivatePkcs8KeyDer::from(key.key.as_der().to_vec()).into();
+    for (attributes, key) in &keys {
+        let decode = |password| match key.is_encrypted {
+            true => encryption::decrypt_key(&key.encoded, password),
+            false => Ok(PrivatePkcs8KeyDer::from(key.encoded.to_vec()).into()),
+        };
+        let own = certificate_of(attributes, &certificates);
         entries.push(Entry {
-            alias: key.friendly_name.clone().unwrap_or_else(|| "1".to_owned()),
-            chain: own.map_or_else(Vec::new, |(_, own)| chain(own, &certificates)),
-            key: key_password.map(|_| der()),
+            alias: attributes.alias.clone().unwrap_or_else(|| "1".to_owned()),
+            chain: own.map_or_else(Vec::new, |own| chain(own, &certificates)),
+            key: key_password.map(decode).transpose()?,
         });
     }
     // keytool marks trusted certificates. `openssl pkcs12 -export -nokeys` writes them without a mark.
-    let is_unmarked = entries.is_empty() && !bags().any(|(bag, _)| bag.trusted);
-    let trusted = bags().filter(|(bag, _)| bag.trusted || is_unmarked);
-    entries.extend(trusted.map(|(bag, own)| Entry {
-        alias: bag.friendly_name.clone().unwrap_or_else(|| own.subject()),
+    let is_unmarked = entries.is_empty() && !certificates.iter().any(|(it, _)| it.is_trusted);
+    let trusted = certificates
+        .iter()
+        .filter(|(it, _)| it.is_trusted || is_unmarked);
+    entries.extend(trusted.map(|(attributes, own)| Entry {
+        alias: attributes.alias.clone().unwrap_or_else(|| own.subject()),
         chain: vec![own.clone()],
         key: None,
     }));
     Ok(entries)
 }
 
-/// A certificate, followed by those of its issuers that are in the store.
-fn chain(own: &Certificate, all: &[Certificate]) -> Vec<Certificate> {
+/// The certificate that has a key's id, or else its alias. A key without an id has the first certificate without one.
+fn certificate_of<'a>(
+    key: &Attributes,
+    all: &'a [(Attributes, Certificate)],
+) -> Option<&'a Certificate> {
+    let has_id = |it: &Attributes| it.key_id == key.key_id;
+    let has_alias = |it: &Attributes| {
+        let aliases = it.alias.as_ref().zip(key.alias.as_ref());
+        aliases.is_some_and(|(own, wanted)| own.eq_ignore_ascii_case(wanted))
+    };
+    let find = |fits: &dyn Fn(&Attributes) -> bool| all.iter().find(|(it, _)| fits(it));
+    let found = find(&|it| has_id(it) && has_alias(it))
+        .or_else(|| find(&has_id))
+        .or_else(|| find(&has_alias));
+    found.map(|(_, certificate)| certificate)
+}
+
+/// A certificate, followed by those of its issuers that are in the store. Among issuers of one name, that with the
+/// right key is preferred.
+fn chain(own: &Certificate, all: &[(Attributes, Certificate)]) -> Vec<Certificate> {
     let mut chain = vec![own.clone()];
     let mut last = own;
-    while !last.is_issued_by(last)
-        && let Some(issuer) = all
-            .iter()
-            .find(|it| last.is_issued_by(it) && !chain.contains(it))
+    while !(last.is_issued_by(last)
+        && (!last.signed.is_supported() || last.signed.is_signed_by(last)))
     {
+        let all = all.iter().map(|(_, certificate)| certificate);
+        let issuers = all.filter(|it| last.is_issued_by(it) && !chain.contains(it));
+        let Some(issuer) = issuers.min_by_key(|it| !last.signed.is_signed_by(it)) else {
+            break;
+        };
         chain.push(issuer.clone());
         last = issuer;
     }
     chain
-}
-
-fn fault(error: &Error, has_password: bool) -> Fault {
-    match error {
-        Error::MacError(_) | Error::UnpadError | Error::Pkcs5Error(_) if has_password => {
-            Fault::Password("the password is wrong, or the file is damaged")
-        }
-        Error::MacError(_) | Error::UnpadError | Error::Pkcs5Error(_) => {
-            Fault::Password("this PKCS12 file cannot be read without its password")
-        }
-        Error::DerError(_) => Fault::content("it is not a valid PKCS12 file"),
-        other => Fault::content(format!("the PKCS12 file cannot be read ({other})")),
-    }
 }

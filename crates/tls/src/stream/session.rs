@@ -115,7 +115,11 @@ fn act<Side>(
             return Ok(false);
         }
         ConnectionState::BlockedHandshake | ConnectionState::Closed => return Ok(false),
-        other => return Err(TlsError(format!("unexpected state {other:?}"))),
+        _ => {
+            return Err(TlsError(
+                "the peer has sent data that the connection does not expect".to_owned(),
+            ));
+        }
     }
     Ok(true)
 }

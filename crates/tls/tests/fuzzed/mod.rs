@@ -2,7 +2,12 @@
 
 use ottla_security::MappingRules;
 
-/// The bytes as a JKS store, as PEM text and as a certificate.
+/// Certificates and revocation lists in DER, which are verified as a chain.
+pub(crate) fn certificate_chain(data: &[u8]) {
+    ottla_tls::fuzz_chain(data);
+}
+
+/// The bytes as a JKS or PKCS12 store, as PEM text and as a certificate.
 pub(crate) fn key_store(data: &[u8]) {
     ottla_tls::fuzz(data);
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Writes the test stores into the current directory, with openssl 3.0 and keytool. The keys protect nothing.
+# Writes the test stores into the current directory, with openssl 3.0, a JDK and Maven. The keys protect nothing.
 # Passwords are "secret", except where a command gives another one.
 set -euo pipefail
 out=$PWD
@@ -56,6 +56,28 @@ cat forged.key forged.pem curve.pem mid.pem > forged-version-1.pem
 openssl req -x509 -newkey "$ec" -nodes -keyout - -days 36500 -utf8 -multivalue-rdn \
   -subj '/DC=org/O=Acme, Inc./OU=a+UID=b/emailAddress=z@x/CN= Zoë=#1 ' > odd-subject.pem
 
+import one -destkeystore one.jceks -deststoretype JCEKS -deststorepass secret -destkeypass different
+openssl pkcs12 -export -legacy -certpbe PBE-SHA1-RC2-128 -keypbe PBE-SHA1-2DES -macalg sha512 -inkey one.key -in one.pem \
+  -passout pass:secret -out old-ciphers.p12
+openssl pkcs12 -export -legacy -inkey one.key -in one.pem -passout pass: -out empty-password.p12
+cat one.pem <(openssl pkcs8 -topk8 -provider legacy -provider default -v1 PBE-MD5-DES -in one.key -passout pass:secret) \
+  > encrypted-md5.pem
+openssl x509 -in ca.pem -addtrust clientAuth -addtrust serverAuth -out trusted-ca.pem
+# Bouncy Castle writes indefinite lengths. keytool cannot give the key of a PKCS12 store its own password, but Java can.
+mvn -q dependency:copy -Dartifact=org.bouncycastle:bcprov-jdk18on:1.78 -DoutputDirectory=.
+jshell --class-path bcprov-jdk18on-1.78.jar - << 'END'
+import java.security.*;
+var from = KeyStore.getInstance(new File("one.p12"), "secret".toCharArray());
+void copy(KeyStore to, String file, String keyPassword) throws Exception {
+  to.load(null, null);
+  to.setKeyEntry("one", from.getKey("one", "secret".toCharArray()), keyPassword.toCharArray(), from.getCertificateChain("one"));
+  try (var out = new FileOutputStream(file)) { to.store(out, "secret".toCharArray()); }
+}
+copy(KeyStore.getInstance("PKCS12", new org.bouncycastle.jce.provider.BouncyCastleProvider()), "indefinite.p12", "secret");
+copy(KeyStore.getInstance("PKCS12"), "otherkeypass.p12", "different");
+END
+
+cp one.jceks {old-ciphers,empty-password,indefinite,otherkeypass}.p12 {encrypted-md5,trusted-ca}.pem "$out"
 cp ./*.jks one.{p12,pem,key} {several,two-one,alias-p-a,rsa-p-curve-a,trust,trust-openssl,legacy}.p12 ca.pem \
   {one-all,wrong-order,mismatch,curve-all,pkcs1,encrypted,encrypted-old,with-text}.pem \
   {version-1,forged-version-1,odd-subject}.pem "$out"

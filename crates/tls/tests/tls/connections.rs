@@ -107,7 +107,10 @@ async fn certificates_that_only_java_would_accept_are_verified_too() {
         assert!(reason(connect(&old, &old, "127.0.0.1").await.0).contains("not for the host"));
     }
     let forged = pem("forged-version-1.pem");
-    assert!(reason(connect(&forged, &forged, "localhost").await.0).contains("no chain leads"));
+    assert!(
+        reason(connect(&forged, &forged, "localhost").await.0)
+            .contains("not a certificate authority")
+    );
 
     // A trusted certificate that is no authority is accepted itself, but cannot sign others.
     let trusting = |file| {
@@ -126,7 +129,7 @@ async fn certificates_that_only_java_would_accept_are_verified_too() {
                 .await
                 .0
         )
-        .contains("no chain leads")
+        .contains("not a certificate authority")
     );
     // The issuers in a key entry are not trusted.
     assert!(

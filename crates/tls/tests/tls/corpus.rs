@@ -14,3 +14,8 @@ fn key_store() {
 fn mapping_rules() {
     replay::replay("mapping_rules", fuzzed::mapping_rules);
 }
+
+#[test]
+fn certificate_chain() {
+    replay::replay("certificate_chain", fuzzed::certificate_chain);
+}

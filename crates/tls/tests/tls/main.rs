@@ -7,6 +7,12 @@
 
 mod connections;
 mod corpus;
+mod https;
+mod paths;
+#[allow(dead_code, reason = "the example `chains` uses the rest")]
+#[path = "../pki/mod.rs"]
+mod pki;
+mod revocation;
 mod rotation;
 mod stores;
 

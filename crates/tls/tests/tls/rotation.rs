@@ -39,11 +39,16 @@ fn a_replacement_keeps_its_names_and_its_trust() {
         old.check_replacement(new, rules).unwrap();
     }
 
-    rules.is_between_nodes = true;
     let expired = context(&own, "node", &["a"], 1);
-    for new in [&foreign, &expired] {
-        assert!(refusal(new, rules).contains("do not accept each other"));
-    }
+    assert!(
+        refusal(&expired, rules)
+            .ends_with("in the new key store expired on 1970-01-01 00:00:01 UTC.")
+    );
+    // An expired certificate that stays does not block other changes.
+    expired.check_replacement(&expired, rules).unwrap();
+
+    rules.is_between_nodes = true;
+    assert!(refusal(&foreign, rules).contains("do not accept each other"));
     expired.check_replacement(&old, rules).unwrap();
 }
 

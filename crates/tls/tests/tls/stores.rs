@@ -94,6 +94,31 @@ fn stores_of_every_kind_are_read() {
         |file, password| chain(&[("keystore.location", file), ("keystore.password", password)]);
     assert_eq!(file("umlaut.jks", "sécret€"), "CN=curve < CN=mid < CN=ca");
     assert_eq!(file("legacy.p12", "secret"), "CN=curve");
+    assert_eq!(file("indefinite.p12", "secret"), "CN=one < CN=mid < CN=ca");
+    assert_eq!(file("old-ciphers.p12", "secret"), "CN=one");
+    assert_eq!(file("empty-password.p12", ""), "CN=one");
+    for (file, format) in [("otherkeypass.p12", "PKCS12"), ("one.jceks", "JCEKS")] {
+        let mut properties = vec![
+            ("keystore.location", file),
+            ("keystore.type", format),
+            ("keystore.password", "secret"),
+        ];
+        assert_eq!(load(&properties).unwrap_err().setting, "ssl.key.password");
+        properties.push(("key.password", "different"));
+        assert_eq!(chain(&properties), "CN=one < CN=mid < CN=ca");
+    }
+    assert_eq!(
+        chain(&[pem("encrypted-md5.pem"), vec![("key.password", "secret")]].concat()),
+        "CN=one"
+    );
+    let trust = vec![
+        ("truststore.type", "PEM"),
+        ("truststore.location", "trusted-ca.pem"),
+    ];
+    load(&[pem("curve-all.pem"), trust].concat())
+        .unwrap()
+        .check_own_handshake()
+        .unwrap();
     for file in ["encrypted.pem", "encrypted-old.pem"] {
         assert_eq!(
             chain(&[pem(file), vec![("key.password", "secret")]].concat()),
@@ -193,7 +218,7 @@ fn an_error_names_the_setting_and_the_cause() {
 fn a_truncated_store_is_an_error() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("store");
-    for file in ["one.jks", "one.p12"] {
+    for file in ["one.jks", "one.p12", "indefinite.p12"] {
         let bytes = std::fs::read(format!("{STORES}/{file}")).unwrap();
         for length in (0..bytes.len()).step_by(37) {
             std::fs::write(&path, &bytes[..length]).unwrap();
