@@ -210,7 +210,10 @@ impl ConfigCheck for Tls {
     fn check(&self, proposed: &BrokerConfig, keys: &[&str]) -> Result<(), String> {
         for (name, listener) in &self.listeners {
             let prefix = format!("listener.name.{}.", name.to_lowercase());
-            let is_own = |key: &&str| key.strip_prefix(&prefix).unwrap_or(key).starts_with("ssl.");
+            let is_own = |key: &&str| {
+                let key = key.strip_prefix(&prefix).unwrap_or(key);
+                key.starts_with("ssl.") || key.starts_with("ottla.ssl.")
+            };
             if keys.iter().any(is_own) {
                 listener
                     .replacement(proposed, name)

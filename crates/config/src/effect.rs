@@ -30,7 +30,7 @@ pub(crate) fn no_effect(scope: Scope, name: &str) -> Option<&'static str> {
         && !is_sasl_key(key.name)
         && key.missing_protection.is_none()
         && !PER_LISTENER.contains(&key.name)
-        && !key.name.starts_with("ssl.");
+        && !crate::tls::is_tls_key(key.name);
     key.no_effect()
         .or_else(|| is_misplaced.then_some("it cannot be set for a single listener"))
 }
@@ -43,7 +43,7 @@ pub fn no_dynamic_effect(scope: Scope, name: &str) -> Option<&'static str> {
         Some(key) if is_sasl_key(key.name) => {
             Some("SASL settings are read only from the static configuration")
         }
-        Some(key) if key.name.starts_with("ssl.") && key.is_dynamic() => None,
+        Some(key) if crate::tls::is_tls_key(key.name) && key.is_dynamic() => None,
         Some(key) if key.missing_protection.is_some() || key.name != name => {
             Some("it is not supported yet")
         }

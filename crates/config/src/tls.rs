@@ -5,6 +5,11 @@ use crate::{BrokerConfig, ConfigMap, Scope, SecurityProtocol, find};
 /// The admin listener's name in keys with a listener prefix.
 const ADMIN_LISTENER: &str = "admin";
 
+/// Whether a key without a listener prefix configures TLS.
+pub(crate) fn is_tls_key(name: &str) -> bool {
+    name.starts_with("ssl.") || name.starts_with("ottla.ssl.")
+}
+
 impl BrokerConfig {
     /// The `ssl.*` settings that are given for a listener, by their names without a prefix. Includes secrets.
     ///
@@ -37,9 +42,7 @@ impl BrokerConfig {
                 (&layers.own, false),
             ] {
                 for (name, text) in layer.iter() {
-                    let name = name
-                        .strip_prefix(prefix)
-                        .filter(|it| it.starts_with("ssl."));
+                    let name = name.strip_prefix(prefix).filter(|it| is_tls_key(it));
                     if let Some(key) = name.and_then(|name| find(Scope::Broker, name))
                         && (is_static || key.is_dynamic())
                         && (inherits_client_auth
@@ -58,9 +61,10 @@ impl BrokerConfig {
     #[must_use]
     pub fn misplaced_tls_keys(&self) -> Vec<&str> {
         let is_misplaced = |name: &&str| {
-            let parts = name
-                .strip_prefix("listener.name.")
-                .and_then(|it| it.split_once(".ssl."));
+            let parts = name.strip_prefix("listener.name.").and_then(|it| {
+                it.split_once(".ottla.ssl.")
+                    .or_else(|| it.split_once(".ssl."))
+            });
             parts.is_some_and(|(listener, _)| {
                 let protocol = self.listeners.protocol_of(&listener.to_uppercase());
                 let is_admin = self.admin.tls && listener == ADMIN_LISTENER;

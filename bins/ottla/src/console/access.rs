@@ -30,7 +30,7 @@ impl Access {
         };
         let is_read = |key: &str| {
             matches!(key, "security.protocol" | "client.id")
-                || ["ssl.", "sasl.", "config.providers"]
+                || ["ssl.", "ottla.ssl.", "sasl.", "config.providers"]
                     .iter()
                     .any(|it| key.starts_with(it))
         };
@@ -86,9 +86,9 @@ impl Access {
         }
         let is_lent =
             |key: &str| arguments.present_client_certificate || !key.starts_with("ssl.key");
-        let tls = file
-            .iter()
-            .filter(|(key, _)| key.starts_with("ssl.") && is_lent(key));
+        let tls = file.iter().filter(|(key, _)| {
+            key.starts_with("ssl.") && is_lent(key) || key.starts_with("ottla.ssl.")
+        });
         let claim = file.get("sasl.oauthbearer.sub.claim.name").map(str::trim);
         Ok(Self {
             connector: connect(tls.chain([("security.protocol", transport)]).collect())?,

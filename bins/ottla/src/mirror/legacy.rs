@@ -215,9 +215,15 @@ impl Translation {
         }
         self.comment(&format!("From --{kind}.config."));
         for (key, value) in properties.iter() {
-            let is_access = ["bootstrap.servers", "security.protocol", "ssl.", "sasl."]
-                .iter()
-                .any(|it| key.starts_with(it));
+            let is_access = [
+                "bootstrap.servers",
+                "security.protocol",
+                "ssl.",
+                "ottla.ssl.",
+                "sasl.",
+            ]
+            .iter()
+            .any(|it| key.starts_with(it));
             let value = match is_secret(key) && !is_provided(&properties, value) {
                 true => self.reference(path, key).map_err(at)?,
                 false => value.to_owned(),

@@ -19,7 +19,7 @@ const ENVIRONMENT: [(&str, &str); 3] = [
 ];
 
 /// The first block of code in `language` under a heading of the page.
-fn block(heading: &str, language: &str) -> &'static str {
+pub(crate) fn block(heading: &str, language: &str) -> &'static str {
     let after = section(heading).split_once(&format!("```{language}\n"));
     after.unwrap().1.split_once("```").unwrap().0
 }

@@ -3,6 +3,7 @@
 mod cluster;
 mod jvm;
 mod limits;
+mod revocation;
 mod rotation;
 mod secrets;
 

@@ -57,6 +57,8 @@ pub(super) fn of_node(shared: &Shared) -> Result<Connector, String> {
 pub(super) fn anonymous(shared: &Shared, listener: &str) -> Result<Connector, String> {
     connector(shared, listener, |settings, context| {
         settings.key_store = None;
+        // The listener's revocation lists are about its clients, and may lack the issuer of the brokers.
+        settings.crl_file = None;
         settings.trust_store = Some(context.trust_store_for_clients());
     })
 }

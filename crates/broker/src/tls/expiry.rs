@@ -1,4 +1,4 @@
-//! Warnings about certificates that expire soon.
+//! Warnings about certificates and revocation lists that expire soon.
 
 use std::time::Duration;
 
@@ -12,8 +12,11 @@ pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(6 * 3600);
 const WARNING_DAYS: i64 = 30;
 const SECONDS_PER_DAY: i64 = 24 * 3600;
 
-/// Logs each certificate in the listener's chains that has expired, or will soon.
+/// Logs each certificate in the listener's chains, and each revocation list, that has expired, or will soon.
 pub(super) fn report(listener: &str, context: &Context, now: WallMs) {
+    for warning in context.revocation_warnings(now.0 / 1000) {
+        warn!("Listener {listener}: {warning}");
+    }
     let mut seen: Vec<&Certificate> = Vec::new();
     for certificate in context.own_certificates().chain(context.own_authorities()) {
         if seen.contains(&certificate) {

@@ -334,7 +334,7 @@ fn unused_security_key(properties: &Properties, key: &str) -> Option<&'static st
         || properties
             .get("sasl.oauthbearer.token.endpoint.url")
             .is_some();
-    match key.split_once('.')? {
+    match key.strip_prefix("ottla.").unwrap_or(key).split_once('.')? {
         ("ssl", _) if !uses_tls => Some("security.protocol is neither SSL nor SASL_SSL"),
         ("ssl", "secure.random.implementation") => {
             Some("random numbers come from the operating system")

@@ -214,7 +214,7 @@ impl Warning {
             });
         }
         let is_secure = |name: &&String| {
-            ["ssl.", "sasl.", "connections.max.reauth.ms"]
+            ["ssl.", "ottla.ssl.", "sasl.", "connections.max.reauth.ms"]
                 .iter()
                 .any(|it| base_name(name).starts_with(it))
         };

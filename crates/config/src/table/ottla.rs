@@ -19,6 +19,8 @@ rows! {
         "Size of each log directory's journal, which makes writes to all its partitions durable with one sync. 0 disables the journal; -1 means 64 KiB per partition, at least 64 and at most 256 MiB.";
     Boolean "ottla.storage.auto.format" = "true", Unchecked, Medium ReadOnly hidden,
         "Whether a start may format empty log directories. With `false`, only `ottla storage format` does, as in Apache Kafka, so a node whose disks are all unmounted cannot begin a new cluster.";
+    String "ottla.ssl.crl.location" = null, Unchecked, Medium PerBroker hidden,
+        "A file of certificate revocation lists, in PEM or DER, which is read again when it changes. Every issuer in a peer's chain then needs a current list in it. Can be set for a listener, where an empty value turns it off.";
     String "ottla.admin.listener" = null, Unchecked, High ReadOnly hidden,
         "`HOST:PORT` of the HTTP listener for metrics, health checks and the console. Empty turns it off. If it is not set, the `ottla` program uses `127.0.0.1:9644`, and an embedded broker opens none.";
     Boolean "ottla.admin.tls" = "false", Unchecked, Medium ReadOnly hidden,

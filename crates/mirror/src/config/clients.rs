@@ -190,9 +190,9 @@ impl<'a> Clients<'a> {
     fn secure(&self, role: &Role<'a>) -> Option<Connector> {
         let protocols: [(_, &[_]); 4] = [
             ("PLAINTEXT", &[]),
-            ("SSL", &["ssl."]),
+            ("SSL", &["ssl.", "ottla.ssl."]),
             ("SASL_PLAINTEXT", &["sasl."]),
-            ("SASL_SSL", &["ssl.", "sasl."]),
+            ("SASL_SSL", &["ssl.", "ottla.ssl.", "sasl."]),
         ];
         let families = role.access.choice("security.protocol", &protocols)?;
         let mut properties =

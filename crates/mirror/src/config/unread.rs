@@ -103,7 +103,7 @@ fn is_security_key(name: &str) -> bool {
 pub(super) fn is_client_security_key(name: &str) -> bool {
     match name.starts_with("ssl.") {
         true => is_security_key(name) && name != "ssl.secure.random.implementation",
-        false => sasl::Client::KEYS.contains(&name),
+        false => name == "ottla.ssl.crl.location" || sasl::Client::KEYS.contains(&name),
     }
 }
 

@@ -45,6 +45,10 @@ fn a_key_store_is_replaced_without_dropping_connections() {
                 pki.issue("other.pem", "other", YEAR),
                 "Keystore DistinguishedName does not match",
             ),
+            (
+                pki.issue("expired.pem", "server", -60),
+                "in the new key store expired on",
+            ),
             (missing, "(check listener.name.tls.ssl.keystore.location)"),
         ] {
             let error = set_location(&server, &path).await.unwrap_err();
