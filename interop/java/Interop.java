@@ -24,6 +24,7 @@ public final class Interop {
             case "share" -> Shares.run(rest.get(0), rest.get(1), Integer.parseInt(rest.get(2)));
             case "copy" -> Copy.run(rest.get(0), rest.get(1), rest.get(2), rest.get(3));
             case "copy-by-streams" -> StreamsCopy.run(rest.get(0), rest.get(1), rest.get(2), rest.get(3));
+            case "chains" -> Chains.run(Path.of(rest.get(0)));
             case "logins" -> Logins.run(Path.of(rest.get(0)));
             case "administer" -> Administrator.run(rest.get(0));
             case "guarded-load" -> GuardedLoad.run(rest.get(0), rest.get(1), rest.get(2));

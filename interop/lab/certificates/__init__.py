@@ -1,0 +1,1 @@
+"""The scenario certificates: generated chains and host names, judged by the JDK and by Ottla."""
