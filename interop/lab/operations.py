@@ -1,4 +1,4 @@
-"""The procedures of docs/operations.md on three nodes, under load.
+"""The procedures of docs/operate/operations.md on three nodes, under load.
 
 A Java application reads a topic as a member of a consumer group, and copies it in transactions. Meanwhile each disk
 is replaced, one is filled, a broker is added and another one removed. In the end every acknowledged line must be in

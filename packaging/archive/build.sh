@@ -30,7 +30,9 @@ for file in "$here"/config/*; do
     "$file" >"$home/config/kraft/${file##*/}"
 done
 install -m 644 -t "$home" "$source"/{LICENSE,README.md} "$notices"
-install -D -m 644 -t "$home/docs" "$source"/docs/*.md
+for folder in guide operate reference develop develop/decisions; do
+  install -D -m 644 -t "$home/docs/$folder" "$source/docs/$folder"/*.md
+done
 
 file=$name-$(uname -m)-linux.tar.gz
 tar --create --gzip --sort=name --owner=0 --group=0 --numeric-owner ${SOURCE_DATE_EPOCH:+"--mtime=@$SOURCE_DATE_EPOCH"} \

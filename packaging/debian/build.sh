@@ -38,7 +38,10 @@ install -D -m 644 "$here/ottla.default" $root/etc/default/ottla
 "$binary" completions fish >$share/fish/vendor_completions.d/ottla.fish
 "$binary" man $share/man/man1 >/dev/null
 
-install -D -m 644 -t $share/doc/ottla "$here/copyright" "$notices" "$source"/docs/*.md
+install -D -m 644 -t $share/doc/ottla "$here/copyright" "$notices"
+for folder in guide operate reference develop develop/decisions; do
+  install -D -m 644 -t "$share/doc/ottla/$folder" "$source/docs/$folder"/*.md
+done
 install -D -m 644 -t $share/doc/ottla/examples "$source"/config/*.properties "$here/../archive/connect-mirror-maker.properties"
 sed -i 's|^log.dirs=/var/lib/ottla$|&/data|' $share/doc/ottla/examples/cluster-node.properties
 printf 'ottla (%s) unstable; urgency=medium\n\n  * Package Ottla %s.\n\n -- %s  %s\n' \

@@ -1,4 +1,4 @@
-# Three nodes that are each broker and controller. Build the image first: see docs/install.md.
+# Three nodes that are each broker and controller. Build the image first: see docs/guide/install.md.
 #   docker compose -f packaging/docker/compose.yaml up --wait
 # Clients on this machine use localhost:19092,localhost:29092,localhost:39092. Other containers use kafka-1:9092 and so on.
 name: ottla

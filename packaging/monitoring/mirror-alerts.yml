@@ -1,5 +1,5 @@
 # Alert rules for `ottla mirror-maker --metrics-listener`. They expect a job name that begins with "ottla-mirror".
-# See docs/mirroring.md.
+# See docs/guide/mirroring.md.
 groups:
   - name: ottla-mirror
     rules:

@@ -1,4 +1,4 @@
-# Scrapes the three nodes of `ottla cluster up`. See docs/monitoring.md.
+# Scrapes the three nodes of `ottla cluster up`. See docs/operate/monitoring.md.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

@@ -1,4 +1,4 @@
-//! Writes `docs/protocol-matrix.md`: every API with its versions.
+//! Writes `docs/reference/protocol-matrix.md`: every API with its versions.
 
 use std::path::{Path, PathBuf};
 
@@ -10,7 +10,7 @@ use crate::{
 /// Path of the table.
 #[must_use]
 pub fn path(root: &Path) -> PathBuf {
-    root.join("docs/protocol-matrix.md")
+    root.join("docs/reference/protocol-matrix.md")
 }
 
 /// The text of the table.

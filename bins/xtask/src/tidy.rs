@@ -1,6 +1,6 @@
 //! `cargo xtask tidy`: checks that the compiler does not make.
 //!
-//! The checks find dependencies between crates or modules that `docs/edges.txt` does not allow, heavy libraries in crates that
+//! The checks find dependencies between crates or modules that `docs/develop/edges.txt` does not allow, heavy libraries in crates that
 //! must do without them, outdated generated files, marks of unfinished work, and files that are too long. Reports all findings.
 
 mod footprint;
@@ -16,7 +16,7 @@ use self::layers::Layers;
 use crate::codegen::{self, CodegenError};
 
 /// The table of allowed dependencies.
-const EDGES: &str = "docs/edges.txt";
+const EDGES: &str = "docs/develop/edges.txt";
 
 /// The maximum number of lines of a source file.
 const LINES_MAX: usize = 800;
@@ -166,7 +166,7 @@ fn edges_of(manifest: &str) -> BTreeSet<String> {
     edges
 }
 
-/// Compares the dependencies with the table of `docs/edges.txt`.
+/// Compares the dependencies with the table of `docs/develop/edges.txt`.
 fn check_edges(table: &str, used: &BTreeMap<String, BTreeSet<String>>) -> Vec<Finding> {
     let mut allowed: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for line in table.lines().filter(|line| !line.starts_with('#')) {

@@ -36,7 +36,7 @@ fn the_table_of_apis_is_fresh() {
     let committed = fs::read_to_string(matrix::path(root())).unwrap_or_default();
     assert!(
         committed == matrix::generate(root()).unwrap(),
-        "docs/protocol-matrix.md is stale: run `cargo xtask codegen`"
+        "docs/reference/protocol-matrix.md is stale: run `cargo xtask codegen`"
     );
 }
 

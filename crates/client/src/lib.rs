@@ -166,7 +166,7 @@
 //! - C5: a consumer does not start at a committed offset that an open transaction may replace.
 //! - C6: a partition without a leader delays no other partition, and older metadata of a topic never replaces newer.
 //!
-//! The section "Failures" of `docs/client-properties.md`, in Ottla's repository, compares the client's behaviour
+//! The section "Failures" of `docs/reference/client-properties.md`, in Ottla's repository, compares the client's behaviour
 //! under faults with that of Apache Kafka's Java client.
 //!
 //! Spec: the Kafka protocol guide; KIP-35 (versions), KIP-98, KIP-447 and KIP-890 (idempotence and

@@ -1,4 +1,4 @@
-//! Prints the reference page of all keys: `cargo run -p ottla-config --example documentation > docs/configuration.md`.
+//! Prints the reference page of all keys: `cargo run -p ottla-config --example documentation > docs/reference/configuration.md`.
 
 use std::io::{self, Write};
 

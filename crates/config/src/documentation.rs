@@ -7,7 +7,7 @@ use crate::{
     table::{is_dynamic_only, sorted_keys},
 };
 
-/// All keys as a page of Markdown, for `docs/configuration.md`.
+/// All keys as a page of Markdown, for `docs/reference/configuration.md`.
 #[must_use]
 pub fn documentation() -> String {
     let mut page = String::from(
@@ -24,7 +24,7 @@ pub fn documentation() -> String {
          \n\
          Files use Java's properties syntax, in UTF-8, UTF-16 or ISO-8859-1, with or without a byte order mark.\n\
          Blanks around values and quotes around data directories are removed. A directory that was formatted under\n\
-         Java's literal reading of the path stays in use, with a warning. Samples are in [config/](../config).\n\
+         Java's literal reading of the path stays in use, with a warning. Samples are in [config/](../../config).\n\
          \n\
          An invalid value in stored topic, group or broker configuration is skipped and logged; the other keys apply.\n\
          If it governs retention or compaction, the affected topics delete nothing until it is corrected.\n",
@@ -91,7 +91,7 @@ mod tests {
     #[test]
     fn the_page_in_the_docs_is_this_one() {
         let committed = include_str!("../docs/configuration.md");
-        let hint = "run: cargo run -p ottla-config --example documentation > docs/configuration.md";
+        let hint = "run: cargo run -p ottla-config --example documentation > docs/reference/configuration.md";
         assert!(documentation() == committed, "{hint}");
     }
 

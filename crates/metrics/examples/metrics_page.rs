@@ -1,4 +1,4 @@
-//! Prints the reference page of all metrics: `cargo run -p ottla-metrics --example metrics_page > docs/metrics.md`.
+//! Prints the reference page of all metrics: `cargo run -p ottla-metrics --example metrics_page > docs/reference/metrics.md`.
 
 use std::io::{self, Write};
 

@@ -4,7 +4,7 @@ use crate::{Metric, Name, catalog::SECTIONS};
 
 const INTRODUCTION: &str = include_str!("introduction.md");
 
-/// All metrics as a page of Markdown, for `docs/metrics.md`.
+/// All metrics as a page of Markdown, for `docs/reference/metrics.md`.
 #[must_use]
 pub fn documentation() -> String {
     let mut page = INTRODUCTION.to_owned();
@@ -60,7 +60,8 @@ mod tests {
     #[test]
     fn committed_page_is_current() {
         let committed = include_str!("../docs/metrics.md");
-        let hint = "run: cargo run -p ottla-metrics --example metrics_page > docs/metrics.md";
+        let hint =
+            "run: cargo run -p ottla-metrics --example metrics_page > docs/reference/metrics.md";
         assert!(committed == super::documentation(), "{hint}");
     }
 }

@@ -5,7 +5,7 @@
 //! entropy: time and random seeds are arguments, and every task for the calling program, such as syncing a log or
 //! waking a request, is returned as an [`Output`].
 //!
-//! The modules are layers whose imports point one way. `docs/ARCHITECTURE.md` draws them.
+//! The modules are layers whose imports point one way. `docs/develop/ARCHITECTURE.md` draws them.
 //!
 //! N1  the high watermark passes an append that has to be synced only after its sync, also if later appends
 //!     need none

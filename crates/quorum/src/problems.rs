@@ -93,7 +93,7 @@ impl Quorum {
             self.is_leader_lost = true;
             let lacks_log = if self.raft.is_voter() && self.raft.awaits_existing_log() {
                 " This voter has partitions but an empty metadata log, so it votes only for a voter that has a log. \
-                 If a disk is not mounted, stop this node and mount it; otherwise see 'Lost metadata' in disks.md."
+                 If a disk is not mounted, stop this node and mount it; otherwise see 'Lost metadata' in operate/disks.md."
             } else {
                 ""
             };

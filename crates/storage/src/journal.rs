@@ -26,7 +26,7 @@
 //! J7  a journal is deleted only if all of it was written back. An unknown format is refused; a damaged or
 //!     outdated journal is renamed and reported
 //!
-//! See `docs/decisions/0003-journal.md` for the rejected alternatives.
+//! See `docs/develop/decisions/0003-journal.md` for the rejected alternatives.
 
 use std::{
     fmt,

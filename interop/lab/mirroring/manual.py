@@ -1,4 +1,4 @@
-"""Runs docs/mirroring.md from top to bottom in one shell. Only the ports are replaced.
+"""Runs docs/guide/mirroring.md from top to bottom in one shell. Only the ports are replaced.
 
 A `properties` block that begins with a comment is written to the file that the comment names. The lines of a `sh` block must
 succeed. In a `console` block, each command must print what follows it, where `...` stands for any text and white space does
@@ -22,7 +22,7 @@ from .. import process
 from ..process import Failure
 from ..table import Table
 
-PAGE = Path(__file__).resolve().parents[3] / "docs" / "mirroring.md"
+PAGE = Path(__file__).resolve().parents[3] / "docs" / "guide" / "mirroring.md"
 PORT = re.compile(r"\b(?:[1-4]9092|9404)\b")
 # The distances from `cluster up --port` to the client, controller and admin ports of three nodes.
 NEIGHBOURS = [listener + node for listener in (0, 100, 552) for node in range(3)]

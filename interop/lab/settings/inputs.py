@@ -52,7 +52,7 @@ def properties(random: Random, letters: Sequence[str]) -> str:
         separator = random.choice(("=", "=", " = ", ":", " ", "\t: ", "==", ""))
         indent = pieces(random, " \t\f", 2)
         lines.append(indent + random.choice(KEYS) + separator + value(random, letters) + random.choice(LINE_ENDS))
-    # Ottla continues a list after a backslash with stray blanks, as docs/differences.md says.
+    # Ottla continues a list after a backslash with stray blanks, as docs/reference/differences.md says.
     text = re.sub(r",(?=\s*\\[ \t\f]+[\r\n])", ",x", "".join(lines))
     return text.rstrip("\r\n") if random.random() < 0.3 else text
 

@@ -33,7 +33,7 @@ ROWS = {
     "options": "JVM options",
 }
 
-# The refusals of inputs that Kafka reads, by a part of Ottla's message. docs/differences.md lists them.
+# The refusals of inputs that Kafka reads, by a part of Ottla's message. docs/reference/differences.md lists them.
 REFUSALS = {
     "it ends with a backslash": "a final backslash",
     "gives a setting another value": "two values for one key",

@@ -1,4 +1,4 @@
-//! Runs the configurations and commands of `docs/security.md`, on loopback.
+//! Runs the configurations and commands of `docs/guide/security.md`, on loopback.
 
 use std::{path::Path, thread};
 
@@ -10,7 +10,7 @@ use crate::{
     shell::{free_ports, run, shell, succeed, write},
 };
 
-const PAGE: &str = include_str!("../../../../docs/security.md");
+const PAGE: &str = include_str!("../../../../docs/guide/security.md");
 /// The cluster id, and two settings that shorten the first use of a group.
 const ENVIRONMENT: [(&str, &str); 3] = [
     ("CLUSTER_ID", "MkU3OEVBNTcwNTJENDM2Qg"),

@@ -1,4 +1,4 @@
-//! Runs the commands of `docs/tools.md`, and compares their output with the page.
+//! Runs the commands of `docs/guide/tools.md`, and compares their output with the page.
 
 use std::{path::Path, process::Command};
 
@@ -11,7 +11,7 @@ use crate::{
 fn the_commands_of_the_manual_print_what_it_shows() {
     let cluster = Cluster::start(4);
     let binaries = Path::new(env!("CARGO_BIN_EXE_ottla")).parent().unwrap();
-    let examples = examples(include_str!("../../../../docs/tools.md"));
+    let examples = examples(include_str!("../../../../docs/guide/tools.md"));
     assert!(examples.len() > 30);
     for (line, shown) in examples {
         let script = format!("set -o pipefail; PATH=$0:$PATH; exec 2>&1; {line}");

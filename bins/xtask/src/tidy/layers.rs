@@ -1,6 +1,6 @@
 //! Checks that the top-level modules of a crate import each other in one direction only.
 //!
-//! A line `node/request: context node` in `docs/edges.txt` lists the modules that `request` of the crate `node` may
+//! A line `node/request: context node` in `docs/develop/edges.txt` lists the modules that `request` of the crate `node` may
 //! import. It may name only modules whose lines stand above it, so the table cannot allow a cycle.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -168,7 +168,7 @@ mod tests {
         ] {
             assert_eq!(
                 check(&format!("node/src/{file}"), text),
-                ["node/middle may not use crate::high (docs/edges.txt)"],
+                ["node/middle may not use crate::high (docs/develop/edges.txt)"],
                 "{file}: {text}"
             );
         }
@@ -206,11 +206,11 @@ mod tests {
     fn a_reexport_and_a_module_without_a_line_are_found() {
         assert_eq!(
             check("node/src/high.rs", "use crate::Node;"),
-            ["node/high may not use crate::Node (docs/edges.txt)"]
+            ["node/high may not use crate::Node (docs/develop/edges.txt)"]
         );
         assert_eq!(
             check("node/src/other/file.rs", ""),
-            ["node/other has no line in docs/edges.txt"]
+            ["node/other has no line in docs/develop/edges.txt"]
         );
     }
 

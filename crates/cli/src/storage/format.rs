@@ -310,7 +310,7 @@ impl Plan<'_> {
                 {
                     return Err(Failure::Terse(format!(
                         "{directory} has a metadata log but no meta.properties. Nothing was changed. Restore that \
-                         file, or write it again as described under 'Lost meta.properties' in disks.md."
+                         file, or write it again as described under 'Lost meta.properties' in operate/disks.md."
                     )));
                 }
                 Ok(None) => empty.push(directory),

@@ -74,7 +74,7 @@ pub enum FormatError {
     /// The directory has the metadata log of earlier starts, but its `meta.properties` is gone.
     #[error(
         "{} has a metadata log but no meta.properties. Nothing was changed. Restore that file, or write it again \
-         as described under 'Lost meta.properties' in disks.md.",
+         as described under 'Lost meta.properties' in operate/disks.md.",
         .0.display()
     )]
     LostMetaProperties(PathBuf),
@@ -82,7 +82,7 @@ pub enum FormatError {
     #[error(
         "The metadata log directory {} has no meta.properties, but other log directories of this node have. If its \
          disk is not mounted, mount it. If the disk is new, format it as described under 'Replace a disk' in \
-         disks.md.",
+         operate/disks.md.",
         .0.display()
     )]
     UnformattedMetadata(PathBuf),

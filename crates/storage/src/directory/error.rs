@@ -93,7 +93,7 @@ pub enum DirectoryError {
     #[error(
         "The metadata log in {} is outdated: this node has run with another metadata log directory since. Nothing \
          was changed. Use that directory, which may be hidden under the mount point, or let the node fetch the \
-         log again: see 'An outdated metadata log' in disks.md. The evidence is in {}.",
+         log again: see 'An outdated metadata log' in operate/disks.md. The evidence is in {}.",
         path.display(),
         witness.join(DIRECTORIES).display()
     )]

@@ -1,4 +1,4 @@
-//! A simulated operator, who follows the procedures of `docs/operations.md` and `docs/disks.md` on one node at a time.
+//! A simulated operator, who follows the procedures of `docs/operate/operations.md` and `docs/operate/disks.md` on one node at a time.
 //!
 //! The procedures run during the faults, and one more after them. Only then do they have deadlines (V11).
 

@@ -3,7 +3,7 @@
 {{- $root := first . -}}
 {{- $isController := last . -}}
 {{- $host := printf "$(POD_NAME).%s" (include "ottla.domain" $root) -}}
-{{- $repository := required "Set image.repository to an image that you have built: see docs/install.md" $root.Values.image.repository -}}
+{{- $repository := required "Set image.repository to an image that you have built: see docs/guide/install.md" $root.Values.image.repository -}}
 image: "{{ $repository }}:{{ include "ottla.text" (list "image.tag" $root.Values.image.tag) | default $root.Chart.AppVersion }}"
 imagePullPolicy: {{ $root.Values.image.pullPolicy }}
 securityContext:

@@ -1,4 +1,4 @@
-//! Revocation lists on a running listener, written with the commands of `docs/security.md`.
+//! Revocation lists on a running listener, written with the commands of `docs/guide/security.md`.
 
 use std::fs;
 
