@@ -1,4 +1,4 @@
-//! Names from earlier releases. See `docs/operate/upgrading.md`.
+//! Names from earlier releases. See `docs/develop/compatibility.md`.
 
 // Not a type alias, through which variants cannot be imported.
 #[deprecated(note = "renamed to `RecodeError`")]

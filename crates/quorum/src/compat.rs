@@ -1,4 +1,4 @@
-//! Names from earlier releases, in which this crate was part of `ottla_node`. See `docs/operate/upgrading.md`.
+//! Names from earlier releases, in which this crate was part of `ottla_node`. See `docs/develop/compatibility.md`.
 
 // Not a type alias, through which variants cannot be imported.
 #[deprecated(note = "renamed to `FileVersion`")]

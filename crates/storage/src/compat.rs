@@ -1,4 +1,4 @@
-//! Names from earlier releases. See `docs/operate/upgrading.md`.
+//! Names from earlier releases. See `docs/develop/compatibility.md`.
 
 use crate::{
     Dirtiness, Log, LogSlice, OffsetMapFull, StorageError, Throttle, UnverifiedBatch, next_to_clean,

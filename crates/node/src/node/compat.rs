@@ -1,4 +1,4 @@
-//! Names from earlier releases. See `docs/operate/upgrading.md`.
+//! Names from earlier releases. See `docs/develop/compatibility.md`.
 
 use std::{path::PathBuf, sync::Arc};
 
