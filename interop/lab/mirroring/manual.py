@@ -1,8 +1,10 @@
-"""Runs docs/guide/mirroring.md from top to bottom in one shell. Only the ports are replaced.
+"""Runs docs/guide/mirroring.md and docs/reference/mirror-maker.md from top to bottom in one shell. Only the ports are replaced.
 
 A `properties` block that begins with a comment is written to the file that the comment names. The lines of a `sh` block must
 succeed. In a `console` block, each command must print what follows it, where `...` stands for any text and white space does
 not count. Mirroring is asynchronous, so a command is repeated until it does.
+
+`BEFORE` and `AFTER` add checks that a reader does not need, in the form of a `console` block.
 """
 
 from __future__ import annotations
@@ -22,36 +24,92 @@ from .. import process
 from ..process import Failure
 from ..table import Table
 
-PAGE = Path(__file__).resolve().parents[3] / "docs" / "guide" / "mirroring.md"
+DOCS = Path(__file__).resolve().parents[3] / "docs"
+PAGES = [DOCS / "guide" / "mirroring.md", DOCS / "reference" / "mirror-maker.md"]
 PORT = re.compile(r"\b(?:[1-4]9092|9404)\b")
 # The distances from `cluster up --port` to the client, controller and admin ports of three nodes.
 NEIGHBOURS = [listener + node for listener in (0, 100, 552) for node in range(3)]
 PATIENCE_S = 60
 
+STOP = "kill $!"
+START_SECURED = "ottla mirror-maker secured.properties 2> secured.log &"
+# The keys are commands of the pages, without their comments.
+BEFORE = {
+    START_SECURED: r"""
+$ printf '%s.interval.seconds = 5\n' refresh.topics sync.topic.configs emit.checkpoints sync.group.offsets >> secured.properties
+$ ottla topics $north --create --topic orders --partitions 1 --replication-factor 3
+Created topic orders.
+$ ottla acls $north --add --allow-principal User:shop --topic orders --operation Read > /dev/null
+$ echo book | ottla console-producer $north --topic orders
+$ ottla console-consumer $north --topic orders --group billing --from-beginning --max-messages 1 2>/dev/null
+book
+""",
+    # With only the ACLs of the page, no request was denied.
+    "ottla cluster down --dir north": """
+$ test -s secured.log && ! grep -i -e authoriz -e denie secured.log
+""",
+}
+AFTER = {
+    # The mirror exits with 0.
+    STOP: """
+$ wait $!
+""",
+    # Records, offsets, ACLs, partitions, settings and heartbeats arrive.
+    START_SECURED: """
+$ ottla consumer-groups $south --describe --group billing
+... billing  north.orders  0  1 ...
+$ ottla acls $south --list --topic north.orders
+... principal=User:shop, host=*, operation=READ ...
+$ ottla topics $north --alter --topic orders --partitions 2
+$ ottla configs $north --alter --topic orders --add-config retention.ms=86400000
+Completed updating config for topic orders.
+$ ottla topics $south --describe --topic north.orders
+... PartitionCount: 2 ... retention.ms=86400000 ...
+$ ottla console-consumer $south --topic north.heartbeats --from-beginning --max-messages 1 > /dev/null
+... Processed a total of 1 messages
+""",
+}
+
 
 def run(ottla: Path, work: Path, table: Table) -> None:
-    with table.row("mirror-manual", PAGE.name) as shown:
+    with table.row("mirror-manual", ", ".join(page.name for page in PAGES)) as shown:
+        text = with_free_ports("".join(page.read_text() for page in PAGES))
+        seen: set[str] = set()
         shell = Shell(ottla, work)
         try:
-            for kind, block in re.findall(r"^```(\w+)\n(.*?)^```", with_free_ports(PAGE.read_text()), re.MULTILINE | re.DOTALL):
-                follow(shell, work, kind, block)
+            for kind, block in re.findall(r"^```(\w+)\n(.*?)^```", text, re.MULTILINE | re.DOTALL):
+                seen |= follow(shell, work, kind, block)
         finally:
             shell.close()
             for properties in work.glob("*/node-1.properties"):
                 process.run([ottla, "cluster", "down", "--dir", properties.parent], 120)
-        shown.append(f"{shell.commands} commands print what the page shows")
+        if missing := {*BEFORE, *AFTER} - seen:
+            raise Failure(f"checks did not run, because the pages lack their commands: {sorted(missing)}")
+        shown.append(f"{shell.commands} commands print what is expected")
 
 
-def follow(shell: Shell, work: Path, kind: str, block: str) -> None:
+def follow(shell: Shell, work: Path, kind: str, block: str) -> set[str]:
+    """Runs a block with the added checks, and returns its commands without their comments."""
     if kind == "properties":
         (work / block.splitlines()[0].removeprefix("# ")).write_text(block)
-    elif kind == "sh":
-        for command in block.replace("\\\n", "").splitlines():
-            shell.expect(command, "...", patience_s=0)
-    elif kind == "console":
-        for example in re.split(r"^\$ ", block.replace("\\\n", ""), flags=re.MULTILINE)[1:]:
-            command, output = example.split("\n", 1)
-            shell.expect(command, output, PATIENCE_S if output else 0)
+    seen = set()
+    for step in steps(kind, block):
+        key = step[0].partition(" # ")[0].strip()
+        seen.add(key)
+        for command, output, patience_s in [*steps("console", BEFORE.get(key, "")), step, *steps("console", AFTER.get(key, ""))]:
+            shell.expect(command, output, patience_s)
+    return seen
+
+
+def steps(kind: str, block: str) -> list[tuple[str, str, int]]:
+    """Each command of a block, with its expected output and the seconds for which it is repeated."""
+    block = block.replace("\\\n", "")
+    if kind == "sh":
+        return [(command, "...", 0) for command in block.splitlines()]
+    if kind == "console":
+        examples = [example.split("\n", 1) for example in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]]
+        return [(command, output, PATIENCE_S if output else 0) for command, output in examples]
+    return []
 
 
 def with_free_ports(page: str) -> str:
