@@ -5,7 +5,7 @@ use std::time::Duration;
 use ottla_client::{Admin, ClientConfig, ClientError, Connector};
 use ottla_config::Properties;
 
-use crate::runtime;
+use crate::shared::runtime;
 
 /// Asks brokers about their state, with the security settings of a client.
 #[derive(Clone, Debug)]

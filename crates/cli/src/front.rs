@@ -1,12 +1,16 @@
 //! The steps before every tool of Apache Kafka: obsolete options, help and suggestions on a terminal, and the
 //! default for `--bootstrap-server`.
 
-mod bootstrap;
+pub(crate) mod bootstrap;
 mod obsolete;
 
 use std::ffi::OsString;
 
-use crate::{Io, io::lossy, options::ParseError, report, suggest::closest, syntax::Syntax};
+use crate::{
+    args::{options::ParseError, suggest::closest, syntax::Syntax},
+    io::{Io, lossy},
+    print::report,
+};
 
 /// The name, the description and the options of a tool.
 #[derive(Clone, Copy, Debug)]

@@ -12,7 +12,7 @@ use ottla_client::{ClientConfig, Connector, Notices};
 use ottla_config::Properties;
 use ottla_types::Saturate;
 
-use crate::{Sink, exception::Exception, log::notices};
+use crate::{io::Sink, java::exception::Exception, print::log::notices};
 
 /// Reads the properties of a client or server, with `config.providers` resolved and values trimmed.
 pub(crate) fn load(path: &str) -> Result<Properties, Exception> {

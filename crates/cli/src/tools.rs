@@ -1,8 +1,47 @@
-//! The table of all tools, and the names under which each can be called.
+//! The tools, one module each, and the table of the names under which they can be called.
+
+mod acls;
+mod balance;
+pub mod broker_api_versions;
+mod client_metrics;
+mod cluster;
+mod configs;
+pub mod console_consumer;
+pub mod console_producer;
+mod console_share_consumer;
+mod consumer_groups;
+mod consumer_perf_test;
+mod delegation_tokens;
+mod delete_records;
+mod drain;
+pub mod dump_log;
+mod e2e_latency;
+mod features;
+mod get_offsets;
+mod groups;
+mod leader_election;
+mod log_dirs;
+mod metadata_quorum;
+mod metadata_shell;
+mod producer_perf_test;
+mod reassign_partitions;
+mod replica_verification;
+mod share_consumer_perf_test;
+mod share_groups;
+pub mod storage;
+mod streams_application_reset;
+mod streams_groups;
+mod top;
+pub mod topics;
+mod transactions;
+mod verifiable_consumer;
+mod verifiable_producer;
+mod verifiable_share_consumer;
+mod why;
 
 use std::ffi::OsString;
 
-use crate::{Io, front::Definition, syntax::Syntax};
+use crate::{args::syntax::Syntax, front::Definition, io::Io};
 
 /// A tool.
 #[derive(Clone, Copy, Debug)]
@@ -39,7 +78,7 @@ impl Tool {
     }
 }
 
-pub(crate) fn definition(name: &str) -> Option<&'static Definition> {
+fn definition(name: &str) -> Option<&'static Definition> {
     let mut definitions = DEFINITIONS.iter().map(|(_, definition)| definition);
     definitions.find(|it| it.name == name)
 }
@@ -52,15 +91,15 @@ macro_rules! tools {
             name: $name,
             about: $about,
             run: |arguments, io| {
-                let definition = Definition { name: $name, about: $about, syntax: crate::$module::SYNTAX };
-                definition.run(crate::$module::run, arguments, io)
+                let definition = Definition { name: $name, about: $about, syntax: $module::SYNTAX };
+                definition.run($module::run, arguments, io)
             },
         }),*];
 
         /// The section of the help and the definition of each tool.
         const DEFINITIONS: &[(&str, Definition)] = &[$((
             stringify!($section),
-            Definition { name: $name, about: $about, syntax: crate::$module::SYNTAX },
+            Definition { name: $name, about: $about, syntax: $module::SYNTAX },
         )),*];
     };
 }
@@ -118,6 +157,7 @@ pub fn tool_for(program: &str) -> Option<&'static Tool> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::front::bootstrap;
 
     #[test]
     fn the_options_of_every_tool_make_a_valid_clap_command() {
@@ -141,5 +181,53 @@ mod tests {
             );
         }
         assert!(tool_for("ottla").is_none());
+    }
+
+    fn completed(tool: &str, line: &str) -> String {
+        let words: Vec<_> = line.split_whitespace().map(str::to_owned).collect();
+        let mut arguments = words.iter().map(OsString::from).collect();
+        bootstrap::add_default(
+            definition(tool).expect("a tool"),
+            &words,
+            "d:1".into(),
+            &mut arguments,
+        );
+        crate::io::lossy(arguments).join(" ")
+    }
+
+    #[test]
+    fn the_default_address_goes_where_each_parser_expects_it() {
+        for (tool, line, expected) in [
+            ("topics", "--list", "--bootstrap-server d:1 --list"),
+            ("features", "describe", "--bootstrap-server d:1 describe"),
+            ("cluster", "cluster-id", "cluster-id --bootstrap-server d:1"),
+            (
+                "replica-verification",
+                "--time -1",
+                "--broker-list d:1 --time -1",
+            ),
+            (
+                "producer-perf-test",
+                "--producer-props bootstrap.servers=a:2",
+                "--bootstrap-server a:2 --producer-props bootstrap.servers=a:2",
+            ),
+        ] {
+            assert_eq!(completed(tool, line), expected);
+        }
+    }
+
+    #[test]
+    fn a_command_line_that_needs_no_default_address_is_unchanged() {
+        for (tool, line) in [
+            ("topics", ""),
+            ("topics", "--list --bootstrap-server=a:2"),
+            ("configs", "--describe --bootstrap-controller a:2"),
+            ("features", "--bootstrap-c a:2 describe"),
+            ("cluster", "cluster-id -b a:2"),
+            ("storage", "random-uuid"),
+            ("dump-log", "--files a.log"),
+        ] {
+            assert_eq!(completed(tool, line), line);
+        }
     }
 }

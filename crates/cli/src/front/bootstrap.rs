@@ -3,7 +3,10 @@
 use std::ffi::OsString;
 
 use super::Definition;
-use crate::{argparse::Argument, properties, syntax::Syntax};
+use crate::{
+    args::{argparse::Argument, syntax::Syntax},
+    properties,
+};
 
 /// The environment variable with the default.
 pub(super) const VARIABLE: &str = "KAFKA_BOOTSTRAP_SERVERS";
@@ -20,7 +23,7 @@ const PROPERTY_FILES: [&str; 6] = [
 
 /// Adds the option with the brokers to a command line that names none. `bootstrap.servers` in the client's
 /// properties takes precedence over `default`, since it was chosen for this command.
-pub(super) fn add_default(
+pub(crate) fn add_default(
     tool: &Definition,
     words: &[String],
     default: OsString,
@@ -98,58 +101,4 @@ fn in_properties(words: &[String]) -> Option<String> {
         .then(|| properties::load(file))?
         .ok()?;
     properties.get(KEY).map(str::to_owned)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::tools::definition;
-
-    fn completed(tool: &str, line: &str) -> String {
-        let words: Vec<_> = line.split_whitespace().map(str::to_owned).collect();
-        let mut arguments = words.iter().map(OsString::from).collect();
-        add_default(
-            definition(tool).expect("a tool"),
-            &words,
-            "d:1".into(),
-            &mut arguments,
-        );
-        crate::io::lossy(arguments).join(" ")
-    }
-
-    #[test]
-    fn the_default_goes_where_each_parser_expects_it() {
-        for (tool, line, expected) in [
-            ("topics", "--list", "--bootstrap-server d:1 --list"),
-            ("features", "describe", "--bootstrap-server d:1 describe"),
-            ("cluster", "cluster-id", "cluster-id --bootstrap-server d:1"),
-            (
-                "replica-verification",
-                "--time -1",
-                "--broker-list d:1 --time -1",
-            ),
-            (
-                "producer-perf-test",
-                "--producer-props bootstrap.servers=a:2",
-                "--bootstrap-server a:2 --producer-props bootstrap.servers=a:2",
-            ),
-        ] {
-            assert_eq!(completed(tool, line), expected);
-        }
-    }
-
-    #[test]
-    fn a_command_line_that_needs_no_default_is_unchanged() {
-        for (tool, line) in [
-            ("topics", ""),
-            ("topics", "--list --bootstrap-server=a:2"),
-            ("configs", "--describe --bootstrap-controller a:2"),
-            ("features", "--bootstrap-c a:2 describe"),
-            ("cluster", "cluster-id -b a:2"),
-            ("storage", "random-uuid"),
-            ("dump-log", "--files a.log"),
-        ] {
-            assert_eq!(completed(tool, line), line);
-        }
-    }
 }

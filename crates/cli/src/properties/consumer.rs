@@ -14,9 +14,9 @@ use super::{
     invalid, support,
 };
 use crate::{
-    Sink,
-    exception::Exception,
-    log::{Level, log},
+    io::Sink,
+    java::exception::Exception,
+    print::log::{Level, log},
 };
 
 const STRATEGY: &str = "partition.assignment.strategy";

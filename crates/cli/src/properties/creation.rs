@@ -4,7 +4,7 @@ use ottla_client::Connector;
 use ottla_config::Properties;
 
 use super::{Unusable, client_config};
-use crate::{Sink, exception::Exception};
+use crate::{io::Sink, java::exception::Exception};
 
 /// The messages with which Apache Kafka's clients wrap an error in their constructors.
 pub(super) const CREATE_PRODUCER: &str = "Failed to construct kafka producer";

@@ -12,7 +12,7 @@ use super::{
     creation::{self, CREATE_PRODUCER},
     support::{self, Client},
 };
-use crate::{Sink, exception::Exception};
+use crate::{io::Sink, java::exception::Exception};
 
 /// The settings from which a producer is created.
 #[derive(Debug)]

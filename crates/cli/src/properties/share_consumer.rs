@@ -13,9 +13,9 @@ use super::{
     invalid,
 };
 use crate::{
-    Sink,
-    exception::Exception,
-    log::{Level, log},
+    io::Sink,
+    java::exception::Exception,
+    print::log::{Level, log},
 };
 
 /// The properties of a consumer that a share consumer refuses.

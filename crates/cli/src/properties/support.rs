@@ -6,9 +6,9 @@ use ottla_client::sasl;
 use ottla_config::Properties;
 
 use crate::{
-    Sink,
-    exception::Exception,
-    log::{Level, log},
+    io::Sink,
+    java::exception::Exception,
+    print::log::{Level, log},
 };
 
 /// The kind of client that a tool uses.
@@ -410,7 +410,7 @@ pub(super) fn warn(err: &Sink, key: &str, reason: impl fmt::Display) {
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
-    use crate::Io;
+    use crate::io::Io;
 
     /// Asserts that each of Kafka's client keys is read or reported. `configure` returns the
     /// configuration or the error for one `key=value` argument, as text.

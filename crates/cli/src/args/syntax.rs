@@ -1,0 +1,218 @@
+//! The option definitions of a tool, from which help, shell completion and man pages are derived.
+
+use std::ffi::OsString;
+
+use clap::{Arg, ArgAction, Command, ValueHint};
+
+use crate::{
+    args::{
+        argparse::{Argument, Program},
+        options::{Kind, Opt, Takes, Usage},
+    },
+    io::Io,
+};
+
+/// The option definitions of a tool, for the parser that the tool uses.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Syntax {
+    /// A tool of Apache Kafka that uses jopt-simple.
+    Jopt(&'static Usage),
+    /// A tool of Apache Kafka that uses argparse4j.
+    Argparse(&'static Program),
+    /// A tool that only Ottla has.
+    Clap(fn() -> Command),
+}
+
+/// The flags that select what a tool does. The help lists them first.
+const ACTIONS: [&str; 19] = [
+    "add",
+    "alter",
+    "cancel",
+    "create",
+    "delete",
+    "delete-offsets",
+    "describe",
+    "dry-run",
+    "execute",
+    "expire",
+    "generate",
+    "list",
+    "remove",
+    "renew",
+    "reset-offsets",
+    "validate-regex",
+    "verify",
+    "delete-all-internal-topics",
+    "export",
+];
+
+impl Syntax {
+    /// The options as a clap command. For Apache Kafka's tools it only describes them, and parses nothing.
+    pub(crate) fn command(&self, name: &'static str, about: &str) -> Command {
+        let mut letters = about.chars();
+        let about: String = letters
+            .next()
+            .map(|it| it.to_ascii_uppercase())
+            .into_iter()
+            .chain(letters)
+            .collect();
+        let described = || {
+            Command::new(name)
+                .about(about)
+                .disable_help_flag(true)
+                .disable_help_subcommand(true)
+                .max_term_width(120)
+        };
+        match self {
+            Self::Clap(command) => command().name(name),
+            Self::Jopt(usage) => {
+                let mut arguments: Vec<_> = usage.options.iter().map(of_jopt).collect();
+                arguments.sort_by_key(|it| {
+                    (it.get_help_heading().map(heading_rank), it.get_id().clone())
+                });
+                described().args(arguments)
+            }
+            Self::Argparse(program) => {
+                let commands = program.commands.iter().map(|command| {
+                    Command::new(command.name)
+                        .about(command.help)
+                        .args(by_heading(command.arguments))
+                });
+                described()
+                    .args(by_heading(program.arguments))
+                    .subcommands(commands)
+            }
+        }
+    }
+
+    pub(crate) fn asks_for_help(&self, words: &[String]) -> bool {
+        match self {
+            Self::Jopt(usage) => usage.parse(words).is_ok_and(|parsed| parsed.has("help")),
+            _ => words.iter().any(|word| word == "--help" || word == "-h"),
+        }
+    }
+}
+
+const HEADINGS: [&str; 4] = ["Actions", "Connection", "Options", "Deprecated"];
+
+fn heading_rank(heading: &str) -> Option<usize> {
+    HEADINGS.iter().position(|it| *it == heading)
+}
+
+fn by_heading(arguments: &[Argument]) -> Vec<Arg> {
+    let mut arguments: Vec<_> = arguments.iter().map(of_argparse).collect();
+    arguments.sort_by_key(|it| it.get_help_heading().map(heading_rank));
+    arguments
+}
+
+fn heading(name: &str, help: &str, has_value: bool) -> &'static str {
+    let [actions, connection, options, deprecated] = HEADINGS;
+    if help
+        .to_ascii_lowercase()
+        .trim_start_matches('(')
+        .starts_with("deprecated")
+    {
+        deprecated
+    } else if name.starts_with("bootstrap-") || name.starts_with("command-") {
+        connection
+    } else if !has_value && ACTIONS.contains(&name) {
+        actions
+    } else {
+        options
+    }
+}
+
+/// An option with a value named `value_name`, or a flag.
+fn option(
+    name: &'static str,
+    help: &str,
+    value_name: Option<String>,
+    default: Option<&'static str>,
+) -> Arg {
+    // Lists of valid names have one name on each line.
+    let text = help.replace(": \n\t", ": ").replace("\n\t", ", ");
+    let arg = Arg::new(name).long(name).help(text.trim().to_owned());
+    let arg = arg.help_heading(heading(name, help, value_name.is_some()));
+    let Some(value_name) = value_name else {
+        return arg.action(ArgAction::SetTrue);
+    };
+    let is_file = name.contains("file")
+        || name.ends_with("-config") && !name.starts_with("add-") && !name.starts_with("delete-")
+        || name.ends_with(".config");
+    let (value_name, hint) = match name {
+        _ if is_file => ("FILE".to_owned(), ValueHint::FilePath),
+        "bootstrap-server" | "bootstrap-controller" => ("HOST:PORT".to_owned(), ValueHint::Other),
+        _ => (value_name, ValueHint::Other),
+    };
+    let arg = arg
+        .value_name(value_name)
+        .value_hint(hint)
+        .default_value(default.filter(|it| !it.is_empty()));
+    match name {
+        "output" => arg
+            .value_parser(["text", "json"])
+            .hide_possible_values(true),
+        "bootstrap-server" => arg.env("KAFKA_BOOTSTRAP_SERVERS").hide_env_values(true),
+        _ => arg,
+    }
+}
+
+fn of_jopt(opt: &Opt) -> Arg {
+    let value_name = match opt.takes {
+        Takes::Nothing => None,
+        Takes::Value(kind, _) | Takes::Maybe(kind, _) => Some(match kind {
+            Kind::Int | Kind::Long => "NUMBER".to_owned(),
+            _ => last_word(opt.name),
+        }),
+    };
+    let arg = option(opt.name, opt.help, value_name, opt.default);
+    match opt.takes {
+        Takes::Maybe(..) => arg.num_args(0..=1),
+        _ => arg,
+    }
+}
+
+/// `TYPE` for `entity-type`.
+fn last_word(name: &str) -> String {
+    name.rsplit(['-', '.'])
+        .next()
+        .unwrap_or(name)
+        .to_uppercase()
+}
+
+fn of_argparse(argument: &Argument) -> Arg {
+    if argument.is_positional() {
+        return Arg::new(argument.name).help(argument.help).num_args(1..);
+    }
+    let name = argument.name.trim_start_matches('-');
+    let value_name = argument.takes_value().then(|| {
+        argument
+            .metavar
+            .map_or_else(|| last_word(name), str::to_owned)
+    });
+    let short = argument
+        .short
+        .and_then(|short| short.strip_prefix('-')?.parse::<char>().ok());
+    let arg = option(name, argument.help, value_name, argument.default);
+    let arg = arg
+        .short(short)
+        .required(argument.is_required && argument.default.is_none());
+    match argument.choices {
+        [] => arg,
+        choices => arg.value_parser(choices.to_vec()),
+    }
+}
+
+/// Parses the command line of a tool that only Ottla has. The error is the exit code, after the help or a mistake
+/// was printed.
+pub(crate) fn parse_clap<T: clap::Parser>(arguments: Vec<OsString>, io: &Io) -> Result<T, i32> {
+    T::try_parse_from(std::iter::once(OsString::from("ottla")).chain(arguments)).map_err(|error| {
+        let stream = if error.use_stderr() { &io.err } else { &io.out };
+        if stream.is_terminal() {
+            stream.text(error.render().ansi());
+        } else {
+            stream.text(error.render());
+        }
+        error.exit_code()
+    })
+}

@@ -1,0 +1,244 @@
+//! The error with which a tool ends.
+
+use crate::{
+    io::{Io, Sink},
+    java::exception::Exception,
+};
+
+/// The remedy for a mistake on the command line.
+pub(crate) const SEE_HELP: &str = "Use --help to see the options.";
+
+/// Remedies by the end of an exception's class name. The first match counts.
+const REMEDIES: &[(&str, &str)] = &[
+    (
+        "SaslAuthenticationException",
+        "Check the user and password of sasl.jaas.config in the file of --command-config.",
+    ),
+    (
+        "SslAuthenticationException",
+        "Check the ssl.* settings in the file of --command-config, and that the listener uses TLS.",
+    ),
+    (
+        "UnsupportedSaslMechanismException",
+        "Set sasl.mechanism in the file of --command-config to an enabled mechanism.",
+    ),
+    (
+        "AuthorizationException",
+        "The broker logs the ACL that is missing. `ottla acls --list` shows the existing ones.",
+    ),
+    (
+        "SecurityDisabledException",
+        "Set authorizer.class.name on all nodes to use ACLs.",
+    ),
+    (
+        "DelegationTokenDisabledException",
+        "Set delegation.token.secret.key on all nodes to use delegation tokens.",
+    ),
+    (
+        "UnknownTopicOrPartitionException",
+        "`ottla topics --describe` shows the topics and their partitions.",
+    ),
+    (
+        "TopicExistsException",
+        "Add --if-not-exists to accept a topic that exists.",
+    ),
+    (
+        "GroupIdNotFoundException",
+        "`ottla groups --list` shows the groups and their types.",
+    ),
+    (
+        "GroupNotEmptyException",
+        "Stop the group's consumers first.",
+    ),
+    (
+        "InvalidReplicationFactorException",
+        "`ottla cluster list-endpoints` shows the brokers.",
+    ),
+    (
+        "UnsupportedVersionException",
+        "`ottla broker-api-versions` shows what the brokers support.",
+    ),
+    ("TimeoutException", UNREACHABLE),
+    ("DisconnectException", UNREACHABLE),
+];
+
+const UNREACHABLE: &str = "Check that the brokers run, and that this machine can reach their advertised addresses. A listener with TLS or SASL needs --command-config.";
+
+/// Reports the error with which a tool ends, and returns the exit code.
+///
+/// On a terminal this is one line with a remedy, and the code is 1. Otherwise `apache` prints the error as
+/// Apache Kafka's tool does, and returns that tool's exit code.
+pub(crate) fn failure(io: &Io, exception: &Exception, apache: impl FnOnce() -> i32) -> i32 {
+    if io.err.is_terminal() {
+        plain(io, exception)
+    } else {
+        apache()
+    }
+}
+
+/// Prints an error and its remedy for a person.
+pub(crate) fn on_terminal(err: &Sink, message: &str, remedy: Option<&str>) {
+    err.line(format_args!("error: {}", printable(message.trim_end())));
+    if let Some(remedy) = remedy {
+        err.line(remedy);
+    }
+}
+
+/// `text` with its control characters escaped, apart from line ends and tabs.
+pub(crate) fn printable(text: &str) -> String {
+    let mut shown = String::with_capacity(text.len());
+    for character in text.chars() {
+        if character.is_control() && !matches!(character, '\n' | '\t') {
+            shown.extend(character.escape_default());
+        } else {
+            shown.push(character);
+        }
+    }
+    shown
+}
+
+/// The innermost cause in plain words, and a remedy for it.
+fn explain(exception: &Exception) -> (String, Option<&'static str>) {
+    let mut class = exception.class.as_str();
+    let mut message = exception.message.as_deref().unwrap_or(class);
+    let is_class =
+        |text: &str| text.ends_with("Exception") && text.contains('.') && !text.contains(' ');
+    while let Some((cause, rest)) = message
+        .split_once(": ")
+        .filter(|(cause, _)| is_class(cause))
+    {
+        (class, message) = (cause, rest);
+    }
+    let unreachable = [
+        "Timed out waiting for a node assignment",
+        "Failed to find brokers",
+        "Request METADATA failed",
+    ];
+    if unreachable.iter().any(|start| message.starts_with(start)) {
+        return ("No broker answered in time.".to_owned(), Some(UNREACHABLE));
+    }
+    if message == "Failed to create new KafkaAdminClient" {
+        let remedy = "Give the brokers as HOST:PORT,HOST:PORT, with host names that this machine can resolve.";
+        return (
+            "There is no usable bootstrap address.".to_owned(),
+            Some(remedy),
+        );
+    }
+    if let Some((step, _)) = message.split_once("Call(callName=")
+        && class.ends_with(".TimeoutException")
+    {
+        return (format!("{step}The request timed out."), Some(UNREACHABLE));
+    }
+    if message.starts_with("Invalid url in bootstrap.servers") {
+        return (message.to_owned(), Some(NAME_BROKERS));
+    }
+    if class.ends_with(".NoSuchFileException") {
+        return (format!("The file {message} does not exist."), None);
+    }
+    if class.ends_with(".AccessDeniedException") {
+        return (format!("You may not read {message}."), None);
+    }
+    let known = REMEDIES.iter().find(|(end, _)| class.ends_with(end));
+    (
+        message.trim_start_matches("ERROR: ").to_owned(),
+        known
+            .map(|(_, remedy)| *remedy)
+            .or_else(|| option_remedy(class, message)),
+    )
+}
+
+fn option_remedy(class: &str, message: &str) -> Option<&'static str> {
+    let demands = ["must be specified", "must specify", "required"];
+    if message.contains("bootstrap-server") && demands.iter().any(|it| message.contains(it)) {
+        Some(NAME_BROKERS)
+    } else if message.contains("does not exist as expected") {
+        Some("`ottla topics --list` shows the topics.")
+    } else {
+        (class.starts_with("joptsimple.") || message.contains("--")).then_some(SEE_HELP)
+    }
+}
+
+const NAME_BROKERS: &str =
+    "Name the brokers with --bootstrap-server HOST:PORT, or set KAFKA_BOOTSTRAP_SERVERS.";
+
+/// Prints a mistake on the command line for a person.
+pub(crate) fn mistake(err: &Sink, message: &str) {
+    on_terminal(err, message, option_remedy("joptsimple.", message));
+}
+
+/// An error after which the tool goes on: plain words for a terminal, otherwise the exception.
+pub(crate) fn cause(sink: &Sink, exception: &Exception) -> String {
+    if sink.is_terminal() {
+        printable(&explain(exception).0)
+    } else {
+        exception.to_string()
+    }
+}
+
+/// [`failure`] for tools that print the message, the exception and an empty line on standard error.
+pub(crate) fn trace(io: &Io, exception: &Exception) -> i32 {
+    failure(io, exception, || {
+        let message = exception.text();
+        io.err.text(format_args!("{message}\n{exception}\n\n"));
+        1
+    })
+}
+
+/// [`failure`] for the tools that only Ottla has: a pipe gets the same as a terminal.
+pub(crate) fn plain(io: &Io, exception: &Exception) -> i32 {
+    let (message, remedy) = explain(exception);
+    on_terminal(&io.err, &message, remedy);
+    1
+}
+
+/// [`failure`] for an exception that Apache Kafka's tool does not catch.
+pub(crate) fn uncaught(io: &Io, exception: &Exception) -> i32 {
+    failure(io, exception, || {
+        io.err
+            .line(format_args!("Exception in thread \"main\" {exception}"));
+        1
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_client::{ClientError, ErrorCode};
+
+    use super::*;
+
+    fn reported(exception: &Exception, is_terminal: bool) -> String {
+        let (mut io, captured) = Io::captured(b"");
+        io.err = io.err.with_terminal(is_terminal);
+        assert_eq!(trace(&io, exception), 1);
+        captured.err()
+    }
+
+    #[test]
+    fn only_a_missing_address_is_answered_with_how_to_give_one() {
+        let reported = |message| reported(&Exception::illegal_argument(message), true);
+        assert!(reported("--bootstrap-server must be specified").contains(NAME_BROKERS));
+        assert!(reported("Invalid entity type with a --bootstrap-server").contains(SEE_HELP));
+    }
+
+    #[test]
+    fn an_unsupported_api_has_the_name_of_its_java_constant() {
+        let error = ClientError::UnsupportedApi(ottla_protocol::ApiKey::LIST_OFFSETS);
+        assert!(
+            reported(&error.into(), false).starts_with("The node does not support LIST_OFFSETS\n")
+        );
+    }
+
+    #[test]
+    fn a_terminal_gets_the_cause_and_a_remedy_and_a_pipe_gets_the_exception() {
+        let error = ClientError::api_with(
+            ErrorCode::GROUP_ID_NOT_FOUND,
+            Some("Group \x1b[2J not found."),
+        );
+        let exception = Exception::of_call(error);
+        assert_eq!(
+            reported(&exception, true),
+            "error: Group \\u{1b}[2J not found.\n`ottla groups --list` shows the groups and their types.\n"
+        );
+        assert!(reported(&exception, false).contains("java.util.concurrent.ExecutionException: "));
+    }
+}

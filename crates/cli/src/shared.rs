@@ -1,0 +1,17 @@
+//! The parts that several tools have in common.
+
+pub(crate) mod admin_tool;
+pub(crate) mod connect;
+pub(crate) mod console;
+pub(crate) mod feature_levels;
+pub(crate) mod formatter;
+pub(crate) mod group_tools;
+pub(crate) mod input;
+pub(crate) mod json_input;
+pub(crate) mod perf;
+pub(crate) mod random;
+pub(crate) mod relocation;
+pub(crate) mod runtime;
+pub(crate) mod subscription;
+pub(crate) mod tool_error;
+pub(crate) mod verifiable;

@@ -1,0 +1,84 @@
+//! Creates the admin client of a tool from its options.
+
+use ottla_client::Admin;
+use ottla_config::Properties;
+
+use crate::{
+    args::options::Parsed,
+    io::Sink,
+    java::exception::Exception,
+    properties::{self, Unusable},
+};
+
+/// The nodes to which an admin client connects first.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Bootstrap<'a> {
+    /// The value of `--bootstrap-server`.
+    Brokers(&'a str),
+    /// The value of `--bootstrap-controller`.
+    Controllers(&'a str),
+}
+
+/// The connection options of the tools that only Ottla has.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct Connection {
+    /// The brokers to connect to, separated by commas
+    #[arg(long, value_name = "HOST:PORT", env = "KAFKA_BOOTSTRAP_SERVERS")]
+    pub(crate) bootstrap_server: String,
+    /// A properties file with the settings of the admin client
+    #[arg(long, value_name = "FILE")]
+    pub(crate) command_config: Option<String>,
+}
+
+impl Connection {
+    pub(crate) fn admin(&self, err: &Sink) -> Result<Admin, Exception> {
+        let properties = properties_of(self.command_config.as_deref())?;
+        admin(Bootstrap::Brokers(&self.bootstrap_server), &properties, err)
+    }
+}
+
+/// The properties in the file of `--command-config`, if there is one.
+pub(crate) fn properties_of(file: Option<&str>) -> Result<Properties, Exception> {
+    file.map_or_else(|| Ok(Properties::default()), properties::load)
+}
+
+/// An admin client for `--bootstrap-server` or `--bootstrap-controller`, and `--command-config`.
+pub(crate) fn admin_of(parsed: &Parsed, err: &Sink) -> Result<Admin, Exception> {
+    let missing = || Exception::illegal_argument("--bootstrap-server must be specified");
+    let bootstrap = match parsed.value("bootstrap-controller")? {
+        Some(controllers) => Bootstrap::Controllers(controllers),
+        None => Bootstrap::Brokers(parsed.value("bootstrap-server")?.ok_or_else(missing)?),
+    };
+    let properties = properties_of(parsed.value("command-config")?)?;
+    admin(bootstrap, &properties, err)
+}
+
+/// An admin client. It connects at its first call.
+pub(crate) fn admin(
+    bootstrap: Bootstrap<'_>,
+    properties: &Properties,
+    err: &Sink,
+) -> Result<Admin, Exception> {
+    let failed = || Exception::kafka("Failed to create new KafkaAdminClient");
+    let (Bootstrap::Brokers(list) | Bootstrap::Controllers(list)) = bootstrap;
+    if list.trim().is_empty() {
+        return Err(failed());
+    }
+    let is_for_controllers = matches!(bootstrap, Bootstrap::Controllers(_));
+    // `--bootstrap-controller` replaces the addresses in the properties.
+    let is_replaced = |key: &str| {
+        is_for_controllers && matches!(key, "bootstrap.servers" | "bootstrap.controllers")
+    };
+    let properties =
+        &Properties::from_pairs(properties.iter().filter(|(key, _)| !is_replaced(key)));
+    let connector =
+        match properties::admin_config(properties, list, "AdminClient", "adminclient-1", err) {
+            Err(Unusable::Addresses(_)) => return Err(failed()),
+            connector => connector?,
+        };
+    Ok(if is_for_controllers {
+        Admin::for_controllers(connector)
+    } else {
+        Admin::new(connector)
+    })
+}

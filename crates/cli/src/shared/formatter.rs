@@ -1,0 +1,353 @@
+//! The formatters that print records (`--formatter`).
+
+mod coordinator;
+mod deserializer;
+
+use std::io::Write as _;
+
+use ottla_client::ConsumedRecord;
+use ottla_config::Properties;
+use ottla_records::TimestampType;
+use ottla_types::TopicPartition;
+
+use crate::{
+    args::options::Parsed,
+    io::{Io, Sink},
+    java::exception::Exception,
+    print::log::{Level, log},
+    properties::{load_verbatim, pairs},
+};
+use coordinator::Family;
+use deserializer::Deserializer;
+
+const PACKAGE: &str = "org.apache.kafka.tools.consumer.";
+
+/// The kinds of formatters.
+#[derive(Clone, Copy, Debug)]
+enum Kind {
+    Default,
+    Coordinator(Family, &'static [i16]),
+    NoOp,
+}
+
+/// The formatter classes in [`PACKAGE`].
+const CLASSES: [(&str, Kind); 8] = [
+    ("DefaultMessageFormatter", Kind::Default),
+    ("LoggingMessageFormatter", Kind::Default),
+    ("NoOpMessageFormatter", Kind::NoOp),
+    (
+        "OffsetsMessageFormatter",
+        Kind::Coordinator(Family::Group, &[0, 1]),
+    ),
+    (
+        "GroupMetadataMessageFormatter",
+        Kind::Coordinator(Family::Group, &[2]),
+    ),
+    (
+        "ShareGroupMessageFormatter",
+        Kind::Coordinator(Family::Group, &[10, 11, 12, 13, 14, 15]),
+    ),
+    (
+        "TransactionLogMessageFormatter",
+        Kind::Coordinator(Family::Transaction, &[0]),
+    ),
+    (
+        "group.share.ShareGroupStateMessageFormatter",
+        Kind::Coordinator(Family::Share, &[0, 1]),
+    ),
+];
+
+/// Prints records.
+#[derive(Debug)]
+pub(crate) enum Formatter {
+    /// The parts of a record as text.
+    Default(Box<DefaultFormatter>),
+    /// The records of a coordinator's topic as JSON.
+    Coordinator {
+        family: Family,
+        /// The record types that are printed.
+        types: &'static [i16],
+        /// The text after each record. Apache Kafka prints none.
+        end: &'static str,
+    },
+    /// Nothing.
+    NoOp,
+}
+
+impl Formatter {
+    pub(crate) fn of(parsed: &Parsed, io: &Io) -> Result<Self, Exception> {
+        let kind = kind_of(parsed.value("formatter")?.unwrap_or_default())?;
+        let file = parsed.value("formatter-config")?;
+        let mut properties = file.map(load_verbatim).transpose()?.unwrap_or_default();
+        for (option, key) in [
+            ("key-deserializer", "key.deserializer"),
+            ("value-deserializer", "value.deserializer"),
+        ] {
+            if let Some(class) = parsed.value(option)?.filter(|class| !class.is_empty()) {
+                properties.set(key, class);
+            }
+        }
+        let mut given = parsed.values("property");
+        given.extend(parsed.values("formatter-property"));
+        for (key, value) in pairs(&given)?.iter() {
+            properties.set(key, value);
+        }
+        Ok(match kind {
+            Kind::Default => Self::Default(Box::new(DefaultFormatter::of(&properties, &io.err))),
+            Kind::Coordinator(family, types) => {
+                let end = if io.out.is_terminal() { "\n" } else { "" };
+                Self::Coordinator { family, types, end }
+            }
+            Kind::NoOp => Self::NoOp,
+        })
+    }
+
+    /// Appends the record. `delivery` is its delivery count in a share group.
+    pub(crate) fn write(
+        &self,
+        partition: &TopicPartition,
+        consumed: &ConsumedRecord<'_>,
+        delivery: Option<i16>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), Exception> {
+        match self {
+            Self::Default(formatter) => formatter.write(partition, consumed, delivery, out),
+            Self::Coordinator { family, types, end } => {
+                if let Some(json) = coordinator::to_json(*family, types, &consumed.record)? {
+                    push(out, format_args!("{json}{end}"));
+                }
+                Ok(())
+            }
+            Self::NoOp => Ok(()),
+        }
+    }
+}
+
+/// The formatter of a class name. For a class of an earlier release, the error names its successor.
+fn kind_of(class: &str) -> Result<Kind, Exception> {
+    let name = class.strip_prefix(PACKAGE);
+    if let Some((_, kind)) = CLASSES.iter().find(|(known, _)| Some(*known) == name) {
+        return Ok(*kind);
+    }
+    let simple = match class.rsplit(['.', '$']).next() {
+        // The shell has removed `$Formatter` from the name of a nested class.
+        Some("GroupMetadataManager" | "OffsetManager") => Some("OffsetsMessageFormatter"),
+        Some("TransactionLog") => Some("TransactionLogMessageFormatter"),
+        simple => simple,
+    };
+    let is_kafkas = class.starts_with("kafka.") || class.starts_with("org.apache.kafka.");
+    let successor = CLASSES
+        .iter()
+        .find(|(known, _)| is_kafkas && known.rsplit('.').next() == simple);
+    let message = match successor {
+        Some((new, _)) => {
+            format!(
+                "{class} does not exist in this release. Use --formatter {PACKAGE}{new} instead."
+            )
+        }
+        None => class.to_owned(),
+    };
+    Err(Exception::new("java.lang.ClassNotFoundException", message))
+}
+
+/// Columns, joined by the key separator.
+#[derive(Debug)]
+pub(crate) struct DefaultFormatter {
+    timestamp: bool,
+    partition: bool,
+    offset: bool,
+    delivery: bool,
+    epoch: bool,
+    headers: bool,
+    key: bool,
+    value: bool,
+    key_separator: Vec<u8>,
+    line_separator: Vec<u8>,
+    headers_separator: Vec<u8>,
+    null_literal: Vec<u8>,
+    key_deserializer: Option<Deserializer>,
+    value_deserializer: Option<Deserializer>,
+    headers_deserializer: Option<Deserializer>,
+}
+
+impl DefaultFormatter {
+    fn of(properties: &Properties, err: &Sink) -> Self {
+        let is_set = |key: &str, default: bool| match properties.get(key) {
+            Some(value) => value.trim().eq_ignore_ascii_case("true"),
+            None => default,
+        };
+        let bytes = |key: &str, default: &str| {
+            let value = properties.get(key).unwrap_or(default);
+            value.as_bytes().to_vec()
+        };
+        let deserializer = |key: &str| deserializer(properties.get(key)?, err);
+        Self {
+            timestamp: is_set("print.timestamp", false),
+            partition: is_set("print.partition", false),
+            offset: is_set("print.offset", false),
+            delivery: is_set("print.delivery", false),
+            epoch: is_set("print.epoch", false),
+            headers: is_set("print.headers", false),
+            key: is_set("print.key", false),
+            value: is_set("print.value", true),
+            key_separator: bytes("key.separator", "\t"),
+            line_separator: bytes("line.separator", "\n"),
+            headers_separator: bytes("headers.separator", ","),
+            null_literal: bytes("null.literal", "null"),
+            key_deserializer: deserializer("key.deserializer"),
+            value_deserializer: deserializer("value.deserializer"),
+            headers_deserializer: deserializer("headers.deserializer"),
+        }
+    }
+
+    fn write(
+        &self,
+        partition: &TopicPartition,
+        consumed: &ConsumedRecord<'_>,
+        delivery: Option<i16>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), Exception> {
+        let record = &consumed.record;
+        let mut first = true;
+        if self.timestamp {
+            self.separate(&mut first, out);
+            let timestamp = record.timestamp;
+            match consumed.timestamp_type {
+                Some(TimestampType::CreateTime) => {
+                    push(out, format_args!("CreateTime:{timestamp}"))
+                }
+                Some(TimestampType::LogAppendTime) => {
+                    push(out, format_args!("LogAppendTime:{timestamp}"));
+                }
+                None => out.extend_from_slice(b"NO_TIMESTAMP"),
+            }
+        }
+        if self.partition {
+            self.separate(&mut first, out);
+            push(out, format_args!("Partition:{}", partition.partition));
+        }
+        if self.offset {
+            self.separate(&mut first, out);
+            push(out, format_args!("Offset:{}", record.offset));
+        }
+        if self.delivery {
+            self.separate(&mut first, out);
+            match delivery {
+                Some(count) => push(out, format_args!("Delivery:{count}")),
+                None => out.extend_from_slice(b"Delivery:NOT_PRESENT"),
+            }
+        }
+        if self.epoch {
+            self.separate(&mut first, out);
+            out.extend_from_slice(b"Epoch:NOT_PRESENT");
+        }
+        if self.headers {
+            self.separate(&mut first, out);
+            self.write_headers(consumed, out)?;
+        }
+        if self.key {
+            self.separate(&mut first, out);
+            self.write_bytes(self.key_deserializer, record.key, out)?;
+        }
+        if self.value {
+            self.separate(&mut first, out);
+            self.write_bytes(self.value_deserializer, record.value, out)?;
+        }
+        if !first {
+            out.extend_from_slice(&self.line_separator);
+        }
+        Ok(())
+    }
+
+    fn separate(&self, first: &mut bool, out: &mut Vec<u8>) {
+        if !std::mem::replace(first, false) {
+            out.extend_from_slice(&self.key_separator);
+        }
+    }
+
+    fn write_headers(
+        &self,
+        consumed: &ConsumedRecord<'_>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), Exception> {
+        let mut headers = consumed.record.headers.peekable();
+        if headers.peek().is_none() {
+            out.extend_from_slice(b"NO_HEADERS");
+        }
+        while let Some(header) = headers.next() {
+            out.extend_from_slice(ottla_wire::text(header.key).as_bytes());
+            out.push(b':');
+            self.write_bytes(self.headers_deserializer, header.value, out)?;
+            if headers.peek().is_some() {
+                out.extend_from_slice(&self.headers_separator);
+            }
+        }
+        Ok(())
+    }
+
+    fn write_bytes(
+        &self,
+        deserializer: Option<Deserializer>,
+        bytes: Option<&[u8]>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), Exception> {
+        let bytes = bytes.unwrap_or(&self.null_literal);
+        match deserializer {
+            Some(deserializer) => out.extend_from_slice(&deserializer.text(bytes)?),
+            None => out.extend_from_slice(bytes),
+        }
+        Ok(())
+    }
+}
+
+/// The deserializer of a class name. For an unknown class, an error is logged and the bytes are printed
+/// unchanged.
+fn deserializer(class: &str, err: &Sink) -> Option<Deserializer> {
+    let known = Deserializer::named(class);
+    let raw = class == "org.apache.kafka.common.serialization.ByteArrayDeserializer";
+    if known.is_none() && !raw && !class.is_empty() {
+        let logger = format!("{PACKAGE}DefaultMessageFormatter");
+        let text = format!("Unable to instantiate a deserializer from {class}");
+        log(err, Level::Error, text, &logger);
+        if !err.is_terminal() {
+            err.line(Exception::new("java.lang.ClassNotFoundException", class));
+        }
+    }
+    known
+}
+
+/// Writing to memory cannot fail.
+fn push(out: &mut Vec<u8>, text: std::fmt::Arguments<'_>) {
+    drop(out.write_fmt(text));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn classes_of_earlier_releases_name_their_successors() {
+        let error = |class| kind_of(class).expect_err(class).text().to_owned();
+        for (old, new) in [
+            (
+                "kafka.coordinator.group.GroupMetadataManager$OffsetsMessageFormatter",
+                "Offsets",
+            ),
+            ("kafka.coordinator.group.GroupMetadataManager", "Offsets"),
+            (
+                "kafka.coordinator.group.GroupMetadataManager$GroupMetadataMessageFormatter",
+                "GroupMetadata",
+            ),
+            (
+                "kafka.coordinator.transaction.TransactionLog$TransactionLogMessageFormatter",
+                "TransactionLog",
+            ),
+            ("kafka.tools.DefaultMessageFormatter", "Default"),
+        ] {
+            let advice = format!("Use --formatter {PACKAGE}{new}MessageFormatter instead.");
+            assert!(error(old).ends_with(&advice), "{}", error(old));
+        }
+        let foreign = "com.example.DefaultMessageFormatter";
+        assert_eq!(error(foreign), foreign);
+    }
+}

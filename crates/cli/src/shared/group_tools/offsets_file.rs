@@ -1,0 +1,149 @@
+//! The CSV files of `--from-file` and `--export`: `topic,partition,offset` for one group, or
+//! `group,topic,partition,offset`.
+
+use std::collections::BTreeMap;
+
+use csv::{ReaderBuilder, StringRecord};
+use ottla_client::TopicPartition;
+
+use super::{session::Failure, table::length};
+use crate::{java::exception::Exception, shared::input};
+
+/// The offsets of each group, in the order of the file.
+pub(crate) type OffsetsFile = BTreeMap<String, Vec<(TopicPartition, i64)>>;
+
+/// Reads the file at `path`. If the command has a single `group`, the file may leave it out.
+pub(crate) fn read(path: &str, group: Option<&str>) -> Result<OffsetsFile, Failure> {
+    let text = input::read_text(path).map_err(|error| match Failure::from(error.clone()) {
+        Failure::Usage(_) => Failure::Malformed(error),
+        _ => Exception::new("java.io.IOException", format!("Unable to read file {path}")).into(),
+    })?;
+    parse(&text, group)
+        .map_err(|(line, reason)| Failure::Malformed(input::malformed(path, line, reason)))
+}
+
+/// The error is the number of a line, and the mistake in it.
+fn parse(text: &str, group: Option<&str>) -> Result<OffsetsFile, (usize, String)> {
+    let mut builder = ReaderBuilder::new();
+    let mut reader = (builder.has_headers(false).flexible(true)).from_reader(text.as_bytes());
+    let mut file = OffsetsFile::new();
+    let mut record = StringRecord::new();
+    let mut implied = None;
+    loop {
+        let start = usize::try_from(reader.position().byte()).unwrap_or(usize::MAX);
+        let at_line = |reason: String| (line_at(text, start), reason);
+        match reader.read_record(&mut record) {
+            Ok(true) => {}
+            Ok(false) => break,
+            Err(error) => return Err(at_line(error.to_string())),
+        }
+        let mut fields: Vec<_> = record.iter().collect();
+        // Spreadsheets pad short rows with empty fields.
+        while fields.pop_if(|field| field.trim().is_empty()).is_some() {}
+        if fields.is_empty() {
+            continue;
+        }
+        // The first row decides the form of the file.
+        let implied = *implied.get_or_insert_with(|| group.filter(|_| fields.len() != 4));
+        let (group, partition, offset) = row(&fields, implied).map_err(at_line)?;
+        let offsets = file.entry(group.to_owned()).or_default();
+        offsets.push((partition, offset));
+    }
+    if file.is_empty() {
+        return Err((1, "the file has no offsets".to_owned()));
+    }
+    Ok(file)
+}
+
+fn row<'a>(
+    fields: &[&'a str],
+    implied: Option<&'a str>,
+) -> Result<(&'a str, TopicPartition, i64), String> {
+    let (group, topic, index, offset) = match (implied, fields) {
+        (Some(group), &[topic, index, offset]) | (None, &[group, topic, index, offset]) => {
+            (group, topic.trim(), index.trim(), offset.trim())
+        }
+        _ => {
+            let group = if implied.is_some() { "" } else { "group," };
+            return Err(format!(
+                "expected {group}topic,partition,offset, separated by commas, but found {} field(s)",
+                fields.len()
+            ));
+        }
+    };
+    let invalid = |what: &str, text: &str| {
+        let text: String = text.chars().take(40).collect();
+        format!("the {what} must be a whole number from 0, but it is {text:?}")
+    };
+    let partition = index.parse::<i32>().ok().filter(|index| *index >= 0);
+    let partition = partition.ok_or_else(|| invalid("partition", index))?;
+    let number = offset.parse::<i64>().ok().filter(|offset| *offset >= 0);
+    let number = number.ok_or_else(|| invalid("offset", offset))?;
+    if topic.is_empty() {
+        return Err("the topic is empty".to_owned());
+    }
+    Ok((group, TopicPartition::new(topic, partition), number))
+}
+
+/// The number of the first line from byte `start` on that is not empty.
+fn line_at(text: &str, start: usize) -> usize {
+    let rest = text.get(start..).unwrap_or_default();
+    let start = text.len() - rest.trim_start_matches('\n').len();
+    let before = text.bytes().take(start);
+    before.filter(|byte| *byte == b'\n').count() + 1
+}
+
+/// One line of `--export`.
+pub(crate) fn line(group: Option<&str>, partition: &TopicPartition, offset: i64) -> String {
+    let group = group.map(|group| field(group) + ",").unwrap_or_default();
+    let (topic, index) = (field(&partition.topic), partition.partition);
+    format!("{group}{topic},{index},{offset}\n")
+}
+
+/// Quotes a field when Apache Kafka's tools do: if it is long, or has a character up to the comma.
+fn field(text: &str) -> String {
+    const LONGEST_UNQUOTED: usize = 24;
+    if length(text) <= LONGEST_UNQUOTED && text.chars().all(|character| character > ',') {
+        return text.to_owned();
+    }
+    format!("\"{}\"", text.replace('"', "\"\""))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn exported_lines_are_read_back() {
+        let partition = TopicPartition::new("a-topic-with-a-rather-long-name", 2);
+        for group in ["g", " a,\"b\"\n", ""] {
+            let expected = OffsetsFile::from([(group.to_owned(), vec![(partition.clone(), 7)])]);
+            let (long, short) = (line(Some(group), &partition, 7), line(None, &partition, 7));
+            assert_eq!(parse(&long, None), Ok(expected.clone()));
+            assert_eq!(parse(&long, Some("other")), Ok(expected.clone()));
+            assert_eq!(
+                parse(&format!("\n,,\n{short} \n"), Some(group)),
+                Ok(expected)
+            );
+        }
+    }
+
+    #[test]
+    fn mistakes_are_reported_with_their_line() {
+        for (text, line, words) in [
+            ("t,0,1\n\n\nt,x,1\n", 4, "the partition must be"),
+            ("\nt,0,-1", 2, "the offset must be"),
+            ("t,0,1\nt,1\n", 2, "found 2 field(s)"),
+            ("t,0,1\ng,t,1,1\n", 2, "expected topic,"),
+            ("t;0;1\n", 1, "separated by commas"),
+            ("t,0,1\n\"t,1,1\nt,2,1\n", 2, "found 1 field(s)"),
+            ("\n\n", 1, "no offsets"),
+        ] {
+            let error = parse(text, Some("g")).expect_err(text);
+            assert!(
+                error.0 == line && error.1.contains(words),
+                "{text}: {error:?}"
+            );
+        }
+    }
+}

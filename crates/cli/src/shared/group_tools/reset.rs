@@ -1,0 +1,277 @@
+//! `--reset-offsets`: turns the options into plans, applies them and prints them.
+
+use std::collections::BTreeMap;
+
+use ottla_client::{
+    ClientError, TopicPartition,
+    admin::groups::{GroupDescription, GroupKind, OffsetReset, ResetPlan, ResetTarget},
+};
+
+use super::{
+    checks::{TARGETS, names},
+    offsets_file::{self, OffsetsFile},
+    session::{Failure, Session, executed, in_runtime, is_not_found},
+    table::{self, WIDTH, Width, length},
+    time, topics,
+};
+use crate::{
+    java::{
+        exception::Exception,
+        java_map::{name_order, partition_order},
+    },
+    print::log::{Level, log},
+};
+
+const LOGGER: &str = "org.apache.kafka.tools.OffsetsUtils";
+
+/// The resets of one command. All of them are planned before the first is applied.
+#[derive(Debug)]
+pub(crate) struct Resets<'a> {
+    session: &'a Session<'a>,
+    kind: GroupKind,
+    /// The contents of `--from-file`, once a group has needed them.
+    file: Option<OffsetsFile>,
+    /// The groups of the command, including those without a plan.
+    groups: Vec<String>,
+    /// Each plan, with its partitions in the order of the output.
+    plans: BTreeMap<String, (ResetPlan, Vec<TopicPartition>)>,
+}
+
+impl<'a> Resets<'a> {
+    pub(crate) const fn new(session: &'a Session<'a>, kind: GroupKind) -> Self {
+        Self {
+            session,
+            kind,
+            file: None,
+            groups: Vec::new(),
+            plans: BTreeMap::new(),
+        }
+    }
+
+    /// Adds a group to the output, and returns whether it can be reset: it has no members, or does
+    /// not exist yet.
+    pub(crate) fn admit(
+        &mut self,
+        id: &str,
+        described: &Result<GroupDescription, ClientError>,
+    ) -> Result<bool, Failure> {
+        self.groups.push(id.to_owned());
+        match described {
+            Ok(group) if !group.state.is_inactive() => {
+                let state = group.state;
+                self.session.error(format_args!(
+                    "Assignments can only be reset if the group '{id}' is inactive, but the current state is {state}."
+                ));
+                Ok(false)
+            }
+            Err(error) if !is_not_found(error) => Err(in_runtime(&executed(error.clone())).into()),
+            _ => Ok(true),
+        }
+    }
+
+    /// Plans the reset of `partitions` of a group.
+    pub(crate) async fn plan(
+        &mut self,
+        group: &str,
+        mut partitions: Vec<TopicPartition>,
+    ) -> Result<(), Failure> {
+        let session = self.session;
+        let target = if let Some(path) = session.parsed.values("from-file").first() {
+            session.admin.check_partitions(&partitions).await?;
+            let Some(offsets) = self.offsets_in_file(path, group)? else {
+                session.error(format_args!("No reset plan for group {group} found"));
+                return Ok(());
+            };
+            partitions = partition_order(offsets.iter().map(|(it, _)| it.clone()));
+            ResetTarget::Offsets(offsets.into_iter().collect())
+        } else {
+            target(session)?
+        };
+        let reset = OffsetReset::new(self.kind, group, partitions, target);
+        let plan = session.admin.plan_offset_reset(&reset).await?;
+        let mut partitions = reset.partitions;
+        if reset.target == ResetTarget::Current {
+            // Apache Kafka's tools add the partitions without an offset last.
+            partitions.sort_by_key(|it| plan.partitions.get(it).map(|it| it.current.is_none()));
+        }
+        let partitions = partition_order(partitions);
+        warn(session, &plan, &partitions, &reset.target);
+        self.plans.insert(group.to_owned(), (plan, partitions));
+        Ok(())
+    }
+
+    fn offsets_in_file(
+        &mut self,
+        path: &str,
+        group: &str,
+    ) -> Result<Option<Vec<(TopicPartition, i64)>>, Failure> {
+        if self.file.is_none() {
+            let file = offsets_file::read(path, self.is_single_group().then_some(group));
+            self.file = Some(file.map_err(|failure| match failure {
+                Failure::Thrown(exception) => in_runtime(&exception).into(),
+                failure => failure,
+            })?);
+        }
+        Ok(self.file.as_mut().and_then(|file| file.remove(group)))
+    }
+
+    fn is_single_group(&self) -> bool {
+        self.session.parsed.values("group").len() == 1
+    }
+
+    /// Applies the plans if `--execute` is given. Stops at the first that fails.
+    pub(crate) async fn execute(&self) -> Result<(), Failure> {
+        if self.session.has("execute") {
+            for (plan, partitions) in self.plans.values() {
+                apply(self.session, plan, partitions).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Prints the new offsets as a table, or as CSV with `--export`.
+    pub(crate) fn print(&self) {
+        let out = &self.session.io.out;
+        let plans = name_order(&self.groups).into_iter();
+        let plans = plans.filter_map(|group| self.plans.get(group));
+        let rows = plans.flat_map(|(plan, partitions)| {
+            let row = |it| Some((plan.group.as_str(), it, plan.partitions.get(it)?.offset));
+            partitions.iter().filter_map(row)
+        });
+        if self.session.has("export") {
+            let has_group = !self.is_single_group();
+            let lines = rows.map(|(group, partition, offset)| {
+                offsets_file::line(has_group.then_some(group), partition, offset)
+            });
+            return out.line(lines.collect::<String>());
+        }
+        let Some(longest) = self.groups.iter().map(|group| length(group)).max() else {
+            return out.line("");
+        };
+        let (group, topic, offset) = match self.kind {
+            GroupKind::Streams => (Width::Fixed(30), Width::Fixed(30), Width::Fixed(15)),
+            _ => (Width::Fixed(longest.max(WIDTH)), Width::FIT, Width::NONE),
+        };
+        let columns = [
+            ("GROUP", group),
+            ("TOPIC", topic),
+            ("PARTITION", Width::Fixed(10)),
+            ("NEW-OFFSET", offset),
+        ];
+        let rows = rows.map(|(group, it, offset)| {
+            let (topic, index) = (it.topic.to_string(), it.partition.to_string());
+            [group.to_owned(), topic, index, offset.to_string()]
+        });
+        table::print_spaced(out, columns, rows);
+    }
+}
+
+/// The partitions of `option`, which is `--topic` or `--input-topic`. Only `--from-file` needs none.
+pub(crate) async fn scope(
+    session: &Session<'_>,
+    option: &str,
+) -> Result<Vec<TopicPartition>, Failure> {
+    if !session.has(option) && !session.has("from-file") {
+        let message = "One of the reset scopes should be defined: --all-topics, --topic.";
+        return Err(Failure::Usage(message.to_owned()));
+    }
+    let named = topics::resolve(&session.admin, &session.values(option)).await?;
+    match named.failed.into_iter().next() {
+        Some((_, error)) => Err(Failure::Thrown(error.into())),
+        None => Ok(named.partitions),
+    }
+}
+
+/// The partitions for which a consumer or streams group has committed offsets.
+pub(crate) async fn committed(
+    session: &Session<'_>,
+    group: &str,
+) -> Result<Vec<TopicPartition>, Failure> {
+    let results = session.admin.group_offsets(&[group.to_owned()]).await;
+    let offsets: Result<Vec<_>, _> = results.into_values().collect();
+    let offsets = offsets.map_err(|error| in_runtime(&executed(error)))?;
+    Ok(partition_order(
+        offsets.into_iter().flatten().map(|it| it.0),
+    ))
+}
+
+/// The target that the options name, apart from `--from-file`.
+fn target(session: &Session<'_>) -> Result<ResetTarget, Failure> {
+    let parsed = session.parsed;
+    Ok(if let Some(offset) = parsed.number("to-offset")? {
+        ResetTarget::Offset(offset)
+    } else if let Some(shift) = parsed.number("shift-by")? {
+        ResetTarget::Shift(shift)
+    } else if let Some(text) = parsed.values("to-datetime").first() {
+        ResetTarget::Timestamp(time::datetime(text).map_err(|error| in_runtime(&error))?)
+    } else if let Some(text) = parsed.value("by-duration")? {
+        ResetTarget::Timestamp(time::ago(text)?)
+    } else if parsed.has("to-earliest") {
+        ResetTarget::Earliest
+    } else if parsed.has("to-latest") {
+        ResetTarget::Latest
+    } else if parsed.has("to-current") {
+        ResetTarget::Current
+    } else {
+        return Err(Failure::Usage(format!(
+            "Option '[reset-offsets]' requires one of the following scenarios: [{}]",
+            names(&TARGETS)
+        )));
+    })
+}
+
+/// Warns of the partitions that do not get the offset that was asked for.
+fn warn(session: &Session<'_>, plan: &ResetPlan, order: &[TopicPartition], target: &ResetTarget) {
+    for partition in order {
+        let Some(planned) = plan.partitions.get(partition) else {
+            continue;
+        };
+        let offset = planned.offset;
+        match planned.requested {
+            Some(requested) if requested != offset => {
+                let side = if requested > offset {
+                    "higher than latest"
+                } else {
+                    "lower than earliest"
+                };
+                let text = format_args!(
+                    "New offset ({requested}) is {side} offset for topic partition {partition}. Value will be set to {offset}"
+                );
+                log(&session.io.err, Level::Warn, text, LOGGER);
+            }
+            None if matches!(target, ResetTarget::Timestamp(_)) => {
+                let (topic, index) = (&partition.topic, partition.partition);
+                session.say("");
+                session.say(format_args!(
+                    "Warn: Partition {index} from topic {topic} is empty. Falling back to latest known offset."
+                ));
+            }
+            _ => {}
+        }
+    }
+}
+
+async fn apply(
+    session: &Session<'_>,
+    plan: &ResetPlan,
+    order: &[TopicPartition],
+) -> Result<(), Failure> {
+    let response = session.admin.apply_offset_reset(plan).await;
+    let error_of = |partition: &TopicPartition| match &response {
+        Ok(results) => results.get(partition)?.as_ref().err(),
+        Err(error) => Some(error),
+    };
+    let Some(error) = order.iter().find_map(error_of) else {
+        return Ok(());
+    };
+    let mut exception = Exception::from(error.clone());
+    if error.code().is_some() {
+        let failed = order.iter().filter(|it| error_of(it).is_some());
+        let failed: Vec<_> = failed.map(ToString::to_string).collect();
+        exception.message = Some(format!(
+            "Failed altering group offsets for the following partitions: [{}]",
+            failed.join(", ")
+        ));
+    }
+    Err(Failure::Thrown(exception))
+}

@@ -1,0 +1,194 @@
+//! One run of a group tool: its client, its options and the ways in which it fails.
+
+use std::fmt::Display;
+
+use ottla_client::{Admin, ClientError, ErrorCode, admin::groups::ResetError};
+
+use super::table::printable;
+use crate::{
+    args::options::{ParseError, Parsed, Usage},
+    io::Io,
+    java::exception::Exception,
+    print::{output::Format, report},
+    shared::connect::{self, Bootstrap},
+};
+
+const API_TIMEOUT: &str = "default.api.timeout.ms";
+
+/// The reason why a command ends early.
+#[derive(Debug)]
+pub(crate) enum Failure {
+    /// A mistake in the command line. The table of options follows the message.
+    Usage(String),
+    /// An exception, for which the tool's usual exit code applies.
+    Thrown(Exception),
+    /// A malformed input file. The exit code is 1 in every tool.
+    Malformed(Exception),
+    /// An error of which only the message is printed, with the exit code 1.
+    Terse(Exception),
+}
+
+impl Failure {
+    /// The exception, for a tool that reports all failures alike.
+    pub(crate) fn into_exception(self) -> Exception {
+        match self {
+            Self::Usage(message) => Exception::illegal_argument(message),
+            Self::Thrown(it) | Self::Malformed(it) | Self::Terse(it) => it,
+        }
+    }
+}
+
+impl From<Exception> for Failure {
+    fn from(exception: Exception) -> Self {
+        match exception.class.as_str() {
+            "java.lang.IllegalArgumentException" => Self::Usage(exception.text().to_owned()),
+            _ => Self::Thrown(exception),
+        }
+    }
+}
+
+impl From<ParseError> for Failure {
+    fn from(error: ParseError) -> Self {
+        Self::Thrown(error.into())
+    }
+}
+
+impl From<ResetError> for Failure {
+    fn from(error: ResetError) -> Self {
+        let message = error.to_string();
+        let code = match error {
+            ResetError::Client(error) => return in_runtime(&executed(error)).into(),
+            ResetError::UnknownPartitions(_) => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
+            ResetError::NoLeader(_) => ErrorCode::LEADER_NOT_AVAILABLE,
+            _ => return Self::Usage(message),
+        };
+        Self::Thrown(ClientError::api_with(code, Some(&message)).into())
+    }
+}
+
+/// A failed admin call, as the `ExecutionException` that reaches Apache Kafka's tool.
+pub(crate) fn executed(error: ClientError) -> Exception {
+    Exception::from(error).in_execution()
+}
+
+/// `cause` inside a `RuntimeException`, with which Apache Kafka's tools pass checked exceptions on.
+pub(crate) fn in_runtime(cause: &Exception) -> Exception {
+    Exception::new("java.lang.RuntimeException", cause.to_string())
+}
+
+/// Whether `error` says that a group does not exist, or is of another kind.
+pub(crate) fn is_not_found(error: &ClientError) -> bool {
+    error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND)
+}
+
+/// The way in which a tool reports a [`Failure`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Reporting {
+    pub(crate) usage: &'static Usage,
+    /// The kind of group in messages, such as `consumer`.
+    pub(crate) noun: &'static str,
+    /// The exit code of Apache Kafka's tool after an exception.
+    pub(crate) code: i32,
+}
+
+impl Reporting {
+    /// Prints the failure of a command, if any, and returns the exit code.
+    pub(crate) fn finish(self, io: &Io, parsed: &Parsed, result: Result<(), Failure>) -> i32 {
+        let (exception, code) = match result {
+            Ok(()) => return 0,
+            Err(Failure::Usage(message)) => return self.usage.refuse(&io.err, message),
+            Err(Failure::Terse(exception)) => return terse(io, &exception),
+            Err(Failure::Thrown(exception)) => (exception, self.code),
+            Err(Failure::Malformed(exception)) => (exception, 1),
+        };
+        if parsed.values("output").contains(&"json") {
+            return terse(io, &exception);
+        }
+        report::failure(io, &exception, || {
+            let (noun, message) = (self.noun, exception.text());
+            io.out.line(format_args!(
+                "\nError: Executing {noun} group command failed due to {message}"
+            ));
+            io.err.line(&exception);
+            code
+        })
+    }
+}
+
+/// Reports only the message of `exception`, on standard error.
+pub(crate) fn terse(io: &Io, exception: &Exception) -> i32 {
+    report::failure(io, exception, || {
+        io.err.line(exception.text());
+        1
+    })
+}
+
+/// A command line that has passed its checks, with the client for it.
+#[derive(Debug)]
+pub(crate) struct Session<'a> {
+    pub(crate) admin: Admin,
+    pub(crate) parsed: &'a Parsed,
+    pub(crate) io: &'a Io,
+    pub(crate) format: Format,
+}
+
+impl<'a> Session<'a> {
+    /// Creates the client. `--timeout` limits each of its calls; without that option, so does the
+    /// file of `--command-config`.
+    pub(crate) fn new(parsed: &'a Parsed, io: &'a Io) -> Result<Self, Failure> {
+        let format = Format::parse(parsed.value("output")?)?;
+        if !parsed.has("list") && !parsed.has("describe") {
+            format.require_text("--list or --describe")?;
+        }
+        let properties = connect::properties_of(parsed.value("command-config")?);
+        let mut properties = properties.map_err(|error| match error.class.as_str() {
+            class if class.starts_with("java.io.") || class.starts_with("java.nio.") => {
+                in_runtime(&error)
+            }
+            _ => error,
+        })?;
+        if let Some(timeout) = parsed.number("timeout")?
+            && (parsed.has("timeout") || properties.get(API_TIMEOUT).is_none())
+        {
+            properties.set(API_TIMEOUT, timeout.clamp(0, i32::MAX.into()).to_string());
+        }
+        let bootstrap = parsed.value("bootstrap-server")?.unwrap_or_default();
+        let admin = connect::admin(Bootstrap::Brokers(bootstrap), &properties, &io.err)?;
+        // Each action refuses a number that cannot be parsed, even if it has no use for it.
+        parsed.number("to-offset")?;
+        parsed.number("shift-by")?;
+        Ok(Self {
+            admin,
+            parsed,
+            io,
+            format,
+        })
+    }
+
+    pub(crate) fn has(&self, option: &str) -> bool {
+        self.parsed.has(option)
+    }
+
+    pub(crate) fn values(&self, option: &str) -> Vec<String> {
+        let values = self.parsed.values(option);
+        values.into_iter().map(str::to_owned).collect()
+    }
+
+    /// Prints a line on standard output.
+    pub(crate) fn say(&self, text: impl Display) {
+        self.io.out.line(printable(&self.io.out, &text.to_string()));
+    }
+
+    /// Prints an empty line and a remark on standard error.
+    pub(crate) fn remark(&self, text: impl Display) {
+        let text = text.to_string();
+        let text = printable(&self.io.err, &text);
+        self.io.err.line(format_args!("\n{text}"));
+    }
+
+    /// Prints an error after which the command goes on.
+    pub(crate) fn error(&self, text: impl Display) {
+        self.say("");
+        self.say(format_args!("Error: {text}"));
+    }
+}

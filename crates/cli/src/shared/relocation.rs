@@ -1,0 +1,254 @@
+//! The common part of `ottla balance` and `ottla drain`: shows, executes, resumes or cancels a plan.
+
+mod options;
+mod print;
+mod watch;
+
+use ottla_client::{
+    Admin,
+    admin::balance::{BalanceError, Goal, Plan, Run},
+};
+use serde_json::json;
+
+use crate::{
+    io::Io,
+    java::{exception::Exception, hash_order::joined},
+    print::{
+        output::{self, Format},
+        report,
+    },
+    shared::runtime,
+};
+use watch::Watch;
+
+pub(crate) use options::Options;
+
+/// One invocation.
+struct Command<'a> {
+    admin: Admin,
+    options: &'a Options,
+    /// The brokers on the command line of `drain`; `None` for `balance`.
+    drained: Option<&'a [i32]>,
+    io: &'a Io,
+}
+
+/// Runs `drain` for the brokers `drained`, or else `balance`. The result is the exit code.
+pub(crate) fn run(options: &Options, drained: Option<&[i32]>, io: &Io) -> i32 {
+    let fail = |exception: &Exception| report::plain(io, exception);
+    let admin = match options.connection.admin(&io.err) {
+        Ok(admin) => admin,
+        Err(exception) => return fail(&exception),
+    };
+    let command = Command {
+        admin,
+        options,
+        drained,
+        io,
+    };
+    runtime::run_with_signals(io, async |mut signals| {
+        let mut is_running = false;
+        let code = tokio::select! {
+            result = command.perform(&mut is_running) => result.map_or_else(|it| fail(&it), |()| 0),
+            code = signals.next() => code,
+        };
+        if is_running {
+            let name = if drained.is_some() {
+                "drain"
+            } else {
+                "balance"
+            };
+            io.err.line(format_args!(
+                "Moves that have started continue, throttled. Finish with `ottla {name} --resume`, or revert them with `ottla {name} --cancel`."
+            ));
+        }
+        code
+    })
+}
+
+impl Command<'_> {
+    /// `is_running` says whether a run would stay unfinished if the call ended now.
+    async fn perform(&self, is_running: &mut bool) -> Result<(), Exception> {
+        let options = self.options;
+        let mut goal = Goal::drain(self.drained.unwrap_or_default().iter().copied())
+            .excluding(options.exclude.iter().copied())
+            .ignoring_racks(options.disable_rack_aware);
+        if let Some(id) = goal.drained.intersection(&goal.excluded).next() {
+            return Err(refusal(format!(
+                "Broker {id} cannot be both drained and excluded."
+            )));
+        }
+        let run = self.admin.unfinished_run().await.map_err(explain)?;
+        if !(options.execute || options.resume || options.cancel) {
+            let plan = self.plan(&goal).await?;
+            if let Some(run) = &run {
+                self.io
+                    .err
+                    .line(format_args!("warning: {}", unfinished(run)));
+            }
+            self.show(&plan, false);
+            self.conclude(&plan, false, &[]);
+            return Ok(());
+        }
+        let mut throttle = options.throttle;
+        let mut watch = Watch::new(self.io, options.output);
+        match run {
+            Some(run) if !self.is_about(&run) => return Err(refusal(unfinished(&run))),
+            Some(run) if options.cancel => return self.cancel(Some(&run)).await,
+            Some(run) => {
+                if options.resume {
+                    goal = run.goal().clone();
+                }
+                throttle = throttle.or_else(|| run.throttle());
+                self.say(&format!("Resuming `{}`.", command_of(run.goal())));
+                *is_running = true;
+                let finish = self.admin.finish_run(run, throttle, |it| watch.on(it));
+                let result = finish.await;
+                watch.end();
+                *is_running = matches!(result, Err(BalanceError::Client(_)));
+                result.map_err(explain)?;
+            }
+            None if options.cancel => return self.cancel(None).await,
+            None if options.resume => {
+                return Err(refusal(
+                    "There is no run to resume. Start one with --execute.",
+                ));
+            }
+            None => {}
+        }
+        let plan = self.plan(&goal).await?;
+        self.show(&plan, true);
+        if plan.replicas_to_copy() > 0 {
+            self.say(&print::throttle(throttle));
+        }
+        *is_running = !plan.moves.is_empty();
+        let execution = self.admin.execute_plan(&plan, throttle, |it| watch.on(it));
+        let result = execution.await;
+        watch.end();
+        *is_running &= matches!(result, Err(BalanceError::Client(_)));
+        result.map_err(explain)?;
+        self.check_drained(&goal).await?;
+        self.conclude(&plan, true, watch.warnings());
+        Ok(())
+    }
+
+    /// Whether the command line refers to `run`.
+    fn is_about(&self, run: &Run) -> bool {
+        let drained = &run.goal().drained;
+        match self.drained {
+            None => drained.is_empty(),
+            Some([]) => !drained.is_empty(),
+            Some(ids) => *drained == ids.iter().copied().collect(),
+        }
+    }
+
+    async fn plan(&self, goal: &Goal) -> Result<Plan, Exception> {
+        self.admin.layout().await?.plan(goal).map_err(explain)
+    }
+
+    /// Fails if a drained broker has replicas that others are moving, or that were created during the run.
+    async fn check_drained(&self, goal: &Goal) -> Result<(), Exception> {
+        if goal.drained.is_empty() {
+            return Ok(());
+        }
+        let metadata = self.admin.describe_all_partitions().await?;
+        for id in &goal.drained {
+            let partitions = metadata.topics.values().flat_map(|topic| &topic.partitions);
+            let left = partitions.filter(|it| it.replicas.contains(id)).count();
+            if left > 0 {
+                return Err(refusal(format!(
+                    "Broker {id} still has {left} replica(s), which are new or part of another reassignment. Run the command again when that has ended."
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    async fn cancel(&self, run: Option<&Run>) -> Result<(), Exception> {
+        let mut watch = Watch::new(self.io, self.options.output);
+        let mut moves = Vec::new();
+        if let Some(run) = run {
+            let reverted = self.admin.cancel_run(run, |it| watch.on(it)).await;
+            moves = reverted.map_err(explain)?;
+        }
+        match (self.options.output, run) {
+            (Format::Text, None) => self.say("There is no run to cancel."),
+            (Format::Text, Some(run)) => self.say(&format!(
+                "Cancelled `{}`: reverted {} move(s) and removed the throttle. Moves that had ended stay.",
+                command_of(run.goal()),
+                moves.len()
+            )),
+            (Format::Json, _) => {
+                let document = json!({
+                    "cancelled": run.is_some(),
+                    "reverted": print::moves_json(&moves),
+                    "warnings": watch.warnings(),
+                });
+                output::json(&self.io.out, &document);
+            }
+        }
+        Ok(())
+    }
+
+    fn show(&self, plan: &Plan, will_execute: bool) {
+        if self.options.output == Format::Text {
+            self.io.out.text(print::plan(plan));
+        }
+        for warning in print::warnings(plan) {
+            self.io.err.line(format_args!("warning: {warning}"));
+        }
+        if !will_execute && !plan.is_empty() {
+            self.say("Nothing has changed. Add --execute to carry out the plan.");
+        }
+    }
+
+    fn conclude(&self, plan: &Plan, is_executed: bool, warnings: &[String]) {
+        if self.options.output == Format::Json {
+            output::json(&self.io.out, &print::plan_json(plan, is_executed, warnings));
+        } else if is_executed && !plan.goal.drained.is_empty() {
+            let ids = joined(&plan.goal.drained, ", ");
+            self.say(&format!("Done. No replica is left on broker {ids}."));
+        } else if is_executed && !plan.is_empty() {
+            self.say("Done.");
+        }
+    }
+
+    /// Prints a line that the JSON output does not have.
+    fn say(&self, line: &str) {
+        if self.options.output == Format::Text {
+            self.io.out.line(line);
+        }
+    }
+}
+
+fn refusal(message: impl Into<String>) -> Exception {
+    Exception::kafka(message)
+}
+
+/// The error with the remedy that the command line offers.
+fn explain(error: BalanceError) -> Exception {
+    match error {
+        BalanceError::Client(error) => error.into(),
+        BalanceError::Unfinished(run) => refusal(unfinished(&run)),
+        BalanceError::MissingRack(_) => refusal(format!(
+            "{error} Set broker.rack on it, or add --disable-rack-aware."
+        )),
+        BalanceError::Changed(_) => refusal(format!(
+            "{error} The run has stopped; start it again for a new plan."
+        )),
+        error => refusal(error.to_string()),
+    }
+}
+
+fn unfinished(run: &Run) -> String {
+    let command = command_of(run.goal());
+    format!(
+        "`{command}` is running elsewhere or was interrupted. Finish it with `{command} --resume`, or revert it with `{command} --cancel`."
+    )
+}
+
+fn command_of(goal: &Goal) -> String {
+    if goal.drained.is_empty() {
+        return "ottla balance".to_owned();
+    }
+    format!("ottla drain {}", joined(&goal.drained, ","))
+}

@@ -1,0 +1,148 @@
+//! A plan as text and as JSON.
+
+use indicatif::HumanBytes;
+use ottla_client::{
+    TopicPartition,
+    admin::balance::{DEFAULT_THROTTLE, Load, Move, Plan},
+};
+use serde_json::{Value, json};
+
+use crate::java::hash_order::joined;
+
+/// The most partitions that a warning names.
+const NAMED: usize = 5;
+
+/// The moves, the effect on each broker, and the totals.
+pub(super) fn plan(plan: &Plan) -> String {
+    let mut text = String::new();
+    if !plan.moves.is_empty() {
+        let rows = plan.moves.iter().map(|change| {
+            let copy = match change.added().len() {
+                0 => "-".to_owned(),
+                _ => HumanBytes(change.bytes_to_copy()).to_string(),
+            };
+            let (from, to) = (joined(&change.from, ","), joined(&change.to, ","));
+            [change.partition.to_string(), from, to, copy]
+        });
+        text += &table(["PARTITION", "FROM", "TO", "COPY"], rows);
+    }
+    let rows = plan.brokers.iter().map(|(id, broker)| {
+        let change =
+            |value: fn(&Load) -> String| match (value(&broker.before), value(&broker.after)) {
+                (before, after) if before == after => before,
+                (before, after) => format!("{before} -> {after}"),
+            };
+        let rack = broker.rack.as_deref().unwrap_or("-");
+        [
+            format!("{id}{}", if broker.is_running { "" } else { " (down)" }),
+            rack.escape_debug().to_string(),
+            change(|load| load.replicas.to_string()),
+            change(|load| load.leaders.to_string()),
+            change(|load| HumanBytes(load.bytes).to_string()),
+        ]
+    });
+    text += &table(["BROKER", "RACK", "REPLICAS", "LEADERS", "SIZE"], rows);
+    if plan.is_empty() {
+        return text + "Nothing to move.\n";
+    }
+    let moved = plan
+        .moves
+        .iter()
+        .filter(|it| it.from.first() != it.to.first());
+    text + &format!(
+        "The plan copies {} replica(s), {}, and changes {} leader(s).\n",
+        plan.replicas_to_copy(),
+        HumanBytes(plan.bytes_to_copy()),
+        moved.count() + plan.elections.len()
+    )
+}
+
+/// Left-aligned columns, and an empty line.
+fn table<const N: usize>(header: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
+    let rows: Vec<_> = [header.map(str::to_owned)]
+        .into_iter()
+        .chain(rows)
+        .collect();
+    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
+    let widths: [usize; N] = std::array::from_fn(|column| width(column).unwrap_or(0));
+    let mut text = String::new();
+    for row in &rows {
+        let cells = row.iter().zip(widths);
+        text += joined(cells.map(|(cell, width)| format!("{cell:width$}")), "  ").trim_end();
+        text.push('\n');
+    }
+    text + "\n"
+}
+
+pub(super) fn throttle(rate: Option<u64>) -> String {
+    let shown = HumanBytes(rate.unwrap_or(DEFAULT_THROTTLE));
+    let hint = if rate.is_none() {
+        "; --throttle changes that"
+    } else {
+        ""
+    };
+    format!("Copying at up to {shown}/s per broker{hint}.")
+}
+
+pub(super) fn warnings(plan: &Plan) -> Vec<String> {
+    let kinds = [
+        (
+            &plan.skipped,
+            "are left alone, because they are being reassigned or one of their brokers is down",
+        ),
+        (
+            &plan.in_fewer_racks,
+            "will be in fewer racks, because the remaining brokers allow no more",
+        ),
+    ];
+    let kinds = kinds.into_iter().filter(|(list, _)| !list.is_empty());
+    let warnings = kinds.map(|(list, what)| {
+        let names = joined(list.iter().take(NAMED), ", ");
+        let more = if list.len() > NAMED { ", ..." } else { "" };
+        format!("{} partition(s) {what}: {names}{more}", list.len())
+    });
+    warnings.collect()
+}
+
+pub(super) fn plan_json(plan: &Plan, is_executed: bool, run_warnings: &[String]) -> Value {
+    let load =
+        |it: Load| json!({ "replicas": it.replicas, "leaders": it.leaders, "bytes": it.bytes });
+    let brokers = plan.brokers.iter().map(|(id, broker)| {
+        json!({
+            "broker": id,
+            "rack": broker.rack,
+            "isRunning": broker.is_running,
+            "before": load(broker.before),
+            "after": load(broker.after),
+        })
+    });
+    json!({
+        "executed": is_executed,
+        "replicasToCopy": plan.replicas_to_copy(),
+        "bytesToCopy": plan.bytes_to_copy(),
+        "moves": moves_json(&plan.moves),
+        "elections": partitions_json(&plan.elections),
+        "skipped": partitions_json(&plan.skipped),
+        "inFewerRacks": partitions_json(&plan.in_fewer_racks),
+        "brokers": Vec::from_iter(brokers),
+        "warnings": ([&warnings(plan), run_warnings].concat()),
+    })
+}
+
+pub(super) fn moves_json(moves: &[Move]) -> Value {
+    let moves = moves.iter().map(|change| {
+        json!({
+            "topic": *change.partition.topic,
+            "partition": change.partition.partition.0,
+            "from": change.from,
+            "to": change.to,
+            "bytesToCopy": change.bytes_to_copy(),
+        })
+    });
+    moves.collect()
+}
+
+fn partitions_json(partitions: &[TopicPartition]) -> Value {
+    let entry = |it: &TopicPartition| json!({ "topic": *it.topic, "partition": it.partition.0 });
+    partitions.iter().map(entry).collect()
+}

@@ -1,0 +1,102 @@
+//! Shows the events of a run: a progress bar on a terminal, and otherwise a line now and then.
+
+use std::time::Duration;
+
+use indicatif::{HumanBytes, ProgressBar};
+use ottla_client::admin::balance::{Event, Progress};
+use tokio::time::Instant;
+
+use crate::{
+    io::{Io, Sink},
+    print::{output::Format, progress},
+};
+
+/// The least time between two lines about progress.
+const LINE_INTERVAL: Duration = Duration::from_secs(5);
+
+#[derive(Debug)]
+pub(super) struct Watch<'a> {
+    err: &'a Sink,
+    /// The stream for lines about progress.
+    lines: &'a Sink,
+    bar: Option<ProgressBar>,
+    last_line: Option<Instant>,
+    warnings: Vec<String>,
+}
+
+impl<'a> Watch<'a> {
+    pub(super) fn new(io: &'a Io, format: Format) -> Self {
+        Self {
+            err: &io.err,
+            lines: if format == Format::Text {
+                &io.out
+            } else {
+                &io.err
+            },
+            bar: None,
+            last_line: None,
+            warnings: Vec::new(),
+        }
+    }
+
+    pub(super) fn on(&mut self, event: Event) {
+        let warning = match event {
+            Event::Progress(progress) => return self.show(progress),
+            Event::RateKept { broker, rate } => format!(
+                "Broker {broker} keeps its replication throttle of {}/s, which also limits these moves.",
+                HumanBytes(rate)
+            ),
+            Event::WaitingForBroker(broker) => {
+                format!("Waiting for broker {broker}, which is down.")
+            }
+            Event::RateLeft(broker) => format!(
+                "Broker {broker} is down, and still has the leader.replication.throttled.rate and follower.replication.throttled.rate of this run."
+            ),
+            Event::NotElected(partition, error) => {
+                format!("The preferred leader of {partition} was not elected: {error}")
+            }
+            other => format!("{other:?}"),
+        };
+        if self.warnings.contains(&warning) {
+            return;
+        }
+        let print = || self.err.line(format_args!("warning: {warning}"));
+        match &self.bar {
+            Some(bar) => bar.suspend(print),
+            None => print(),
+        }
+        self.warnings.push(warning);
+    }
+
+    fn show(&mut self, now: Progress) {
+        let moves = format!("{} of {} partition(s)", now.moves_done, now.moves);
+        if self.err.is_terminal() {
+            let bar = self
+                .bar
+                .get_or_insert_with(|| progress::bytes(self.err, now.bytes));
+            bar.set_message(format!("({moves})"));
+            bar.set_position(now.bytes_done);
+        } else if now.moves_done == now.moves
+            || self
+                .last_line
+                .is_none_or(|it| it.elapsed() >= LINE_INTERVAL)
+        {
+            self.last_line = Some(Instant::now());
+            let (done, all) = (HumanBytes(now.bytes_done), HumanBytes(now.bytes));
+            self.lines
+                .line(format_args!("Moved {moves}, {done} of {all}."));
+        }
+    }
+
+    /// Removes the bar.
+    pub(super) fn end(&mut self) {
+        self.last_line = None;
+        if let Some(bar) = self.bar.take() {
+            bar.finish_and_clear();
+        }
+    }
+
+    pub(super) fn warnings(&self) -> &[String] {
+        &self.warnings
+    }
+}

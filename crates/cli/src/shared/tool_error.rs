@@ -1,0 +1,134 @@
+//! The final errors of the tools for partitions and replicas: an exception with its cause, or a bare message.
+
+use std::{ffi::OsString, fmt::Display};
+
+use ottla_client::ClientError;
+
+use crate::{
+    args::options::{ParseError, Parsed, Usage},
+    io::{Io, Sink, lossy},
+    java::exception::Exception,
+    print::report,
+    shared::runtime,
+};
+
+const TERSE: &str = "org.apache.kafka.tools.TerseException";
+
+/// Runs `execute` unless the command line asks for the help or lacks a `required` option. Returns the exit code.
+pub(crate) fn run(
+    usage: &Usage,
+    required: &[&str],
+    arguments: Vec<OsString>,
+    io: &Io,
+    execute: impl AsyncFnOnce(&Parsed, &Io) -> Result<i32, ToolError>,
+) -> i32 {
+    let fail = |error: ToolError| error.report(io, &io.err, "");
+    let parsed = match usage.parse(&lossy(arguments)) {
+        Ok(parsed) => parsed,
+        Err(error) => return fail(error.into()),
+    };
+    if let Some(code) = usage.answer(&parsed, &io.out, &io.err) {
+        return code;
+    }
+    if let Err(code) = usage.require(&parsed, required, &io.err) {
+        return code;
+    }
+    runtime::run(io, async {
+        execute(&parsed, io).await.unwrap_or_else(fail)
+    })
+}
+
+/// The error with which a tool ends.
+#[derive(Clone, Debug)]
+pub(crate) struct ToolError {
+    exception: Exception,
+    /// A more precise reason, such as the line of a file. A terminal gets only this.
+    cause: Option<Box<Exception>>,
+}
+
+impl ToolError {
+    /// An error of which Apache Kafka's tools print only the message.
+    pub(crate) fn terse(message: impl Into<String>) -> Self {
+        Exception::new(TERSE, message).into()
+    }
+
+    /// An `AdminCommandFailedException`.
+    pub(crate) fn command_failed(message: impl Into<String>) -> Self {
+        Exception::new(
+            "org.apache.kafka.tools.AdminCommandFailedException",
+            message,
+        )
+        .into()
+    }
+
+    /// An `AdminOperationException`.
+    pub(crate) fn operation(message: impl Into<String>) -> Self {
+        Exception::new("org.apache.kafka.tools.AdminOperationException", message).into()
+    }
+
+    pub(crate) fn caused_by(mut self, cause: Exception) -> Self {
+        self.cause = Some(Box::new(cause));
+        self
+    }
+
+    /// This error inside a `RuntimeException`.
+    pub(crate) fn unchecked(self) -> Self {
+        Self {
+            exception: Exception::new("java.lang.RuntimeException", self.exception.to_string()),
+            cause: self.cause.or_else(|| Some(Box::new(self.exception))),
+        }
+    }
+
+    pub(crate) fn is_terse(&self) -> bool {
+        self.exception.class == TERSE
+    }
+
+    /// Prints the message after `prefix` to `sink`, and unless it is terse, the exception, its cause and an
+    /// empty line. Returns the exit code.
+    pub(crate) fn report(&self, io: &Io, sink: &Sink, prefix: impl Display) -> i32 {
+        let mut plain = self.exception.clone();
+        if let Some(cause) = &self.cause {
+            plain = Exception::new(
+                &cause.class,
+                cause.text().lines().next().unwrap_or_default(),
+            );
+        }
+        report::failure(io, &plain, || {
+            let exception = &self.exception;
+            let mut text = format!("{prefix}{}\n", exception.text());
+            if !self.is_terse() {
+                text += &format!("{exception}\n");
+                let cause = self.cause.as_ref().map(ToString::to_string);
+                if let Some(cause) = cause.filter(|cause| cause != exception.text()) {
+                    text += &format!("Caused by: {cause}\n");
+                }
+                text.push('\n');
+            }
+            sink.text(text);
+            1
+        })
+    }
+}
+
+impl From<Exception> for ToolError {
+    fn from(exception: Exception) -> Self {
+        Self {
+            exception,
+            cause: None,
+        }
+    }
+}
+
+impl From<ParseError> for ToolError {
+    fn from(error: ParseError) -> Self {
+        Exception::from(error).into()
+    }
+}
+
+/// A failed admin call reaches Apache Kafka's tools inside an `ExecutionException`.
+impl From<ClientError> for ToolError {
+    fn from(error: ClientError) -> Self {
+        let cause = Exception::from(error);
+        Self::from(cause.in_execution()).caused_by(cause)
+    }
+}

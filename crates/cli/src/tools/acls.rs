@@ -1,0 +1,225 @@
+//! `kafka-acls`: lists, adds and removes ACLs.
+
+mod options;
+mod selection;
+
+use std::{
+    ffi::OsString,
+    io::{BufRead as _, BufReader, Read},
+    mem,
+};
+
+use ottla_client::{
+    Admin,
+    admin::acls::{AclFilter, PatternType},
+};
+use serde_json::json;
+
+use crate::{
+    args::{options::Parsed, principal::principals, syntax::Syntax},
+    io::{Io, Sink, lossy},
+    java::exception::Exception,
+    print::{
+        output::{self, Format},
+        report,
+    },
+    shared::{connect, runtime},
+};
+use options::USAGE;
+use selection::{Acls, Entry, Failure, by_resource};
+
+pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
+
+/// Runs the tool; the result is the exit code.
+pub(crate) fn run(arguments: Vec<OsString>, mut io: Io) -> i32 {
+    let parsed = match USAGE.parse(&lossy(arguments)) {
+        Ok(parsed) => parsed,
+        Err(error) => return USAGE.refuse(&io.err, error),
+    };
+    if let Err(code) = options::check(&parsed, &io) {
+        return code;
+    }
+    let input = mem::replace(&mut io.input, Box::new(std::io::empty()));
+    runtime::run(&io, async {
+        match execute(&parsed, input, &io).await {
+            Ok(()) => 0,
+            Err(Failure::Usage(message)) => USAGE.refuse(&io.err, message),
+            Err(Failure::Exception(exception)) => report::failure(&io, &exception, || {
+                let message = exception.text();
+                io.out.line(format_args!(
+                    "Error while executing ACL command: {message}\n{exception}\n"
+                ));
+                1
+            }),
+        }
+    })
+}
+
+async fn execute(parsed: &Parsed, input: Box<dyn Read + Send>, io: &Io) -> Result<(), Failure> {
+    let format = Format::parse(parsed.value("output")?)?;
+    let admin = connect::admin_of(parsed, &io.err)?;
+    if parsed.has("list") {
+        return list(&admin, parsed, format, &io.out).await;
+    }
+    format.require_text("--list")?;
+    if parsed.has("add") {
+        add(&admin, parsed, &io.out).await
+    } else {
+        remove(&admin, parsed, BufReader::new(input), io).await
+    }
+}
+
+/// One line for each entry, without a final line end.
+fn lines<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> String {
+    let lines: Vec<_> = entries.into_iter().map(|it| format!("\t{it}")).collect();
+    lines.join("\n")
+}
+
+async fn add(admin: &Admin, parsed: &Parsed, out: &Sink) -> Result<(), Failure> {
+    let pattern_type = selection::pattern_type(parsed)?;
+    if !matches!(pattern_type, PatternType::LITERAL | PatternType::PREFIXED) {
+        return Err(Failure::Usage(format!(
+            "A '--resource-pattern-type' value of '{pattern_type}' is not valid when adding acls."
+        )));
+    }
+    let selected = selection::selected(parsed)?;
+    if selected.values().any(|entries| entries.is_empty()) {
+        return Err(Failure::Usage(
+            "You must specify one of: --allow-principal, --deny-principal when trying to add ACLs."
+                .to_owned(),
+        ));
+    }
+    for (pattern, entries) in &selected {
+        let existing = admin.describe_acls(&pattern.filter(None)).await?;
+        let (old, new): (Vec<_>, Vec<_>) = entries
+            .iter()
+            .partition(|it| existing.contains(&pattern.acl(it)));
+        for entry in old {
+            out.line(format_args!(
+                "Acl (pattern={pattern}, entry={entry}) already exists."
+            ));
+        }
+        if new.is_empty() {
+            continue;
+        }
+        let acls: Vec<_> = new.iter().map(|entry| pattern.acl(entry)).collect();
+        out.line(format_args!(
+            "Adding ACLs for resource `{pattern}`: \n {}\n",
+            lines(new)
+        ));
+        admin
+            .create_acls(&acls)
+            .await?
+            .into_iter()
+            .collect::<Result<(), _>>()?;
+    }
+    Ok(())
+}
+
+type Answers = BufReader<Box<dyn Read + Send>>;
+
+async fn remove(
+    admin: &Admin,
+    parsed: &Parsed,
+    mut answers: Answers,
+    io: &Io,
+) -> Result<(), Failure> {
+    for (pattern, entries) in &selection::selected(parsed)? {
+        if !parsed.has("force") {
+            io.out.line(if entries.is_empty() {
+                format!("Are you sure you want to delete all ACLs for resource filter `{pattern}`? (y/n)")
+            } else {
+                let lines = lines(entries);
+                format!("Are you sure you want to remove ACLs: \n {lines}\n from resource filter `{pattern}`? (y/n)")
+            });
+            let is_confirmed;
+            (is_confirmed, answers) = confirm(answers, io.interactive).await?;
+            if !is_confirmed {
+                continue;
+            }
+        }
+        let mut filters: Vec<_> = entries.iter().map(|it| pattern.filter(Some(it))).collect();
+        if filters.is_empty() {
+            filters.push(pattern.filter(None));
+        }
+        for deleted in admin.delete_acls(&filters).await? {
+            deleted?;
+        }
+    }
+    Ok(())
+}
+
+/// Reads one answer. As in Apache Kafka's tool, only a terminal can give it.
+async fn confirm(mut answers: Answers, is_interactive: bool) -> Result<(bool, Answers), Exception> {
+    if !is_interactive {
+        let message =
+            "The question needs a terminal. Use --force to remove the ACLs without asking.";
+        return Err(Exception::new("java.lang.IllegalStateException", message));
+    }
+    let read = tokio::task::spawn_blocking(move || {
+        let mut line = String::new();
+        answers.read_line(&mut line)?;
+        Ok((line.trim().eq_ignore_ascii_case("y"), answers))
+    });
+    let read = read
+        .await
+        .unwrap_or_else(|error| Err(std::io::Error::from(error)));
+    read.map_err(|error| Exception::of_file("standard input", &error))
+}
+
+async fn list(admin: &Admin, parsed: &Parsed, format: Format, out: &Sink) -> Result<(), Failure> {
+    let mut filters: Vec<_> = selection::patterns(parsed)?
+        .iter()
+        .map(|it| it.filter(None))
+        .collect();
+    if filters.is_empty() {
+        filters.push(AclFilter::default());
+    }
+    let mut principals = principals(parsed, "principal")?;
+    principals.sort();
+    principals.dedup();
+    let mut acls = Vec::new();
+    for filter in &filters {
+        acls.extend(admin.describe_acls(filter).await?);
+    }
+    if format == Format::Json {
+        acls.retain(|acl| {
+            principals.is_empty() || principals.iter().any(|it| it.as_str() == acl.principal)
+        });
+        acls.sort();
+        acls.dedup();
+        let documents = acls.iter().map(|acl| {
+            json!({
+                "resourceType": acl.resource_type.to_string(),
+                "resourceName": acl.resource_name,
+                "patternType": acl.pattern_type.to_string(),
+                "principal": acl.principal,
+                "host": acl.host,
+                "operation": acl.operation.to_string(),
+                "permissionType": acl.permission.to_string(),
+            })
+        });
+        output::json(out, &documents.collect());
+    } else if principals.is_empty() {
+        print(&by_resource(acls), out);
+    } else {
+        for principal in principals {
+            out.line(format_args!("ACLs for principal `{principal}`"));
+            let own = acls
+                .iter()
+                .filter(|acl| acl.principal == principal.as_str());
+            print(&by_resource(own.cloned()), out);
+        }
+    }
+    Ok(())
+}
+
+fn print(acls: &Acls, out: &Sink) {
+    let blocks = acls.iter().map(|(pattern, entries)| {
+        format!(
+            "Current ACLs for resource `{pattern}`:\n{}\n\n",
+            lines(entries)
+        )
+    });
+    out.text(blocks.collect::<String>());
+}

@@ -1,0 +1,184 @@
+//! The consumer's configuration, from defaults, file and options.
+
+use std::time::Duration;
+
+use ottla_client::OffsetSpec;
+use ottla_config::Properties;
+use ottla_types::Saturate;
+
+use super::options::USAGE;
+use crate::{
+    args::options::{ParseError, Parsed},
+    io::{Io, Sink},
+    java::exception::Exception,
+    print::report,
+    properties::{
+        consumer::{ConsumerSettings, random_group},
+        support::{self, Client},
+    },
+    shared::console,
+};
+
+/// Where one partition is started.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Start {
+    At(i64),
+    Spec(OffsetSpec),
+}
+
+/// The topics or partitions that are read.
+#[derive(Clone, Debug)]
+pub(super) enum Topics {
+    Named(String),
+    Matching(String),
+    Partition(String, i32, Start),
+}
+
+pub(super) struct Settings {
+    pub(super) topics: Topics,
+    pub(super) timeout: Option<Duration>,
+    properties: Properties,
+}
+
+impl Settings {
+    /// The settings that the options ask for. The error is the exit code, after an error message was printed.
+    pub(super) fn of(parsed: &Parsed, io: &Io) -> Result<Self, i32> {
+        let topics = topics(parsed, io)?;
+        let timeout = console::settings::timeout(parsed);
+        Ok(Self {
+            topics,
+            timeout: timeout.map_err(|exception| report::uncaught(io, &exception))?,
+            properties: properties(parsed, io)?,
+        })
+    }
+
+    /// Whether the tool points to the newer group protocol.
+    pub(super) fn shows_hint(&self) -> bool {
+        let newer = self
+            .properties
+            .get("group.protocol")
+            .is_some_and(|protocol| protocol.eq_ignore_ascii_case("consumer"));
+        !newer && !matches!(self.topics, Topics::Partition(..))
+    }
+
+    /// The settings of the client. Properties without an effect are reported.
+    pub(super) fn consumer(&self, err: &Sink) -> Result<ConsumerSettings, Exception> {
+        let settings = ConsumerSettings::lenient(&self.properties, err)?;
+        support::check(Client::Consumer, &self.properties, err)?;
+        Ok(settings)
+    }
+}
+
+fn topics(parsed: &Parsed, io: &Io) -> Result<Topics, i32> {
+    let uncaught = |error: ParseError| report::uncaught(io, &error.into());
+    let value = |name: &str| parsed.value(name).map_err(uncaught);
+    if let Some(pattern) = value("include")? {
+        return Ok(Topics::Matching(pattern.to_owned()));
+    }
+    let topic = value("topic")?.unwrap_or_default().to_owned();
+    let partition = parsed.number("partition").map_err(uncaught)?;
+    let Some(partition) = partition else {
+        return Ok(Topics::Named(topic));
+    };
+    let start = match value("offset")? {
+        Some(text) if parsed.has("offset") => offset(text, &io.err)?,
+        _ if parsed.has("from-beginning") => Start::Spec(OffsetSpec::Earliest),
+        _ => Start::Spec(OffsetSpec::Latest),
+    };
+    Ok(Topics::Partition(topic, partition.saturate(), start))
+}
+
+fn offset(text: &str, err: &Sink) -> Result<Start, i32> {
+    match text.to_lowercase().as_str() {
+        "earliest" => Ok(Start::Spec(OffsetSpec::Earliest)),
+        "latest" => Ok(Start::Spec(OffsetSpec::Latest)),
+        number => number
+            .parse()
+            .ok()
+            .filter(|offset| *offset >= 0)
+            .map(Start::At)
+            .ok_or_else(|| {
+                let message = format!(
+                    "The provided offset value '{text}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long."
+                );
+                USAGE.refuse(err, message)
+            }),
+    }
+}
+
+fn properties(parsed: &Parsed, io: &Io) -> Result<Properties, i32> {
+    let mut properties = console::settings::properties(&USAGE, parsed, "consumer.config", io)?;
+    set_reset(parsed, &mut properties, &io.err)?;
+    let isolation = parsed.value("isolation-level");
+    let isolation = isolation.map_err(|error| report::uncaught(io, &error.into()))?;
+    if let Some(level) = isolation.filter(|_| parsed.has("isolation-level")) {
+        properties.set("isolation.level", level);
+    }
+    // A random group commits no offsets.
+    if properties.get("group.id").is_none() {
+        properties.set("group.id", random_group("console-consumer"));
+        if properties.get("enable.auto.commit").is_none() {
+            properties.set("enable.auto.commit", "false");
+        }
+    }
+    if properties.get("client.id").is_none() {
+        properties.set("client.id", "console-consumer");
+    }
+    Ok(properties)
+}
+
+fn set_reset(parsed: &Parsed, properties: &mut Properties, err: &Sink) -> Result<(), i32> {
+    let from_beginning = parsed.has("from-beginning");
+    match properties.get("auto.offset.reset") {
+        Some(reset) if from_beginning && reset != "earliest" => {
+            err.line(format_args!(
+                "Can't simultaneously specify --from-beginning and 'auto.offset.reset={reset}', please remove one option"
+            ));
+            Err(1)
+        }
+        Some(_) => Ok(()),
+        None => {
+            let reset = if from_beginning { "earliest" } else { "latest" };
+            properties.set("auto.offset.reset", reset);
+            Ok(())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_client::Isolation;
+
+    use super::*;
+
+    fn settings(options: &str, err: &Sink) -> Option<ConsumerSettings> {
+        let line = format!("--bootstrap-server 127.0.0.1:1 --group g {options}");
+        let arguments: Vec<_> = line.split_whitespace().map(String::from).collect();
+        let (mut io, _) = Io::captured(b"");
+        io.err = err.clone();
+        let settings = Settings::of(&USAGE.parse(&arguments).expect("valid"), &io);
+        settings.ok()?.consumer(err).ok()
+    }
+
+    #[test]
+    fn every_consumer_property_is_read_or_reported() {
+        support::tests::assert_no_key_is_dropped(|property, err| {
+            let settings = settings(&format!("--command-property {property}"), err);
+            format!("{settings:?}")
+        });
+    }
+
+    #[test]
+    fn a_property_overrides_the_default_of_an_option_but_not_its_value() {
+        let (io, _) = Io::captured(b"");
+        let isolation = |option| {
+            let options = format!("--command-property isolation.level=read_committed {option}");
+            settings(&options, &io.err).expect("valid").config.isolation
+        };
+        assert_eq!(isolation(""), Isolation::ReadCommitted);
+        assert_eq!(
+            isolation("--isolation-level read_uncommitted"),
+            Isolation::ReadUncommitted
+        );
+    }
+}

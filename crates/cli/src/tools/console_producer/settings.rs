@@ -1,0 +1,134 @@
+//! The producer's configuration, from defaults, file and options.
+
+use ottla_client::{Connector, ProducerConfig};
+use ottla_config::Properties;
+
+use super::Mistake;
+use crate::{
+    args::options::Parsed,
+    io::Sink,
+    properties::{
+        load, pairs,
+        producer::ProducerSettings,
+        resolve,
+        support::{self, Client},
+    },
+};
+
+pub(super) struct Settings {
+    pub(super) topic: String,
+    pub(super) sync: bool,
+    pub(super) client: Connector,
+    pub(super) producer: ProducerConfig,
+}
+
+/// Options that set a property. A given option takes precedence over the property, and its default holds if
+/// the property is not set.
+const OPTIONS: [(&str, &str, bool); 10] = [
+    ("timeout", "linger.ms", true),
+    ("request-required-acks", "acks", false),
+    ("request-timeout-ms", "request.timeout.ms", true),
+    ("message-send-max-retries", "retries", true),
+    ("retry-backoff-ms", "retry.backoff.ms", true),
+    ("max-memory-bytes", "buffer.memory", true),
+    ("batch-size", "batch.size", true),
+    ("max-partition-memory-bytes", "batch.size", true),
+    ("metadata-expiry-ms", "metadata.max.age.ms", true),
+    ("max-block-ms", "max.block.ms", true),
+];
+
+impl Settings {
+    pub(super) fn of(parsed: &Parsed, err: &Sink) -> Result<Self, Mistake> {
+        let bootstrap = parsed.value("bootstrap-server")?.unwrap_or_default();
+        let mut properties = properties(parsed, err)?;
+        let (key, option) = ("bootstrap.servers", "bootstrap-server");
+        support::set_from_option(&mut properties, key, option, bootstrap, err);
+        let ProducerSettings { client, config, .. } = ProducerSettings::of(&properties, err)?;
+        Ok(Self {
+            topic: parsed.value("topic")?.unwrap_or_default().to_owned(),
+            sync: parsed.has("sync"),
+            client,
+            producer: config,
+        })
+    }
+}
+
+fn properties(parsed: &Parsed, err: &Sink) -> Result<Properties, Mistake> {
+    let mut file = None;
+    for option in ["producer.config", "command-config"] {
+        file = parsed.value(option)?.or(file);
+    }
+    let mut properties = match file {
+        Some(path) => load(path)?,
+        None => Properties::default(),
+    };
+    for option in ["producer-property", "command-property"] {
+        let given = pairs(&parsed.values(option))?;
+        for (key, value) in given.iter() {
+            properties.set(key, value);
+        }
+    }
+    let mut properties = resolve(properties)?;
+    let codec = codec(parsed)?;
+    let (key, option) = ("compression.type", "compression-codec");
+    support::set_from_option(&mut properties, key, option, &codec, err);
+    // The default of this option is not set, because it would cause a warning.
+    if parsed.has("socket-buffer-size")
+        && let Some(size) = parsed.number("socket-buffer-size")?
+    {
+        properties.set("send.buffer.bytes", size.to_string());
+    }
+    if properties.get("client.id").is_none() {
+        properties.set("client.id", "console-producer");
+    }
+    for (option, key, is_number) in OPTIONS {
+        if !parsed.has(option) && properties.get(key).is_some() {
+            continue;
+        }
+        let value = if is_number {
+            parsed.number(option)?.map(|number| number.to_string())
+        } else {
+            parsed.value(option)?.map(str::to_owned)
+        };
+        if let Some(value) = value {
+            properties.set(key, value);
+        }
+    }
+    support::check(Client::Producer, &properties, err)?;
+    Ok(properties)
+}
+
+/// The compression that the options select; `--compression-codec` without a value means gzip.
+fn codec(parsed: &Parsed) -> Result<String, Mistake> {
+    let codec = match parsed.value("compression-codec")? {
+        Some(codec) => codec,
+        None if parsed.has("compression-codec") => "gzip",
+        None => "none",
+    };
+    Ok(codec.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tools::console_producer::USAGE;
+
+    #[test]
+    fn every_producer_property_is_read_or_reported() {
+        support::tests::assert_no_key_is_dropped(|property, err| {
+            let arguments = [
+                "--bootstrap-server",
+                "127.0.0.1:1",
+                "--command-property",
+                property,
+            ];
+            let parsed = USAGE.parse(&arguments.map(String::from)).expect("valid");
+            format!(
+                "{:?}",
+                Settings::of(&parsed, err)
+                    .ok()
+                    .map(|it| (it.client, it.producer))
+            )
+        });
+    }
+}

@@ -1,0 +1,157 @@
+//! `kafka-console-share-consumer`: prints records as a member of a share group.
+
+mod options;
+
+use std::{ffi::OsString, ops::ControlFlow};
+
+use ottla_client::{AcknowledgeType, Decompressor, ShareConsumer, ShareRecords};
+use ottla_config::Properties;
+
+use crate::{
+    args::{options::Parsed, syntax::Syntax},
+    io::{Io, lossy},
+    java::exception::Exception,
+    properties::{
+        share_consumer::{ShareSettings, log_failures},
+        support::{self, Client},
+    },
+    shared::{
+        console::{Ended, printer::Printer, settings, unknown_error, until_signal},
+        formatter::Formatter,
+        runtime,
+    },
+};
+use options::USAGE;
+
+const LOGGER: &str = "org.apache.kafka.tools.consumer.ConsoleShareConsumer";
+
+pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
+
+/// Runs the tool; the result is the exit code.
+pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
+    let (parsed, properties, formatter) = match prepare(&lossy(arguments), &io) {
+        Ok(prepared) => prepared,
+        Err(code) => return code,
+    };
+    // Heartbeats continue on other threads while the output is blocked.
+    let result = runtime::block_on(consume(&parsed, properties, formatter, &io));
+    let result = result.unwrap_or_else(|error| Err(Exception::kafka(error.to_string())));
+    result.unwrap_or_else(|exception| unknown_error(&io, LOGGER, &exception))
+}
+
+/// The error is the exit code, after the help or an error message was printed.
+fn prepare(arguments: &[String], io: &Io) -> Result<(Parsed, Properties, Formatter), i32> {
+    let parsed = USAGE.parse(arguments);
+    let parsed = parsed.map_err(|error| USAGE.refuse(&io.err, error))?;
+    if let Some(code) = USAGE.answer(&parsed, &io.out, &io.err) {
+        return Err(code);
+    }
+    if !parsed.has("topic") {
+        return Err(USAGE.refuse(&io.err, "--topic is a required argument"));
+    }
+    USAGE.require(&parsed, &["bootstrap-server"], &io.err)?;
+    if parsed.has("reject") && parsed.has("release") {
+        let message = "At most one of --reject and --release may be specified.";
+        return Err(USAGE.refuse(&io.err, message));
+    }
+    let properties = settings::properties(&USAGE, &parsed, "consumer-config", io)?;
+    let formatter = settings::formatter(&USAGE, &parsed, io)?;
+    Ok((parsed, properties, formatter))
+}
+
+async fn consume(
+    parsed: &Parsed,
+    mut properties: Properties,
+    formatter: Formatter,
+    io: &Io,
+) -> Result<i32, Exception> {
+    let mut printer = Printer::new(formatter, settings::timeout(parsed)?, LOGGER, io);
+    for key in ["group.id", "client.id"] {
+        if properties.get(key).is_none() {
+            properties.set(key, "console-share-consumer");
+        }
+    }
+    let key = "share.acknowledgement.mode";
+    support::set_fixed(&mut properties, key, "explicit", &io.err);
+    let settings = ShareSettings::of(&properties, &io.err)?;
+    support::check(Client::ShareConsumer, &properties, &io.err)?;
+    let mut consumer = ShareConsumer::new(settings.client, settings.config);
+    consumer.subscribe(parsed.value("topic")?);
+    let ended = until_signal(print_all(&mut consumer, &mut printer, parsed)).await;
+    let closed = until_signal(async {
+        log_failures(&consumer.close().await, &io.err);
+        ended
+    });
+    Ok(printer.finish(&closed.await, parsed))
+}
+
+async fn print_all(
+    consumer: &mut ShareConsumer,
+    printer: &mut Printer<'_>,
+    parsed: &Parsed,
+) -> Ended {
+    if let Err(exception) = printer.read_limit(parsed) {
+        return Ended::Failed(exception);
+    }
+    let mut decompressor = Decompressor::new();
+    while !printer.is_done() {
+        let fetched = match consumer.poll(printer.patience()).await {
+            Ok(fetched) => fetched,
+            Err(error) => return Ended::Stopped(error.into()),
+        };
+        if fetched.is_empty() && printer.patience().is_zero() {
+            return Ended::Idle;
+        }
+        for records in &fetched {
+            if let Err(ended) = print(records, consumer, printer, parsed, &mut decompressor) {
+                return ended;
+            }
+        }
+    }
+    Ended::Done
+}
+
+/// Prints the records of a partition. They are acknowledged only after their output was written; closing the
+/// consumer releases the others.
+fn print(
+    records: &ShareRecords,
+    consumer: &mut ShareConsumer,
+    printer: &mut Printer<'_>,
+    parsed: &Parsed,
+    decompressor: &mut Decompressor,
+) -> Result<(), Ended> {
+    let usual = match (parsed.has("reject"), parsed.has("release")) {
+        (true, _) => AcknowledgeType::Reject,
+        (_, true) => AcknowledgeType::Release,
+        _ => AcknowledgeType::Accept,
+    };
+    let partition = records.partition();
+    let (mut outcomes, mut printed) = (Vec::with_capacity(records.count()), Ok(()));
+    let read = records.for_each(decompressor, |record| {
+        if printer.is_done() {
+            return ControlFlow::Break(());
+        }
+        let outcome = match printer.print(partition, &record.consumed, Some(record.delivery_count))
+        {
+            Ok(()) => usual,
+            Err(exception) if parsed.has("reject-message-on-error") => {
+                printer.log_error("rejecting this message", &exception);
+                AcknowledgeType::Reject
+            }
+            Err(exception) => {
+                printed = Err(Ended::Failed(exception));
+                return ControlFlow::Break(());
+            }
+        };
+        outcomes.push((record.consumed.record.offset.0, outcome));
+        ControlFlow::Continue(())
+    });
+    if printer.flush() {
+        for (offset, outcome) in outcomes {
+            let acknowledged = consumer.acknowledge(partition, offset, outcome);
+            acknowledged.map_err(|error| Ended::Stopped(error.into()))?;
+        }
+    }
+    read.map_err(|error| Ended::Stopped(error.into()))?;
+    printed
+}

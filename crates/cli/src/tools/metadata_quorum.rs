@@ -1,0 +1,54 @@
+//! `kafka-metadata-quorum`: describes the metadata quorum, and adds and removes its controllers.
+
+mod describe;
+mod options;
+mod voters;
+
+use std::{ffi::OsString, path::Path};
+
+use ottla_config::Properties;
+
+use crate::{
+    args::{argparse::Matches, syntax::Syntax},
+    io::{Io, lossy},
+    shared::{
+        admin_tool::{self, Failure},
+        connect, runtime,
+    },
+};
+use options::PROGRAM;
+
+pub(crate) const SYNTAX: Syntax = Syntax::Argparse(&PROGRAM);
+
+/// Runs the tool; the result is the exit code.
+pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
+    let matches = match PROGRAM.parse(&lossy(arguments), &io.out, &io.err) {
+        Ok(matches) => matches,
+        Err(code) => return code,
+    };
+    runtime::run(&io, async {
+        let result = execute(&matches, &io).await;
+        result.map_or_else(|failure| failure.report(&io), |()| 0)
+    })
+}
+
+async fn execute(matches: &Matches, io: &Io) -> Result<(), Failure> {
+    let format = admin_tool::format(matches, &["describe"])?;
+    let file = matches.value("--command-config");
+    if let Some(path) = file.filter(|path| !Path::new(path).exists()) {
+        return Err(format!("Properties file {path} does not exists!").into());
+    }
+    let properties = connect::properties_of(file)?;
+    // A controller's file may configure the share coordinator, which is no reason for a warning.
+    let for_client = properties
+        .iter()
+        .filter(|(key, _)| !key.starts_with("share."));
+    let for_client = Properties::from_pairs(for_client);
+    let admin = connect::admin(admin_tool::bootstrap(matches)?, &for_client, &io.err)?;
+    match matches.command {
+        "describe" => describe::run(&admin, matches, format, &io.out).await,
+        "remove-controller" => voters::remove(&admin, matches, &io.out).await,
+        _ if file.is_none() => Err("You must supply the configuration file of the controller you are adding when using add-controller.".into()),
+        _ => voters::add(&admin, matches, &properties, &io.out).await,
+    }
+}

@@ -1,0 +1,46 @@
+//! `version-mapping` and `feature-dependencies`: the feature levels of a release, and the features that
+//! another one needs.
+
+use ottla_metadata::MetadataVersion;
+
+use super::Failure;
+use crate::{args::argparse::Matches, io::Sink, shared::feature_levels};
+
+/// `version-mapping`.
+pub(super) fn version_mapping(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
+    let name = matches.value("--release-version");
+    feature_levels::print_mapping(name, out).map_err(Failure::Terse)?;
+    Ok(0)
+}
+
+/// The metadata version of the release `name`, at most `newest`.
+pub(super) fn release(
+    name: &str,
+    newest: Option<MetadataVersion>,
+) -> Result<MetadataVersion, Failure> {
+    feature_levels::release(name, newest).map_err(Failure::Terse)
+}
+
+/// `feature-dependencies`.
+pub(super) fn dependencies(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
+    for argument in matches.values("--feature") {
+        let (name, level) = split(argument)?;
+        let unknown = || format!("Feature level {level} is not supported for feature {name}");
+        feature_levels::print_dependencies(name, level, out, unknown).map_err(Failure::Terse)?;
+    }
+    Ok(0)
+}
+
+fn split(argument: &str) -> Result<(&str, i16), Failure> {
+    let Some((name, level)) = argument.split_once('=') else {
+        return Err(Failure::Terse(format!(
+            "Invalid feature format: {argument}. Expected format: 'feature=version' (e.g. 'group.version=1')"
+        )));
+    };
+    match level.parse() {
+        Ok(level) => Ok((name, level)),
+        Err(_) => Err(Failure::Terse(format!(
+            "Invalid version format: {level} for feature {name}"
+        ))),
+    }
+}

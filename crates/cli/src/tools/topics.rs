@@ -1,0 +1,75 @@
+//! `kafka-topics`: creates, alters, lists, describes and deletes topics.
+
+mod commands;
+mod describe;
+mod options;
+
+use std::ffi::OsString;
+
+use ottla_client::Admin;
+
+use crate::{
+    args::{options::Parsed, syntax::Syntax},
+    io::{Io, Sink, lossy},
+    java::exception::Exception,
+    print::{
+        log::{Level, log},
+        output::Format,
+        report,
+    },
+    shared::{connect, runtime},
+};
+use options::{Action, USAGE};
+
+const LOGGER: &str = "org.apache.kafka.tools.TopicCommand";
+
+pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
+
+/// Runs the tool; the result is the exit code.
+#[must_use]
+pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
+    let parsed = match USAGE.parse(&lossy(arguments)) {
+        Ok(parsed) => parsed,
+        Err(error) => return report::trace(&io, &error.into()),
+    };
+    let action = match options::check(&parsed, &io.out, &io.err) {
+        Ok(action) => action,
+        Err(code) => return code,
+    };
+    let admin = match connect::admin_of(&parsed, &io.err) {
+        Ok(admin) => admin,
+        Err(exception) => return report::trace(&io, &exception),
+    };
+    runtime::run(&io, async {
+        let Err(exception) = execute(action, &parsed, &admin, &io.out).await else {
+            return 0;
+        };
+        report::failure(&io, &exception, || {
+            let message = exception.text();
+            io.out.line(format_args!(
+                "Error while executing topic command : {message}"
+            ));
+            log(&io.err, Level::Error, format_args!("{exception}\n"), LOGGER);
+            1
+        })
+    })
+}
+
+async fn execute(
+    action: Action,
+    parsed: &Parsed,
+    admin: &Admin,
+    out: &Sink,
+) -> Result<(), Exception> {
+    let format = Format::parse(parsed.value("output")?)?;
+    if !matches!(action, Action::List | Action::Describe) {
+        format.require_text("--list and --describe")?;
+    }
+    match action {
+        Action::Create => commands::create(admin, parsed, out).await,
+        Action::Alter => commands::alter(admin, parsed).await,
+        Action::List => commands::list(admin, parsed, format, out).await,
+        Action::Delete => commands::delete(admin, parsed).await,
+        Action::Describe => describe::describe(admin, parsed, format, out).await,
+    }
+}
