@@ -16,7 +16,10 @@ use std::{
 use ottla_cli::Io;
 use tracing::debug;
 
-use crate::{arguments::DETACHED, environment::Environment};
+use crate::environment::Environment;
+
+/// The option that `-daemon` passes to the process that it starts.
+pub(crate) const DETACHED: &str = "-detached";
 
 /// How long to wait for a start. A server that takes longer, for example to recover after a crash, continues
 /// to start.

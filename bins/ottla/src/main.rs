@@ -1,29 +1,24 @@
 //! The `ottla` binary: the server and the tools, chosen by the first argument, or by the name the
 //! binary is called under (`kafka-topics.sh`, `kafka-server-start`, ...).
 
-mod arguments;
-mod catalog;
-mod cluster;
-mod console;
-mod container;
+mod commands;
 mod daemon;
 mod environment;
-mod links;
 mod log;
-mod manual;
-mod mirror;
-mod notify;
 mod platform;
-mod retired;
 mod server;
 mod signals;
-mod stop;
 
 use std::{ffi::OsString, process::ExitCode};
 
 use clap::Parser;
 use ottla_cli::{Io, closest, tool_for};
 use ottla_types::text::Escaped;
+
+use crate::{
+    commands::{catalog, cluster, console, links, manual, mirror, retired},
+    server::stop,
+};
 
 const SERVER: &str = "server-start";
 

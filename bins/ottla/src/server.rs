@@ -1,5 +1,10 @@
 //! `ottla server-start [server.properties] [--override key=value]...`
 
+mod arguments;
+mod container;
+mod notify;
+pub(crate) mod stop;
+
 use std::{
     ffi::OsString,
     fs,
@@ -13,13 +18,8 @@ use ottla_cli::{Io, KAFKA_VERSION};
 use ottla_config::{Loaded, Properties, Sources, Warning, default_log_dir, parse_override};
 use tracing::{error, info, warn};
 
-use crate::{
-    arguments::{Arguments, Parsed, Place, parse},
-    container, daemon,
-    environment::Environment,
-    log, notify,
-    signals::Signals,
-};
+use self::arguments::{Arguments, Parsed, Place, parse};
+use crate::{daemon, environment::Environment, log, signals::Signals};
 
 /// The address of the admin listener unless `ottla.admin.listener` is set.
 const ADMIN_ADDRESS: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 9644);

@@ -5,7 +5,10 @@ use std::{ffi::OsString, fmt::Write as _};
 use clap::{Arg, ArgAction, Command, CommandFactory as _, ValueHint, builder::styling::Style};
 use ottla_cli::{TOOLS, closest};
 
-use crate::{cluster, console, links, manual, mirror, stop};
+use crate::{
+    commands::{cluster, console, links, manual, mirror},
+    server::stop,
+};
 
 const ABOUT: &str = "A Kafka server and its tools in one binary";
 

@@ -19,6 +19,9 @@ use tracing::warn;
 use self::access::Access;
 use crate::{environment::Environment, log, signals::Signals};
 
+/// The name under which this module logs.
+const LOGGER: &str = "ottla::console";
+
 /// Serve the web console for an Ottla or Apache Kafka cluster
 ///
 /// Visitors can do what the cluster's listener allows them. If it uses SASL, they log in with their own credentials.
@@ -106,7 +109,7 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<(), String> {
         io.out
             .line(format_args!("The console is at {scheme}://{address}/"));
         for warning in access.warnings.iter().map(String::as_str).chain(warning) {
-            warn!("{warning}");
+            warn!(target: LOGGER, "{warning}");
         }
         let mut console = Console::new(access.connector)
             .read_only(arguments.read_only)

@@ -9,7 +9,7 @@ use std::{
 use clap::Parser;
 use ottla_cli::{Io, TOOLS, Tool};
 
-use crate::{mirror, retired};
+use crate::commands::{mirror, retired};
 
 /// Create links named kafka-topics.sh and so on, which run this binary
 #[derive(Debug, Parser)]

@@ -9,7 +9,7 @@ use clap::{Command, CommandFactory as _, Parser};
 use clap_complete::Shell;
 use ottla_cli::{Io, TOOLS};
 
-use crate::{catalog, mirror};
+use crate::commands::{catalog, mirror};
 
 /// Print the completion script for a shell
 ///

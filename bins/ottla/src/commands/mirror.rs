@@ -20,7 +20,15 @@ use ottla_mirror::{ConfigError, Flow, Mirror, MirrorConfig, MirrorError, Monitor
 use tokio::net::TcpListener;
 use tracing::{error, info, warn};
 
-use crate::{arguments::DETACHED, daemon, environment::Environment, log, signals::Signals};
+use crate::{
+    daemon::{self, DETACHED},
+    environment::Environment,
+    log,
+    signals::Signals,
+};
+
+/// The name under which this module logs.
+const LOGGER: &str = "ottla::mirror";
 
 pub(crate) const NAME: &str = "mirror-maker";
 pub(crate) const SCRIPT: &str = "connect-mirror-maker.sh";
@@ -91,7 +99,7 @@ pub(crate) fn run(script: Option<&str>, mut words: Vec<OsString>, io: &Io) -> Ex
     }
     let environment = Environment::read();
     for mistake in log::start(&environment).1 {
-        warn!("{mistake}");
+        warn!(target: LOGGER, "{mistake}");
     }
     let is_live = io.interactive && environment.get("TERM").is_some_and(|it| it != "dumb");
     let mut has_reported = !is_detached;
@@ -114,7 +122,10 @@ pub(crate) fn run(script: Option<&str>, mut words: Vec<OsString>, io: &Io) -> Ex
         io.err.line(reason);
     } else {
         report(Err(&reason.replace('\n', "; ")));
-        log_lines(&reason.lines().collect::<Vec<_>>(), |line| error!("{line}"));
+        log_lines(
+            &reason.lines().collect::<Vec<_>>(),
+            |line| error!(target: LOGGER, "{line}"),
+        );
     }
     code.into()
 }
@@ -190,9 +201,10 @@ fn serve(
     is_live: bool,
     started: impl FnOnce(),
 ) -> Result<(), Failure> {
-    log_lines(config.warnings(), |line| {
-        warn!("{}: {line}", arguments.file.display())
-    });
+    log_lines(
+        config.warnings(),
+        |line| warn!(target: LOGGER, "{}: {line}", arguments.file.display()),
+    );
     let cannot = |what: &str, error| {
         Failure(
             START_FAILED,
@@ -216,6 +228,7 @@ fn serve(
             };
             let bound = TcpListener::bind(address).await.map_err(unusable)?;
             info!(
+                target: LOGGER,
                 "Metrics are at http://{}/metrics",
                 bound.local_addr().map_err(unusable)?
             );
@@ -232,7 +245,7 @@ fn serve(
             ));
         }
         let flows: Vec<_> = config.flows().iter().map(heading).collect();
-        info!("Kafka MirrorMaker started: {}", flows.join(", "));
+        info!(target: LOGGER, "Kafka MirrorMaker started: {}", flows.join(", "));
         let monitor = mirror.monitor();
         let failure = tokio::select! {
             biased;
@@ -240,16 +253,16 @@ fn serve(
             () = signals.received() => None,
             () = progress::report(&monitor, is_live, started) => None,
         };
-        info!("Kafka MirrorMaker stopping");
+        info!(target: LOGGER, "Kafka MirrorMaker stopping");
         let failure = match (mirror.stop(STOP_LIMIT).await, failure) {
             (Err(error @ MirrorError::StopTimedOut(_)), failure)
             | (Err(error), failure @ Some(_)) => {
-                warn!("{error}");
+                warn!(target: LOGGER, "{error}");
                 failure
             }
             (stopped, failure) => failure.or_else(|| stopped.err()),
         };
-        info!("Kafka MirrorMaker stopped.");
+        info!(target: LOGGER, "Kafka MirrorMaker stopped.");
         failure.map_or(Ok(()), |error| Err(Failure(ERROR, error.to_string())))
     });
     // A lookup of a host name may still block a thread.

@@ -109,7 +109,7 @@ pub(crate) fn command_of_class(arguments: &mut Vec<OsString>) -> Result<&'static
     let is_mirror_maker_2 = class == "org.apache.kafka.connect.mirror.MirrorMaker";
     arguments.remove(0);
     Ok(if is_mirror_maker_2 {
-        crate::mirror::NAME
+        crate::commands::mirror::NAME
     } else {
         command
     })

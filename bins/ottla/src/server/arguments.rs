@@ -2,6 +2,8 @@
 
 use std::{ffi::OsString, path::PathBuf};
 
+use crate::daemon::DETACHED;
+
 /// The arguments of `server-start`.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Arguments {
@@ -40,9 +42,6 @@ pub(crate) enum Parsed {
     /// Something that `server-start` does not understand.
     Wrong(String),
 }
-
-/// The option that `-daemon` passes to the process that it starts.
-pub(crate) const DETACHED: &str = "-detached";
 
 pub(crate) fn parse(arguments: Vec<OsString>) -> Parsed {
     let mut parsed = Arguments::default();

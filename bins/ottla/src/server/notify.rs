@@ -10,6 +10,9 @@ use ottla_broker::Broker;
 use sd_notify::NotifyState;
 use tracing::warn;
 
+/// The name under which this module logs.
+const LOGGER: &str = "ottla::notify";
+
 /// The interval at which a start extends its timeout.
 const INTERVAL: Duration = Duration::from_secs(5);
 /// The length of each extension, in microseconds.
@@ -62,7 +65,7 @@ fn repeating<T>(interval: Duration, tick: impl Fn() + Send, work: impl FnOnce() 
         };
         let thread = thread::Builder::new().name("notify".to_owned());
         if let Err(error) = thread.spawn_scoped(scope, repeat) {
-            warn!("The start timeout of systemd cannot be extended: {error}");
+            warn!(target: LOGGER, "The start timeout of systemd cannot be extended: {error}");
         }
         work()
     })
@@ -72,7 +75,7 @@ fn send(status: &str, state: Option<NotifyState<'_>>) {
     let status = one_line(status);
     let states = Vec::from_iter(state.into_iter().chain([NotifyState::Status(&status)]));
     if let Err(error) = sd_notify::notify(&states) {
-        warn!("Cannot notify systemd through NOTIFY_SOCKET: {error}");
+        warn!(target: LOGGER, "Cannot notify systemd through NOTIFY_SOCKET: {error}");
     }
 }
 

@@ -10,11 +10,13 @@ use ottla_cli::Io;
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::{
-    SERVER,
-    arguments::{self, Arguments as Start, Parsed, Place},
-    command_name,
+    SERVER, command_name,
     environment::Environment,
-    file_name, platform, server,
+    file_name, platform,
+    server::{
+        self,
+        arguments::{self, Arguments as Start, Parsed, Place},
+    },
 };
 
 /// Stop the servers on this machine

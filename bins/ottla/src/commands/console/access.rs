@@ -115,7 +115,7 @@ mod tests {
     use clap::Parser as _;
 
     use super::*;
-    use crate::console::check_exposure;
+    use crate::commands::console::check_exposure;
 
     fn arguments(flags: &[&str]) -> Arguments {
         let base = [

@@ -10,6 +10,9 @@ use tracing::{info, warn};
 use super::table::Period;
 use crate::log;
 
+/// The name under which this module logs.
+const LOGGER: &str = "ottla::mirror::progress";
+
 const REFRESH: Duration = Duration::from_secs(1);
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -62,15 +65,15 @@ fn terminal_rows() -> Option<usize> {
 
 fn log_flows(period: &Period<'_>) {
     for flow in period.after.flows.iter().filter(|it| it.is_enabled) {
-        info!("{}", period.summary(flow));
+        info!(target: LOGGER, "{}", period.summary(flow));
         if let Some(warning) = period.long_transactions(flow) {
-            warn!("{warning}");
+            warn!(target: LOGGER, "{warning}");
         }
         let partitions = flow.topics.iter().flat_map(|topic| &topic.partitions);
         let mut reasons = partitions.filter_map(|it| it.stopped.as_ref());
         if let Some(first) = reasons.next() {
             let (source, target, all) = (&flow.source, &flow.target, 1 + reasons.count());
-            warn!("[{source}->{target}] Stopped partitions: {all}. {first}");
+            warn!(target: LOGGER, "[{source}->{target}] Stopped partitions: {all}. {first}");
         }
     }
 }

@@ -1,0 +1,9 @@
+//! The commands other than the server and the tools of `ottla-cli`, and the catalog of all commands.
+
+pub(crate) mod catalog;
+pub(crate) mod cluster;
+pub(crate) mod console;
+pub(crate) mod links;
+pub(crate) mod manual;
+pub(crate) mod mirror;
+pub(crate) mod retired;
