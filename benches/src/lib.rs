@@ -4,7 +4,7 @@
 //! loops, the CPU time and memory of a server process, and the servers of a comparison. Brokers are measured through
 //! their protocol only, also by the binary that runs one in its own process to stall its disk.
 //!
-//! `docs/reference/performance.md` explains the method and the commands.
+//! `benches/README.md` explains the method and the commands.
 //!
 //! ```
 //! use ottla_benches::{batch::Batch, clock};

@@ -432,7 +432,7 @@ const MOST_READERS: usize = 8;
 /// How many batches of a read are stepped over to find its end.
 const MOST_STEPS: usize = 128;
 
-/// Copying fewer bytes than this costs less than sending them from the file (`docs/reference/performance.md`).
+/// Copying fewer bytes than this costs less than sending them from the file (`benches/README.md`).
 const LEAST_RANGE: u64 = 192 << 10;
 
 /// A shorter range would save hardly any memory.
