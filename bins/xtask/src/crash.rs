@@ -29,11 +29,7 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), CrashError> {
 /// # Errors
 /// When they fail.
 pub fn simulate(root: &Path, args: &[String]) -> Result<(), CrashError> {
-    cargo(
-        root,
-        "test --test world --test crash --test power_cut -- --ignored",
-        args,
-    )
+    cargo(root, "test --test suite -- --ignored", args)
 }
 
 fn cargo(root: &Path, line: &str, args: &[String]) -> Result<(), CrashError> {

@@ -2,7 +2,7 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-#[path = "embedded/client.rs"]
+#[path = "suite/embedded/client.rs"]
 mod client;
 
 use std::{

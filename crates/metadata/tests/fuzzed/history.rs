@@ -8,7 +8,7 @@ use ottla_metadata::{
 use ottla_protocol::metadata::MetadataRecord;
 use ottla_types::{BrokerId, PartitionIndex, Uuid};
 
-use super::support::{World, through_snapshot};
+use crate::support::{World, through_snapshot};
 
 /// Another node that follows the metadata log, and what it has seen.
 ///

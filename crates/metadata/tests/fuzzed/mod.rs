@@ -1,8 +1,6 @@
 //! The body of this crate's fuzz target.
 
 mod history;
-#[path = "../support/mod.rs"]
-mod support;
 
 use std::time::Duration;
 
@@ -16,7 +14,8 @@ use ottla_metadata::{
     TopicSelector, UnregisterBroker, UpdateFeatures,
 };
 use ottla_types::{BrokerEpoch, BrokerId, PartitionIndex, Uuid};
-use support::{World, registration};
+
+use crate::support::{World, registration};
 
 /// The controller of a cluster of up to four brokers and four topics, whatever happens in whatever order.
 /// [`History`] says what must hold after each decision. In the end all brokers come back: every partition must get

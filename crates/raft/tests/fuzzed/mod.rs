@@ -1,10 +1,6 @@
 //! The body of this crate's fuzz target.
 
-#[allow(dead_code, reason = "other tests ask more of it")]
-#[path = "../simulation/mod.rs"]
-mod simulation;
-
-use simulation::{Trouble, World};
+use crate::simulation::{Trouble, World};
 
 /// A quorum in trouble that the bytes choose: what is lost, delayed, cut off, crashes. Then peace.
 ///

@@ -1,0 +1,19 @@
+//! The server as a process: its start, its log, its disks and bad input.
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod adopt;
+mod bad_input;
+mod bad_start;
+mod cluster;
+mod damaged_metadata;
+mod disk_full;
+mod dynamic_settings;
+#[path = "../inputs/mod.rs"]
+mod inputs;
+mod joining;
+mod log_lines;
+mod lost_directory;
+mod output;
+#[path = "../server/mod.rs"]
+mod server;
+mod upgrade;

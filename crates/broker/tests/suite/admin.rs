@@ -1,0 +1,7 @@
+//! The admin listener of nodes in this process.
+
+mod cluster_metrics;
+mod health;
+mod ports;
+mod security;
+mod support;

@@ -1,0 +1,206 @@
+//! The admin listener of secured nodes.
+
+use std::{fs, io::Write as _, net::TcpStream, path::Path};
+
+use ottla_broker::{Builder, SecurityProtocol};
+use ottla_client::{Admin, AlterConfig, ClientConfig, ConfigResource};
+use ottla_tls::{Authority, Settings, TrustStore, https_agent};
+use tempfile::TempDir;
+
+use super::support::{block_on, builder, get, get_until, try_get, url};
+
+/// Writes a key store from a new authority, and returns the settings of a client that trusts it.
+fn write_key_store(directory: &Path) -> Settings {
+    let valid = 0..4_000_000_000;
+    let authority = Authority::new("authority", valid.clone()).unwrap();
+    let issued = authority.issue("node", &["127.0.0.1"], valid).unwrap();
+    fs::write(directory.join("node.pem"), issued.key_store().expose()).unwrap();
+    let mut settings = Settings::default();
+    settings.trust_store = Some(TrustStore::Pem(authority.certificate()));
+    settings
+}
+
+fn with_key_store(directory: &Path) -> Builder {
+    let builder = builder().set("ssl.keystore.type", "PEM");
+    builder.set(
+        "ssl.keystore.location",
+        directory.join("node.pem").display(),
+    )
+}
+
+#[test]
+fn a_visitor_logs_in_and_sees_only_what_the_acls_allow() {
+    let directory = TempDir::new().unwrap();
+    write_key_store(directory.path());
+    let users = "org.apache.kafka.common.security.plain.PlainLoginModule required user_admin=pencil user_guest=crayon;";
+    // The node itself, and anyone on its plaintext inter-broker listener, may do everything.
+    let cluster = with_key_store(directory.path())
+        .security_protocol(SecurityProtocol::SaslSsl)
+        .set("sasl.enabled.mechanisms", "PLAIN")
+        .set("listener.name.sasl_ssl.plain.sasl.jaas.config", users)
+        .set(
+            "authorizer.class.name",
+            "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        )
+        .set("super.users", "User:ANONYMOUS;User:admin")
+        .topic("salaries", 1)
+        .start()
+        .unwrap();
+    let (status, page) = get(&url(&cluster, "/topics"));
+    assert!(
+        status != 200 && !page.contains("salaries"),
+        "{status} {page}"
+    );
+
+    let agent = https_agent(&Settings::default(), std::time::Duration::from_secs(120)).unwrap();
+    let topics_of = |user: &str, password: &str| {
+        let form = get(&url(&cluster, "/login")).1;
+        let csrf = form
+            .split_once("name=\"csrf\" value=\"")
+            .unwrap()
+            .1
+            .split('"')
+            .next()
+            .unwrap();
+        let fields = [
+            ("csrf", csrf),
+            ("mechanism", "PLAIN"),
+            ("user", user),
+            ("password", password),
+        ];
+        let answer = agent
+            .post(url(&cluster, "/login"))
+            .send_form(fields)
+            .unwrap();
+        let cookie = answer.headers()["set-cookie"]
+            .to_str()
+            .unwrap()
+            .split(';')
+            .next()
+            .unwrap();
+        let page = agent
+            .get(url(&cluster, "/topics"))
+            .header("Cookie", cookie)
+            .call();
+        page.unwrap().body_mut().read_to_string().unwrap()
+    };
+    assert!(topics_of("admin", "pencil").contains("salaries"));
+    assert!(!topics_of("guest", "crayon").contains("salaries"));
+
+    get_until(&url(&cluster, "/metrics/cluster"), |it| {
+        it.contains("salaries")
+    });
+    for (path, status) in [
+        ("/metrics", 403),
+        ("/metrics/cluster", 403),
+        ("/readyz", 200),
+    ] {
+        let rebound = try_get(
+            &Settings::default(),
+            &url(&cluster, path),
+            Some("other.example"),
+        );
+        assert_eq!(rebound.unwrap().0, status, "{path}");
+    }
+}
+
+#[test]
+fn the_console_is_off_where_clients_need_certificates() {
+    let directory = TempDir::new().unwrap();
+    write_key_store(directory.path());
+    let builder = with_key_store(directory.path()).security_protocol(SecurityProtocol::Ssl);
+    let builder = builder
+        .set("ssl.client.auth", "required")
+        .set("ottla.metrics.access", "any");
+    let cluster = builder.start().unwrap();
+    let (status, page) = get(&url(&cluster, "/topics"));
+    assert!(
+        status == 404 && page.contains("the listener SSL requires a client certificate"),
+        "{page}"
+    );
+    let scrape = try_get(
+        &Settings::default(),
+        &url(&cluster, "/metrics"),
+        Some("other.example"),
+    );
+    assert_eq!(scrape.unwrap().0, 200);
+}
+
+#[test]
+fn settings_close_the_console_and_the_metrics() {
+    let closed = builder()
+        .set("ottla.console.mode", "off")
+        .set("ottla.metrics.access", "none");
+    let cluster = closed.start().unwrap();
+    let statuses =
+        ["/", "/metrics", "/metrics/cluster", "/livez"].map(|path| get(&url(&cluster, path)).0);
+    assert_eq!(statuses, [404, 403, 403, 200]);
+
+    let limited = builder().set("ottla.console.mode", "read-only");
+    let cluster = limited
+        .set("ottla.console.allowed.hosts", "kafka.example")
+        .start()
+        .unwrap();
+    let status_for = |host| {
+        try_get(&Settings::default(), &url(&cluster, "/topics"), Some(host))
+            .unwrap()
+            .0
+    };
+    assert!(status_for("kafka.example") == 200 && status_for("other.example") >= 400);
+    let agent = https_agent(&Settings::default(), std::time::Duration::from_secs(120)).unwrap();
+    let change = agent
+        .post(url(&cluster, "/topics"))
+        .config()
+        .http_status_as_error(false)
+        .build();
+    let text = change
+        .send_empty()
+        .unwrap()
+        .body_mut()
+        .read_to_string()
+        .unwrap();
+    assert!(text.contains("read-only"), "{text}");
+}
+
+#[test]
+fn https_uses_a_new_certificate_after_a_change_of_the_configuration() {
+    let directory = TempDir::new().unwrap();
+    let old = write_key_store(directory.path());
+    // Without the prefix, it applies only to Kafka's listeners.
+    let builder = with_key_store(directory.path()).set("ssl.client.auth", "required");
+    let cluster = builder.set("ottla.admin.tls", true).start().unwrap();
+    let live = url(&cluster, "/livez");
+    assert!(live.starts_with("https://"));
+    assert_eq!(try_get(&old, &live, None).unwrap().0, 200);
+
+    let new = write_key_store(directory.path());
+    assert!(try_get(&new, &live, None).is_err());
+    let path = directory.path().join("node.pem");
+    let change = AlterConfig::set(
+        "listener.name.admin.ssl.keystore.location",
+        path.to_str().unwrap(),
+    );
+    let admin = Admin::new(ClientConfig::new(cluster.bootstrap_servers()).unwrap());
+    let changes = [(ConfigResource::broker(1), vec![change])].into();
+    for (_, result) in block_on(admin.alter_each_config(&changes)) {
+        result.unwrap();
+    }
+    assert_eq!(try_get(&new, &live, None).unwrap().0, 200);
+}
+
+#[test]
+fn incomplete_handshakes_do_not_block_a_health_check() {
+    let directory = TempDir::new().unwrap();
+    let trust = write_key_store(directory.path());
+    let builder = with_key_store(directory.path()).set("ottla.admin.tls", true);
+    let cluster = builder.start().unwrap();
+    let address = url(&cluster, "").replace("https://", "");
+    // More than one address may have.
+    let _stalled = [(); 140].map(|()| {
+        let mut socket = TcpStream::connect(&address).unwrap();
+        socket.write_all(&[22, 3, 1, 2, 0, 1]).unwrap();
+        socket
+    });
+    let answer = try_get(&trust, &url(&cluster, "/livez"), None);
+    assert_eq!(answer.unwrap().0, 200);
+}

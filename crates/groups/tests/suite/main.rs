@@ -1,0 +1,13 @@
+//! The group coordinator: transcripts, and the properties of each kind of group.
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod cluster;
+mod consumer_properties;
+mod consumers;
+mod properties;
+mod script;
+mod share_properties;
+mod streams_properties;
+#[path = "../transcript_files/mod.rs"]
+mod transcript_files;
+mod transcripts;

@@ -1,0 +1,9 @@
+//! The controller, driven by commands.
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod corpus;
+mod directories;
+mod features;
+mod reassignments;
+#[path = "../support/mod.rs"]
+mod support;

@@ -1,0 +1,10 @@
+//! The codec: recorded messages, JSON, released names and the fuzz corpus.
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod compat;
+mod corpus;
+mod golden;
+mod json;
+mod leniency;
+#[path = "../vectors/mod.rs"]
+mod vectors;

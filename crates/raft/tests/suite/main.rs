@@ -1,0 +1,7 @@
+//! Simulated quorums, and the fuzz corpus.
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod corpus;
+mod quorum;
+#[path = "../simulation/mod.rs"]
+mod simulation;

@@ -1,0 +1,8 @@
+//! Record batches: recorded ones, properties and the fuzz corpus.
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod corpus;
+mod golden;
+mod properties;
+#[path = "../vectors/mod.rs"]
+mod vectors;

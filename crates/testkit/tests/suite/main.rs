@@ -1,0 +1,6 @@
+//! Crash states, power cuts and simulated clusters.
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod crash;
+mod power_cut;
+mod world;
