@@ -409,10 +409,11 @@ impl Gen<'_> {
         );
     }
 
+    /// Emits `into_owned`. It is `#[inline]`, so that it is compiled only for the messages that a program copies.
     fn owned_copy(&mut self, item: &Struct, owned: &str, flexible: bool) {
         emitln!(
             self.out,
-            "    /// The same value, copied so that it borrows nothing.\n    #[must_use]\n    pub fn into_owned(self) -> {}{owned} {{\n        {} {{",
+            "    /// The same value, copied so that it borrows nothing.\n    #[must_use]\n    #[inline]\n    pub fn into_owned(self) -> {}{owned} {{\n        {} {{",
             item.name,
             item.name
         );

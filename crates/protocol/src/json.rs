@@ -125,6 +125,7 @@ macro_rules! json_by_name {
         /// # Errors
         /// If there is no such message or version, `value` is not its JSON form, or a field is set
         /// that `version` cannot express.
+        #[inline] // Compiled only in the programs that call it.
         pub fn from_json(message: &str, version: i16, value: &Value) -> Result<Vec<u8>, JsonError> {
             let mut writer = Writer::new();
             match message {

@@ -32,6 +32,7 @@ macro_rules! recode_by_name {
         ///
         /// # Errors
         /// [`RecodeError`] says which step failed.
+        #[inline] // Compiled only in the programs that call it.
         pub fn recode(message: &str, version: i16, bytes: &[u8]) -> Result<Vec<u8>, RecodeError> {
             match message {
                 $(stringify!($message) => {

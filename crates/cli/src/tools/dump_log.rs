@@ -3,6 +3,7 @@
 mod frame;
 mod index;
 mod log;
+mod message;
 mod options;
 mod payload;
 mod problems;

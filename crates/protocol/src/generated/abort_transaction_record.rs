@@ -73,6 +73,7 @@ impl<'a> AbortTransactionRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AbortTransactionRecord<'static> {
         AbortTransactionRecord {
             reason: self.reason.map(|value| Cow::Owned(value.into_owned())),

@@ -95,6 +95,7 @@ impl<'a> AccessControlEntryRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AccessControlEntryRecord<'static> {
         AccessControlEntryRecord {
             id: self.id,

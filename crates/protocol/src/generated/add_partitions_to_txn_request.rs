@@ -101,6 +101,7 @@ impl<'a> AddPartitionsToTxnRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AddPartitionsToTxnRequest<'static> {
         AddPartitionsToTxnRequest {
             transactions: self.transactions.into_iter().map(AddPartitionsToTxnTransaction::into_owned).collect(),
@@ -211,6 +212,7 @@ impl<'a> AddPartitionsToTxnTransaction<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AddPartitionsToTxnTransaction<'static> {
         AddPartitionsToTxnTransaction {
             transactional_id: Cow::Owned(self.transactional_id.into_owned()),
@@ -280,6 +282,7 @@ impl<'a> AddPartitionsToTxnTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AddPartitionsToTxnTopic<'static> {
         AddPartitionsToTxnTopic {
             name: Cow::Owned(self.name.into_owned()),

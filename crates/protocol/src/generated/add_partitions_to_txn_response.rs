@@ -89,6 +89,7 @@ impl<'a> AddPartitionsToTxnResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AddPartitionsToTxnResponse<'static> {
         AddPartitionsToTxnResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -199,6 +200,7 @@ impl<'a> AddPartitionsToTxnResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AddPartitionsToTxnResult<'static> {
         AddPartitionsToTxnResult {
             transactional_id: Cow::Owned(self.transactional_id.into_owned()),
@@ -265,6 +267,7 @@ impl<'a> AddPartitionsToTxnTopicResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AddPartitionsToTxnTopicResult<'static> {
         AddPartitionsToTxnTopicResult {
             name: Cow::Owned(self.name.into_owned()),
@@ -331,6 +334,7 @@ impl<'a> AddPartitionsToTxnPartitionResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AddPartitionsToTxnPartitionResult<'static> {
         AddPartitionsToTxnPartitionResult {
             partition_index: self.partition_index,

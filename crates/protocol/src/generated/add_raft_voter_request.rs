@@ -91,6 +91,7 @@ impl<'a> AddRaftVoterRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AddRaftVoterRequest<'static> {
         AddRaftVoterRequest {
             cluster_id: self.cluster_id.map(|value| Cow::Owned(value.into_owned())),
@@ -173,6 +174,7 @@ impl<'a> Listener<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Listener<'static> {
         Listener {
             name: Cow::Owned(self.name.into_owned()),

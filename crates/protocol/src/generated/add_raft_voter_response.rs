@@ -76,6 +76,7 @@ impl<'a> AddRaftVoterResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AddRaftVoterResponse<'static> {
         AddRaftVoterResponse {
             throttle_time_ms: self.throttle_time_ms,

@@ -70,6 +70,7 @@ impl<'a> AllocateProducerIdsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AllocateProducerIdsRequest<'static> {
         AllocateProducerIdsRequest {
             broker_id: self.broker_id,

@@ -80,6 +80,7 @@ impl<'a> AllocateProducerIdsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AllocateProducerIdsResponse<'static> {
         AllocateProducerIdsResponse {
             throttle_time_ms: self.throttle_time_ms,

@@ -70,6 +70,7 @@ impl<'a> AlterClientQuotasRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterClientQuotasRequest<'static> {
         AlterClientQuotasRequest {
             entries: self.entries.into_iter().map(EntryData::into_owned).collect(),
@@ -144,6 +145,7 @@ impl<'a> EntryData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EntryData<'static> {
         EntryData {
             entity: self.entity.into_iter().map(EntityData::into_owned).collect(),
@@ -211,6 +213,7 @@ impl<'a> EntityData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EntityData<'static> {
         EntityData {
             entity_type: Cow::Owned(self.entity_type.into_owned()),
@@ -281,6 +284,7 @@ impl<'a> OpData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OpData<'static> {
         OpData {
             key: Cow::Owned(self.key.into_owned()),

@@ -70,6 +70,7 @@ impl<'a> AlterClientQuotasResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterClientQuotasResponse<'static> {
         AlterClientQuotasResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -160,6 +161,7 @@ impl<'a> EntryData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EntryData<'static> {
         EntryData {
             error_code: self.error_code,
@@ -228,6 +230,7 @@ impl<'a> EntityData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EntityData<'static> {
         EntityData {
             entity_type: Cow::Owned(self.entity_type.into_owned()),

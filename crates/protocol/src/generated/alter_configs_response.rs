@@ -70,6 +70,7 @@ impl<'a> AlterConfigsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterConfigsResponse<'static> {
         AlterConfigsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -164,6 +165,7 @@ impl<'a> AlterConfigsResourceResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterConfigsResourceResponse<'static> {
         AlterConfigsResourceResponse {
             error_code: self.error_code,

@@ -78,6 +78,7 @@ impl<'a> AlterPartitionReassignmentsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterPartitionReassignmentsRequest<'static> {
         AlterPartitionReassignmentsRequest {
             timeout_ms: self.timeout_ms,
@@ -153,6 +154,7 @@ impl<'a> ReassignableTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ReassignableTopic<'static> {
         ReassignableTopic {
             name: Cow::Owned(self.name.into_owned()),
@@ -219,6 +221,7 @@ impl<'a> ReassignablePartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ReassignablePartition<'static> {
         ReassignablePartition {
             partition_index: self.partition_index,

@@ -86,6 +86,7 @@ impl<'a> AlterPartitionReassignmentsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterPartitionReassignmentsResponse<'static> {
         AlterPartitionReassignmentsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -176,6 +177,7 @@ impl<'a> ReassignableTopicResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ReassignableTopicResponse<'static> {
         ReassignableTopicResponse {
             name: Cow::Owned(self.name.into_owned()),
@@ -248,6 +250,7 @@ impl<'a> ReassignablePartitionResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ReassignablePartitionResponse<'static> {
         ReassignablePartitionResponse {
             partition_index: self.partition_index,

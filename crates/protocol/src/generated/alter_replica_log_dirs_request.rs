@@ -65,6 +65,7 @@ impl<'a> AlterReplicaLogDirsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterReplicaLogDirsRequest<'static> {
         AlterReplicaLogDirsRequest {
             dirs: self.dirs.into_iter().map(AlterReplicaLogDir::into_owned).collect(),
@@ -138,6 +139,7 @@ impl<'a> AlterReplicaLogDir<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterReplicaLogDir<'static> {
         AlterReplicaLogDir {
             path: Cow::Owned(self.path.into_owned()),
@@ -204,6 +206,7 @@ impl<'a> AlterReplicaLogDirTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterReplicaLogDirTopic<'static> {
         AlterReplicaLogDirTopic {
             name: Cow::Owned(self.name.into_owned()),

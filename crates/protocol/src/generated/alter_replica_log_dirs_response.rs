@@ -70,6 +70,7 @@ impl<'a> AlterReplicaLogDirsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterReplicaLogDirsResponse<'static> {
         AlterReplicaLogDirsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -156,6 +157,7 @@ impl<'a> AlterReplicaLogDirTopicResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterReplicaLogDirTopicResult<'static> {
         AlterReplicaLogDirTopicResult {
             topic_name: Cow::Owned(self.topic_name.into_owned()),
@@ -223,6 +225,7 @@ impl<'a> AlterReplicaLogDirPartitionResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterReplicaLogDirPartitionResult<'static> {
         AlterReplicaLogDirPartitionResult {
             partition_index: self.partition_index,

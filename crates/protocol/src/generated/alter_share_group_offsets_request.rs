@@ -69,6 +69,7 @@ impl<'a> AlterShareGroupOffsetsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterShareGroupOffsetsRequest<'static> {
         AlterShareGroupOffsetsRequest {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -143,6 +144,7 @@ impl<'a> AlterShareGroupOffsetsRequestTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterShareGroupOffsetsRequestTopic<'static> {
         AlterShareGroupOffsetsRequestTopic {
             topic_name: Cow::Owned(self.topic_name.into_owned()),
@@ -209,6 +211,7 @@ impl<'a> AlterShareGroupOffsetsRequestPartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterShareGroupOffsetsRequestPartition<'static> {
         AlterShareGroupOffsetsRequestPartition {
             partition_index: self.partition_index,

@@ -80,6 +80,7 @@ impl<'a> AlterShareGroupOffsetsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterShareGroupOffsetsResponse<'static> {
         AlterShareGroupOffsetsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -173,6 +174,7 @@ impl<'a> AlterShareGroupOffsetsResponseTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterShareGroupOffsetsResponseTopic<'static> {
         AlterShareGroupOffsetsResponseTopic {
             topic_name: Cow::Owned(self.topic_name.into_owned()),
@@ -246,6 +248,7 @@ impl<'a> AlterShareGroupOffsetsResponsePartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterShareGroupOffsetsResponsePartition<'static> {
         AlterShareGroupOffsetsResponsePartition {
             partition_index: self.partition_index,

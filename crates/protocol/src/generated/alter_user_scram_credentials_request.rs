@@ -69,6 +69,7 @@ impl<'a> AlterUserScramCredentialsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterUserScramCredentialsRequest<'static> {
         AlterUserScramCredentialsRequest {
             deletions: self.deletions.into_iter().map(ScramCredentialDeletion::into_owned).collect(),
@@ -143,6 +144,7 @@ impl<'a> ScramCredentialDeletion<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ScramCredentialDeletion<'static> {
         ScramCredentialDeletion {
             name: Cow::Owned(self.name.into_owned()),
@@ -221,6 +223,7 @@ impl<'a> ScramCredentialUpsertion<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ScramCredentialUpsertion<'static> {
         ScramCredentialUpsertion {
             name: Cow::Owned(self.name.into_owned()),

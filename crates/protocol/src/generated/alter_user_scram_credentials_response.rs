@@ -70,6 +70,7 @@ impl<'a> AlterUserScramCredentialsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterUserScramCredentialsResponse<'static> {
         AlterUserScramCredentialsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -160,6 +161,7 @@ impl<'a> AlterUserScramCredentialsResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterUserScramCredentialsResult<'static> {
         AlterUserScramCredentialsResult {
             user: Cow::Owned(self.user.into_owned()),

@@ -75,6 +75,7 @@ impl<'a> ApiVersionsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ApiVersionsRequest<'static> {
         ApiVersionsRequest {
             client_software_name: Cow::Owned(self.client_software_name.into_owned()),

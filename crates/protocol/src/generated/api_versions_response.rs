@@ -122,6 +122,7 @@ impl<'a> ApiVersionsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ApiVersionsResponse<'static> {
         ApiVersionsResponse {
             error_code: self.error_code,
@@ -213,6 +214,7 @@ impl<'a> ApiVersion<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ApiVersion<'static> {
         ApiVersion {
             api_key: self.api_key,
@@ -296,6 +298,7 @@ impl<'a> SupportedFeatureKey<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> SupportedFeatureKey<'static> {
         SupportedFeatureKey {
             name: Cow::Owned(self.name.into_owned()),
@@ -380,6 +383,7 @@ impl<'a> FinalizedFeatureKey<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> FinalizedFeatureKey<'static> {
         FinalizedFeatureKey {
             name: Cow::Owned(self.name.into_owned()),

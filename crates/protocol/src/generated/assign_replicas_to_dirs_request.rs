@@ -74,6 +74,7 @@ impl<'a> AssignReplicasToDirsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AssignReplicasToDirsRequest<'static> {
         AssignReplicasToDirsRequest {
             broker_id: self.broker_id,
@@ -149,6 +150,7 @@ impl<'a> DirectoryData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DirectoryData<'static> {
         DirectoryData {
             id: self.id,
@@ -215,6 +217,7 @@ impl<'a> TopicData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicData<'static> {
         TopicData {
             topic_id: self.topic_id,
@@ -277,6 +280,7 @@ impl<'a> PartitionData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionData<'static> {
         PartitionData {
             partition_index: self.partition_index,

@@ -75,6 +75,7 @@ impl<'a> AssignReplicasToDirsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AssignReplicasToDirsResponse<'static> {
         AssignReplicasToDirsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -165,6 +166,7 @@ impl<'a> DirectoryData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DirectoryData<'static> {
         DirectoryData {
             id: self.id,
@@ -231,6 +233,7 @@ impl<'a> TopicData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicData<'static> {
         TopicData {
             topic_id: self.topic_id,
@@ -298,6 +301,7 @@ impl<'a> PartitionData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionData<'static> {
         PartitionData {
             partition_index: self.partition_index,

@@ -81,6 +81,7 @@ impl<'a> BeginQuorumEpochRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> BeginQuorumEpochRequest<'static> {
         BeginQuorumEpochRequest {
             cluster_id: self.cluster_id.map(|value| Cow::Owned(value.into_owned())),
@@ -157,6 +158,7 @@ impl<'a> TopicData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicData<'static> {
         TopicData {
             topic_name: Cow::Owned(self.topic_name.into_owned()),
@@ -234,6 +236,7 @@ impl<'a> PartitionData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionData<'static> {
         PartitionData {
             partition_index: self.partition_index,
@@ -318,6 +321,7 @@ impl<'a> LeaderEndpoint<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> LeaderEndpoint<'static> {
         LeaderEndpoint {
             name: Cow::Owned(self.name.into_owned()),

@@ -73,6 +73,7 @@ impl<'a> BeginTransactionRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> BeginTransactionRecord<'static> {
         BeginTransactionRecord {
             name: self.name.map(|value| Cow::Owned(value.into_owned())),

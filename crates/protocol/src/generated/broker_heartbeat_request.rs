@@ -115,6 +115,7 @@ impl<'a> BrokerHeartbeatRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> BrokerHeartbeatRequest<'static> {
         BrokerHeartbeatRequest {
             broker_id: self.broker_id,

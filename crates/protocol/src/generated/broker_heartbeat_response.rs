@@ -86,6 +86,7 @@ impl<'a> BrokerHeartbeatResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> BrokerHeartbeatResponse<'static> {
         BrokerHeartbeatResponse {
             throttle_time_ms: self.throttle_time_ms,

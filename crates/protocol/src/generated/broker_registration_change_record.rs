@@ -125,6 +125,7 @@ impl<'a> BrokerRegistrationChangeRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> BrokerRegistrationChangeRecord<'static> {
         BrokerRegistrationChangeRecord {
             broker_id: self.broker_id,

@@ -107,6 +107,7 @@ impl<'a> BrokerRegistrationRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> BrokerRegistrationRequest<'static> {
         BrokerRegistrationRequest {
             broker_id: self.broker_id,
@@ -196,6 +197,7 @@ impl<'a> Listener<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Listener<'static> {
         Listener {
             name: Cow::Owned(self.name.into_owned()),
@@ -268,6 +270,7 @@ impl<'a> Feature<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Feature<'static> {
         Feature {
             name: Cow::Owned(self.name.into_owned()),

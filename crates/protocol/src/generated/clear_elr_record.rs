@@ -65,6 +65,7 @@ impl<'a> ClearElrRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ClearElrRecord<'static> {
         ClearElrRecord {
             topic_name: Cow::Owned(self.topic_name.into_owned()),

@@ -77,6 +77,7 @@ impl<'a> ClientQuotaRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ClientQuotaRecord<'static> {
         ClientQuotaRecord {
             entity: self.entity.into_iter().map(EntityData::into_owned).collect(),
@@ -146,6 +147,7 @@ impl<'a> EntityData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EntityData<'static> {
         EntityData {
             entity_type: Cow::Owned(self.entity_type.into_owned()),

@@ -78,6 +78,7 @@ impl<'a> ConfigRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ConfigRecord<'static> {
         ConfigRecord {
             resource_type: self.resource_type,

@@ -54,6 +54,7 @@ impl<'a> ConsumerGroupCurrentMemberAssignmentKey<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ConsumerGroupCurrentMemberAssignmentKey<'static> {
         ConsumerGroupCurrentMemberAssignmentKey {
             group_id: Cow::Owned(self.group_id.into_owned()),

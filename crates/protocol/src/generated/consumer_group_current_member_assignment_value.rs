@@ -82,6 +82,7 @@ impl<'a> ConsumerGroupCurrentMemberAssignmentValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ConsumerGroupCurrentMemberAssignmentValue<'static> {
         ConsumerGroupCurrentMemberAssignmentValue {
             member_epoch: self.member_epoch,
@@ -163,6 +164,7 @@ impl<'a> TopicPartitions<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicPartitions<'static> {
         TopicPartitions {
             topic_id: self.topic_id,

@@ -69,6 +69,7 @@ impl<'a> ConsumerGroupDescribeRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ConsumerGroupDescribeRequest<'static> {
         ConsumerGroupDescribeRequest {
             group_ids: self.group_ids.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),

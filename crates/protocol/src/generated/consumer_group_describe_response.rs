@@ -70,6 +70,7 @@ impl<'a> ConsumerGroupDescribeResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ConsumerGroupDescribeResponse<'static> {
         ConsumerGroupDescribeResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -185,6 +186,7 @@ impl<'a> DescribedGroup<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribedGroup<'static> {
         DescribedGroup {
             error_code: self.error_code,
@@ -300,6 +302,7 @@ impl<'a> Member<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Member<'static> {
         Member {
             member_id: Cow::Owned(self.member_id.into_owned()),
@@ -379,6 +382,7 @@ impl<'a> TopicPartitions<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicPartitions<'static> {
         TopicPartitions {
             topic_id: self.topic_id,
@@ -442,6 +446,7 @@ impl<'a> Assignment<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Assignment<'static> {
         Assignment {
             topic_partitions: self.topic_partitions.into_iter().map(TopicPartitions::into_owned).collect(),

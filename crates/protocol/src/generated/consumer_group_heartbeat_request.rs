@@ -111,6 +111,7 @@ impl<'a> ConsumerGroupHeartbeatRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ConsumerGroupHeartbeatRequest<'static> {
         ConsumerGroupHeartbeatRequest {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -193,6 +194,7 @@ impl<'a> TopicPartitions<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicPartitions<'static> {
         TopicPartitions {
             topic_id: self.topic_id,

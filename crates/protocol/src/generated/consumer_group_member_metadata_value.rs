@@ -110,6 +110,7 @@ impl<'a> ConsumerGroupMemberMetadataValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ConsumerGroupMemberMetadataValue<'static> {
         ConsumerGroupMemberMetadataValue {
             instance_id: self.instance_id.map(|value| Cow::Owned(value.into_owned())),
@@ -183,6 +184,7 @@ impl<'a> ClassicMemberMetadata<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ClassicMemberMetadata<'static> {
         ClassicMemberMetadata {
             session_timeout_ms: self.session_timeout_ms,
@@ -249,6 +251,7 @@ impl<'a> ClassicProtocol<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ClassicProtocol<'static> {
         ClassicProtocol {
             name: Cow::Owned(self.name.into_owned()),

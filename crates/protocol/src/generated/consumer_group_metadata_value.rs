@@ -78,6 +78,7 @@ impl<'a> ConsumerGroupMetadataValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ConsumerGroupMetadataValue<'static> {
         ConsumerGroupMetadataValue {
             epoch: self.epoch,

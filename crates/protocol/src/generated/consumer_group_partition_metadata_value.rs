@@ -65,6 +65,7 @@ impl<'a> ConsumerGroupPartitionMetadataValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ConsumerGroupPartitionMetadataValue<'static> {
         ConsumerGroupPartitionMetadataValue {
             topics: self.topics.into_iter().map(TopicMetadata::into_owned).collect(),
@@ -138,6 +139,7 @@ impl<'a> TopicMetadata<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicMetadata<'static> {
         TopicMetadata {
             topic_id: self.topic_id,
@@ -206,6 +208,7 @@ impl<'a> PartitionMetadata<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionMetadata<'static> {
         PartitionMetadata {
             partition: self.partition,

@@ -73,6 +73,7 @@ impl<'a> ConsumerGroupRegularExpressionValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ConsumerGroupRegularExpressionValue<'static> {
         ConsumerGroupRegularExpressionValue {
             topics: self.topics.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),

@@ -50,6 +50,7 @@ impl<'a> ConsumerGroupTargetAssignmentMetadataKey<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ConsumerGroupTargetAssignmentMetadataKey<'static> {
         ConsumerGroupTargetAssignmentMetadataKey {
             group_id: Cow::Owned(self.group_id.into_owned()),

@@ -77,6 +77,7 @@ impl<'a> ConsumerGroupTargetAssignmentMetadataValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ConsumerGroupTargetAssignmentMetadataValue<'static> {
         ConsumerGroupTargetAssignmentMetadataValue {
             assignment_epoch: self.assignment_epoch,

@@ -53,6 +53,7 @@ impl<'a> ConsumerProtocolAssignment<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ConsumerProtocolAssignment<'static> {
         ConsumerProtocolAssignment {
             assigned_partitions: self.assigned_partitions.into_iter().map(TopicPartition::into_owned).collect(),
@@ -103,6 +104,7 @@ impl<'a> TopicPartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicPartition<'static> {
         TopicPartition {
             topic: Cow::Owned(self.topic.into_owned()),

@@ -72,6 +72,7 @@ impl<'a> ConsumerProtocolSubscription<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ConsumerProtocolSubscription<'static> {
         ConsumerProtocolSubscription {
             topics: self.topics.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),
@@ -133,6 +134,7 @@ impl<'a> TopicPartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicPartition<'static> {
         TopicPartition {
             topic: Cow::Owned(self.topic.into_owned()),

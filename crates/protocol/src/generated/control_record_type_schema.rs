@@ -48,6 +48,7 @@ impl ControlRecordTypeSchema {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ControlRecordTypeSchema {
         ControlRecordTypeSchema {
             type_: self.type_,

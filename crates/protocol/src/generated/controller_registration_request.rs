@@ -83,6 +83,7 @@ impl<'a> ControllerRegistrationRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ControllerRegistrationRequest<'static> {
         ControllerRegistrationRequest {
             controller_id: self.controller_id,
@@ -168,6 +169,7 @@ impl<'a> Listener<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Listener<'static> {
         Listener {
             name: Cow::Owned(self.name.into_owned()),
@@ -240,6 +242,7 @@ impl<'a> Feature<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Feature<'static> {
         Feature {
             name: Cow::Owned(self.name.into_owned()),

@@ -65,6 +65,7 @@ impl<'a> CreateAclsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreateAclsRequest<'static> {
         CreateAclsRequest {
             creations: self.creations.into_iter().map(AclCreation::into_owned).collect(),
@@ -159,6 +160,7 @@ impl<'a> AclCreation<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AclCreation<'static> {
         AclCreation {
             resource_type: self.resource_type,

@@ -70,6 +70,7 @@ impl<'a> CreateAclsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreateAclsResponse<'static> {
         CreateAclsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -156,6 +157,7 @@ impl<'a> AclCreationResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AclCreationResult<'static> {
         AclCreationResult {
             error_code: self.error_code,

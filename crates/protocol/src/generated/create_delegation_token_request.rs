@@ -85,6 +85,7 @@ impl<'a> CreateDelegationTokenRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreateDelegationTokenRequest<'static> {
         CreateDelegationTokenRequest {
             owner_principal_type: self.owner_principal_type.map(|value| Cow::Owned(value.into_owned())),
@@ -162,6 +163,7 @@ impl<'a> CreatableRenewers<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreatableRenewers<'static> {
         CreatableRenewers {
             principal_type: Cow::Owned(self.principal_type.into_owned()),

@@ -117,6 +117,7 @@ impl<'a> CreateDelegationTokenResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreateDelegationTokenResponse<'static> {
         CreateDelegationTokenResponse {
             error_code: self.error_code,

@@ -75,6 +75,7 @@ impl<'a> CreatePartitionsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreatePartitionsRequest<'static> {
         CreatePartitionsRequest {
             topics: self.topics.into_iter().map(CreatePartitionsTopic::into_owned).collect(),
@@ -154,6 +155,7 @@ impl<'a> CreatePartitionsTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreatePartitionsTopic<'static> {
         CreatePartitionsTopic {
             name: Cow::Owned(self.name.into_owned()),
@@ -217,6 +219,7 @@ impl<'a> CreatePartitionsAssignment<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreatePartitionsAssignment<'static> {
         CreatePartitionsAssignment {
             broker_ids: self.broker_ids,

@@ -70,6 +70,7 @@ impl<'a> CreatePartitionsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreatePartitionsResponse<'static> {
         CreatePartitionsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -160,6 +161,7 @@ impl<'a> CreatePartitionsTopicResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreatePartitionsTopicResult<'static> {
         CreatePartitionsTopicResult {
             name: Cow::Owned(self.name.into_owned()),

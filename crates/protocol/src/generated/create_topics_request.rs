@@ -75,6 +75,7 @@ impl<'a> CreateTopicsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreateTopicsRequest<'static> {
         CreateTopicsRequest {
             topics: self.topics.into_iter().map(CreatableTopic::into_owned).collect(),
@@ -164,6 +165,7 @@ impl<'a> CreatableTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreatableTopic<'static> {
         CreatableTopic {
             name: Cow::Owned(self.name.into_owned()),
@@ -233,6 +235,7 @@ impl<'a> CreatableReplicaAssignment<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreatableReplicaAssignment<'static> {
         CreatableReplicaAssignment {
             partition_index: self.partition_index,
@@ -299,6 +302,7 @@ impl<'a> CreatableTopicConfig<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreatableTopicConfig<'static> {
         CreatableTopicConfig {
             name: Cow::Owned(self.name.into_owned()),

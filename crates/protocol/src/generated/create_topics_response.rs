@@ -70,6 +70,7 @@ impl<'a> CreateTopicsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreateTopicsResponse<'static> {
         CreateTopicsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -195,6 +196,7 @@ impl<'a> CreatableTopicResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreatableTopicResult<'static> {
         CreatableTopicResult {
             name: Cow::Owned(self.name.into_owned()),
@@ -300,6 +302,7 @@ impl<'a> CreatableTopicConfigs<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CreatableTopicConfigs<'static> {
         CreatableTopicConfigs {
             name: Cow::Owned(self.name.into_owned()),

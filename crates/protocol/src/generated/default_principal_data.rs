@@ -71,6 +71,7 @@ impl<'a> DefaultPrincipalData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DefaultPrincipalData<'static> {
         DefaultPrincipalData {
             type_: Cow::Owned(self.type_.into_owned()),

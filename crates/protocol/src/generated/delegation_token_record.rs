@@ -89,6 +89,7 @@ impl<'a> DelegationTokenRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DelegationTokenRecord<'static> {
         DelegationTokenRecord {
             owner: Cow::Owned(self.owner.into_owned()),

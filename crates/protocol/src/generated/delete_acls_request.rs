@@ -65,6 +65,7 @@ impl<'a> DeleteAclsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteAclsRequest<'static> {
         DeleteAclsRequest {
             filters: self.filters.into_iter().map(DeleteAclsFilter::into_owned).collect(),
@@ -159,6 +160,7 @@ impl<'a> DeleteAclsFilter<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteAclsFilter<'static> {
         DeleteAclsFilter {
             resource_type_filter: self.resource_type_filter,

@@ -70,6 +70,7 @@ impl<'a> DeleteAclsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteAclsResponse<'static> {
         DeleteAclsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -163,6 +164,7 @@ impl<'a> DeleteAclsFilterResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteAclsFilterResult<'static> {
         DeleteAclsFilterResult {
             error_code: self.error_code,
@@ -262,6 +264,7 @@ impl<'a> DeleteAclsMatchingAcl<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteAclsMatchingAcl<'static> {
         DeleteAclsMatchingAcl {
             error_code: self.error_code,

@@ -65,6 +65,7 @@ impl<'a> DeleteGroupsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteGroupsRequest<'static> {
         DeleteGroupsRequest {
             groups_names: self.groups_names.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),

@@ -70,6 +70,7 @@ impl<'a> DeleteGroupsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteGroupsResponse<'static> {
         DeleteGroupsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -155,6 +156,7 @@ impl<'a> DeletableGroupResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeletableGroupResult<'static> {
         DeletableGroupResult {
             group_id: Cow::Owned(self.group_id.into_owned()),

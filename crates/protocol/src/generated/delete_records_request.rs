@@ -70,6 +70,7 @@ impl<'a> DeleteRecordsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteRecordsRequest<'static> {
         DeleteRecordsRequest {
             topics: self.topics.into_iter().map(DeleteRecordsTopic::into_owned).collect(),
@@ -144,6 +145,7 @@ impl<'a> DeleteRecordsTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteRecordsTopic<'static> {
         DeleteRecordsTopic {
             name: Cow::Owned(self.name.into_owned()),
@@ -211,6 +213,7 @@ impl<'a> DeleteRecordsPartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteRecordsPartition<'static> {
         DeleteRecordsPartition {
             partition_index: self.partition_index,

@@ -70,6 +70,7 @@ impl<'a> DeleteRecordsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteRecordsResponse<'static> {
         DeleteRecordsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -156,6 +157,7 @@ impl<'a> DeleteRecordsTopicResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteRecordsTopicResult<'static> {
         DeleteRecordsTopicResult {
             name: Cow::Owned(self.name.into_owned()),
@@ -228,6 +230,7 @@ impl<'a> DeleteRecordsPartitionResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteRecordsPartitionResult<'static> {
         DeleteRecordsPartitionResult {
             partition_index: self.partition_index,

@@ -69,6 +69,7 @@ impl<'a> DeleteShareGroupOffsetsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteShareGroupOffsetsRequest<'static> {
         DeleteShareGroupOffsetsRequest {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -139,6 +140,7 @@ impl<'a> DeleteShareGroupOffsetsRequestTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteShareGroupOffsetsRequestTopic<'static> {
         DeleteShareGroupOffsetsRequestTopic {
             topic_name: Cow::Owned(self.topic_name.into_owned()),

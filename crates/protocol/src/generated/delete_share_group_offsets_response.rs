@@ -80,6 +80,7 @@ impl<'a> DeleteShareGroupOffsetsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteShareGroupOffsetsResponse<'static> {
         DeleteShareGroupOffsetsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -177,6 +178,7 @@ impl<'a> DeleteShareGroupOffsetsResponseTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteShareGroupOffsetsResponseTopic<'static> {
         DeleteShareGroupOffsetsResponseTopic {
             topic_name: Cow::Owned(self.topic_name.into_owned()),

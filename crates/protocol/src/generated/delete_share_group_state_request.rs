@@ -69,6 +69,7 @@ impl<'a> DeleteShareGroupStateRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteShareGroupStateRequest<'static> {
         DeleteShareGroupStateRequest {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -143,6 +144,7 @@ impl<'a> DeleteStateData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteStateData<'static> {
         DeleteStateData {
             topic_id: self.topic_id,
@@ -205,6 +207,7 @@ impl<'a> PartitionData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionData<'static> {
         PartitionData {
             partition: self.partition,

@@ -80,6 +80,7 @@ impl<'a> DeleteTopicsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteTopicsRequest<'static> {
         DeleteTopicsRequest {
             topics: self.topics.into_iter().map(DeleteTopicState::into_owned).collect(),
@@ -163,6 +164,7 @@ impl<'a> DeleteTopicState<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteTopicState<'static> {
         DeleteTopicState {
             name: self.name.map(|value| Cow::Owned(value.into_owned())),

@@ -70,6 +70,7 @@ impl<'a> DeleteTopicsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeleteTopicsResponse<'static> {
         DeleteTopicsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -168,6 +169,7 @@ impl<'a> DeletableTopicResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DeletableTopicResult<'static> {
         DeletableTopicResult {
             name: self.name.map(|value| Cow::Owned(value.into_owned())),

@@ -90,6 +90,7 @@ impl<'a> DescribeAclsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeAclsRequest<'static> {
         DescribeAclsRequest {
             resource_type_filter: self.resource_type_filter,

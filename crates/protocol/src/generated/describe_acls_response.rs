@@ -80,6 +80,7 @@ impl<'a> DescribeAclsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeAclsResponse<'static> {
         DescribeAclsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -173,6 +174,7 @@ impl<'a> DescribeAclsResource<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeAclsResource<'static> {
         DescribeAclsResource {
             resource_type: self.resource_type,
@@ -250,6 +252,7 @@ impl<'a> AclDescription<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AclDescription<'static> {
         AclDescription {
             principal: Cow::Owned(self.principal.into_owned()),

@@ -69,6 +69,7 @@ impl<'a> DescribeClientQuotasRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeClientQuotasRequest<'static> {
         DescribeClientQuotasRequest {
             components: self.components.into_iter().map(ComponentData::into_owned).collect(),
@@ -148,6 +149,7 @@ impl<'a> ComponentData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ComponentData<'static> {
         ComponentData {
             entity_type: Cow::Owned(self.entity_type.into_owned()),

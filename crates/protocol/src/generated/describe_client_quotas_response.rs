@@ -80,6 +80,7 @@ impl<'a> DescribeClientQuotasResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeClientQuotasResponse<'static> {
         DescribeClientQuotasResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -164,6 +165,7 @@ impl<'a> EntryData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EntryData<'static> {
         EntryData {
             entity: self.entity.into_iter().map(EntityData::into_owned).collect(),
@@ -231,6 +233,7 @@ impl<'a> EntityData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EntityData<'static> {
         EntityData {
             entity_type: Cow::Owned(self.entity_type.into_owned()),
@@ -297,6 +300,7 @@ impl<'a> ValueData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ValueData<'static> {
         ValueData {
             key: Cow::Owned(self.key.into_owned()),

@@ -83,6 +83,7 @@ impl<'a> DescribeClusterRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeClusterRequest<'static> {
         DescribeClusterRequest {
             include_cluster_authorized_operations: self.include_cluster_authorized_operations,

@@ -102,6 +102,7 @@ impl<'a> DescribeClusterResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeClusterResponse<'static> {
         DescribeClusterResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -207,6 +208,7 @@ impl<'a> DescribeClusterBroker<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeClusterBroker<'static> {
         DescribeClusterBroker {
             broker_id: self.broker_id,

@@ -77,6 +77,7 @@ impl<'a> DescribeConfigsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeConfigsRequest<'static> {
         DescribeConfigsRequest {
             resources: self.resources.into_iter().map(DescribeConfigsResource::into_owned).collect(),
@@ -156,6 +157,7 @@ impl<'a> DescribeConfigsResource<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeConfigsResource<'static> {
         DescribeConfigsResource {
             resource_type: self.resource_type,

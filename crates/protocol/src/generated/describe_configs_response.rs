@@ -70,6 +70,7 @@ impl<'a> DescribeConfigsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeConfigsResponse<'static> {
         DescribeConfigsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -168,6 +169,7 @@ impl<'a> DescribeConfigsResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeConfigsResult<'static> {
         DescribeConfigsResult {
             error_code: self.error_code,
@@ -268,6 +270,7 @@ impl<'a> DescribeConfigsResourceResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeConfigsResourceResult<'static> {
         DescribeConfigsResourceResult {
             name: Cow::Owned(self.name.into_owned()),
@@ -344,6 +347,7 @@ impl<'a> DescribeConfigsSynonym<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeConfigsSynonym<'static> {
         DescribeConfigsSynonym {
             name: Cow::Owned(self.name.into_owned()),

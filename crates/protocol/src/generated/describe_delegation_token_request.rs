@@ -65,6 +65,7 @@ impl<'a> DescribeDelegationTokenRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeDelegationTokenRequest<'static> {
         DescribeDelegationTokenRequest {
             owners: self.owners.map(|value| value.into_iter().map(DescribeDelegationTokenOwner::into_owned).collect()),
@@ -139,6 +140,7 @@ impl<'a> DescribeDelegationTokenOwner<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeDelegationTokenOwner<'static> {
         DescribeDelegationTokenOwner {
             principal_type: Cow::Owned(self.principal_type.into_owned()),

@@ -75,6 +75,7 @@ impl<'a> DescribeDelegationTokenResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeDelegationTokenResponse<'static> {
         DescribeDelegationTokenResponse {
             error_code: self.error_code,
@@ -200,6 +201,7 @@ impl<'a> DescribedDelegationToken<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribedDelegationToken<'static> {
         DescribedDelegationToken {
             principal_type: Cow::Owned(self.principal_type.into_owned()),
@@ -275,6 +277,7 @@ impl<'a> DescribedDelegationTokenRenewer<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribedDelegationTokenRenewer<'static> {
         DescribedDelegationTokenRenewer {
             principal_type: Cow::Owned(self.principal_type.into_owned()),

@@ -73,6 +73,7 @@ impl<'a> DescribeGroupsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeGroupsRequest<'static> {
         DescribeGroupsRequest {
             groups: self.groups.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),

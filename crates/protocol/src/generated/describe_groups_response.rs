@@ -72,6 +72,7 @@ impl<'a> DescribeGroupsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeGroupsResponse<'static> {
         DescribeGroupsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -192,6 +193,7 @@ impl<'a> DescribedGroup<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribedGroup<'static> {
         DescribedGroup {
             error_code: self.error_code,
@@ -283,6 +285,7 @@ impl<'a> DescribedGroupMember<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribedGroupMember<'static> {
         DescribedGroupMember {
             member_id: Cow::Owned(self.member_id.into_owned()),

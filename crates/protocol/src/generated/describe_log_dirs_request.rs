@@ -65,6 +65,7 @@ impl<'a> DescribeLogDirsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeLogDirsRequest<'static> {
         DescribeLogDirsRequest {
             topics: self.topics.map(|value| value.into_iter().map(DescribableLogDirTopic::into_owned).collect()),
@@ -138,6 +139,7 @@ impl<'a> DescribableLogDirTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribableLogDirTopic<'static> {
         DescribableLogDirTopic {
             topic: Cow::Owned(self.topic.into_owned()),

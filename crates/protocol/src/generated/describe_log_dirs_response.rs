@@ -77,6 +77,7 @@ impl<'a> DescribeLogDirsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeLogDirsResponse<'static> {
         DescribeLogDirsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -190,6 +191,7 @@ impl<'a> DescribeLogDirsResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeLogDirsResult<'static> {
         DescribeLogDirsResult {
             error_code: self.error_code,
@@ -260,6 +262,7 @@ impl<'a> DescribeLogDirsTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeLogDirsTopic<'static> {
         DescribeLogDirsTopic {
             name: Cow::Owned(self.name.into_owned()),
@@ -336,6 +339,7 @@ impl<'a> DescribeLogDirsPartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeLogDirsPartition<'static> {
         DescribeLogDirsPartition {
             partition_index: self.partition_index,

@@ -65,6 +65,7 @@ impl<'a> DescribeProducersRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeProducersRequest<'static> {
         DescribeProducersRequest {
             topics: self.topics.into_iter().map(TopicRequest::into_owned).collect(),
@@ -138,6 +139,7 @@ impl<'a> TopicRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicRequest<'static> {
         TopicRequest {
             name: Cow::Owned(self.name.into_owned()),

@@ -70,6 +70,7 @@ impl<'a> DescribeProducersResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeProducersResponse<'static> {
         DescribeProducersResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -156,6 +157,7 @@ impl<'a> TopicResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicResponse<'static> {
         TopicResponse {
             name: Cow::Owned(self.name.into_owned()),
@@ -232,6 +234,7 @@ impl<'a> PartitionResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionResponse<'static> {
         PartitionResponse {
             partition_index: self.partition_index,
@@ -318,6 +321,7 @@ impl<'a> ProducerState<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ProducerState<'static> {
         ProducerState {
             producer_id: self.producer_id,

@@ -85,6 +85,7 @@ impl<'a> DescribeQuorumResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeQuorumResponse<'static> {
         DescribeQuorumResponse {
             error_code: self.error_code,
@@ -170,6 +171,7 @@ impl<'a> TopicData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicData<'static> {
         TopicData {
             topic_name: Cow::Owned(self.topic_name.into_owned()),
@@ -265,6 +267,7 @@ impl<'a> PartitionData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionData<'static> {
         PartitionData {
             partition_index: self.partition_index,
@@ -345,6 +348,7 @@ impl<'a> Node<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Node<'static> {
         Node {
             node_id: self.node_id,
@@ -427,6 +431,7 @@ impl<'a> Listener<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Listener<'static> {
         Listener {
             name: Cow::Owned(self.name.into_owned()),
@@ -516,6 +521,7 @@ impl<'a> ReplicaState<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ReplicaState<'static> {
         ReplicaState {
             replica_id: self.replica_id,

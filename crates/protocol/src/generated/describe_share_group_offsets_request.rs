@@ -65,6 +65,7 @@ impl<'a> DescribeShareGroupOffsetsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeShareGroupOffsetsRequest<'static> {
         DescribeShareGroupOffsetsRequest {
             groups: self.groups.into_iter().map(DescribeShareGroupOffsetsRequestGroup::into_owned).collect(),
@@ -138,6 +139,7 @@ impl<'a> DescribeShareGroupOffsetsRequestGroup<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeShareGroupOffsetsRequestGroup<'static> {
         DescribeShareGroupOffsetsRequestGroup {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -204,6 +206,7 @@ impl<'a> DescribeShareGroupOffsetsRequestTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeShareGroupOffsetsRequestTopic<'static> {
         DescribeShareGroupOffsetsRequestTopic {
             topic_name: Cow::Owned(self.topic_name.into_owned()),

@@ -70,6 +70,7 @@ impl<'a> DescribeShareGroupOffsetsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeShareGroupOffsetsResponse<'static> {
         DescribeShareGroupOffsetsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -169,6 +170,7 @@ impl<'a> DescribeShareGroupOffsetsResponseGroup<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeShareGroupOffsetsResponseGroup<'static> {
         DescribeShareGroupOffsetsResponseGroup {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -241,6 +243,7 @@ impl<'a> DescribeShareGroupOffsetsResponseTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeShareGroupOffsetsResponseTopic<'static> {
         DescribeShareGroupOffsetsResponseTopic {
             topic_name: Cow::Owned(self.topic_name.into_owned()),
@@ -328,6 +331,7 @@ impl<'a> DescribeShareGroupOffsetsResponsePartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeShareGroupOffsetsResponsePartition<'static> {
         DescribeShareGroupOffsetsResponsePartition {
             partition_index: self.partition_index,

@@ -74,6 +74,7 @@ impl<'a> DescribeTopicPartitionsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeTopicPartitionsRequest<'static> {
         DescribeTopicPartitionsRequest {
             topics: self.topics.into_iter().map(TopicRequest::into_owned).collect(),
@@ -145,6 +146,7 @@ impl<'a> TopicRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicRequest<'static> {
         TopicRequest {
             name: Cow::Owned(self.name.into_owned()),
@@ -210,6 +212,7 @@ impl<'a> Cursor<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Cursor<'static> {
         Cursor {
             topic_name: Cow::Owned(self.topic_name.into_owned()),

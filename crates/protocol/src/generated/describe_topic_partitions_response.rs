@@ -75,6 +75,7 @@ impl<'a> DescribeTopicPartitionsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeTopicPartitionsResponse<'static> {
         DescribeTopicPartitionsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -181,6 +182,7 @@ impl<'a> DescribeTopicPartitionsResponseTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeTopicPartitionsResponseTopic<'static> {
         DescribeTopicPartitionsResponseTopic {
             error_code: self.error_code,
@@ -284,6 +286,7 @@ impl<'a> DescribeTopicPartitionsResponsePartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeTopicPartitionsResponsePartition<'static> {
         DescribeTopicPartitionsResponsePartition {
             error_code: self.error_code,
@@ -357,6 +360,7 @@ impl<'a> Cursor<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Cursor<'static> {
         Cursor {
             topic_name: Cow::Owned(self.topic_name.into_owned()),

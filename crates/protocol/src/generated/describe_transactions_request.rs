@@ -65,6 +65,7 @@ impl<'a> DescribeTransactionsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeTransactionsRequest<'static> {
         DescribeTransactionsRequest {
             transactional_ids: self.transactional_ids.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),

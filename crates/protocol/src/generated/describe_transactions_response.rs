@@ -70,6 +70,7 @@ impl<'a> DescribeTransactionsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeTransactionsResponse<'static> {
         DescribeTransactionsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -180,6 +181,7 @@ impl<'a> TransactionState<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TransactionState<'static> {
         TransactionState {
             error_code: self.error_code,
@@ -252,6 +254,7 @@ impl<'a> TopicData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicData<'static> {
         TopicData {
             topic: Cow::Owned(self.topic.into_owned()),

@@ -65,6 +65,7 @@ impl<'a> DescribeUserScramCredentialsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeUserScramCredentialsRequest<'static> {
         DescribeUserScramCredentialsRequest {
             users: self.users.map(|value| value.into_iter().map(UserName::into_owned).collect()),
@@ -134,6 +135,7 @@ impl<'a> UserName<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> UserName<'static> {
         UserName {
             name: Cow::Owned(self.name.into_owned()),

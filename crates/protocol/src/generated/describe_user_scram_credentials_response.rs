@@ -80,6 +80,7 @@ impl<'a> DescribeUserScramCredentialsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeUserScramCredentialsResponse<'static> {
         DescribeUserScramCredentialsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -177,6 +178,7 @@ impl<'a> DescribeUserScramCredentialsResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribeUserScramCredentialsResult<'static> {
         DescribeUserScramCredentialsResult {
             user: Cow::Owned(self.user.into_owned()),
@@ -245,6 +247,7 @@ impl<'a> CredentialInfo<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CredentialInfo<'static> {
         CredentialInfo {
             mechanism: self.mechanism,

@@ -80,6 +80,7 @@ impl<'a> ElectLeadersRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ElectLeadersRequest<'static> {
         ElectLeadersRequest {
             election_type: self.election_type,
@@ -155,6 +156,7 @@ impl<'a> TopicPartitions<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicPartitions<'static> {
         TopicPartitions {
             topic: Cow::Owned(self.topic.into_owned()),

@@ -79,6 +79,7 @@ impl<'a> ElectLeadersResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ElectLeadersResponse<'static> {
         ElectLeadersResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -169,6 +170,7 @@ impl<'a> ReplicaElectionResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ReplicaElectionResult<'static> {
         ReplicaElectionResult {
             topic: Cow::Owned(self.topic.into_owned()),
@@ -241,6 +243,7 @@ impl<'a> PartitionResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionResult<'static> {
         PartitionResult {
             partition_id: self.partition_id,

@@ -75,6 +75,7 @@ impl<'a> EndQuorumEpochRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EndQuorumEpochRequest<'static> {
         EndQuorumEpochRequest {
             cluster_id: self.cluster_id.map(|value| Cow::Owned(value.into_owned())),
@@ -150,6 +151,7 @@ impl<'a> TopicData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicData<'static> {
         TopicData {
             topic_name: Cow::Owned(self.topic_name.into_owned()),
@@ -234,6 +236,7 @@ impl<'a> PartitionData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionData<'static> {
         PartitionData {
             partition_index: self.partition_index,
@@ -312,6 +315,7 @@ impl<'a> ReplicaInfo<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ReplicaInfo<'static> {
         ReplicaInfo {
             candidate_id: self.candidate_id,
@@ -394,6 +398,7 @@ impl<'a> LeaderEndpoint<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> LeaderEndpoint<'static> {
         LeaderEndpoint {
             name: Cow::Owned(self.name.into_owned()),

@@ -85,6 +85,7 @@ impl<'a> EndQuorumEpochResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EndQuorumEpochResponse<'static> {
         EndQuorumEpochResponse {
             error_code: self.error_code,
@@ -169,6 +170,7 @@ impl<'a> TopicData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicData<'static> {
         TopicData {
             topic_name: Cow::Owned(self.topic_name.into_owned()),
@@ -244,6 +246,7 @@ impl<'a> PartitionData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionData<'static> {
         PartitionData {
             partition_index: self.partition_index,
@@ -328,6 +331,7 @@ impl<'a> NodeEndpoint<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> NodeEndpoint<'static> {
         NodeEndpoint {
             node_id: self.node_id,

@@ -49,6 +49,7 @@ impl EndTxnMarker {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EndTxnMarker {
         EndTxnMarker {
             coordinator_epoch: self.coordinator_epoch,

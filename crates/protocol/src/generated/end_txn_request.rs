@@ -77,6 +77,7 @@ impl<'a> EndTxnRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EndTxnRequest<'static> {
         EndTxnRequest {
             transactional_id: Cow::Owned(self.transactional_id.into_owned()),

@@ -83,6 +83,7 @@ impl<'a> EndTxnResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EndTxnResponse<'static> {
         EndTxnResponse {
             throttle_time_ms: self.throttle_time_ms,

@@ -73,6 +73,7 @@ impl<'a> EnvelopeRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EnvelopeRequest<'static> {
         EnvelopeRequest {
             request_data: Cow::Owned(self.request_data.into_owned()),

@@ -70,6 +70,7 @@ impl<'a> EnvelopeResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EnvelopeResponse<'static> {
         EnvelopeResponse {
             response_data: self.response_data.map(|value| Cow::Owned(value.into_owned())),

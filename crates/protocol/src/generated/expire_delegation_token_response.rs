@@ -75,6 +75,7 @@ impl<'a> ExpireDelegationTokenResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ExpireDelegationTokenResponse<'static> {
         ExpireDelegationTokenResponse {
             error_code: self.error_code,

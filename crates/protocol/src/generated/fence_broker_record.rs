@@ -69,6 +69,7 @@ impl<'a> FenceBrokerRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> FenceBrokerRecord<'static> {
         FenceBrokerRecord {
             id: self.id,

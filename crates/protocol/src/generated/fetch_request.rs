@@ -148,6 +148,7 @@ impl<'a> FetchRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> FetchRequest<'static> {
         FetchRequest {
             cluster_id: self.cluster_id.map(|value| Cow::Owned(value.into_owned())),
@@ -241,6 +242,7 @@ impl<'a> ReplicaState<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ReplicaState<'static> {
         ReplicaState {
             replica_id: self.replica_id,
@@ -315,6 +317,7 @@ impl<'a> FetchTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> FetchTopic<'static> {
         FetchTopic {
             topic: Cow::Owned(self.topic.into_owned()),
@@ -435,6 +438,7 @@ impl<'a> FetchPartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> FetchPartition<'static> {
         FetchPartition {
             partition: self.partition,
@@ -519,6 +523,7 @@ impl<'a> ForgottenTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ForgottenTopic<'static> {
         ForgottenTopic {
             topic: Cow::Owned(self.topic.into_owned()),

@@ -102,6 +102,7 @@ impl<'a> FetchResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> FetchResponse<'static> {
         FetchResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -202,6 +203,7 @@ impl<'a> FetchableTopicResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> FetchableTopicResponse<'static> {
         FetchableTopicResponse {
             topic: Cow::Owned(self.topic.into_owned()),
@@ -348,6 +350,7 @@ impl<'a> PartitionData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionData<'static> {
         PartitionData {
             partition_index: self.partition_index,
@@ -431,6 +434,7 @@ impl<'a> EpochEndOffset<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EpochEndOffset<'static> {
         EpochEndOffset {
             epoch: self.epoch,
@@ -505,6 +509,7 @@ impl<'a> LeaderIdAndEpoch<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> LeaderIdAndEpoch<'static> {
         LeaderIdAndEpoch {
             leader_id: self.leader_id,
@@ -571,6 +576,7 @@ impl<'a> SnapshotId<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> SnapshotId<'static> {
         SnapshotId {
             end_offset: self.end_offset,
@@ -637,6 +643,7 @@ impl<'a> AbortedTransaction<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AbortedTransaction<'static> {
         AbortedTransaction {
             producer_id: self.producer_id,
@@ -727,6 +734,7 @@ impl<'a> NodeEndpoint<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> NodeEndpoint<'static> {
         NodeEndpoint {
             node_id: self.node_id,

@@ -87,6 +87,7 @@ impl<'a> FetchSnapshotRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> FetchSnapshotRequest<'static> {
         FetchSnapshotRequest {
             cluster_id: self.cluster_id.map(|value| Cow::Owned(value.into_owned())),
@@ -163,6 +164,7 @@ impl<'a> TopicSnapshot<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicSnapshot<'static> {
         TopicSnapshot {
             name: Cow::Owned(self.name.into_owned()),
@@ -253,6 +255,7 @@ impl<'a> PartitionSnapshot<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionSnapshot<'static> {
         PartitionSnapshot {
             partition: self.partition,
@@ -322,6 +325,7 @@ impl<'a> SnapshotId<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> SnapshotId<'static> {
         SnapshotId {
             end_offset: self.end_offset,

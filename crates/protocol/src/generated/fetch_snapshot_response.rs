@@ -91,6 +91,7 @@ impl<'a> FetchSnapshotResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> FetchSnapshotResponse<'static> {
         FetchSnapshotResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -180,6 +181,7 @@ impl<'a> TopicSnapshot<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicSnapshot<'static> {
         TopicSnapshot {
             name: Cow::Owned(self.name.into_owned()),
@@ -279,6 +281,7 @@ impl<'a> PartitionSnapshot<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionSnapshot<'static> {
         PartitionSnapshot {
             index: self.index,
@@ -350,6 +353,7 @@ impl<'a> SnapshotId<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> SnapshotId<'static> {
         SnapshotId {
             end_offset: self.end_offset,
@@ -416,6 +420,7 @@ impl<'a> LeaderIdAndEpoch<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> LeaderIdAndEpoch<'static> {
         LeaderIdAndEpoch {
             leader_id: self.leader_id,
@@ -498,6 +503,7 @@ impl<'a> NodeEndpoint<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> NodeEndpoint<'static> {
         NodeEndpoint {
             node_id: self.node_id,

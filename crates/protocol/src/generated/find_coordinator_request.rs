@@ -87,6 +87,7 @@ impl<'a> FindCoordinatorRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> FindCoordinatorRequest<'static> {
         FindCoordinatorRequest {
             key: Cow::Owned(self.key.into_owned()),

@@ -116,6 +116,7 @@ impl<'a> FindCoordinatorResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> FindCoordinatorResponse<'static> {
         FindCoordinatorResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -250,6 +251,7 @@ impl<'a> Coordinator<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Coordinator<'static> {
         Coordinator {
             key: Cow::Owned(self.key.into_owned()),

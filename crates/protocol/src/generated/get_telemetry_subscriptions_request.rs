@@ -65,6 +65,7 @@ impl<'a> GetTelemetrySubscriptionsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> GetTelemetrySubscriptionsRequest<'static> {
         GetTelemetrySubscriptionsRequest {
             client_instance_id: self.client_instance_id,

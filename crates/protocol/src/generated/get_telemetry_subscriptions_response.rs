@@ -101,6 +101,7 @@ impl<'a> GetTelemetrySubscriptionsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> GetTelemetrySubscriptionsResponse<'static> {
         GetTelemetrySubscriptionsResponse {
             throttle_time_ms: self.throttle_time_ms,

@@ -50,6 +50,7 @@ impl<'a> GroupMetadataKey<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> GroupMetadataKey<'static> {
         GroupMetadataKey {
             group: Cow::Owned(self.group.into_owned()),

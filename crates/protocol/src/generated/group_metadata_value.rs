@@ -88,6 +88,7 @@ impl<'a> GroupMetadataValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> GroupMetadataValue<'static> {
         GroupMetadataValue {
             protocol_type: Cow::Owned(self.protocol_type.into_owned()),
@@ -187,6 +188,7 @@ impl<'a> MemberMetadata<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> MemberMetadata<'static> {
         MemberMetadata {
             member_id: Cow::Owned(self.member_id.into_owned()),

@@ -82,6 +82,7 @@ impl<'a> HeartbeatRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> HeartbeatRequest<'static> {
         HeartbeatRequest {
             group_id: Cow::Owned(self.group_id.into_owned()),

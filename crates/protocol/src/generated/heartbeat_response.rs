@@ -73,6 +73,7 @@ impl<'a> HeartbeatResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> HeartbeatResponse<'static> {
         HeartbeatResponse {
             throttle_time_ms: self.throttle_time_ms,

@@ -70,6 +70,7 @@ impl<'a> IncrementalAlterConfigsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> IncrementalAlterConfigsRequest<'static> {
         IncrementalAlterConfigsRequest {
             resources: self.resources.into_iter().map(AlterConfigsResource::into_owned).collect(),
@@ -148,6 +149,7 @@ impl<'a> AlterConfigsResource<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterConfigsResource<'static> {
         AlterConfigsResource {
             resource_type: self.resource_type,
@@ -220,6 +222,7 @@ impl<'a> AlterableConfig<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AlterableConfig<'static> {
         AlterableConfig {
             name: Cow::Owned(self.name.into_owned()),

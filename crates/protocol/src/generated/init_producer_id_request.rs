@@ -105,6 +105,7 @@ impl<'a> InitProducerIdRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> InitProducerIdRequest<'static> {
         InitProducerIdRequest {
             transactional_id: self.transactional_id.map(|value| Cow::Owned(value.into_owned())),

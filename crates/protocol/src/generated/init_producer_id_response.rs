@@ -97,6 +97,7 @@ impl<'a> InitProducerIdResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> InitProducerIdResponse<'static> {
         InitProducerIdResponse {
             throttle_time_ms: self.throttle_time_ms,

@@ -69,6 +69,7 @@ impl<'a> InitializeShareGroupStateRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> InitializeShareGroupStateRequest<'static> {
         InitializeShareGroupStateRequest {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -143,6 +144,7 @@ impl<'a> InitializeStateData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> InitializeStateData<'static> {
         InitializeStateData {
             topic_id: self.topic_id,
@@ -214,6 +216,7 @@ impl<'a> PartitionData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionData<'static> {
         PartitionData {
             partition: self.partition,

@@ -65,6 +65,7 @@ impl<'a> InitializeShareGroupStateResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> InitializeShareGroupStateResponse<'static> {
         InitializeShareGroupStateResponse {
             results: self.results.into_iter().map(InitializeStateResult::into_owned).collect(),
@@ -146,6 +147,7 @@ impl<'a> InitializeStateResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> InitializeStateResult<'static> {
         InitializeStateResult {
             topic_id: self.topic_id,
@@ -218,6 +220,7 @@ impl<'a> PartitionResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionResult<'static> {
         PartitionResult {
             partition: self.partition,

@@ -105,6 +105,7 @@ impl<'a> JoinGroupRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> JoinGroupRequest<'static> {
         JoinGroupRequest {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -185,6 +186,7 @@ impl<'a> JoinGroupRequestProtocol<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> JoinGroupRequestProtocol<'static> {
         JoinGroupRequestProtocol {
             name: Cow::Owned(self.name.into_owned()),

@@ -109,6 +109,7 @@ impl<'a> JoinGroupResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> JoinGroupResponse<'static> {
         JoinGroupResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -205,6 +206,7 @@ impl<'a> JoinGroupResponseMember<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> JoinGroupResponseMember<'static> {
         JoinGroupResponseMember {
             member_id: Cow::Owned(self.member_id.into_owned()),

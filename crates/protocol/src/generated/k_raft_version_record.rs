@@ -67,6 +67,7 @@ impl<'a> KRaftVersionRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> KRaftVersionRecord<'static> {
         KRaftVersionRecord {
             version: self.version,

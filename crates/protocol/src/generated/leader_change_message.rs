@@ -76,6 +76,7 @@ impl<'a> LeaderChangeMessage<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> LeaderChangeMessage<'static> {
         LeaderChangeMessage {
             version: self.version,
@@ -149,6 +150,7 @@ impl<'a> Voter<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Voter<'static> {
         Voter {
             voter_id: self.voter_id,

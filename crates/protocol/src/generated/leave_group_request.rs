@@ -81,6 +81,7 @@ impl<'a> LeaveGroupRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> LeaveGroupRequest<'static> {
         LeaveGroupRequest {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -171,6 +172,7 @@ impl<'a> MemberIdentity<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> MemberIdentity<'static> {
         MemberIdentity {
             member_id: Cow::Owned(self.member_id.into_owned()),

@@ -81,6 +81,7 @@ impl<'a> LeaveGroupResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> LeaveGroupResponse<'static> {
         LeaveGroupResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -187,6 +188,7 @@ impl<'a> MemberResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> MemberResponse<'static> {
         MemberResponse {
             member_id: Cow::Owned(self.member_id.into_owned()),

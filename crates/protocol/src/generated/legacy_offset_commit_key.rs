@@ -58,6 +58,7 @@ impl<'a> LegacyOffsetCommitKey<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> LegacyOffsetCommitKey<'static> {
         LegacyOffsetCommitKey {
             group: Cow::Owned(self.group.into_owned()),

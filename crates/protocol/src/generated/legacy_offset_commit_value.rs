@@ -58,6 +58,7 @@ impl<'a> LegacyOffsetCommitValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> LegacyOffsetCommitValue<'static> {
         LegacyOffsetCommitValue {
             offset: self.offset,

@@ -69,6 +69,7 @@ impl<'a> ListConfigResourcesRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ListConfigResourcesRequest<'static> {
         ListConfigResourcesRequest {
             resource_types: self.resource_types,

@@ -75,6 +75,7 @@ impl<'a> ListConfigResourcesResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ListConfigResourcesResponse<'static> {
         ListConfigResourcesResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -160,6 +161,7 @@ impl<'a> ConfigResource<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ConfigResource<'static> {
         ConfigResource {
             resource_name: Cow::Owned(self.resource_name.into_owned()),

@@ -77,6 +77,7 @@ impl<'a> ListGroupsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ListGroupsRequest<'static> {
         ListGroupsRequest {
             states_filter: self.states_filter.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),

@@ -77,6 +77,7 @@ impl<'a> ListGroupsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ListGroupsResponse<'static> {
         ListGroupsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -173,6 +174,7 @@ impl<'a> ListedGroup<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ListedGroup<'static> {
         ListedGroup {
             group_id: Cow::Owned(self.group_id.into_owned()),

@@ -86,6 +86,7 @@ impl<'a> ListOffsetsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ListOffsetsRequest<'static> {
         ListOffsetsRequest {
             replica_id: self.replica_id,
@@ -162,6 +163,7 @@ impl<'a> ListOffsetsTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ListOffsetsTopic<'static> {
         ListOffsetsTopic {
             name: Cow::Owned(self.name.into_owned()),
@@ -236,6 +238,7 @@ impl<'a> ListOffsetsPartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ListOffsetsPartition<'static> {
         ListOffsetsPartition {
             partition_index: self.partition_index,

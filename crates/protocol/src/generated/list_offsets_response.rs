@@ -72,6 +72,7 @@ impl<'a> ListOffsetsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ListOffsetsResponse<'static> {
         ListOffsetsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -158,6 +159,7 @@ impl<'a> ListOffsetsTopicResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ListOffsetsTopicResponse<'static> {
         ListOffsetsTopicResponse {
             name: Cow::Owned(self.name.into_owned()),
@@ -243,6 +245,7 @@ impl<'a> ListOffsetsPartitionResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ListOffsetsPartitionResponse<'static> {
         ListOffsetsPartitionResponse {
             partition_index: self.partition_index,

@@ -70,6 +70,7 @@ impl<'a> ListPartitionReassignmentsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ListPartitionReassignmentsRequest<'static> {
         ListPartitionReassignmentsRequest {
             timeout_ms: self.timeout_ms,
@@ -144,6 +145,7 @@ impl<'a> ListPartitionReassignmentsTopics<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ListPartitionReassignmentsTopics<'static> {
         ListPartitionReassignmentsTopics {
             name: Cow::Owned(self.name.into_owned()),

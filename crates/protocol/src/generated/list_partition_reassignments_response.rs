@@ -80,6 +80,7 @@ impl<'a> ListPartitionReassignmentsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ListPartitionReassignmentsResponse<'static> {
         ListPartitionReassignmentsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -164,6 +165,7 @@ impl<'a> OngoingTopicReassignment<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OngoingTopicReassignment<'static> {
         OngoingTopicReassignment {
             name: Cow::Owned(self.name.into_owned()),
@@ -240,6 +242,7 @@ impl<'a> OngoingPartitionReassignment<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OngoingPartitionReassignment<'static> {
         OngoingPartitionReassignment {
             partition_index: self.partition_index,

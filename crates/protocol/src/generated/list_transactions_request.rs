@@ -85,6 +85,7 @@ impl<'a> ListTransactionsRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ListTransactionsRequest<'static> {
         ListTransactionsRequest {
             state_filters: self.state_filters.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),

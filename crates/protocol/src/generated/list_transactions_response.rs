@@ -79,6 +79,7 @@ impl<'a> ListTransactionsResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ListTransactionsResponse<'static> {
         ListTransactionsResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -167,6 +168,7 @@ impl<'a> TransactionState<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TransactionState<'static> {
         TransactionState {
             transactional_id: Cow::Owned(self.transactional_id.into_owned()),

@@ -91,6 +91,7 @@ impl<'a> MetadataRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> MetadataRequest<'static> {
         MetadataRequest {
             topics: self.topics.map(|value| value.into_iter().map(MetadataRequestTopic::into_owned).collect()),
@@ -169,6 +170,7 @@ impl<'a> MetadataRequestTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> MetadataRequestTopic<'static> {
         MetadataRequestTopic {
             topic_id: self.topic_id,

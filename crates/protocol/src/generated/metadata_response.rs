@@ -104,6 +104,7 @@ impl<'a> MetadataResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> MetadataResponse<'static> {
         MetadataResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -209,6 +210,7 @@ impl<'a> MetadataResponseBroker<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> MetadataResponseBroker<'static> {
         MetadataResponseBroker {
             node_id: self.node_id,
@@ -303,6 +305,7 @@ impl<'a> MetadataResponseTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> MetadataResponseTopic<'static> {
         MetadataResponseTopic {
             error_code: self.error_code,
@@ -401,6 +404,7 @@ impl<'a> MetadataResponsePartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> MetadataResponsePartition<'static> {
         MetadataResponsePartition {
             error_code: self.error_code,

@@ -61,6 +61,7 @@ impl<'a> NoOpRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> NoOpRecord<'static> {
         NoOpRecord {
             unknown_tags: self.unknown_tags.into_owned(),

@@ -94,6 +94,7 @@ impl<'a> OffsetCommitRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetCommitRequest<'static> {
         OffsetCommitRequest {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -180,6 +181,7 @@ impl<'a> OffsetCommitRequestTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetCommitRequestTopic<'static> {
         OffsetCommitRequestTopic {
             name: Cow::Owned(self.name.into_owned()),
@@ -257,6 +259,7 @@ impl<'a> OffsetCommitRequestPartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetCommitRequestPartition<'static> {
         OffsetCommitRequestPartition {
             partition_index: self.partition_index,

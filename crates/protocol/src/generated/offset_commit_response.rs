@@ -72,6 +72,7 @@ impl<'a> OffsetCommitResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetCommitResponse<'static> {
         OffsetCommitResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -166,6 +167,7 @@ impl<'a> OffsetCommitResponseTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetCommitResponseTopic<'static> {
         OffsetCommitResponseTopic {
             name: Cow::Owned(self.name.into_owned()),
@@ -234,6 +236,7 @@ impl<'a> OffsetCommitResponsePartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetCommitResponsePartition<'static> {
         OffsetCommitResponsePartition {
             partition_index: self.partition_index,

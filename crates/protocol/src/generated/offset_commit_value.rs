@@ -96,6 +96,7 @@ impl<'a> OffsetCommitValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetCommitValue<'static> {
         OffsetCommitValue {
             offset: self.offset,

@@ -54,6 +54,7 @@ impl<'a> OffsetDeleteRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetDeleteRequest<'static> {
         OffsetDeleteRequest {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -112,6 +113,7 @@ impl<'a> OffsetDeleteRequestTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetDeleteRequestTopic<'static> {
         OffsetDeleteRequestTopic {
             name: Cow::Owned(self.name.into_owned()),
@@ -158,6 +160,7 @@ impl OffsetDeleteRequestPartition {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetDeleteRequestPartition {
         OffsetDeleteRequestPartition {
             partition_index: self.partition_index,

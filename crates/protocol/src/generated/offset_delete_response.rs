@@ -60,6 +60,7 @@ impl<'a> OffsetDeleteResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetDeleteResponse<'static> {
         OffsetDeleteResponse {
             error_code: self.error_code,
@@ -132,6 +133,7 @@ impl<'a> OffsetDeleteResponseTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetDeleteResponseTopic<'static> {
         OffsetDeleteResponseTopic {
             name: Cow::Owned(self.name.into_owned()),
@@ -183,6 +185,7 @@ impl OffsetDeleteResponsePartition {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetDeleteResponsePartition {
         OffsetDeleteResponsePartition {
             partition_index: self.partition_index,

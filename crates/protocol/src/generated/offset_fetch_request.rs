@@ -94,6 +94,7 @@ impl<'a> OffsetFetchRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetFetchRequest<'static> {
         OffsetFetchRequest {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -178,6 +179,7 @@ impl<'a> OffsetFetchRequestTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetFetchRequestTopic<'static> {
         OffsetFetchRequestTopic {
             name: Cow::Owned(self.name.into_owned()),
@@ -265,6 +267,7 @@ impl<'a> OffsetFetchRequestGroup<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetFetchRequestGroup<'static> {
         OffsetFetchRequestGroup {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -345,6 +348,7 @@ impl<'a> OffsetFetchRequestTopics<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetFetchRequestTopics<'static> {
         OffsetFetchRequestTopics {
             name: Cow::Owned(self.name.into_owned()),

@@ -91,6 +91,7 @@ impl<'a> OffsetFetchResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetFetchResponse<'static> {
         OffsetFetchResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -202,6 +203,7 @@ impl<'a> OffsetFetchResponseTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetFetchResponseTopic<'static> {
         OffsetFetchResponseTopic {
             name: Cow::Owned(self.name.into_owned()),
@@ -300,6 +302,7 @@ impl<'a> OffsetFetchResponsePartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetFetchResponsePartition<'static> {
         OffsetFetchResponsePartition {
             partition_index: self.partition_index,
@@ -386,6 +389,7 @@ impl<'a> OffsetFetchResponseGroup<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetFetchResponseGroup<'static> {
         OffsetFetchResponseGroup {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -465,6 +469,7 @@ impl<'a> OffsetFetchResponseTopics<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetFetchResponseTopics<'static> {
         OffsetFetchResponseTopics {
             name: Cow::Owned(self.name.into_owned()),
@@ -564,6 +569,7 @@ impl<'a> OffsetFetchResponsePartitions<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetFetchResponsePartitions<'static> {
         OffsetFetchResponsePartitions {
             partition_index: self.partition_index,

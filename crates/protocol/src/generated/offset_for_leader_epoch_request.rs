@@ -72,6 +72,7 @@ impl<'a> OffsetForLeaderEpochRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetForLeaderEpochRequest<'static> {
         OffsetForLeaderEpochRequest {
             replica_id: self.replica_id,
@@ -146,6 +147,7 @@ impl<'a> OffsetForLeaderTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetForLeaderTopic<'static> {
         OffsetForLeaderTopic {
             topic: Cow::Owned(self.topic.into_owned()),
@@ -217,6 +219,7 @@ impl<'a> OffsetForLeaderPartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetForLeaderPartition<'static> {
         OffsetForLeaderPartition {
             partition: self.partition,

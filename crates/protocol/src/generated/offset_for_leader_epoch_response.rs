@@ -70,6 +70,7 @@ impl<'a> OffsetForLeaderEpochResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetForLeaderEpochResponse<'static> {
         OffsetForLeaderEpochResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -156,6 +157,7 @@ impl<'a> OffsetForLeaderTopicResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> OffsetForLeaderTopicResult<'static> {
         OffsetForLeaderTopicResult {
             topic: Cow::Owned(self.topic.into_owned()),
@@ -232,6 +234,7 @@ impl<'a> EpochEndOffset<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EpochEndOffset<'static> {
         EpochEndOffset {
             error_code: self.error_code,

@@ -186,6 +186,7 @@ impl<'a> PartitionChangeRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionChangeRecord<'static> {
         PartitionChangeRecord {
             partition_id: self.partition_id,

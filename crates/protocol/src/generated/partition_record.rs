@@ -154,6 +154,7 @@ impl<'a> PartitionRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionRecord<'static> {
         PartitionRecord {
             partition_id: self.partition_id,

@@ -80,6 +80,7 @@ impl<'a> ProduceRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ProduceRequest<'static> {
         ProduceRequest {
             transactional_id: self.transactional_id.map(|value| Cow::Owned(value.into_owned())),
@@ -164,6 +165,7 @@ impl<'a> TopicProduceData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicProduceData<'static> {
         TopicProduceData {
             name: Cow::Owned(self.name.into_owned()),
@@ -231,6 +233,7 @@ impl<'a> PartitionProduceData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionProduceData<'static> {
         PartitionProduceData {
             index: self.index,

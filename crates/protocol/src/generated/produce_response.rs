@@ -86,6 +86,7 @@ impl<'a> ProduceResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ProduceResponse<'static> {
         ProduceResponse {
             responses: self.responses.into_iter().map(TopicProduceResponse::into_owned).collect(),
@@ -181,6 +182,7 @@ impl<'a> TopicProduceResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicProduceResponse<'static> {
         TopicProduceResponse {
             name: Cow::Owned(self.name.into_owned()),
@@ -295,6 +297,7 @@ impl<'a> PartitionProduceResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionProduceResponse<'static> {
         PartitionProduceResponse {
             index: self.index,
@@ -376,6 +379,7 @@ impl<'a> BatchIndexAndErrorMessage<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> BatchIndexAndErrorMessage<'static> {
         BatchIndexAndErrorMessage {
             batch_index: self.batch_index,
@@ -450,6 +454,7 @@ impl<'a> LeaderIdAndEpoch<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> LeaderIdAndEpoch<'static> {
         LeaderIdAndEpoch {
             leader_id: self.leader_id,
@@ -540,6 +545,7 @@ impl<'a> NodeEndpoint<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> NodeEndpoint<'static> {
         NodeEndpoint {
             node_id: self.node_id,

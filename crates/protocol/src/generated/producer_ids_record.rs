@@ -74,6 +74,7 @@ impl<'a> ProducerIdsRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ProducerIdsRecord<'static> {
         ProducerIdsRecord {
             broker_id: self.broker_id,

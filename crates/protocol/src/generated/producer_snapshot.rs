@@ -53,6 +53,7 @@ impl ProducerSnapshot {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ProducerSnapshot {
         ProducerSnapshot {
             crc: self.crc,
@@ -129,6 +130,7 @@ impl ProducerEntry {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ProducerEntry {
         ProducerEntry {
             producer_id: self.producer_id,

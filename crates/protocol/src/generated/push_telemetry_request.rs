@@ -82,6 +82,7 @@ impl<'a> PushTelemetryRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PushTelemetryRequest<'static> {
         PushTelemetryRequest {
             client_instance_id: self.client_instance_id,

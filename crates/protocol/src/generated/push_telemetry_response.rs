@@ -71,6 +71,7 @@ impl<'a> PushTelemetryResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PushTelemetryResponse<'static> {
         PushTelemetryResponse {
             throttle_time_ms: self.throttle_time_ms,

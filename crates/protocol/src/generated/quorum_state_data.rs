@@ -104,6 +104,7 @@ impl<'a> QuorumStateData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> QuorumStateData<'static> {
         QuorumStateData {
             cluster_id: Cow::Owned(self.cluster_id.into_owned()),
@@ -175,6 +176,7 @@ impl<'a> Voter<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Voter<'static> {
         Voter {
             voter_id: self.voter_id,

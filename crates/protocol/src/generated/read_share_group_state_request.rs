@@ -69,6 +69,7 @@ impl<'a> ReadShareGroupStateRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ReadShareGroupStateRequest<'static> {
         ReadShareGroupStateRequest {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -143,6 +144,7 @@ impl<'a> ReadStateData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ReadStateData<'static> {
         ReadStateData {
             topic_id: self.topic_id,
@@ -209,6 +211,7 @@ impl<'a> PartitionData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionData<'static> {
         PartitionData {
             partition: self.partition,

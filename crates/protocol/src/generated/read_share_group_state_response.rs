@@ -65,6 +65,7 @@ impl<'a> ReadShareGroupStateResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ReadShareGroupStateResponse<'static> {
         ReadShareGroupStateResponse {
             results: self.results.into_iter().map(ReadStateResult::into_owned).collect(),
@@ -146,6 +147,7 @@ impl<'a> ReadStateResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ReadStateResult<'static> {
         ReadStateResult {
             topic_id: self.topic_id,
@@ -231,6 +233,7 @@ impl<'a> PartitionResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionResult<'static> {
         PartitionResult {
             partition: self.partition,
@@ -311,6 +314,7 @@ impl<'a> StateBatch<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> StateBatch<'static> {
         StateBatch {
             first_offset: self.first_offset,

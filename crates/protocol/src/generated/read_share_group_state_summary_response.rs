@@ -65,6 +65,7 @@ impl<'a> ReadShareGroupStateSummaryResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ReadShareGroupStateSummaryResponse<'static> {
         ReadShareGroupStateSummaryResponse {
             results: self.results.into_iter().map(ReadStateSummaryResult::into_owned).collect(),
@@ -146,6 +147,7 @@ impl<'a> ReadStateSummaryResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ReadStateSummaryResult<'static> {
         ReadStateSummaryResult {
             topic_id: self.topic_id,
@@ -237,6 +239,7 @@ impl<'a> PartitionResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionResult<'static> {
         PartitionResult {
             partition: self.partition,

@@ -138,6 +138,7 @@ impl<'a> RegisterBrokerRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> RegisterBrokerRecord<'static> {
         RegisterBrokerRecord {
             broker_id: self.broker_id,
@@ -221,6 +222,7 @@ impl<'a> BrokerEndpoint<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> BrokerEndpoint<'static> {
         BrokerEndpoint {
             name: Cow::Owned(self.name.into_owned()),
@@ -293,6 +295,7 @@ impl<'a> BrokerFeature<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> BrokerFeature<'static> {
         BrokerFeature {
             name: Cow::Owned(self.name.into_owned()),

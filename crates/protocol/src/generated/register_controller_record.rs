@@ -83,6 +83,7 @@ impl<'a> RegisterControllerRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> RegisterControllerRecord<'static> {
         RegisterControllerRecord {
             controller_id: self.controller_id,
@@ -160,6 +161,7 @@ impl<'a> ControllerEndpoint<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ControllerEndpoint<'static> {
         ControllerEndpoint {
             name: Cow::Owned(self.name.into_owned()),
@@ -232,6 +234,7 @@ impl<'a> ControllerFeature<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ControllerFeature<'static> {
         ControllerFeature {
             name: Cow::Owned(self.name.into_owned()),

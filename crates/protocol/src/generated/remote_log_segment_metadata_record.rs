@@ -113,6 +113,7 @@ impl<'a> RemoteLogSegmentMetadataRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> RemoteLogSegmentMetadataRecord<'static> {
         RemoteLogSegmentMetadataRecord {
             remote_log_segment_id: self.remote_log_segment_id.into_owned(),
@@ -188,6 +189,7 @@ impl<'a> RemoteLogSegmentIdEntry<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> RemoteLogSegmentIdEntry<'static> {
         RemoteLogSegmentIdEntry {
             topic_id_partition: self.topic_id_partition.into_owned(),
@@ -258,6 +260,7 @@ impl<'a> TopicIdPartitionEntry<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicIdPartitionEntry<'static> {
         TopicIdPartitionEntry {
             name: Cow::Owned(self.name.into_owned()),
@@ -325,6 +328,7 @@ impl<'a> SegmentLeaderEpochEntry<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> SegmentLeaderEpochEntry<'static> {
         SegmentLeaderEpochEntry {
             leader_epoch: self.leader_epoch,

@@ -113,6 +113,7 @@ impl<'a> RemoteLogSegmentMetadataSnapshotRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> RemoteLogSegmentMetadataSnapshotRecord<'static> {
         RemoteLogSegmentMetadataSnapshotRecord {
             segment_id: self.segment_id,
@@ -188,6 +189,7 @@ impl<'a> SegmentLeaderEpochEntry<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> SegmentLeaderEpochEntry<'static> {
         SegmentLeaderEpochEntry {
             leader_epoch: self.leader_epoch,

@@ -81,6 +81,7 @@ impl<'a> RemoteLogSegmentMetadataUpdateRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> RemoteLogSegmentMetadataUpdateRecord<'static> {
         RemoteLogSegmentMetadataUpdateRecord {
             remote_log_segment_id: self.remote_log_segment_id.into_owned(),
@@ -150,6 +151,7 @@ impl<'a> RemoteLogSegmentIdEntry<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> RemoteLogSegmentIdEntry<'static> {
         RemoteLogSegmentIdEntry {
             topic_id_partition: self.topic_id_partition.into_owned(),
@@ -220,6 +222,7 @@ impl<'a> TopicIdPartitionEntry<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicIdPartitionEntry<'static> {
         TopicIdPartitionEntry {
             name: Cow::Owned(self.name.into_owned()),

@@ -77,6 +77,7 @@ impl<'a> RemotePartitionDeleteMetadataRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> RemotePartitionDeleteMetadataRecord<'static> {
         RemotePartitionDeleteMetadataRecord {
             topic_id_partition: self.topic_id_partition.into_owned(),
@@ -149,6 +150,7 @@ impl<'a> TopicIdPartitionEntry<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicIdPartitionEntry<'static> {
         TopicIdPartitionEntry {
             name: Cow::Owned(self.name.into_owned()),

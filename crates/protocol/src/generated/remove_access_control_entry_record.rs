@@ -65,6 +65,7 @@ impl<'a> RemoveAccessControlEntryRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> RemoveAccessControlEntryRecord<'static> {
         RemoveAccessControlEntryRecord {
             id: self.id,

@@ -65,6 +65,7 @@ impl<'a> RemoveDelegationTokenRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> RemoveDelegationTokenRecord<'static> {
         RemoveDelegationTokenRecord {
             token_id: Cow::Owned(self.token_id.into_owned()),

@@ -74,6 +74,7 @@ impl<'a> RemoveRaftVoterRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> RemoveRaftVoterRequest<'static> {
         RemoveRaftVoterRequest {
             cluster_id: self.cluster_id.map(|value| Cow::Owned(value.into_owned())),

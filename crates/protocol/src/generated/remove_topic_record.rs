@@ -65,6 +65,7 @@ impl<'a> RemoveTopicRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> RemoveTopicRecord<'static> {
         RemoveTopicRecord {
             topic_id: self.topic_id,

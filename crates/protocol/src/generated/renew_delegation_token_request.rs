@@ -70,6 +70,7 @@ impl<'a> RenewDelegationTokenRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> RenewDelegationTokenRequest<'static> {
         RenewDelegationTokenRequest {
             hmac: Cow::Owned(self.hmac.into_owned()),

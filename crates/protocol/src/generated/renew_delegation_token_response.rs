@@ -75,6 +75,7 @@ impl<'a> RenewDelegationTokenResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> RenewDelegationTokenResponse<'static> {
         RenewDelegationTokenResponse {
             error_code: self.error_code,

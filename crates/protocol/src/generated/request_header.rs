@@ -77,6 +77,7 @@ impl<'a> RequestHeader<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> RequestHeader<'static> {
         RequestHeader {
             request_api_key: self.request_api_key,

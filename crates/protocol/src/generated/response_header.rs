@@ -64,6 +64,7 @@ impl<'a> ResponseHeader<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ResponseHeader<'static> {
         ResponseHeader {
             correlation_id: self.correlation_id,

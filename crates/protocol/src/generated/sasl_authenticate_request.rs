@@ -65,6 +65,7 @@ impl<'a> SaslAuthenticateRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> SaslAuthenticateRequest<'static> {
         SaslAuthenticateRequest {
             auth_bytes: Cow::Owned(self.auth_bytes.into_owned()),

@@ -82,6 +82,7 @@ impl<'a> SaslAuthenticateResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> SaslAuthenticateResponse<'static> {
         SaslAuthenticateResponse {
             error_code: self.error_code,

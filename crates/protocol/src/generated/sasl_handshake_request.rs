@@ -50,6 +50,7 @@ impl<'a> SaslHandshakeRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> SaslHandshakeRequest<'static> {
         SaslHandshakeRequest {
             mechanism: Cow::Owned(self.mechanism.into_owned()),

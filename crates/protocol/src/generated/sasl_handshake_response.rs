@@ -55,6 +55,7 @@ impl<'a> SaslHandshakeResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> SaslHandshakeResponse<'static> {
         SaslHandshakeResponse {
             error_code: self.error_code,

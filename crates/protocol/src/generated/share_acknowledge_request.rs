@@ -86,6 +86,7 @@ impl<'a> ShareAcknowledgeRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareAcknowledgeRequest<'static> {
         ShareAcknowledgeRequest {
             group_id: self.group_id.map(|value| Cow::Owned(value.into_owned())),
@@ -163,6 +164,7 @@ impl<'a> AcknowledgeTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AcknowledgeTopic<'static> {
         AcknowledgeTopic {
             topic_id: self.topic_id,
@@ -229,6 +231,7 @@ impl<'a> AcknowledgePartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AcknowledgePartition<'static> {
         AcknowledgePartition {
             partition_index: self.partition_index,
@@ -300,6 +303,7 @@ impl<'a> AcknowledgementBatch<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AcknowledgementBatch<'static> {
         AcknowledgementBatch {
             first_offset: self.first_offset,

@@ -92,6 +92,7 @@ impl<'a> ShareAcknowledgeResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareAcknowledgeResponse<'static> {
         ShareAcknowledgeResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -183,6 +184,7 @@ impl<'a> ShareAcknowledgeTopicResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareAcknowledgeTopicResponse<'static> {
         ShareAcknowledgeTopicResponse {
             topic_id: self.topic_id,
@@ -260,6 +262,7 @@ impl<'a> PartitionData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionData<'static> {
         PartitionData {
             partition_index: self.partition_index,
@@ -328,6 +331,7 @@ impl<'a> LeaderIdAndEpoch<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> LeaderIdAndEpoch<'static> {
         LeaderIdAndEpoch {
             leader_id: self.leader_id,
@@ -402,6 +406,7 @@ impl<'a> NodeEndpoint<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> NodeEndpoint<'static> {
         NodeEndpoint {
             node_id: self.node_id,

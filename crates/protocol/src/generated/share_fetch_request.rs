@@ -119,6 +119,7 @@ impl<'a> ShareFetchRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareFetchRequest<'static> {
         ShareFetchRequest {
             group_id: self.group_id.map(|value| Cow::Owned(value.into_owned())),
@@ -203,6 +204,7 @@ impl<'a> FetchTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> FetchTopic<'static> {
         FetchTopic {
             topic_id: self.topic_id,
@@ -272,6 +274,7 @@ impl<'a> FetchPartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> FetchPartition<'static> {
         FetchPartition {
             partition_index: self.partition_index,
@@ -344,6 +347,7 @@ impl<'a> AcknowledgementBatch<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AcknowledgementBatch<'static> {
         AcknowledgementBatch {
             first_offset: self.first_offset,
@@ -411,6 +415,7 @@ impl<'a> ForgottenTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ForgottenTopic<'static> {
         ForgottenTopic {
             topic_id: self.topic_id,

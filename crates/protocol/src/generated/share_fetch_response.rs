@@ -90,6 +90,7 @@ impl<'a> ShareFetchResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareFetchResponse<'static> {
         ShareFetchResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -181,6 +182,7 @@ impl<'a> ShareFetchableTopicResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareFetchableTopicResponse<'static> {
         ShareFetchableTopicResponse {
             topic_id: self.topic_id,
@@ -274,6 +276,7 @@ impl<'a> PartitionData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionData<'static> {
         PartitionData {
             partition_index: self.partition_index,
@@ -346,6 +349,7 @@ impl<'a> LeaderIdAndEpoch<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> LeaderIdAndEpoch<'static> {
         LeaderIdAndEpoch {
             leader_id: self.leader_id,
@@ -417,6 +421,7 @@ impl<'a> AcquiredRecords<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> AcquiredRecords<'static> {
         AcquiredRecords {
             first_offset: self.first_offset,
@@ -492,6 +497,7 @@ impl<'a> NodeEndpoint<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> NodeEndpoint<'static> {
         NodeEndpoint {
             node_id: self.node_id,

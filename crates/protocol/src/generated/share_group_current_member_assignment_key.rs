@@ -54,6 +54,7 @@ impl<'a> ShareGroupCurrentMemberAssignmentKey<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareGroupCurrentMemberAssignmentKey<'static> {
         ShareGroupCurrentMemberAssignmentKey {
             group_id: Cow::Owned(self.group_id.into_owned()),

@@ -78,6 +78,7 @@ impl<'a> ShareGroupCurrentMemberAssignmentValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareGroupCurrentMemberAssignmentValue<'static> {
         ShareGroupCurrentMemberAssignmentValue {
             member_epoch: self.member_epoch,
@@ -146,6 +147,7 @@ impl<'a> TopicPartitions<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicPartitions<'static> {
         TopicPartitions {
             topic_id: self.topic_id,

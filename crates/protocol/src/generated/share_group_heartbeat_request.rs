@@ -83,6 +83,7 @@ impl<'a> ShareGroupHeartbeatRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareGroupHeartbeatRequest<'static> {
         ShareGroupHeartbeatRequest {
             group_id: Cow::Owned(self.group_id.into_owned()),

@@ -93,6 +93,7 @@ impl<'a> ShareGroupHeartbeatResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareGroupHeartbeatResponse<'static> {
         ShareGroupHeartbeatResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -176,6 +177,7 @@ impl<'a> Assignment<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Assignment<'static> {
         Assignment {
             topic_partitions: self.topic_partitions.into_iter().map(TopicPartitions::into_owned).collect(),
@@ -241,6 +243,7 @@ impl<'a> TopicPartitions<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicPartitions<'static> {
         TopicPartitions {
             topic_id: self.topic_id,

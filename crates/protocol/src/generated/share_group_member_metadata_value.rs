@@ -78,6 +78,7 @@ impl<'a> ShareGroupMemberMetadataValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareGroupMemberMetadataValue<'static> {
         ShareGroupMemberMetadataValue {
             rack_id: self.rack_id.map(|value| Cow::Owned(value.into_owned())),

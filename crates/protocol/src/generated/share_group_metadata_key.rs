@@ -50,6 +50,7 @@ impl<'a> ShareGroupMetadataKey<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareGroupMetadataKey<'static> {
         ShareGroupMetadataKey {
             group_id: Cow::Owned(self.group_id.into_owned()),

@@ -70,6 +70,7 @@ impl<'a> ShareGroupMetadataValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareGroupMetadataValue<'static> {
         ShareGroupMetadataValue {
             epoch: self.epoch,

@@ -73,6 +73,7 @@ impl<'a> ShareGroupStatePartitionMetadataValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareGroupStatePartitionMetadataValue<'static> {
         ShareGroupStatePartitionMetadataValue {
             initializing_topics: self.initializing_topics.into_iter().map(TopicPartitionsInfo::into_owned).collect(),
@@ -144,6 +145,7 @@ impl<'a> TopicPartitionsInfo<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicPartitionsInfo<'static> {
         TopicPartitionsInfo {
             topic_id: self.topic_id,
@@ -211,6 +213,7 @@ impl<'a> TopicInfo<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicInfo<'static> {
         TopicInfo {
             topic_id: self.topic_id,

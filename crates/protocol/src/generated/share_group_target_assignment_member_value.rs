@@ -65,6 +65,7 @@ impl<'a> ShareGroupTargetAssignmentMemberValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareGroupTargetAssignmentMemberValue<'static> {
         ShareGroupTargetAssignmentMemberValue {
             topic_partitions: self.topic_partitions.into_iter().map(TopicPartition::into_owned).collect(),
@@ -130,6 +131,7 @@ impl<'a> TopicPartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicPartition<'static> {
         TopicPartition {
             topic_id: self.topic_id,

@@ -77,6 +77,7 @@ impl<'a> ShareGroupTargetAssignmentMetadataValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareGroupTargetAssignmentMetadataValue<'static> {
         ShareGroupTargetAssignmentMetadataValue {
             assignment_epoch: self.assignment_epoch,

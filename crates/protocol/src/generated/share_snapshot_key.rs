@@ -58,6 +58,7 @@ impl<'a> ShareSnapshotKey<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareSnapshotKey<'static> {
         ShareSnapshotKey {
             group_id: Cow::Owned(self.group_id.into_owned()),

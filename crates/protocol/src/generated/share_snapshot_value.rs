@@ -103,6 +103,7 @@ impl<'a> ShareSnapshotValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareSnapshotValue<'static> {
         ShareSnapshotValue {
             snapshot_epoch: self.snapshot_epoch,
@@ -185,6 +186,7 @@ impl<'a> StateBatch<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> StateBatch<'static> {
         StateBatch {
             first_offset: self.first_offset,

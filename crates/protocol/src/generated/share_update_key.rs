@@ -58,6 +58,7 @@ impl<'a> ShareUpdateKey<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareUpdateKey<'static> {
         ShareUpdateKey {
             group_id: Cow::Owned(self.group_id.into_owned()),

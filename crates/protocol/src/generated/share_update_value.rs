@@ -90,6 +90,7 @@ impl<'a> ShareUpdateValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ShareUpdateValue<'static> {
         ShareUpdateValue {
             snapshot_epoch: self.snapshot_epoch,
@@ -169,6 +170,7 @@ impl<'a> StateBatch<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> StateBatch<'static> {
         StateBatch {
             first_offset: self.first_offset,

@@ -63,6 +63,7 @@ impl<'a> SnapshotFooterRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> SnapshotFooterRecord<'static> {
         SnapshotFooterRecord {
             version: self.version,

@@ -67,6 +67,7 @@ impl<'a> SnapshotHeaderRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> SnapshotHeaderRecord<'static> {
         SnapshotHeaderRecord {
             version: self.version,

@@ -54,6 +54,7 @@ impl<'a> StreamsGroupCurrentMemberAssignmentKey<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> StreamsGroupCurrentMemberAssignmentKey<'static> {
         StreamsGroupCurrentMemberAssignmentKey {
             group_id: Cow::Owned(self.group_id.into_owned()),

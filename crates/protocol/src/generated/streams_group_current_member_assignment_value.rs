@@ -100,6 +100,7 @@ impl<'a> StreamsGroupCurrentMemberAssignmentValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> StreamsGroupCurrentMemberAssignmentValue<'static> {
         StreamsGroupCurrentMemberAssignmentValue {
             member_epoch: self.member_epoch,
@@ -185,6 +186,7 @@ impl<'a> TaskIds<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TaskIds<'static> {
         TaskIds {
             subtopology_id: Cow::Owned(self.subtopology_id.into_owned()),

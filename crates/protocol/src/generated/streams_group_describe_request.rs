@@ -69,6 +69,7 @@ impl<'a> StreamsGroupDescribeRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> StreamsGroupDescribeRequest<'static> {
         StreamsGroupDescribeRequest {
             group_ids: self.group_ids.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),

@@ -70,6 +70,7 @@ impl<'a> StreamsGroupDescribeResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> StreamsGroupDescribeResponse<'static> {
         StreamsGroupDescribeResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -185,6 +186,7 @@ impl<'a> DescribedGroup<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> DescribedGroup<'static> {
         DescribedGroup {
             error_code: self.error_code,
@@ -258,6 +260,7 @@ impl<'a> Topology<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Topology<'static> {
         Topology {
             epoch: self.epoch,
@@ -336,6 +339,7 @@ impl<'a> Subtopology<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Subtopology<'static> {
         Subtopology {
             subtopology_id: Cow::Owned(self.subtopology_id.into_owned()),
@@ -465,6 +469,7 @@ impl<'a> Member<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Member<'static> {
         Member {
             member_id: Cow::Owned(self.member_id.into_owned()),
@@ -544,6 +549,7 @@ impl<'a> Endpoint<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Endpoint<'static> {
         Endpoint {
             host: Cow::Owned(self.host.into_owned()),
@@ -614,6 +620,7 @@ impl<'a> TaskOffset<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TaskOffset<'static> {
         TaskOffset {
             subtopology_id: Cow::Owned(self.subtopology_id.into_owned()),
@@ -687,6 +694,7 @@ impl<'a> Assignment<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Assignment<'static> {
         Assignment {
             active_tasks: self.active_tasks.into_iter().map(TaskIds::into_owned).collect(),
@@ -754,6 +762,7 @@ impl<'a> TaskIds<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TaskIds<'static> {
         TaskIds {
             subtopology_id: Cow::Owned(self.subtopology_id.into_owned()),
@@ -820,6 +829,7 @@ impl<'a> KeyValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> KeyValue<'static> {
         KeyValue {
             key: Cow::Owned(self.key.into_owned()),
@@ -894,6 +904,7 @@ impl<'a> TopicInfo<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicInfo<'static> {
         TopicInfo {
             name: Cow::Owned(self.name.into_owned()),

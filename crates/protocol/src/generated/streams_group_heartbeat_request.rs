@@ -140,6 +140,7 @@ impl<'a> StreamsGroupHeartbeatRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> StreamsGroupHeartbeatRequest<'static> {
         StreamsGroupHeartbeatRequest {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -229,6 +230,7 @@ impl<'a> Topology<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Topology<'static> {
         Topology {
             epoch: self.epoch,
@@ -316,6 +318,7 @@ impl<'a> Subtopology<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Subtopology<'static> {
         Subtopology {
             subtopology_id: Cow::Owned(self.subtopology_id.into_owned()),
@@ -391,6 +394,7 @@ impl<'a> CopartitionGroup<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CopartitionGroup<'static> {
         CopartitionGroup {
             source_topics: self.source_topics,
@@ -458,6 +462,7 @@ impl<'a> KeyValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> KeyValue<'static> {
         KeyValue {
             key: Cow::Owned(self.key.into_owned()),
@@ -532,6 +537,7 @@ impl<'a> TopicInfo<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicInfo<'static> {
         TopicInfo {
             name: Cow::Owned(self.name.into_owned()),
@@ -600,6 +606,7 @@ impl<'a> Endpoint<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Endpoint<'static> {
         Endpoint {
             host: Cow::Owned(self.host.into_owned()),
@@ -670,6 +677,7 @@ impl<'a> TaskOffset<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TaskOffset<'static> {
         TaskOffset {
             subtopology_id: Cow::Owned(self.subtopology_id.into_owned()),
@@ -737,6 +745,7 @@ impl<'a> TaskIds<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TaskIds<'static> {
         TaskIds {
             subtopology_id: Cow::Owned(self.subtopology_id.into_owned()),

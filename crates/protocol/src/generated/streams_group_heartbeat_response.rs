@@ -124,6 +124,7 @@ impl<'a> StreamsGroupHeartbeatResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> StreamsGroupHeartbeatResponse<'static> {
         StreamsGroupHeartbeatResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -223,6 +224,7 @@ impl<'a> EndpointToPartitions<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> EndpointToPartitions<'static> {
         EndpointToPartitions {
             user_endpoint: self.user_endpoint.into_owned(),
@@ -290,6 +292,7 @@ impl<'a> Status<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Status<'static> {
         Status {
             status_code: self.status_code,
@@ -356,6 +359,7 @@ impl<'a> TopicPartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicPartition<'static> {
         TopicPartition {
             topic: Cow::Owned(self.topic.into_owned()),
@@ -422,6 +426,7 @@ impl<'a> TaskIds<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TaskIds<'static> {
         TaskIds {
             subtopology_id: Cow::Owned(self.subtopology_id.into_owned()),
@@ -488,6 +493,7 @@ impl<'a> Endpoint<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Endpoint<'static> {
         Endpoint {
             host: Cow::Owned(self.host.into_owned()),

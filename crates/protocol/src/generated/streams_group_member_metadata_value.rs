@@ -103,6 +103,7 @@ impl<'a> StreamsGroupMemberMetadataValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> StreamsGroupMemberMetadataValue<'static> {
         StreamsGroupMemberMetadataValue {
             instance_id: self.instance_id.map(|value| Cow::Owned(value.into_owned())),
@@ -176,6 +177,7 @@ impl<'a> Endpoint<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Endpoint<'static> {
         Endpoint {
             host: Cow::Owned(self.host.into_owned()),
@@ -242,6 +244,7 @@ impl<'a> KeyValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> KeyValue<'static> {
         KeyValue {
             key: Cow::Owned(self.key.into_owned()),

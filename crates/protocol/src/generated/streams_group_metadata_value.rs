@@ -93,6 +93,7 @@ impl<'a> StreamsGroupMetadataValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> StreamsGroupMetadataValue<'static> {
         StreamsGroupMetadataValue {
             epoch: self.epoch,
@@ -161,6 +162,7 @@ impl<'a> LastAssignmentConfig<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> LastAssignmentConfig<'static> {
         LastAssignmentConfig {
             key: Cow::Owned(self.key.into_owned()),

@@ -54,6 +54,7 @@ impl<'a> StreamsGroupTargetAssignmentMemberKey<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> StreamsGroupTargetAssignmentMemberKey<'static> {
         StreamsGroupTargetAssignmentMemberKey {
             group_id: Cow::Owned(self.group_id.into_owned()),

@@ -75,6 +75,7 @@ impl<'a> StreamsGroupTargetAssignmentMemberValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> StreamsGroupTargetAssignmentMemberValue<'static> {
         StreamsGroupTargetAssignmentMemberValue {
             active_tasks: self.active_tasks.into_iter().map(TaskIds::into_owned).collect(),
@@ -142,6 +143,7 @@ impl<'a> TaskIds<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TaskIds<'static> {
         TaskIds {
             subtopology_id: Cow::Owned(self.subtopology_id.into_owned()),

@@ -69,6 +69,7 @@ impl<'a> StreamsGroupTopologyValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> StreamsGroupTopologyValue<'static> {
         StreamsGroupTopologyValue {
             epoch: self.epoch,
@@ -156,6 +157,7 @@ impl<'a> Subtopology<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Subtopology<'static> {
         Subtopology {
             subtopology_id: Cow::Owned(self.subtopology_id.into_owned()),
@@ -231,6 +233,7 @@ impl<'a> CopartitionGroup<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CopartitionGroup<'static> {
         CopartitionGroup {
             source_topics: self.source_topics,
@@ -298,6 +301,7 @@ impl<'a> TopicConfig<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicConfig<'static> {
         TopicConfig {
             key: Cow::Owned(self.key.into_owned()),
@@ -372,6 +376,7 @@ impl<'a> TopicInfo<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicInfo<'static> {
         TopicInfo {
             name: Cow::Owned(self.name.into_owned()),

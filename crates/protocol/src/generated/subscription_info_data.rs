@@ -119,6 +119,7 @@ impl<'a> SubscriptionInfoData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> SubscriptionInfoData<'static> {
         SubscriptionInfoData {
             version: self.version,
@@ -185,6 +186,7 @@ impl TaskId {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TaskId {
         TaskId {
             topic_group_id: self.topic_group_id,
@@ -267,6 +269,7 @@ impl<'a> TaskOffsetSum<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TaskOffsetSum<'static> {
         TaskOffsetSum {
             topic_group_id: self.topic_group_id,
@@ -328,6 +331,7 @@ impl PartitionToOffsetSum {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionToOffsetSum {
         PartitionToOffsetSum {
             partition: self.partition,
@@ -386,6 +390,7 @@ impl<'a> ClientTag<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ClientTag<'static> {
         ClientTag {
             key: Cow::Owned(self.key.into_owned()),

@@ -99,6 +99,7 @@ impl<'a> SyncGroupRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> SyncGroupRequest<'static> {
         SyncGroupRequest {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -178,6 +179,7 @@ impl<'a> SyncGroupRequestAssignment<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> SyncGroupRequestAssignment<'static> {
         SyncGroupRequestAssignment {
             member_id: Cow::Owned(self.member_id.into_owned()),

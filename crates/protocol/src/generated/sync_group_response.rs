@@ -90,6 +90,7 @@ impl<'a> SyncGroupResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> SyncGroupResponse<'static> {
         SyncGroupResponse {
             throttle_time_ms: self.throttle_time_ms,

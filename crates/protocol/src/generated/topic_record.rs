@@ -69,6 +69,7 @@ impl<'a> TopicRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicRecord<'static> {
         TopicRecord {
             name: Cow::Owned(self.name.into_owned()),

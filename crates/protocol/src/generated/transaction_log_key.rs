@@ -50,6 +50,7 @@ impl<'a> TransactionLogKey<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TransactionLogKey<'static> {
         TransactionLogKey {
             transactional_id: Cow::Owned(self.transactional_id.into_owned()),

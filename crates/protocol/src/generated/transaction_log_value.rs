@@ -143,6 +143,7 @@ impl<'a> TransactionLogValue<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TransactionLogValue<'static> {
         TransactionLogValue {
             producer_id: self.producer_id,
@@ -218,6 +219,7 @@ impl<'a> PartitionsSchema<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionsSchema<'static> {
         PartitionsSchema {
             topic: Cow::Owned(self.topic.into_owned()),

@@ -106,6 +106,7 @@ impl<'a> TxnOffsetCommitRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TxnOffsetCommitRequest<'static> {
         TxnOffsetCommitRequest {
             transactional_id: Cow::Owned(self.transactional_id.into_owned()),
@@ -186,6 +187,7 @@ impl<'a> TxnOffsetCommitRequestTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TxnOffsetCommitRequestTopic<'static> {
         TxnOffsetCommitRequestTopic {
             name: Cow::Owned(self.name.into_owned()),
@@ -262,6 +264,7 @@ impl<'a> TxnOffsetCommitRequestPartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TxnOffsetCommitRequestPartition<'static> {
         TxnOffsetCommitRequestPartition {
             partition_index: self.partition_index,

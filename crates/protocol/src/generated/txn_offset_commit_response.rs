@@ -70,6 +70,7 @@ impl<'a> TxnOffsetCommitResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TxnOffsetCommitResponse<'static> {
         TxnOffsetCommitResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -156,6 +157,7 @@ impl<'a> TxnOffsetCommitResponseTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TxnOffsetCommitResponseTopic<'static> {
         TxnOffsetCommitResponseTopic {
             name: Cow::Owned(self.name.into_owned()),
@@ -223,6 +225,7 @@ impl<'a> TxnOffsetCommitResponsePartition<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TxnOffsetCommitResponsePartition<'static> {
         TxnOffsetCommitResponsePartition {
             partition_index: self.partition_index,

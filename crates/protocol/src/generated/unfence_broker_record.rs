@@ -69,6 +69,7 @@ impl<'a> UnfenceBrokerRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> UnfenceBrokerRecord<'static> {
         UnfenceBrokerRecord {
             id: self.id,

@@ -70,6 +70,7 @@ impl<'a> UnregisterBrokerRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> UnregisterBrokerRecord<'static> {
         UnregisterBrokerRecord {
             broker_id: self.broker_id,

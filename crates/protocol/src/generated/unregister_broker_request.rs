@@ -65,6 +65,7 @@ impl<'a> UnregisterBrokerRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> UnregisterBrokerRequest<'static> {
         UnregisterBrokerRequest {
             broker_id: self.broker_id,

@@ -79,6 +79,7 @@ impl<'a> UpdateFeaturesRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> UpdateFeaturesRequest<'static> {
         UpdateFeaturesRequest {
             timeout_ms: self.timeout_ms,
@@ -172,6 +173,7 @@ impl<'a> FeatureUpdateKey<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> FeatureUpdateKey<'static> {
         FeatureUpdateKey {
             feature: Cow::Owned(self.feature.into_owned()),

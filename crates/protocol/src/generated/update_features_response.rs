@@ -82,6 +82,7 @@ impl<'a> UpdateFeaturesResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> UpdateFeaturesResponse<'static> {
         UpdateFeaturesResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -177,6 +178,7 @@ impl<'a> UpdatableFeatureResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> UpdatableFeatureResult<'static> {
         UpdatableFeatureResult {
             feature: Cow::Owned(self.feature.into_owned()),

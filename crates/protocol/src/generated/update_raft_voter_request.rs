@@ -87,6 +87,7 @@ impl<'a> UpdateRaftVoterRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> UpdateRaftVoterRequest<'static> {
         UpdateRaftVoterRequest {
             cluster_id: self.cluster_id.map(|value| Cow::Owned(value.into_owned())),
@@ -169,6 +170,7 @@ impl<'a> Listener<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Listener<'static> {
         Listener {
             name: Cow::Owned(self.name.into_owned()),
@@ -236,6 +238,7 @@ impl<'a> KRaftVersionFeature<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> KRaftVersionFeature<'static> {
         KRaftVersionFeature {
             min_supported_version: self.min_supported_version,

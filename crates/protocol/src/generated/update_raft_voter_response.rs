@@ -84,6 +84,7 @@ impl<'a> UpdateRaftVoterResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> UpdateRaftVoterResponse<'static> {
         UpdateRaftVoterResponse {
             throttle_time_ms: self.throttle_time_ms,
@@ -175,6 +176,7 @@ impl<'a> CurrentLeader<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> CurrentLeader<'static> {
         CurrentLeader {
             leader_id: self.leader_id,

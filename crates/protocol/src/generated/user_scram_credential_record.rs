@@ -85,6 +85,7 @@ impl<'a> UserScramCredentialRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> UserScramCredentialRecord<'static> {
         UserScramCredentialRecord {
             name: Cow::Owned(self.name.into_owned()),

@@ -86,6 +86,7 @@ impl<'a> VoteResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> VoteResponse<'static> {
         VoteResponse {
             error_code: self.error_code,
@@ -170,6 +171,7 @@ impl<'a> TopicData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> TopicData<'static> {
         TopicData {
             topic_name: Cow::Owned(self.topic_name.into_owned()),
@@ -249,6 +251,7 @@ impl<'a> PartitionData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionData<'static> {
         PartitionData {
             partition_index: self.partition_index,
@@ -334,6 +337,7 @@ impl<'a> NodeEndpoint<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> NodeEndpoint<'static> {
         NodeEndpoint {
             node_id: self.node_id,

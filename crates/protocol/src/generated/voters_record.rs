@@ -67,6 +67,7 @@ impl<'a> VotersRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> VotersRecord<'static> {
         VotersRecord {
             version: self.version,
@@ -142,6 +143,7 @@ impl<'a> Voter<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Voter<'static> {
         Voter {
             voter_id: self.voter_id,
@@ -214,6 +216,7 @@ impl<'a> Endpoint<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> Endpoint<'static> {
         Endpoint {
             name: Cow::Owned(self.name.into_owned()),
@@ -281,6 +284,7 @@ impl<'a> KRaftVersionFeature<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> KRaftVersionFeature<'static> {
         KRaftVersionFeature {
             min_supported_version: self.min_supported_version,

@@ -69,6 +69,7 @@ impl<'a> WriteShareGroupStateRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> WriteShareGroupStateRequest<'static> {
         WriteShareGroupStateRequest {
             group_id: Cow::Owned(self.group_id.into_owned()),
@@ -143,6 +144,7 @@ impl<'a> WriteStateData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> WriteStateData<'static> {
         WriteStateData {
             topic_id: self.topic_id,
@@ -228,6 +230,7 @@ impl<'a> PartitionData<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionData<'static> {
         PartitionData {
             partition: self.partition,
@@ -308,6 +311,7 @@ impl<'a> StateBatch<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> StateBatch<'static> {
         StateBatch {
             first_offset: self.first_offset,

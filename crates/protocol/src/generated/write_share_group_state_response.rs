@@ -65,6 +65,7 @@ impl<'a> WriteShareGroupStateResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> WriteShareGroupStateResponse<'static> {
         WriteShareGroupStateResponse {
             results: self.results.into_iter().map(WriteStateResult::into_owned).collect(),
@@ -146,6 +147,7 @@ impl<'a> WriteStateResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> WriteStateResult<'static> {
         WriteStateResult {
             topic_id: self.topic_id,
@@ -218,6 +220,7 @@ impl<'a> PartitionResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> PartitionResult<'static> {
         PartitionResult {
             partition: self.partition,

@@ -65,6 +65,7 @@ impl<'a> WriteTxnMarkersRequest<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> WriteTxnMarkersRequest<'static> {
         WriteTxnMarkersRequest {
             markers: self.markers.into_iter().map(WritableTxnMarker::into_owned).collect(),
@@ -158,6 +159,7 @@ impl<'a> WritableTxnMarker<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> WritableTxnMarker<'static> {
         WritableTxnMarker {
             producer_id: self.producer_id,
@@ -228,6 +230,7 @@ impl<'a> WritableTxnMarkerTopic<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> WritableTxnMarkerTopic<'static> {
         WritableTxnMarkerTopic {
             name: Cow::Owned(self.name.into_owned()),

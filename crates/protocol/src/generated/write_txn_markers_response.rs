@@ -65,6 +65,7 @@ impl<'a> WriteTxnMarkersResponse<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> WriteTxnMarkersResponse<'static> {
         WriteTxnMarkersResponse {
             markers: self.markers.into_iter().map(WritableTxnMarkerResult::into_owned).collect(),
@@ -148,6 +149,7 @@ impl<'a> WritableTxnMarkerResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> WritableTxnMarkerResult<'static> {
         WritableTxnMarkerResult {
             producer_id: self.producer_id,
@@ -214,6 +216,7 @@ impl<'a> WritableTxnMarkerTopicResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> WritableTxnMarkerTopicResult<'static> {
         WritableTxnMarkerTopicResult {
             name: Cow::Owned(self.name.into_owned()),
@@ -281,6 +284,7 @@ impl<'a> WritableTxnMarkerPartitionResult<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> WritableTxnMarkerPartitionResult<'static> {
         WritableTxnMarkerPartitionResult {
             partition_index: self.partition_index,

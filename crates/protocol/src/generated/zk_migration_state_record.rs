@@ -65,6 +65,7 @@ impl<'a> ZkMigrationStateRecord<'a> {
 
     /// The same value, copied so that it borrows nothing.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> ZkMigrationStateRecord<'static> {
         ZkMigrationStateRecord {
             zk_migration_state: self.zk_migration_state,

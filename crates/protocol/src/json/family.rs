@@ -36,6 +36,7 @@ macro_rules! metadata_json {
             ///
             /// # Errors
             /// If `value` does not have that form, or there is no record of its type.
+            #[inline] // Compiled only in the programs that call it.
             pub fn from_json(value: &Value) -> Result<(Self, i16), JsonError> {
                 let part = |name: &'static str| {
                     let missing = || JsonError::Missing { path: format!("/{name}") };

@@ -21,6 +21,7 @@ macro_rules! structs {
                 object.finish()
             }
 
+            #[inline] // Compiled only in the programs that call it.
             fn from_json(
                 value: &serde_json::Value,
                 version: i16,

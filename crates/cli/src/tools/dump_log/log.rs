@@ -2,15 +2,19 @@
 
 use std::{collections::BTreeMap, fmt, path::Path};
 
-use ottla_protocol::json::{to_json, to_text};
+use ottla_protocol::json::to_text;
 use ottla_records::{
     AnyBatch, BatchError, BatchView, Decompressor, RecordFault, RecordView, TimestampType,
     control::{ControlType, EndTxnMarker},
 };
 
 use super::{
-    Settings, absolute_path, base_offset, payload::Decoder, print, problems::Problems, read,
-    unfinished,
+    Settings, absolute_path, base_offset,
+    message::{ToJson, json_of},
+    payload::Decoder,
+    print,
+    problems::Problems,
+    read, unfinished,
 };
 use crate::{io::Sink, java::exception::Exception};
 
@@ -335,14 +339,14 @@ fn control(record: &RecordView<'_>) -> String {
     let Some(kind) = ControlType::parse(key) else {
         return " controlType: UNKNOWN(-1)".to_owned();
     };
-    let message = |title: &str, message: &str| {
+    let message = |title: &str, to_json: ToJson| {
         let version = value
             .first_chunk()
             .map_or(0, |version| i16::from_be_bytes(*version));
         // The version is in the message itself.
         let json = (0..=version.max(0))
             .rev()
-            .find_map(|version| to_json(message, version, value).ok());
+            .find_map(|version| to_json(version, value));
         match json {
             Some(json) => format!(" {title} {}", to_text(&json)),
             None => format!(" {title} null"),
@@ -361,11 +365,11 @@ fn control(record: &RecordView<'_>) -> String {
             }
             None => String::new(),
         },
-        ControlType::LeaderChange => message("LeaderChange:", "LeaderChangeMessage"),
-        ControlType::SnapshotHeader => message("SnapshotHeader", "SnapshotHeaderRecord"),
-        ControlType::SnapshotFooter => message("SnapshotFooter", "SnapshotFooterRecord"),
-        ControlType::KraftVersion => message("KRaftVersion", "KRaftVersionRecord"),
-        ControlType::KraftVoters => message("KRaftVoters", "VotersRecord"),
+        ControlType::LeaderChange => message("LeaderChange:", json_of!(LeaderChangeMessage)),
+        ControlType::SnapshotHeader => message("SnapshotHeader", json_of!(SnapshotHeaderRecord)),
+        ControlType::SnapshotFooter => message("SnapshotFooter", json_of!(SnapshotFooterRecord)),
+        ControlType::KraftVersion => message("KRaftVersion", json_of!(KRaftVersionRecord)),
+        ControlType::KraftVoters => message("KRaftVoters", json_of!(VotersRecord)),
         ControlType::Unknown(id) => format!(" controlType: UNKNOWN({id})"),
     }
 }

@@ -1,17 +1,16 @@
 //! Decodes keys and values of records to text.
 
 use ottla_protocol::{
-    RecordError,
-    group::GroupKey,
-    json::{to_json, to_text},
-    metadata::MetadataRecord,
-    share::ShareKey,
+    RecordError, group::GroupKey, json::to_text, metadata::MetadataRecord, share::ShareKey,
     transaction::TransactionKey,
 };
 use ottla_records::RecordView;
 use ottla_wire::{DecodeError, DecodeErrorKind};
 
-use super::frame::Frame;
+use super::{
+    frame::Frame,
+    message::{ToJson, json_of},
+};
 use crate::{args::options::Parsed, java::exception::Exception};
 
 /// How the keys and values of a log are decoded.
@@ -152,14 +151,14 @@ fn remote_log(record: &RecordView<'_>) -> String {
 
 fn remote_log_json(bytes: &[u8]) -> Result<String, String> {
     let frame = Frame::of(bytes)?;
-    let message = match frame.kind {
-        0 => "RemoteLogSegmentMetadataRecord",
-        1 => "RemoteLogSegmentMetadataUpdateRecord",
-        2 => "RemotePartitionDeleteMetadataRecord",
-        3 => "RemoteLogSegmentMetadataSnapshotRecord",
+    let to_json: ToJson = match frame.kind {
+        0 => json_of!(RemoteLogSegmentMetadataRecord),
+        1 => json_of!(RemoteLogSegmentMetadataUpdateRecord),
+        2 => json_of!(RemotePartitionDeleteMetadataRecord),
+        3 => json_of!(RemoteLogSegmentMetadataSnapshotRecord),
         _ => return Err(frame.unknown()),
     };
-    let json = to_json(message, frame.version, frame.body).map_err(|_| frame.malformed())?;
+    let json = to_json(frame.version, frame.body).ok_or_else(|| frame.malformed())?;
     Ok(to_text(&json))
 }
 
