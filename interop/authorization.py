@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares Ottla's authorization with recordings of Apache Kafka 4.3.1, alone and in mixed clusters.
 
-The judges and their recordings are in `$OTTLA_REFERENCE/reference/security`. Each layout has one broker:
+The judges and their recordings are in `interop/recordings`. Each layout has one broker:
 
   combined           one Ottla node; the judges also use its controller listener
   split              an Ottla broker and an Ottla controller
@@ -9,12 +9,12 @@ The judges and their recordings are in `$OTTLA_REFERENCE/reference/security`. Ea
   apache-broker      an Apache Kafka broker and an Ottla controller
 
 In the last three, the judge sends only the requests that a broker forwards.
+With --record, the judges replace the recordings with the responses of one Apache Kafka node.
 """
 
 from __future__ import annotations
 
 import argparse
-import os
 import socket
 import subprocess
 import sys
@@ -24,6 +24,11 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+from lab import schemas
+from lab.apache import Apache, cache_folder
+from lab.process import Skipped
+
+JUDGES = Path(__file__).resolve().parent / "recordings"
 # The server of each role.
 LAYOUTS = {
     "combined": {"broker,controller": "ottla"},
@@ -115,7 +120,7 @@ def node(storage: list[str], server: list[str], config: Path) -> Iterator[None]:
     """Formats and runs a node. It is killed at the end, since its data is not kept."""
     subprocess.run([*storage, "format", "-t", CLUSTER, "-c", config], check=True, stdout=subprocess.DEVNULL)
     with config.with_name("log").open("w") as log:
-        process = subprocess.Popen([*server, config], stdout=log, stderr=log)
+        process = subprocess.Popen(server, stdout=log, stderr=log)
     try:
         yield
     finally:
@@ -145,9 +150,9 @@ def is_known(title: str, expected: str, got: str) -> bool:
     return title.split(" | ")[0] in KNOWN and expected.split(maxsplit=1)[1].replace(": 40", ": 0") == got.split(maxsplit=1)[1]
 
 
-def judge(judges: Path, arguments: list[str]) -> bool:
+def judge(arguments: list[str]) -> bool:
     """Runs a judge, and prints the differences that are not known. Returns whether there are none."""
-    done = subprocess.run([sys.executable, "-B", *arguments], cwd=judges, capture_output=True, text=True, check=False)
+    done = subprocess.run([sys.executable, "-B", *arguments], cwd=JUDGES, capture_output=True, text=True, check=False)
     lines = done.stdout.splitlines()
     blocks = [lines[at - 1 : at + 2] for at, line in enumerate(lines) if line.startswith("   expected")]
     unknown = [block for block in blocks if not is_known(*block)]
@@ -159,42 +164,64 @@ def judge(judges: Path, arguments: list[str]) -> bool:
     return not unknown and "Traceback" not in done.stderr and bool(totals or arguments[0] == "stories.py")
 
 
-def run(layout: str, ottla: str, reference: Path, work: Path) -> bool:
-    print(f"{layout}:", flush=True)
+@contextmanager
+def cluster(servers: dict[str, str], ottla: str, apache: Apache, work: Path) -> Iterator[tuple[str, str]]:
+    """Runs the given server in each role. Yields the addresses of the broker and the controller."""
     ports = {"broker": free_port(), "controller": free_port()}
     with ExitStack() as nodes:
-        for roles, server in LAYOUTS[layout].items():
-            home = work / layout / roles.replace(",", "-")
+        for roles, server in servers.items():
+            home = work / roles.replace(",", "-")
             home.mkdir(parents=True)
             config = home / "server.properties"
             config.write_text(settings(roles, home, ports))
             if server == "ottla":
                 config.write_text(config.read_text() + "\nottla.admin.listener=\n")
-                nodes.enter_context(node([ottla, "storage"], [ottla, "server-start"], config))
+                nodes.enter_context(node([ottla, "storage"], [ottla, "server-start", str(config)], config))
             else:
-                tools = subprocess.check_output([reference / "kafka-kit" / "kit", "bin"], text=True).strip()
-                nodes.enter_context(node([f"{tools}/kafka-storage.sh"], [f"{tools}/kafka-server-start.sh"], config))
+                nodes.enter_context(node(apache.tool("kafka-storage"), apache.server(str(config)), config))
         wait_for_broker(ports["broker"])
-        judges = reference / "reference" / "security"
-        broker, controller = (f"127.0.0.1:{ports[role]}" for role in ("broker", "controller"))
+        yield f"127.0.0.1:{ports['broker']}", f"127.0.0.1:{ports['controller']}"
+
+
+def run(layout: str, ottla: str, apache: Apache, work: Path) -> bool:
+    print(f"{layout}:", flush=True)
+    with cluster(LAYOUTS[layout], ottla, apache, work / layout) as (broker, controller):
         if layout != "combined":
-            return judge(judges, ["-c", SOME_CASES, broker, "|".join(FORWARDED), "|".join(FORWARDED_ACLS)])
-        matrix = judge(judges, ["judge.py", "check", broker, controller, "authorization.jsonl"])
-        return judge(judges, ["stories.py", "check", broker, "stories.jsonl"]) and matrix
+            return judge(["-c", SOME_CASES, broker, "|".join(FORWARDED), "|".join(FORWARDED_ACLS)])
+        matrix = judge(["judge.py", "check", broker, controller, "authorization.jsonl"])
+        return judge(["stories.py", "check", broker, "stories.jsonl"]) and matrix
+
+
+def record(apache: Apache, work: Path) -> None:
+    with cluster({"broker,controller": "apache"}, "", apache, work / "record") as (broker, controller):
+        commands = {
+            "authorization.jsonl": ["judge.py", "record", broker, controller],
+            "stories.jsonl": ["stories.py", "record", broker],
+        }
+        for name, arguments in commands.items():
+            (JUDGES / name).write_bytes(subprocess.check_output([sys.executable, "-B", *arguments], cwd=JUDGES))
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("ottla", help="the binary")
+    mode = parser.add_mutually_exclusive_group(required=True)
+    mode.add_argument("ottla", nargs="?", help="the binary")
+    mode.add_argument("--record", action="store_true", help="record Apache Kafka again")
     parser.add_argument("--only", action="append", choices=LAYOUTS, help="a layout; by default all")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="keep settings, data and logs in this directory")
     options = parser.parse_args()
-    if "OTTLA_REFERENCE" not in os.environ:
-        parser.error("OTTLA_REFERENCE is not set")
-    reference = Path(os.environ["OTTLA_REFERENCE"]).resolve()
+    apache = Apache(cache_folder())
+    try:
+        schemas.extract(apache)
+    except Skipped as reason:
+        print(f"skipped: {reason}", file=sys.stderr)
+        return 2
     with tempfile.TemporaryDirectory(prefix="ottla-authorization-") as temporary:
         work = options.keep or Path(temporary)
-        passed = [run(layout, options.ottla, reference, work) for layout in options.only or LAYOUTS]
+        if options.record:
+            record(apache, work)
+            return 0
+        passed = [run(layout, options.ottla, apache, work) for layout in options.only or LAYOUTS]
     return 0 if all(passed) else 1
 
 

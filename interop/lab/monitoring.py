@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 import subprocess
-import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from . import process
+from . import process, required_metrics
 from .process import Failure, Skipped
 from .prometheus import FILES, Prometheus, fetch
 from .table import Table
@@ -105,17 +103,15 @@ def check_dashboard(_: Trial, prometheus: Prometheus) -> str:
 
 def check_set(trial: Trial, _: Prometheus) -> str:
     urls = [f"http://{admin}/metrics" for admin in trial.admins] + [f"http://{trial.admins[0]}/metrics/cluster"]
-    for url in urls:
-        series = [line.rsplit(" ", 1)[0] for line in fetch(url).splitlines() if not line.startswith("#")]
+    texts = [fetch(url) for url in urls]
+    for url, text in zip(urls, texts):
+        series = [line.rsplit(" ", 1)[0] for line in text.splitlines() if not line.startswith("#")]
         if len(series) != len(set(series)):
             raise Failure(f"{url} has a series twice")
-    if "OTTLA_REFERENCE" not in os.environ:
-        raise Skipped("OTTLA_REFERENCE is not set")
-    script = Path(os.environ["OTTLA_REFERENCE"]) / "reference" / "metrics" / "check.py"
-    lines = process.run([sys.executable, script, *urls], 120, env=os.environ | {"no_proxy": "*"}, codes=(0, 1)).splitlines()
-    if (faults := [line for line in lines if line.startswith(("missing ", "wrong "))]) or not lines:
-        raise Failure("check.py reports:\n      " + "\n      ".join(faults))
-    return f"check.py: {lines[-1]}, {lines[-2]}"
+    scrape, rows = required_metrics.Scrape("\n".join(texts)), required_metrics.rows()
+    if faults := [fault for row in rows for fault in scrape.faults(row)]:
+        raise Failure("required metrics differ:\n      " + "\n      ".join(faults))
+    return f"all {len(rows)} required metrics have their types and labels"
 
 
 def check_alerts(trial: Trial, prometheus: Prometheus) -> str:

@@ -40,32 +40,15 @@ fn the_table_of_apis_is_fresh() {
     );
 }
 
-/// Directories of schemas: those of Apache Kafka, and those of `ottla-protocol`.
-const FAMILIES: [(&str, &str); 8] = [
-    ("api", "api"),
-    ("metadata-records", "metadata"),
-    ("group-records", "group"),
-    ("transaction-records", "transaction"),
-    ("share-records", "share"),
-    ("raft", "raft"),
-    ("storage", "storage"),
-    ("streams", "streams"),
-];
-
 #[test]
+#[ignore = "needs Apache Kafka's schemas, which `interop/reference.py schemas` downloads"]
 fn schemas_agree_with_the_reference_field_by_field() {
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "the path of the reference schemas"
-    )]
-    let Ok(reference) = std::env::var("OTTLA_REFERENCE") else {
-        println!("skipped: OTTLA_REFERENCE does not name a folder with reference/schemas");
-        return;
-    };
+    let families = fs::read_dir(root().join("target/kafka-schemas"));
     let mut compared = 0;
-    for (theirs, ours) in FAMILIES {
-        let folder = Path::new(&reference).join("reference/schemas").join(theirs);
-        for file in fs::read_dir(folder).unwrap() {
+    for folder in families.expect("`interop/reference.py schemas` creates this folder") {
+        let folder = folder.unwrap().path();
+        let ours = folder.file_name().unwrap().display();
+        for file in fs::read_dir(&folder).unwrap() {
             let path = file.unwrap().path();
             let expected: Value =
                 serde_json::from_str(&fs::read_to_string(&path).unwrap()).unwrap();
@@ -112,7 +95,8 @@ fn compare_fields(message: &Message, structure: &str, expected: &Value) {
         .iter()
         .find(|item| item.name == structure)
         .unwrap();
-    let expected = expected.as_array().unwrap();
+    // The schema of a removed API has no list of fields.
+    let expected = expected.as_array().map_or(&[][..], Vec::as_slice);
     assert_eq!(
         own.fields.len(),
         expected.len(),

@@ -277,40 +277,4 @@ mod tests {
             assert!(rules.parse::<MappingRules>().is_err(), "{rules}");
         }
     }
-
-    #[test]
-    fn results_equal_those_of_apache_kafka() {
-        let Some(reference) = std::env::var_os("OTTLA_REFERENCE") else {
-            return;
-        };
-        let path = std::path::Path::new(&reference).join("reference/security/names.jsonl");
-        let recording = std::fs::read_to_string(path).unwrap();
-        let cases = recording
-            .lines()
-            .map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap());
-        let cases: Vec<_> = cases
-            .filter(|case| case["key"] == "ssl.principal.mapping.rules")
-            .collect();
-        assert!(cases.len() > 20);
-        for case in cases {
-            let text = |key: &str| case[key].as_str();
-            match text("value").unwrap().parse::<MappingRules>() {
-                Ok(rules) => {
-                    assert_eq!(
-                        rules.name_of(text("input").unwrap()).as_deref(),
-                        text("result"),
-                        "{case}"
-                    );
-                    assert!(
-                        text("error").is_none_or(|it| it.starts_with("NoMatchingRule")),
-                        "{case}"
-                    );
-                }
-                Err(error) => assert_eq!(
-                    Some(&*format!("IllegalArgumentException: {error}")),
-                    text("error")
-                ),
-            }
-        }
-    }
 }

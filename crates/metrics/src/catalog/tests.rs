@@ -35,11 +35,8 @@ fn names_are_valid_and_mean_one_thing() {
 }
 
 #[test]
-fn every_name_of_the_reference_is_declared() {
-    let Some(reference) = std::env::var_os("OTTLA_REFERENCE") else {
-        return;
-    };
-    let path = std::path::Path::new(&reference).join("reference/metrics/set.tsv");
+fn every_required_name_is_declared() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/required.tsv");
     let (table, declared) = (std::fs::read_to_string(path).unwrap(), by_name());
     assert!(table.lines().count() > 250);
     let mut faults = Vec::new();

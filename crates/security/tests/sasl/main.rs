@@ -16,12 +16,9 @@ mod world;
 
 use serde_json::Value;
 
-/// The lines of a recording. Empty if `OTTLA_REFERENCE` is not set.
+/// The lines of a recording in `tests/data`. `interop/reference.py security` records them.
 fn recording(name: &str) -> Vec<Value> {
-    let Some(root) = std::env::var_os("OTTLA_REFERENCE") else {
-        return Vec::new();
-    };
-    let path = std::path::Path::new(&root).join("reference/security");
+    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data");
     let text = std::fs::read_to_string(path.join(name)).unwrap();
     text.lines()
         .map(|line| serde_json::from_str(line).unwrap())

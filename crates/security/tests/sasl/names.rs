@@ -1,6 +1,7 @@
-//! JAAS text and Kerberos names.
+//! JAAS text, Kerberos names and the names in certificates.
 
 use ottla_security::{
+    MappingRules,
     jaas::{parse_file, parse_setting},
     kerberos::NameRules,
     sasl::Client,
@@ -14,8 +15,10 @@ use crate::{
 
 /// The recorded cases of one setting, each with its result or the message of its exception.
 fn cases(key: &str) -> impl Iterator<Item = (Value, Result<String, String>)> {
-    let lines = recording("names.jsonl").into_iter();
-    lines.filter(move |line| line["key"] == key).map(|line| {
+    let mut lines = recording("names.jsonl");
+    lines.retain(|line| line["key"] == key);
+    assert!(!lines.is_empty(), "no case of {key} is recorded");
+    lines.into_iter().map(|line| {
         let result = line["result"].as_str().map(str::to_owned);
         let error = || {
             line["error"]
@@ -29,6 +32,31 @@ fn cases(key: &str) -> impl Iterator<Item = (Value, Result<String, String>)> {
         let expected = result.ok_or_else(error);
         (line, expected)
     })
+}
+
+#[test]
+fn certificate_names_are_mapped_as_recorded() {
+    let mut cases = recording("names.jsonl");
+    cases.retain(|case| case["key"] == "ssl.principal.mapping.rules");
+    assert!(cases.len() > 20);
+    for case in cases {
+        let text = |key: &str| case[key].as_str();
+        match text("value").unwrap().parse::<MappingRules>() {
+            Ok(rules) => {
+                let name = rules.name_of(text("input").unwrap());
+                assert_eq!(name.as_deref(), text("result"), "{case}");
+                let error = text("error");
+                assert!(
+                    error.is_none_or(|it| it.starts_with("NoMatchingRule")),
+                    "{case}"
+                );
+            }
+            Err(error) => assert_eq!(
+                Some(&*format!("IllegalArgumentException: {error}")),
+                text("error")
+            ),
+        }
+    }
 }
 
 #[test]

@@ -61,11 +61,8 @@ fn load_recorded(format: &str, store: &str) -> Result<Context, ConfigError> {
 
 #[test]
 fn stores_load_as_in_apache_kafka() {
-    let Some(reference) = std::env::var_os("OTTLA_REFERENCE") else {
-        return;
-    };
-    let path = std::path::Path::new(&reference).join("reference/security/keystores.jsonl");
-    let recording = std::fs::read_to_string(path).unwrap();
+    // `interop/reference.py security` records this file.
+    let recording = include_str!("../data/keystores.jsonl");
     assert!(recording.lines().count() > 30);
     for line in recording.lines() {
         let case: Value = serde_json::from_str(line).unwrap();
