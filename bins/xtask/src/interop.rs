@@ -79,10 +79,8 @@ fn build(root: &Path, quick: bool) -> Result<PathBuf, InteropError> {
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut build = Command::new(&cargo);
     build.current_dir(root).args(["build", "--bin", "ottla"]);
-    if quick {
-        // With a test among the targets, the dependencies get the features that they have for the tests.
-        build.args(["--workspace", "--test", "signals"]);
-    } else {
+    // A quick run selects the whole workspace, and so gets the features that the tests have.
+    if !quick {
         build.args(["--package", "ottla", "--release"]);
         // The suite checks the histories of clients with it.
         build.args(["--package", "ottla-sim", "--bin", "ottla-sim"]);

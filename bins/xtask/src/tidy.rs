@@ -1,10 +1,12 @@
 //! `cargo xtask tidy`: checks that the compiler does not make.
 //!
 //! The checks find dependencies between crates or modules that `docs/develop/edges.txt` does not allow, heavy libraries in crates that
-//! must do without them, outdated generated files, marks of unfinished work, and files that are too long. Reports all findings.
+//! must do without them, libraries that `cargo run` and `cargo test` would each build, outdated generated files, marks of
+//! unfinished work, and files that are too long. Reports all findings.
 
 mod footprint;
 mod layers;
+mod shared_build;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -80,6 +82,7 @@ pub fn run(root: &Path) -> Result<(), TidyError> {
     let edges = read(&root.join(EDGES))?;
     let mut findings = check_edges(&edges, &manifests(root)?);
     findings.extend(footprint::check(root)?);
+    findings.extend(shared_build::check(root)?);
     let layers = Layers::parse(&edges, &mut findings);
     for (name, text) in codegen::generate(root)? {
         let path = root.join("crates/protocol/src/generated").join(&name);

@@ -54,43 +54,36 @@ const RULES: [Rule; 5] = [
 pub(super) fn check(root: &Path) -> Result<Vec<Finding>, TidyError> {
     let mut findings = Vec::new();
     for rule in &RULES {
-        let tree = rule.tree(root).map_err(|source| TidyError::Io {
-            path: root.join("Cargo.toml"),
-            source,
-        })?;
+        let arguments = ["--edges", "no-dev", "--package", rule.package];
+        let tree = cargo_tree(root, &[&arguments[..], rule.features].concat())?;
         findings.extend(rule.check(&tree));
     }
     Ok(findings)
 }
 
-impl Rule {
-    /// All dependencies of the package, one in each line.
-    fn tree(&self, root: &Path) -> io::Result<String> {
-        let output = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
-            .args([
-                "tree",
-                "--locked",
-                "--edges",
-                "no-dev",
-                "--prefix",
-                "none",
-                "--package",
-                self.package,
-            ])
-            .args(self.features)
-            // The features that other members of the workspace enable must not count.
-            .env("CARGO_RESOLVER_FEATURE_UNIFICATION", "selected")
-            .current_dir(root)
-            .output()?;
-        if !output.status.success() {
-            let message = String::from_utf8_lossy(&output.stderr);
-            return Err(io::Error::other(format!(
-                "cargo tree has failed: {message}"
-            )));
-        }
-        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+/// The packages that `cargo tree` lists with these arguments, one in each line.
+pub(super) fn cargo_tree(root: &Path, arguments: &[&str]) -> Result<String, TidyError> {
+    let failed = |source| TidyError::Io {
+        path: root.join("Cargo.toml"),
+        source,
+    };
+    let output = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
+        .args(["tree", "--locked", "--color", "never", "--prefix", "none"])
+        .args(arguments)
+        // The features that unselected members of the workspace enable must not count.
+        .env("CARGO_RESOLVER_FEATURE_UNIFICATION", "selected")
+        .current_dir(root)
+        .output()
+        .map_err(failed)?;
+    if !output.status.success() {
+        let message = String::from_utf8_lossy(&output.stderr);
+        let message = format!("cargo tree has failed: {message}");
+        return Err(failed(io::Error::other(message)));
     }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
 
+impl Rule {
     fn check(&self, tree: &str) -> Vec<Finding> {
         let (package, features) = (self.package, self.features.join(" "));
         let is_used = |name: &&str| {
