@@ -70,6 +70,8 @@ JAAS = (
     'org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="admin-secret" '
     'user_admin="admin-secret" user_alice="alice-secret" user_bob="bob-secret";'
 )
+# The recording includes InitProducerId with two-phase commit, which Apache Kafka accepts only with these settings.
+RECORDING = "unstable.api.versions.enable=true\ntransaction.two.phase.commit.enable=true\n"
 # Runs the judge on some cases and sets of ACLs, which its command line cannot select together.
 SOME_CASES = """
 import sys, judge
@@ -165,15 +167,15 @@ def judge(arguments: list[str]) -> bool:
 
 
 @contextmanager
-def cluster(servers: dict[str, str], ottla: str, apache: Apache, work: Path) -> Iterator[tuple[str, str]]:
-    """Runs the given server in each role. Yields the addresses of the broker and the controller."""
+def cluster(servers: dict[str, str], ottla: str, apache: Apache, work: Path, more: str = "") -> Iterator[tuple[str, str]]:
+    """Runs the given server in each role, with `more` settings. Yields the addresses of the broker and the controller."""
     ports = {"broker": free_port(), "controller": free_port()}
     with ExitStack() as nodes:
         for roles, server in servers.items():
             home = work / roles.replace(",", "-")
             home.mkdir(parents=True)
             config = home / "server.properties"
-            config.write_text(settings(roles, home, ports))
+            config.write_text(settings(roles, home, ports) + more)
             if server == "ottla":
                 config.write_text(config.read_text() + "\nottla.admin.listener=\n")
                 nodes.enter_context(node([ottla, "storage"], [ottla, "server-start", str(config)], config))
@@ -193,7 +195,7 @@ def run(layout: str, ottla: str, apache: Apache, work: Path) -> bool:
 
 
 def record(apache: Apache, work: Path) -> None:
-    with cluster({"broker,controller": "apache"}, "", apache, work / "record") as (broker, controller):
+    with cluster({"broker,controller": "apache"}, "", apache, work / "record", RECORDING) as (broker, controller):
         commands = {
             "authorization.jsonl": ["judge.py", "record", broker, controller],
             "stories.jsonl": ["stories.py", "record", broker],
