@@ -9,13 +9,14 @@ use ottla_login::{System, TlsRole};
 use ottla_net::{Listener, Server, Service, TlsOptions};
 use ottla_node::ConfigCheck;
 use ottla_security::{MappingRules, Principal};
-use ottla_tls::{ConfigError, Context, RotationRules};
+use ottla_tls::{ConfigError, Context, RotationRules, Settings};
 pub(crate) use ottla_tls::{SharedContext, TlsError};
 use ottla_types::text::Quoted;
 use tracing::{error, info, warn};
 
 use crate::{StartError, clock::Clock};
 
+const CRL_LOCATION: &str = "ottla.ssl.crl.location";
 const MAPPING_RULES: &str = "ssl.principal.mapping.rules";
 /// The name of the admin listener. The names of Kafka's listeners are in upper case.
 pub(crate) const ADMIN_LISTENER: &str = "admin";
@@ -33,6 +34,9 @@ struct ListenerTls {
     context: SharedContext,
     /// False for the controllers' listener on a node that is only a broker.
     is_served: bool,
+    is_of_controllers: bool,
+    /// The settings of the static configuration.
+    fixed: ConfigMap,
     /// `None` with SASL, whose login decides the principal.
     mapping: Option<MappingRules>,
     rotation: RotationRules,
@@ -114,7 +118,7 @@ impl Tls {
     pub(crate) fn reload(&self, config: &BrokerConfig, is_starting: bool) {
         for (name, listener) in &self.listeners {
             let loaded = match is_starting {
-                true => load_context(&properties_of(config, name), listener.is_served),
+                true => listener.first_context(config, name),
                 false => listener.replacement(config, name),
             };
             match loaded {
@@ -131,12 +135,25 @@ impl Tls {
         }
     }
 
-    /// Repeats the warnings about certificates that expire soon, for ever.
+    /// Repeats the warnings about certificates and revocation lists that expire soon, for ever. Lists may last only
+    /// hours, so a new warning about one is logged within a minute.
     pub(crate) async fn watch_expiry(self: Arc<Self>) {
+        let (mut since_report, mut reported) = (Duration::ZERO, BTreeMap::new());
         while !self.listeners.is_empty() {
-            tokio::time::sleep(expiry::CHECK_INTERVAL).await;
+            tokio::time::sleep(expiry::LIST_CHECK_INTERVAL).await;
+            since_report += expiry::LIST_CHECK_INTERVAL;
+            let is_due = since_report >= expiry::CHECK_INTERVAL;
             for (name, listener) in &self.listeners {
-                expiry::report(name, &listener.context.current(), self.clock.now().wall);
+                let (context, now) = (listener.context.current(), self.clock.now().wall);
+                let warnings = context.revocation_warnings(now.0 / 1000);
+                let is_new = !warnings.is_empty() && reported.get(name) != Some(&warnings);
+                if is_due || is_new {
+                    expiry::report(name, &context, now);
+                }
+                reported.insert(name, warnings);
+            }
+            if is_due {
+                since_report = Duration::ZERO;
             }
         }
     }
@@ -191,6 +208,8 @@ impl ListenerTls {
         Ok(Self {
             context: SharedContext::new(context),
             is_served,
+            is_of_controllers: listeners.controller_names.iter().any(|it| it == name),
+            fixed: properties,
             mapping: (!uses_sasl).then_some(rules),
             rotation,
         })
@@ -199,10 +218,33 @@ impl ListenerTls {
     /// Loads the context of `config`, and checks that it may replace the current one.
     fn replacement(&self, config: &BrokerConfig, name: &str) -> Result<Context, ConfigError> {
         let context = load_context(&properties_of(config, name), self.is_served)?;
-        self.context
-            .current()
-            .check_replacement(&context, self.rotation)?;
+        let current = self.context.current();
+        current.check_replacement(&context, self.rotation)?;
+        // A node that is cut off from the controllers cannot be reconfigured.
+        if self.is_of_controllers && current.check_own_handshake().is_ok() {
+            context.check_own_handshake()?;
+        }
         Ok(context)
+    }
+
+    /// Loads the context of the dynamic configuration at the start. If its stores are unusable, the static ones stay.
+    /// Its revocation lists apply in any case: while they are unusable, every peer is refused.
+    fn first_context(&self, config: &BrokerConfig, name: &str) -> Result<Context, ConfigError> {
+        let load = |properties: &ConfigMap| {
+            let mut settings = settings_of(properties, self.is_served)?;
+            settings.waits_for_crl_file = true;
+            context_of(&settings, self.is_served)
+        };
+        let dynamic = properties_of(config, name);
+        load(&dynamic).or_else(|reason| {
+            let Some(location) = dynamic.get(CRL_LOCATION) else {
+                return Err(reason);
+            };
+            error!("Listener {name} keeps its previous TLS stores and settings, except for {CRL_LOCATION}: {reason}.");
+            let mut fixed = self.fixed.clone();
+            fixed.insert(CRL_LOCATION.to_owned(), location.clone());
+            load(&fixed)
+        })
     }
 }
 
@@ -249,16 +291,23 @@ fn properties_of(config: &BrokerConfig, listener: &str) -> ConfigMap {
 }
 
 fn load_context(properties: &ConfigMap, is_served: bool) -> Result<Context, ConfigError> {
+    context_of(&settings_of(properties, is_served)?, is_served)
+}
+
+fn settings_of(properties: &ConfigMap, is_served: bool) -> Result<Settings, ConfigError> {
     let role = if is_served {
         TlsRole::Listener
     } else {
         TlsRole::Client
     };
     let get = |key: &str| properties.get(key).map(String::as_str);
-    let settings = System::from_environment().tls_settings(role, get)?;
+    System::from_environment().tls_settings(role, get)
+}
+
+fn context_of(settings: &Settings, is_served: bool) -> Result<Context, ConfigError> {
     match is_served {
-        true => Context::load_server(&settings),
-        false => Context::load(&settings),
+        true => Context::load_server(settings),
+        false => Context::load(settings),
     }
 }
 

@@ -55,11 +55,8 @@ impl Context {
             ..default_provider()
         });
         let algorithms = provider.signature_verification_algorithms;
-        let revocation = settings
-            .crl_file
-            .as_deref()
-            .map(RevocationFile::open)
-            .transpose()?;
+        let open = |path| RevocationFile::open(path, trust.clone(), settings.waits_for_crl_file);
+        let revocation = settings.crl_file.as_deref().map(open).transpose()?;
         let verifier = Arc::new(Verifier::new(
             settings,
             trust.clone(),

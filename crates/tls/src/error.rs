@@ -101,8 +101,8 @@ fn meaning(alert: AlertDescription) -> &'static str {
         | Alert::CertificateExpired
         | Alert::UnsupportedCertificate
         | Alert::UnknownCA => {
-            ": it does not accept this side's certificate, which may be missing, expired, for another host or from \
-             an issuer that it does not trust"
+            ": it does not accept this side's certificate, which may be missing, expired, revoked, for another host \
+             or from an issuer that it does not trust. Its log has the reason"
         }
         Alert::ProtocolVersion | Alert::HandshakeFailure | Alert::InsufficientSecurity => {
             ": there may be no common protocol version or cipher suite (ssl.enabled.protocols, ssl.cipher.suites)"

@@ -20,7 +20,7 @@ pub fn fuzz_chain(mut bytes: &[u8]) {
         }
         bytes = &bytes[value.encoded.len()..];
     }
-    let lists = RevocationLists::parse(&lists).ok();
+    let lists = RevocationLists::parse(&lists, &[]).ok();
     let [own, intermediates @ .., anchor] = chain.as_slice() else {
         return;
     };

@@ -10,17 +10,30 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use tracing::{error, info};
+use tracing::{error, info, warn};
 
 use self::list::List;
-use crate::{Certificate, ConfigError, certificate::date, settings::CRL_LOCATION, store};
+use crate::{
+    Certificate, ConfigError, certificate::date, settings::CRL_LOCATION, store, trust::Trust,
+};
 
 /// The file that `ottla.ssl.crl.location` names.
 #[derive(Debug)]
 pub(crate) struct RevocationFile {
     path: PathBuf,
-    /// The version of the file that was last read or refused, and the last usable lists.
-    state: Mutex<(Option<Version>, Arc<RevocationLists>)>,
+    /// The configured trust store, with which lists are checked when they are read.
+    trust: Option<Arc<Trust>>,
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// The last usable lists.
+    lists: Arc<RevocationLists>,
+    /// The version of the file that was last decoded, successfully or not.
+    decoded: Option<Version>,
+    /// The error that was last logged.
+    error: Option<ConfigError>,
 }
 
 /// The properties by which a changed or replaced file is recognized.
@@ -45,52 +58,86 @@ impl Version {
 }
 
 impl RevocationFile {
-    pub(crate) fn open(path: &Path) -> Result<Self, ConfigError> {
-        let version = Version::of(path);
-        Ok(Self {
+    /// Reads the file. With `may_wait`, an unusable one is logged, and gives no lists until it is usable.
+    pub(crate) fn open(
+        path: &Path,
+        trust: Option<Arc<Trust>>,
+        may_wait: bool,
+    ) -> Result<Self, ConfigError> {
+        let file = Self {
             path: path.to_owned(),
-            state: Mutex::new((version, Arc::new(RevocationLists::read(path)?))),
-        })
+            trust,
+            state: Mutex::default(),
+        };
+        let mut state = file.state.lock();
+        match file.read(&mut state) {
+            Err(reason) if may_wait => {
+                error!(
+                    "Certificates are refused until their revocation lists can be read. {reason}."
+                );
+                state.error = Some(reason);
+            }
+            other => other?,
+        }
+        drop(state);
+        Ok(file)
     }
 
     /// The lists that the file has now. While it is missing or damaged, the previous ones stay in use.
     pub(crate) fn current(&self) -> Arc<RevocationLists> {
         let mut state = self.state.lock();
-        let (known, lists) = &mut *state;
-        let version = Version::of(&self.path);
-        if version != *known {
-            *known = version;
-            match RevocationLists::read(&self.path) {
-                Ok(new) => {
-                    let revoked: usize = new.0.iter().map(List::len).sum();
-                    let (count, path) = (new.0.len(), self.path.display());
+        if state.decoded.is_none() || state.decoded != Version::of(&self.path) {
+            match self.read(&mut state) {
+                Ok(()) => {
+                    let revoked: usize = state.lists.0.iter().map(List::len).sum();
+                    let (count, path) = (state.lists.0.len(), self.path.display());
                     info!(
                         "Reloaded {count} revocation list(s) with {revoked} certificate(s) from {path}."
                     );
-                    *lists = Arc::new(new);
+                    state.error = None;
                 }
-                Err(reason) => error!("The previous revocation lists stay in use. {reason}."),
+                Err(reason) if state.error.as_ref() == Some(&reason) => {}
+                Err(reason) => {
+                    error!("The previous revocation lists stay in use. {reason}.");
+                    state.error = Some(reason);
+                }
             }
         }
-        Arc::clone(lists)
+        Arc::clone(&state.lists)
+    }
+
+    /// Replaces the lists. A file that cannot be read is tried again next time, and a damaged one when it changes.
+    fn read(&self, state: &mut State) -> Result<(), ConfigError> {
+        let failed = |cause| {
+            let summary = format!(
+                "Failed to load the revocation lists in {}",
+                self.path.display()
+            );
+            ConfigError::new(CRL_LOCATION, summary).because(cause)
+        };
+        let version = Version::of(&self.path);
+        let bytes = store::read_file(&self.path).map_err(failed)?;
+        state.decoded = version;
+        let trusted = self.trust.as_ref().map_or(&[][..], |it| &it.certificates);
+        let lists =
+            store::revocation_lists(&bytes).and_then(|all| RevocationLists::parse(&all, trusted));
+        let lists = lists.map_err(failed)?;
+        for loss in lists.losses_since(&state.lists) {
+            warn!("The new version of {} {loss}.", self.path.display());
+        }
+        state.lists = Arc::new(lists);
+        Ok(())
     }
 }
 
 /// The lists of one version of the file.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct RevocationLists(Vec<List>);
 
 impl RevocationLists {
-    fn read(path: &Path) -> Result<Self, ConfigError> {
-        let lists = store::load_revocation_lists(path).and_then(|all| Self::parse(&all));
-        lists.map_err(|cause| {
-            let summary = format!("Failed to load the revocation lists in {}", path.display());
-            ConfigError::new(CRL_LOCATION, summary).because(cause)
-        })
-    }
-
-    pub(crate) fn parse(lists: &[Vec<u8>]) -> Result<Self, String> {
-        let lists = lists.iter().map(|der| List::parse(der));
+    /// Decodes lists in DER. One whose issuer is among the `trusted` must have its signature.
+    pub(crate) fn parse(lists: &[Vec<u8>], trusted: &[Certificate]) -> Result<Self, String> {
+        let lists = lists.iter().map(|der| List::parse(der, trusted));
         lists.collect::<Result<_, _>>().map(Self)
     }
 
@@ -114,9 +161,13 @@ impl RevocationLists {
             Some(reason) => format!(
                 "cannot be checked for revocation: the list of {issuer} in {CRL_LOCATION} {reason}"
             ),
+            None if issuer.extensions.key_usage.is_some_and(|it| !it.crl_sign()) => {
+                format!(
+                    "cannot be checked for revocation in {CRL_LOCATION}: the key usage of {issuer} lacks cRLSign"
+                )
+            }
             None => format!(
-                "cannot be checked for revocation: {CRL_LOCATION} has no list for it that {issuer} has signed (which \
-                 needs the key usage cRLSign)"
+                "cannot be checked for revocation: {CRL_LOCATION} has no list for it that {issuer} has signed"
             ),
         })
     }
@@ -152,6 +203,32 @@ impl RevocationLists {
             })
         };
         newest.filter_map(warning).collect()
+    }
+
+    /// A predicate for each issuer whose list is missing here, or is older than in `previous`.
+    fn losses_since(&self, previous: &Self) -> Vec<String> {
+        let newest = previous
+            .0
+            .iter()
+            .filter(|list| !previous.0.iter().any(|it| it.supersedes(list)));
+        let loss = |old: &List| {
+            let times = self
+                .0
+                .iter()
+                .filter(|it| it.has_source_of(old))
+                .map(|it| it.this_update);
+            let issuer = old.quoted_issuer();
+            match times.max() {
+                None => Some(format!(
+                    "lacks a list of {issuer}, whose certificates are now refused"
+                )),
+                Some(time) if time < old.this_update => Some(format!(
+                    "has an older list of {issuer}, so certificates that were revoked since are admitted"
+                )),
+                Some(_) => None,
+            }
+        };
+        newest.filter_map(loss).collect()
     }
 
     fn of<'a>(&'a self, issuer: &'a Certificate) -> impl Iterator<Item = &'a List> {

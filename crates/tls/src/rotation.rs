@@ -9,7 +9,7 @@ use crate::{
     ConfigError, Context, TlsError,
     certificate::list,
     keys::Key,
-    settings::{KEYSTORE_LOCATION, TRUSTSTORE_LOCATION},
+    settings::{CRL_LOCATION, KEYSTORE_LOCATION, TRUSTSTORE_LOCATION},
     verifier::{Verifier, seconds},
 };
 
@@ -151,7 +151,13 @@ impl Context {
         handshake(self, self).map_err(|error| {
             let text =
                 "A client with these settings cannot connect to a server with these settings";
-            ConfigError::new(TRUSTSTORE_LOCATION, text).because(error.0)
+            let is_by_list = error.0.contains(CRL_LOCATION) || error.0.contains("was revoked on");
+            let setting = if is_by_list {
+                CRL_LOCATION
+            } else {
+                TRUSTSTORE_LOCATION
+            };
+            ConfigError::new(setting, text).because(error.0)
         })
     }
 }

@@ -156,22 +156,23 @@ pub(crate) fn load_trusted(store: &TrustStore) -> Result<Vec<Certificate>, Confi
     certificates.map_err(|fault| fault.into_error(&summary, settings))
 }
 
-/// Reads a file of revocation lists, in PEM or in DER one after the other. Returns the lists in DER, or the cause.
-pub(crate) fn load_revocation_lists(path: &Path) -> Result<Vec<Vec<u8>>, String> {
-    let parse = |bytes: Zeroizing<Vec<u8>>| {
-        if !matches!(bytes[..], [0x30, 0x81..=0x84, ..] | [0x30, _, 0x30, ..]) {
-            return pem::revocation_lists(&bytes);
-        }
-        let (mut lists, mut rest) = (Vec::new(), &bytes[..]);
-        while !rest.trim_ascii().is_empty() {
-            let list =
-                Value::parse(rest).ok_or_else(|| Fault::content("it is truncated or damaged"))?;
-            lists.push(list.encoded.to_vec());
-            rest = &rest[list.encoded.len()..];
-        }
-        Ok(lists)
-    };
-    read(path).and_then(parse).map_err(Fault::into_cause)
+/// Reads a regular file of at most 16 MiB. Returns the cause of a failure.
+pub(crate) fn read_file(path: &Path) -> Result<Zeroizing<Vec<u8>>, String> {
+    read(path).map_err(Fault::into_cause)
+}
+
+/// Splits a file of revocation lists, in PEM or in DER one after the other. Returns the lists in DER, or the cause.
+pub(crate) fn revocation_lists(mut bytes: &[u8]) -> Result<Vec<Vec<u8>>, String> {
+    if !matches!(bytes, [0x30, 0x81..=0x84, ..] | [0x30, _, 0x30, ..]) {
+        return pem::revocation_lists(bytes).map_err(Fault::into_cause);
+    }
+    let mut lists = Vec::new();
+    while !bytes.trim_ascii().is_empty() {
+        let list = Value::parse(bytes).ok_or("it is truncated or damaged")?;
+        lists.push(list.encoded.to_vec());
+        bytes = &bytes[list.encoded.len()..];
+    }
+    Ok(lists)
 }
 
 fn expose(password: &Option<Secret>) -> Option<&str> {

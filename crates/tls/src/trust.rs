@@ -29,7 +29,8 @@ pub(crate) static SYSTEM: LazyLock<Trust> = LazyLock::new(|| {
     let found = rustls_native_certs::load_native_certs();
     let certificates = found.certs.iter().filter_map(|der| Certificate::parse(der));
     let mut origin =
-        "the system's trust store, which is used since ssl.truststore.location is not set"
+        "the system's trust store, which is used since ssl.truststore.location is not set for this connection (for an \
+         OAuth provider, in the JAAS entry)"
             .to_owned();
     if let Some(error) = found.errors.first() {
         origin.push_str(&format!(" (it could not be read completely: {error})"));
@@ -200,7 +201,7 @@ fn verify_for_the_web(claim: &Claim<'_>, anchor: &Certificate) -> Result<(), Str
         let rule: String = error.to_string().chars().take_while(char::is_ascii_alphanumeric).collect();
         format!(
             "it breaks a rule for public authorities ({rule}). If {anchor} is a private authority, name it in \
-             ssl.truststore.location"
+             ssl.truststore.location (for an OAuth provider, in the JAAS entry)"
         )
     })
 }

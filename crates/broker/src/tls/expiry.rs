@@ -8,6 +8,8 @@ use tracing::{error, warn};
 
 /// How often the warnings are repeated.
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(6 * 3600);
+/// How often the revocation lists are checked for a new warning.
+pub(super) const LIST_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 /// The warnings begin this many days before the end.
 const WARNING_DAYS: i64 = 30;
 const SECONDS_PER_DAY: i64 = 24 * 3600;

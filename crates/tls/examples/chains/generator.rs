@@ -191,7 +191,7 @@ impl Generator {
                     "purposes",
                     "server client server client any 1.3.6.1.5.5.7.3.3 1.3.6.1.4.1.311.10.3.3",
                 ),
-                ("netscape", "client server mail"),
+                ("netscape", "client server mail long-server"),
             ]);
             plan.extend(
                 index,

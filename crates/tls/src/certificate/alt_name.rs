@@ -98,7 +98,10 @@ fn is_uri(text: &str) -> bool {
     scheme.starts_with(|it: char| it.is_ascii_alphabetic())
         && consists_of(scheme, "+-.")
         && !matches!(rest, "" | "//")
-        && consists_of(rest, "-._~:/?#[]@!$&'()*+,;=%")
+        && consists_of(
+            &rest.replace(|it: char| !it.is_ascii(), "x"),
+            "-._~:/?#[]@!$&'()*+,;=%",
+        )
         && rest.matches('#').count() <= 1
         && rest.split('%').skip(1).all(is_escape)
 }

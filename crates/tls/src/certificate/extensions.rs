@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 
 use x509_parser::{
-    asn1_rs::Oid,
-    extensions::{
-        DistributionPointName, GeneralName, KeyUsage, NSCertType, ParsedExtension, X509Extension,
-    },
+    asn1_rs::{Oid, Tag},
+    extensions::{DistributionPointName, GeneralName, KeyUsage, ParsedExtension, X509Extension},
+    oid_registry::OID_X509_EXT_CERT_TYPE,
 };
 
 use super::AltName;
@@ -49,7 +48,7 @@ pub(crate) struct Extensions {
     pub(crate) max_path_length: Option<u32>,
     pub(crate) key_usage: Option<KeyUsage>,
     pub(crate) purposes: Option<Purposes>,
-    pub(crate) netscape_type: Option<NSCertType>,
+    pub(crate) netscape_type: Option<Purposes>,
     pub(crate) alt_names: Option<AltNames>,
     pub(crate) name_constraints: Option<NameConstraints>,
     pub(crate) policies: Policies,
@@ -60,7 +59,7 @@ pub(crate) struct Extensions {
     pub(crate) distribution_points: Vec<AltName>,
 }
 
-/// The roles that the extended key usage allows.
+/// The roles that an extension allows.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Purposes {
     pub(crate) server: bool,
@@ -131,7 +130,16 @@ impl Extensions {
                 (self.is_ca, self.max_path_length) = (it.ca, it.path_len_constraint);
             }
             Parsed::KeyUsage(it) => self.key_usage = Some(*it),
-            Parsed::NSCertType(it) => self.netscape_type = Some(*it),
+            _ if extension.oid == OID_X509_EXT_CERT_TYPE => {
+                // x509-parser reads only a value of one byte. The first byte counts the unused bits.
+                let value =
+                    Value::parse(extension.value).filter(|it| it.any.tag() == Tag::BitString)?;
+                let bits = value.any.data.get(1).copied().unwrap_or(0);
+                self.netscape_type = Some(Purposes {
+                    client: bits & 0x80 != 0,
+                    server: bits & 0x40 != 0,
+                });
+            }
             Parsed::ExtendedKeyUsage(it) => {
                 let is_old = |oid: &Oid<'_>| OLD_SERVER_PURPOSES.contains(&&*oid.to_id_string());
                 self.purposes = Some(Purposes {

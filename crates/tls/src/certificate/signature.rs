@@ -22,6 +22,8 @@ pub(crate) static ALGORITHMS: LazyLock<WebPkiSupportedAlgorithms> =
 pub(crate) struct Signed {
     message: Vec<u8>,
     signature: Vec<u8>,
+    /// The object identifier of the algorithm.
+    algorithm: String,
     /// The implementations of the signature's algorithm, one for each type of key. Empty if it is not supported.
     algorithms: Vec<&'static dyn SignatureVerificationAlgorithm>,
 }
@@ -36,12 +38,20 @@ impl Signed {
         Self {
             message: message.to_vec(),
             signature: signature.to_vec(),
+            algorithm: algorithm.algorithm.to_id_string(),
             algorithms: all.filter(|it| implements(*it, algorithm)).collect(),
         }
     }
 
-    pub(crate) fn is_supported(&self) -> bool {
-        !self.algorithms.is_empty()
+    /// A predicate for messages, if the algorithm is not supported.
+    pub(crate) fn unsupported(&self) -> Option<String> {
+        self.algorithms.is_empty().then(|| {
+            format!(
+                "is signed with an unsupported algorithm ({}). Supported are Ed25519, and ECDSA or RSA with SHA-256, \
+                 SHA-384 or SHA-512; RSA-PSS needs a salt of the hash's length",
+                self.algorithm
+            )
+        })
     }
 
     pub(crate) fn is_signed_by(&self, issuer: &Certificate) -> bool {

@@ -29,6 +29,8 @@ pub(super) struct List {
     pub(super) this_update: i64,
     pub(super) next_update: Option<i64>,
     scope: Scope,
+    /// The identifier of the signing key, or else that key if it is trusted. Two issuers can have one name.
+    signer: Option<Vec<u8>>,
     /// The time of each revocation, by serial number.
     revoked: BTreeMap<Vec<u8>, i64>,
     signed: Signed,
@@ -46,7 +48,7 @@ struct Scope {
 }
 
 impl List {
-    pub(super) fn parse(der: &[u8]) -> Result<Self, String> {
+    pub(super) fn parse(der: &[u8], trusted: &[Certificate]) -> Result<Self, String> {
         const MALFORMED: &str = "it contains something that is not a valid revocation list";
         let (_, parsed) = CertificateRevocationList::from_der(der).map_err(|_| MALFORMED)?;
         let issuer_text = name::components(parsed.issuer())
@@ -58,9 +60,28 @@ impl List {
             &parsed.signature_algorithm,
             &parsed.signature_value.data,
         );
-        if !signed.is_supported() {
+        if let Some(reason) = signed.unsupported() {
+            return Err(refuse(&reason));
+        }
+        let issuer = Name::of(parsed.issuer());
+        let key_id = parsed
+            .extensions()
+            .iter()
+            .find_map(|it| match it.parsed_extension() {
+                ParsedExtension::AuthorityKeyIdentifier(it) => {
+                    Some(it.key_identifier.as_ref()?.0.to_vec())
+                }
+                _ => None,
+            });
+        let is_named = |it: &&Certificate| {
+            it.subject_name == issuer && (key_id.is_none() || key_id == it.extensions.key_id)
+        };
+        let mut candidates = trusted.iter().filter(is_named).peekable();
+        let has_candidates = candidates.peek().is_some();
+        let signer = candidates.find(|it| signed.is_signed_by(it));
+        if has_candidates && signer.is_none() {
             return Err(refuse(
-                "is signed with an unsupported algorithm, such as SHA-1 or DSA",
+                "is damaged, or is not signed by the certificate of that name in the trust store",
             ));
         }
         let mut revoked = BTreeMap::new();
@@ -75,7 +96,8 @@ impl List {
         }
         Ok(Self {
             scope: Scope::parse(parsed.extensions()).map_err(|reason| refuse(&reason))?,
-            issuer: Name::of(parsed.issuer()),
+            signer: key_id.or_else(|| signer.map(|it| it.public_key.to_vec())),
+            issuer,
             issuer_text,
             this_update: parsed.last_update().timestamp(),
             next_update: parsed.next_update().map(|it| it.timestamp()),
@@ -122,10 +144,13 @@ impl List {
         self.revoked.get(&certificate.serial).copied()
     }
 
+    /// Whether both are versions of one list.
+    pub(super) fn has_source_of(&self, other: &Self) -> bool {
+        self.issuer == other.issuer && self.signer == other.signer && self.scope == other.scope
+    }
+
     pub(super) fn supersedes(&self, other: &Self) -> bool {
-        self.issuer == other.issuer
-            && self.scope == other.scope
-            && self.next_update > other.next_update
+        self.has_source_of(other) && self.next_update > other.next_update
     }
 
     /// Checks that the list is current. A refusal is a predicate, such as `expired on DATE`.

@@ -63,7 +63,7 @@ fn chain(own: &Certificate, all: &[(Attributes, Certificate)]) -> Vec<Certificat
     let mut chain = vec![own.clone()];
     let mut last = own;
     while !(last.is_issued_by(last)
-        && (!last.signed.is_supported() || last.signed.is_signed_by(last)))
+        && (last.signed.unsupported().is_some() || last.signed.is_signed_by(last)))
     {
         let all = all.iter().map(|(_, certificate)| certificate);
         let issuers = all.filter(|it| last.is_issued_by(it) && !chain.contains(it));

@@ -109,7 +109,7 @@ fn may_act_as(own: &Certificate, role: Role) -> Result<(), &'static str> {
     }
     if extensions
         .netscape_type
-        .is_some_and(|it| !of_role(it.ssl_server(), it.ssl_client()))
+        .is_some_and(|it| !of_role(it.server, it.client))
     {
         return Err("has a Netscape certificate type (nsCertType) that does not allow this use");
     }

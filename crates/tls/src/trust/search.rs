@@ -157,8 +157,8 @@ impl<'a> Search<'a> {
         self.signatures += 1;
         let reason = if self.signatures > MAX_SIGNATURES {
             format!("the search needs more than {MAX_SIGNATURES} signature checks")
-        } else if !certificate.signed.is_supported() {
-            format!("{certificate} is signed with an unsupported algorithm, such as SHA-1 or DSA")
+        } else if let Some(reason) = certificate.signed.unsupported() {
+            format!("{certificate} {reason}")
         } else if certificate.signed.is_signed_by(issuer) {
             return true;
         } else {

@@ -41,6 +41,9 @@ pub(crate) fn parse(text: &str) -> Der {
             "2.5.29.15",
             flags(&values, "sign commit encipher data agree certs lists"),
         ),
+        "netscape" if values == ["long-server"] => {
+            ("2.16.840.1.113730.1.1", tagged(3, &[0, 0x40, 0]))
+        }
         "netscape" => (
             "2.16.840.1.113730.1.1",
             flags(&values, "client server mail"),

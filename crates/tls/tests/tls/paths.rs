@@ -69,6 +69,7 @@ fn usages_count_in_the_peers_own_certificate() {
         ("< purposes server <", ADMITTED),
         ("netscape client <", ADMITTED),
         ("netscape server <", "nsCertType"),
+        ("netscape long-server <", "nsCertType"),
     ];
     check(Role::Client, &cases);
     let cases = [

@@ -169,7 +169,10 @@ fn a_changed_file_applies_to_the_next_handshake_unless_it_is_damaged() {
     assert!(is_admitted());
     setup.write(setup.list(1, &[1]));
     assert!(!is_admitted());
+    let mut forged = setup.list(1, &[]);
+    *forged.last_mut().unwrap() ^= 1;
     for damaged in [
+        &forged[..],
         &[][..],
         &setup.list(1, &[])[..40],
         b"-----BEGIN X509 CRL-----\nMA",
@@ -230,4 +233,26 @@ fn a_warning_begins_in_the_last_quarter_of_the_newest_list() {
         warnings(2085).starts_with("The revocation list of \"CN=issuer\" expires on 2100-01-01")
     );
     assert!(warnings(2105).contains("expired on 2100-01-01"));
+}
+
+#[test]
+fn the_list_of_a_new_key_does_not_hide_the_expiry_of_the_old_one() {
+    let setup = Setup::new();
+    let old = &setup.templates[1];
+    let new = Template {
+        key: Key::new(),
+        ..old.clone()
+    };
+    setup.write(
+        [
+            old.revoking(&[], PAST, &[]),
+            new.revoking(&[], PRESENT, &[extension::parse("issuer-id new")]),
+        ]
+        .concat(),
+    );
+    let warnings = setup
+        .context(Role::Client, &[1])
+        .unwrap()
+        .revocation_warnings(1 << 31);
+    assert!(warnings.concat().contains("expired on 2010-01-01"));
 }
