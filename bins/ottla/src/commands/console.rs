@@ -12,7 +12,7 @@ use ottla_cli::Io;
 use ottla_client::sasl::Mechanism;
 use ottla_config::Properties;
 use ottla_console::Console;
-use ottla_tls::{Context, Settings, SharedContext};
+use ottla_tls::{Context, SharedContext};
 use tokio::net::TcpListener;
 use tracing::warn;
 
@@ -174,12 +174,15 @@ fn server_tls(arguments: &Arguments) -> Result<Option<SharedContext>, String> {
         text(certificate)?,
         text(arguments.tls_key.as_ref().unwrap_or(certificate))?,
     );
-    let settings = Settings::from_properties(|name| match name {
-        "ssl.keystore.type" => Some("PEM"),
-        "ssl.keystore.certificate.chain" => Some(&*chain),
-        "ssl.keystore.key" => Some(&*key),
-        _ => None,
-    });
+    let settings = ottla_login::System::from_environment().tls_settings(
+        ottla_login::TlsRole::Server,
+        |name| match name {
+            "ssl.keystore.type" => Some("PEM"),
+            "ssl.keystore.certificate.chain" => Some(&*chain),
+            "ssl.keystore.key" => Some(&*key),
+            _ => None,
+        },
+    );
     let context = settings.and_then(|it| Context::load_server(&it));
     let context = context
         .map_err(|error| format!("--tls-certificate or --tls-key cannot be used: {error}"))?;

@@ -337,7 +337,7 @@ impl fmt::Display for Warning {
             Self::JavaVariable { name } => {
                 write!(
                     f,
-                    "{name} is ignored, except for security options: it is meant for a Java machine, and there is none"
+                    "{name} is ignored: it is meant for a Java machine, and there is none. Only JVM options that concern security apply"
                 )
             }
             Self::BeforeKRaft { node_id } => write!(

@@ -166,13 +166,13 @@ mod tls {
             let system = with_file(&format!("jdk.tls.disabledAlgorithms={entries}"));
             settings(&system, Client, &[]).map(|it| it.enabled_protocols)
         };
-        let usual = "SSLv3, TLSv1, RC4, DH keySize < 2048, \\\n EC keySize < 224, 3DES_EDE_CBC, TLS_RSA_*, TLSv1.2";
+        let usual = "SSLv3, TLSv1, RC4, DH keySize < 2048, \\\n EC keySize < 256, RSA keySize < 2048, SHA1, 3DES_EDE_CBC, TLS_RSA_*, TLSv1.2";
         assert_eq!(with(usual).unwrap(), ["TLSv1.3"]);
         for entries in [
             "TLSv1.2, TLSv1.3",
             "RSA keySize < 3072",
             "AES_128_GCM",
-            "SHA1",
+            "SHA256",
         ] {
             assert!(
                 with(entries)

@@ -19,7 +19,7 @@ const DISABLED_LISTS: [&str; 4] = [
 ];
 
 /// The algorithms that Ottla never uses, or that the JDK forbids by default, in lower case.
-const UNUSED: [&str; 24] = [
+const UNUSED: [&str; 26] = [
     "3des_ede_cbc",
     "anon",
     "des",
@@ -40,6 +40,8 @@ const UNUSED: [&str; 24] = [
     "null",
     "rc2",
     "rc4",
+    "sha-1",
+    "sha1",
     "sslv2hello",
     "sslv3",
     "tlsv1",
@@ -73,6 +75,8 @@ pub enum TlsRole {
     Listener,
     /// Requests to an OAuth provider.
     Provider,
+    /// A server that verifies no peer, such as the standalone console.
+    Server,
 }
 
 impl System {
@@ -95,9 +99,12 @@ impl System {
 
     fn apply(&self, role: TlsRole, has_crl: bool, settings: &mut Settings) -> Result<(), Refusal> {
         self.check()?;
-        self.check_revocation(role, has_crl)?;
+        let verifies = role != TlsRole::Server;
+        if verifies {
+            self.check_revocation(role, has_crl)?;
+        }
         self.check_handshake(role)?;
-        if settings.trust_store.is_none() {
+        if verifies && settings.trust_store.is_none() {
             settings.trust_store = self.trust_store()?;
         }
         self.choose_suites(role, settings)?;
@@ -114,7 +121,7 @@ impl System {
     fn check_revocation(&self, role: TlsRole, has_crl: bool) -> Result<(), Refusal> {
         let place = match role {
             TlsRole::Provider => " in the JAAS entry",
-            TlsRole::Client | TlsRole::Listener => "",
+            TlsRole::Client | TlsRole::Listener | TlsRole::Server => "",
         };
         let ocsp = "ocsp.enable";
         let reason = format!(
@@ -152,7 +159,7 @@ impl System {
         let of_listener = ["jdk.tls.server.SignatureSchemes"];
         let of_listener = of_listener
             .into_iter()
-            .filter(|_| role == TlsRole::Listener);
+            .filter(|_| matches!(role, TlsRole::Listener | TlsRole::Server));
         let lists = of_listener.chain(["jdk.tls.namedGroups", "jdk.tls.client.SignatureSchemes"]);
         let legacy = [
             "jdk.tls.allowLegacyMasterSecret",
@@ -228,11 +235,11 @@ impl System {
         }
         let client = self.filled("jdk.tls.client.cipherSuites");
         let own = match role {
-            TlsRole::Listener => self.filled("jdk.tls.server.cipherSuites"),
+            TlsRole::Listener | TlsRole::Server => self.filled("jdk.tls.server.cipherSuites"),
             TlsRole::Client | TlsRole::Provider => client,
         };
         settings.cipher_suites = own.map(list).unwrap_or_default();
-        match client.filter(|it| list(it) != settings.cipher_suites) {
+        match client.filter(|it| role != TlsRole::Server && list(it) != settings.cipher_suites) {
             Some(option) => Err(refusal(
                 option,
                 "Ottla uses one list for a listener and for its connections to other nodes. Set ssl.cipher.suites",
@@ -279,8 +286,8 @@ fn is_unused(entry: &str) -> bool {
     let words: Vec<&str> = entry.split_whitespace().collect();
     let is_at_most = |bits: &str, limit: u32| bits.parse().is_ok_and(|bits: u32| bits <= limit);
     match words[..] {
-        ["rsa", "keysize", "<", bits] => is_at_most(bits, 1024),
-        ["ec", "keysize", "<", bits] => is_at_most(bits, 224),
+        ["rsa", "keysize", "<", bits] => is_at_most(bits, 2048),
+        ["ec", "keysize", "<", bits] => is_at_most(bits, 256),
         // rustls signs no handshake with SHA-1.
         [scheme, "usage", "handshakesignature"] => scheme.ends_with("_sha1"),
         [name, ..] if UNUSED.contains(&name) => true,
