@@ -82,8 +82,26 @@ pub(super) fn is_formatted(path: &str) -> bool {
     !path.is_empty() && Path::new(path).join("meta.properties").exists()
 }
 
+/// The directories of a variable under which data may exist: each as `written` if that is formatted, since earlier
+/// releases took it so, and otherwise as Apache Kafka's image reads it.
+pub(super) fn former_reading(key: &str, written: &str, in_kafka: &str) -> String {
+    let choose = |written: &str, in_kafka: &str| match is_any_formatted(key, written) {
+        true => written.to_owned(),
+        false => in_kafka.to_owned(),
+    };
+    let (own, others) = (items(key, written), items(key, in_kafka));
+    if own.len() != others.len() {
+        return choose(written, in_kafka);
+    }
+    let chosen = own
+        .iter()
+        .zip(&others)
+        .map(|(own, other)| choose(own, other));
+    Vec::from_iter(chosen).join(",")
+}
+
 /// Whether one of the directories in the value of `key` has a `meta.properties`.
-pub(super) fn is_any_formatted(key: &str, text: &str) -> bool {
+fn is_any_formatted(key: &str, text: &str) -> bool {
     let mut paths = items(key, text)
         .into_iter()
         .chain(unquoted_items(key, text));

@@ -50,12 +50,7 @@ pub(super) fn read(name: &str, key: &str, text: &str) -> Result<Reading, String>
     if paths::KEYS.contains(&key) {
         // As in a file, a new directory gets its name in UTF-8.
         file = Properties::parse_text(&lines).map_err(malformed)?;
-        let is_as_written = paths::is_any_formatted(key, text);
-        former_path = Some(if is_as_written {
-            text.to_owned()
-        } else {
-            in_kafka
-        });
+        former_path = Some(paths::former_reading(key, text, &in_kafka));
     }
     let entries = file.iter().filter(|(key, _)| *key != NEXT_KEY);
     let entries: Vec<_> = entries
@@ -183,6 +178,12 @@ mod tests {
             fs::create_dir(path(existing)).unwrap();
             fs::write(path(existing) + "/meta.properties", "").unwrap();
             assert_eq!(dirs(), [path(existing)]);
+
+            fs::create_dir(path("plain")).unwrap();
+            fs::write(path("plain/meta.properties"), "").unwrap();
+            let list = format!("{},{}", path("plain"), path(written));
+            let loaded = sources(&[("KAFKA_LOG_DIRS", &list)]).load().unwrap();
+            assert_eq!(loaded.config.logs.dirs, [path("plain"), path(existing)]);
         }
     }
 
