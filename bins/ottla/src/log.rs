@@ -88,7 +88,8 @@ impl Log {
     /// lines were left out in periods that have ended.
     fn admits(&self, metadata: &'static Metadata<'static>, text: impl FnOnce() -> String) -> bool {
         // Lines of lower levels are written only if an operator asks for them, and are not limited.
-        if *metadata.level() > Level::INFO {
+        // Nor are the console's changes, since their line may be the only record of who has made them.
+        if *metadata.level() > Level::INFO || metadata.target() == CONSOLE_CHANGES {
             return true;
         }
         let callsite = Callsite {
@@ -126,6 +127,9 @@ impl Log {
         ));
     }
 }
+
+/// The logger of the changes that users make in the console.
+const CONSOLE_CHANGES: &str = "ottla_console::change";
 
 impl Subscriber for Log {
     /// Asked once for each place in the code that logs, and again when levels were changed.

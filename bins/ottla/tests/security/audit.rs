@@ -72,7 +72,8 @@ fn the_console_names_the_user_of_a_token_as_the_broker_does() {
     let form = [
         ("csrf", &*csrf("/login", "")),
         ("mechanism", "OAUTHBEARER"),
-        ("token", TOKEN),
+        // The login skips a byte order mark, so the name must not depend on its absence.
+        ("token", &format!("\u{feff}{TOKEN}")),
     ];
     let answer = agent.post(format!("{url}/login")).send_form(form).unwrap();
     let cookie = between(answer.headers()["set-cookie"].to_str().unwrap(), "", ';');
@@ -81,6 +82,14 @@ fn the_console_names_the_user_of_a_token_as_the_broker_does() {
         ("name", "payroll"),
         ("confirmed", "1"),
     ];
+    // More changes than the limit on the lines of one log statement.
+    for _ in 0..60 {
+        let invalid = [form[0], ("name", "in valid"), form[2]];
+        let request = agent
+            .post(format!("{url}/create-topic"))
+            .header("Cookie", cookie);
+        drop(request.send_form(invalid));
+    }
     let created = agent
         .post(format!("{url}/create-topic"))
         .header("Cookie", cookie)
@@ -94,5 +103,10 @@ fn the_console_names_the_user_of_a_token_as_the_broker_does() {
     ] {
         assert!(log.contains(&part), "no {part} in {log}");
     }
+    assert_eq!(
+        log.matches("Console: Create topic failed").count(),
+        60,
+        "{log}"
+    );
     assert_no_debug_formatting(&log);
 }

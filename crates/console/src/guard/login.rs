@@ -90,7 +90,8 @@ impl Door {
                 .unwrap_or_default();
             verified.inspect_err(|error| {
                 let user = Quoted(&user);
-                tracing::warn!("Console: a login failed: {error} user={user}{from}");
+                // The name comes last, since it can imitate other fields.
+                tracing::warn!("Console: a login failed: {error}{from} user={user}");
             })?;
             credentials.name_token_user(&form, &settings.token_user_claim);
             let principal = logged_user(Some(&credentials.display_name()));

@@ -14,6 +14,6 @@ mod unsecured;
 /// broker has accepted the token.
 #[must_use]
 pub fn unverified_token_user(token: &str, claim: &str) -> Option<String> {
-    let jwt = jwt::Jwt::parse(token.trim()).ok()?;
+    let jwt = jwt::Jwt::parse(token.trim_start_matches('\u{feff}').trim()).ok()?;
     Some(jwt.subject(claim).ok()?.trim().to_owned())
 }
