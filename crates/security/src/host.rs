@@ -70,7 +70,12 @@ impl HttpRequest {
             let decoded = STANDARD.decode(encoded).unwrap_or_default();
             let decoded = Secret::new(String::from_utf8_lossy(&decoded).into_owned());
             let secret = decoded.expose().split_once(':').map_or("", |(_, it)| it);
-            for hidden in [encoded, secret] {
+            // With `sasl.oauthbearer.header.urlencode`, the provider repeats the secret after decoding it.
+            let plain = form_urlencoded::parse(secret.as_bytes())
+                .next()
+                .unwrap_or_default()
+                .0;
+            for hidden in [encoded, secret, &plain] {
                 if hidden.len() >= MIN_HIDDEN_BYTES {
                     reason = reason.replace(hidden, "[hidden]");
                 }
@@ -80,5 +85,26 @@ impl HttpRequest {
             reason.replace_range(end.., "...");
         }
         (!reason.is_empty()).then(|| Quoted(reason).to_string())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_secret_is_hidden_in_its_decoded_form_too() {
+        let header = format!("Basic {}", STANDARD.encode("id:top%2Bsecret%2F1%3D"));
+        let request = HttpRequest {
+            post: Some((Secret::new(header), String::new())),
+            url: String::new(),
+            ssl: BTreeMap::new(),
+            connect_timeout: Duration::ZERO,
+            read_timeout: Duration::ZERO,
+            retry_backoff: Duration::ZERO,
+            retry_for: Duration::ZERO,
+        };
+        let reason = request.refusal_reason(br#"{"error":"top+secret/1= is wrong"}"#);
+        assert_eq!(reason.as_deref(), Some("\"[hidden] is wrong\""));
     }
 }
