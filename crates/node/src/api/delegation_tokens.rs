@@ -161,8 +161,19 @@ fn admit_change(
         .ok()
         .and_then(|key| ids.find(|id| is_delegation_token_hmac(key, id, hmac)));
     let own = &call.connection.identity.principal;
-    call.access()
-        .log_changes(|| id.map(|id| format!("{verb} delegation token {id}")));
+    let may_change = |id: &&str| {
+        let token = image.delegation_tokens().by_id(id);
+        token.is_some_and(|it| {
+            it.renewers
+                .iter()
+                .chain([&it.owner])
+                .any(|it| it == own.as_str())
+        })
+    };
+    call.access().log_changes(|| {
+        id.filter(may_change)
+            .map(|id| format!("{verb} delegation token {id}"))
+    });
     call.access()
         .token_owner(own, command(id.map(str::to_owned), own.clone(), period_ms))
 }

@@ -409,6 +409,22 @@ fn tokens(audit: &mut Audit) {
         &renewal,
         &[&format!("renew delegation token {}", token.token_id)],
     );
+    // A token of another owner, which Alice has only requested, is not hers to change.
+    let foreign = with!(CreateDelegationTokenRequest {
+        owner_principal_type: Some("User".into()),
+        owner_principal_name: Some("bob".into()),
+        max_lifetime_ms: 5000
+    });
+    let foreign = audit.node.ask(3, &foreign);
+    let foreign = foreign.read(m::CreateDelegationTokenResponse::decode);
+    audit.lines.take();
+    audit.node.put(
+        2,
+        &with!(ExpireDelegationTokenRequest {
+            hmac: foreign.hmac.clone()
+        }),
+    );
+    assert!(!audit.lines.take().concat().contains("requested change"));
     let expiry = with!(ExpireDelegationTokenRequest {
         hmac: token.hmac.clone(),
         expiry_time_period_ms: -1
