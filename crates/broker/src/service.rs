@@ -23,9 +23,6 @@ use ottla_types::{Mono, RequestToken};
 /// kafka-python reports a disconnect instead of the error.
 const FAILED_LOGIN_LINGER: Duration = Duration::from_millis(200);
 
-/// The most copies of a login frame that a session keeps. SCRAM keeps the client's nonce in three messages.
-const KEPT_COPIES: usize = 4;
-
 /// Handles the requests of all connections.
 #[derive(Debug)]
 pub(crate) struct NodeService {
@@ -243,7 +240,8 @@ impl Service for NodeService {
             .authenticate(now, &mut connection.session.node, token, first)
         {
             let held = connection.login_bytes();
-            connection.set_login_bytes(held.map(|bytes| bytes + KEPT_COPIES * first.len()));
+            let copies = connection.session.node.kept_login_copies();
+            connection.set_login_bytes(held.map(|bytes| bytes + copies * first.len()));
             replies.push(self.login_reply(connection, reply));
             return;
         }

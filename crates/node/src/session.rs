@@ -77,6 +77,12 @@ impl Session {
         self.login.as_ref().is_some_and(|it| !it.is_open())
     }
 
+    /// The most copies of the last login frame that the session keeps until the next one.
+    #[must_use]
+    pub fn kept_login_copies(&self) -> usize {
+        self.login.as_ref().map_or(0, |it| it.kept_copies())
+    }
+
     /// Whether the last Fetch or AddPartitionsToTxn request was a replica's fetch, or only verified a transaction.
     /// Apache Kafka's metrics have separate names for these.
     #[must_use]

@@ -2,7 +2,10 @@
 //!
 //! Here they are only stored. `ottla_security` evaluates them.
 
-use std::{collections::BTreeMap, fmt};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 use ottla_protocol::metadata::{
     AccessControlEntryRecord, DelegationTokenRecord, MetadataRecord,
@@ -157,6 +160,19 @@ impl fmt::Debug for ScramCredential {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ScramCredentials {
     mechanisms: BTreeMap<i8, BTreeMap<String, ScramCredential>>,
+    /// The users, by the kind of their credentials.
+    kinds: BTreeMap<CredentialKind, BTreeSet<String>>,
+}
+
+/// The mechanism, the iteration count, the salt's length, and whether the salt has only digits and lower-case letters.
+type CredentialKind = (i8, i32, usize, bool);
+
+fn kind_of(mechanism: i8, credential: &ScramCredential) -> CredentialKind {
+    let salt = &credential.salt;
+    let is_text = salt
+        .iter()
+        .all(|it| it.is_ascii_digit() || it.is_ascii_lowercase());
+    (mechanism, credential.iterations, salt.len(), is_text)
 }
 
 impl ScramCredentials {
@@ -175,6 +191,25 @@ impl ScramCredentials {
         })
     }
 
+    /// One credential of `mechanism` for each iteration count and form of salt. Its cost does not grow with the users.
+    pub fn examples(&self, mechanism: i8) -> impl Iterator<Item = &ScramCredential> {
+        let kinds = self
+            .kinds
+            .iter()
+            .filter(move |(kind, _)| kind.0 == mechanism);
+        kinds.filter_map(move |(_, users)| self.of(mechanism, users.first()?))
+    }
+
+    fn forget_kind(&mut self, mechanism: i8, user: &str) {
+        if let Some(kind) = self.of(mechanism, user).map(|it| kind_of(mechanism, it))
+            && let Some(users) = self.kinds.get_mut(&kind)
+            && users.remove(user)
+            && users.is_empty()
+        {
+            self.kinds.remove(&kind);
+        }
+    }
+
     pub(super) fn put(&mut self, record: &UserScramCredentialRecord<'_>) {
         let credential = ScramCredential {
             salt: record.salt.to_vec(),
@@ -182,6 +217,12 @@ impl ScramCredentials {
             server_key: record.server_key.to_vec(),
             iterations: record.iterations,
         };
+        self.forget_kind(record.mechanism, &record.name);
+        let kind = self
+            .kinds
+            .entry(kind_of(record.mechanism, &credential))
+            .or_default();
+        kind.insert(record.name.to_string());
         let users = self.mechanisms.entry(record.mechanism).or_default();
         users.insert(record.name.to_string(), credential);
     }
@@ -194,6 +235,7 @@ impl ScramCredentials {
             user: record.name.to_string(),
             mechanism: record.mechanism,
         };
+        self.forget_kind(record.mechanism, &record.name);
         let users = self
             .mechanisms
             .get_mut(&record.mechanism)

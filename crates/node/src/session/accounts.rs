@@ -40,10 +40,8 @@ impl Accounts for ImageAccounts<'_> {
     }
 
     fn for_each_scram_salt(&self, hash: Hash, visit: &mut dyn FnMut(&[u8], i32)) {
-        for (mechanism, _, credential) in self.0.scram().iter() {
-            if mechanism == hash.code() {
-                visit(&credential.salt, credential.iterations);
-            }
+        for credential in self.0.scram().examples(hash.code()) {
+            visit(&credential.salt, credential.iterations);
         }
     }
 }

@@ -88,6 +88,18 @@ pub(super) struct Turn<'t> {
 }
 
 impl Login {
+    /// The most copies of the last frame that the exchange keeps. SCRAM keeps the client's nonce in three messages.
+    pub(super) fn kept_copies(&self) -> usize {
+        match &self.state {
+            State::Exchanging { exchange, .. }
+                if matches!(exchange.mechanism(), Mechanism::Scram(_)) =>
+            {
+                4
+            }
+            _ => 1,
+        }
+    }
+
     pub(super) const fn new(server: Arc<Server>) -> Self {
         Self {
             server,

@@ -24,7 +24,8 @@ pub trait Accounts {
         None
     }
 
-    /// Calls `visit` with the salt and iteration count of each credential of a mechanism. Made-up salts imitate them.
+    /// Calls `visit` with the salt and iteration count of at least one credential of each form that a mechanism has.
+    /// Made-up salts imitate them.
     fn for_each_scram_salt(&self, _hash: Hash, _visit: &mut dyn FnMut(&[u8], i32)) {}
 }
 
