@@ -127,7 +127,7 @@ def secured(network: Network, image: Image) -> str:
     admin = client("SCRAM-SHA-512", "admin", password)
     admin.round_trip(replicas=3)
     pods[1].container.server.stop()
-    expect(pods[1].initialize({}) == "", "a formatted volume needs no Secret")
+    expect("the volume is not new" in pods[1].initialize({}), "a formatted volume needs no Secret")
     pods[1].container.start()
     pods[1].wait_for("readinessProbe")
     admin.check_records()

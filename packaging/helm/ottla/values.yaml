@@ -41,7 +41,7 @@ console:
 config: {}
 # A Secret to mount at /etc/kafka/secrets.
 existingSecret: ""
-# A `value` arrives as typed. A KAFKA_* setting from `valueFrom` is read as a line of a properties file.
+# A `value` arrives as typed. In a KAFKA_* setting, text from `valueFrom` or $(NAME) is read as a line of a properties file.
 extraEnvVars: []
 
 # The first user of a new cluster.

@@ -1,9 +1,13 @@
 #!/usr/bin/env bash
-# Formats an empty volume with the first SCRAM user. The server itself handles a volume in any other state.
+# Formats a new volume with the first SCRAM user. The server itself handles a volume that has data.
 set -euo pipefail
-shopt -s nullglob dotglob
+shopt -s nullglob
+# Hidden entries, such as `.snapshot` of NFS, are not data.
 for entry in /var/lib/kafka/data/*; do
-  [[ $entry == */lost+found ]] || exit 0
+  if [[ $entry != */lost+found ]]; then
+    echo "The first SCRAM user is not added, because the volume is not new: it has ${entry##*/}."
+    exit 0
+  fi
 done
 
 # Appends a key and its value to $credential, without final line breaks. --add-scram has quotes, but no escapes.
