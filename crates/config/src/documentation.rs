@@ -3,8 +3,11 @@
 //! `examples/documentation.rs` prints it.
 
 use crate::{
-    key::{DefaultValue, Key, Scope},
-    table::{is_dynamic_only, sorted_keys},
+    schema::{
+        key::{DefaultValue, Key},
+        table::{is_dynamic_only, sorted_keys},
+    },
+    terms::Scope,
 };
 
 /// All keys as a page of Markdown, for `docs/reference/configuration.md`.

@@ -1,6 +1,13 @@
 //! Keys that are accepted for compatibility but have no effect.
 
-use crate::{Key, Scope, find, sasl::is_sasl_key, validate::base_name};
+use crate::{
+    node::sasl::is_sasl_key,
+    schema::{
+        key::Key,
+        table::{base_name, find},
+    },
+    terms::Scope,
+};
 
 impl Key {
     /// The reason why this key has no effect; `None` if it has one.
@@ -30,7 +37,7 @@ pub(crate) fn no_effect(scope: Scope, name: &str) -> Option<&'static str> {
         && !is_sasl_key(key.name)
         && key.missing_protection.is_none()
         && !PER_LISTENER.contains(&key.name)
-        && !crate::tls::is_tls_key(key.name);
+        && !crate::node::tls::is_tls_key(key.name);
     key.no_effect()
         .or_else(|| is_misplaced.then_some("it cannot be set for a single listener"))
 }
@@ -43,7 +50,7 @@ pub fn no_dynamic_effect(scope: Scope, name: &str) -> Option<&'static str> {
         Some(key) if is_sasl_key(key.name) => {
             Some("SASL settings are read only from the static configuration")
         }
-        Some(key) if crate::tls::is_tls_key(key.name) && key.is_dynamic() => None,
+        Some(key) if crate::node::tls::is_tls_key(key.name) && key.is_dynamic() => None,
         Some(key) if key.missing_protection.is_some() || key.name != name => {
             Some("it is not supported yet")
         }

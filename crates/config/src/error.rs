@@ -2,16 +2,19 @@
 //!
 //! Operators search for these texts, and clients get them in AlterConfigs answers.
 
+mod listener;
+mod protection;
+mod quorum;
+mod requirement;
+
 use ottla_types::ErrorCode;
 use thiserror::Error;
 
-use crate::alter::AlterOp;
-use crate::key::{Scope, Type};
-use crate::listeners::ListenerError;
-use crate::protection::MissingProtection;
-use crate::quorum::QuorumError;
-use crate::rules::Requirement;
-use crate::sections::RACK_AWARE_SELECTOR;
+pub use self::{
+    listener::ListenerError, protection::MissingProtection, quorum::QuorumError,
+    requirement::Requirement,
+};
+use crate::terms::{AlterOp, RACK_AWARE_SELECTOR, Scope, Type};
 
 /// Why a configuration is refused.
 #[derive(Debug, Clone, PartialEq, Error)]

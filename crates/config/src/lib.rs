@@ -28,64 +28,49 @@
 //! assert_eq!((topic.max_message_bytes, topic.retention_ms), (2000, 86_400_000));
 //! ```
 
-mod alter;
-mod authorization;
-mod broker;
-mod check;
-mod connection_rate;
-mod describe;
 mod documentation;
+mod dynamic;
 mod effect;
 mod error;
-mod key;
-mod listeners;
 mod load;
+mod node;
 mod properties;
-mod protection;
-mod providers;
-mod quorum;
-mod rules;
-mod sasl;
-mod sections;
-mod stored;
-mod table;
-mod tls;
+mod schema;
+mod terms;
 mod topic;
-mod validate;
-mod value;
-mod values;
 
-use std::collections::BTreeMap;
-
-pub use alter::{AlterOp, Alteration, apply_alterations};
-pub use broker::BrokerConfig;
-pub use check::{Check, OffsetReset};
-pub use describe::{
-    ConfigSource, Described, DescribedType, Synonym, describe_broker, describe_broker_defaults,
-    describe_client_metrics, describe_group, describe_loggers, describe_topic,
-};
 pub use documentation::documentation;
+pub use dynamic::{
+    alter::{Alteration, apply_alterations},
+    describe::{
+        ConfigSource, Described, DescribedType, Synonym, describe_broker, describe_broker_defaults,
+        describe_client_metrics, describe_group, describe_loggers, describe_topic,
+    },
+    stored::{SkippedKey, entries_to_validate, invalid_keys, resolve_group_lenient},
+    validate::{validate_client_metrics, validate_dynamic_broker, validate_group, validate_topic},
+};
 pub use effect::no_dynamic_effect;
-pub use error::{ConfigError, MULTI_NODE_ADVICE, Reason, ThreadBound};
-pub use key::{DefaultValue, Importance, Key, Scope, Type, UpdateMode};
-pub use listeners::{Endpoint, ListenerError, Listeners, SecurityProtocol};
+pub use error::{
+    ConfigError, ListenerError, MULTI_NODE_ADVICE, MissingProtection, QuorumError, Reason,
+    Requirement, ThreadBound,
+};
 pub use load::{Loaded, Sources, Warning, credential_files, default_log_dir, parse_override};
+pub use node::{
+    broker::BrokerConfig,
+    listeners::{Endpoint, Listeners, SecurityProtocol},
+    sasl::SaslSettings,
+    sections::{
+        Admin, Groups, Identity, Logs, MetadataLog, Network, Offsets, Quorum, Quotas, Replication,
+        Roles, Shares, Topics, Transactions,
+    },
+};
 pub use properties::Properties;
-pub use protection::MissingProtection;
-pub use quorum::{QuorumError, Voter};
-pub use rules::Requirement;
-pub use sasl::SaslSettings;
-pub use sections::{
-    Admin, Groups, Identity, Logs, MetadataLog, Network, Offsets, Quorum, Quotas, Replication,
-    Roles, Shares, Topics, Transactions,
+pub use schema::{
+    check::{Check, OffsetReset},
+    key::{DefaultValue, Importance, Key, UpdateMode},
+    table::{find, keys},
+    value::{Secret, Value},
+    voters::Voter,
 };
-pub use stored::{SkippedKey, entries_to_validate, invalid_keys, resolve_group_lenient};
-pub use table::{find, keys};
+pub use terms::{AlterOp, ConfigMap, Scope, Type};
 pub use topic::{CleanupPolicy, CompressionPolicy, ThrottledReplicas, TimestampType, TopicConfig};
-pub use validate::{
-    validate_client_metrics, validate_dynamic_broker, validate_group, validate_topic,
-};
-pub use value::{Secret, Value};
-
-/// Dynamic configuration of one resource: keys and values as text.
-pub type ConfigMap = BTreeMap<String, String>;

@@ -3,11 +3,13 @@
 use std::fmt;
 
 use crate::{
-    ConfigMap,
-    broker::BrokerConfig,
     error::ConfigError,
-    properties::Properties,
-    providers::{Providers, is_secret, next_reference, redact},
+    node::broker::BrokerConfig,
+    properties::{
+        Properties,
+        providers::{Providers, is_secret, next_reference, redact},
+    },
+    terms::ConfigMap,
 };
 
 mod environment;

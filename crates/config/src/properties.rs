@@ -5,9 +5,11 @@ use std::{
     fmt::{self, Write as _},
 };
 
-use crate::{ConfigMap, error::ConfigError, providers::Providers};
+use self::providers::Providers;
+use crate::{error::ConfigError, schema::value::is_invisible, terms::ConfigMap};
 
 mod encoding;
+pub(crate) mod providers;
 
 /// Keys and values of a `.properties` file, in file order.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -316,12 +318,6 @@ impl Syntax {
             Self::Edited => is_invisible(char),
         }
     }
-}
-
-/// Whether a character is white space, has no width, or is a byte order mark.
-pub(crate) fn is_invisible(char: char) -> bool {
-    char.is_whitespace()
-        || matches!(char, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}' | '\u{feff}')
 }
 
 #[cfg(test)]

@@ -5,13 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_types::{BrokerId, PartitionIndex};
 
 use crate::{
-    ConfigMap,
-    broker::BrokerConfig,
     error::ConfigError,
-    key::{Key, Scope, Type},
-    table::keys,
-    value::{Typed, Value},
-    values::{number, unit_of},
+    node::{
+        broker::BrokerConfig,
+        values::{number, unit_of},
+    },
+    schema::{
+        key::Key,
+        table::keys,
+        value::{Typed, Value},
+    },
+    terms::{ConfigMap, Scope, Type},
 };
 
 /// The configuration of a topic: each value is that of the topic, else that of the node, else the default.

@@ -4,7 +4,10 @@ use std::{fs, path::Path};
 
 use regex::Regex;
 
-use crate::{BrokerConfig, Key, Scope, Sources, keys, table::sorted_keys, validate::group_bound};
+use crate::{
+    BrokerConfig, Key, Scope, Sources, dynamic::validate::group_bound, keys,
+    schema::table::sorted_keys,
+};
 
 /// Keys that this crate turns into another value, with the code that reads that value.
 const DERIVED: &[(&str, &str)] = &[
@@ -125,7 +128,7 @@ impl Usage {
         }
         let (mut fields, mut section) = (Vec::new(), String::new());
         for found in regex(r#"(?m)^    (\w+) \{$|(\w+): .* = "(.*)""#)
-            .captures_iter(include_str!("../sections.rs"))
+            .captures_iter(include_str!("../node/sections.rs"))
         {
             match found.get(1) {
                 Some(name) => {

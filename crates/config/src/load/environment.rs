@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Warning, variable};
-use crate::{ConfigError, ConfigMap};
+use crate::{error::ConfigError, terms::ConfigMap};
 
 /// The configuration in the environment.
 #[derive(Default)]

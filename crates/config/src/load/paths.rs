@@ -6,7 +6,14 @@
 use std::{fs, path::Path};
 
 use super::Warning;
-use crate::{ConfigMap, Properties, Scope, find, properties::is_invisible, value::split_list};
+use crate::{
+    properties::Properties,
+    schema::{
+        table::find,
+        value::{is_invisible, split_list},
+    },
+    terms::{ConfigMap, Scope},
+};
 
 const METADATA_DIR: &str = "metadata.log.dir";
 const CORDONED_DIRS: &str = "cordoned.log.dirs";

@@ -4,12 +4,14 @@
 
 use super::paths::is_formatted;
 use crate::{
-    BrokerConfig, ConfigError, ConfigMap,
-    key::Scope,
-    listeners::{PROTOCOL_MAP, split_endpoint},
-    table::find,
-    value::split_list,
-    values::number,
+    error::ConfigError,
+    node::{
+        broker::BrokerConfig,
+        listeners::{PROTOCOL_MAP, split_endpoint},
+        values::number,
+    },
+    schema::{table::find, value::split_list},
+    terms::{ConfigMap, Scope},
 };
 
 /// Whether a configuration is from before KRaft, when `broker.id` and `zookeeper.connect` made a node.

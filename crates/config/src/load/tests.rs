@@ -605,7 +605,7 @@ fn ignored_sasl_settings_are_named_beside_a_secure_listener() {
 #[test]
 fn super_users_must_be_principals_separated_by_semicolons() {
     let with = |users| {
-        let class = crate::authorization::STANDARD_AUTHORIZER;
+        let class = crate::node::authorization::STANDARD_AUTHORIZER;
         with_overrides(&[("authorizer.class.name", class), ("super.users", users)])
     };
     assert_eq!(with("User:CN=a,O=b; User:c;").unwrap().warnings, []);

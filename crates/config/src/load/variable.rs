@@ -6,7 +6,7 @@
 use ottla_security::jaas;
 
 use super::{Warning, paths};
-use crate::Properties;
+use crate::properties::Properties;
 
 /// The keys that hold PEM text, without a listener prefix.
 const PEM_KEYS: [&str; 3] = [

@@ -6,8 +6,15 @@ use ottla_types::{BrokerId, text::Quoted};
 
 use super::removed::is_removed;
 use crate::{
-    BrokerConfig, ConfigMap, Key, Properties, Scope, SecurityProtocol, effect::no_effect,
-    error::MULTI_NODE_ADVICE, find, validate::base_name,
+    effect::no_effect,
+    error::MULTI_NODE_ADVICE,
+    node::{broker::BrokerConfig, listeners::SecurityProtocol},
+    properties::Properties,
+    schema::{
+        key::Key,
+        table::{base_name, find},
+    },
+    terms::{ConfigMap, Scope},
 };
 
 /// A warning about a configuration that is accepted. Keys that came as environment variables are

@@ -1,6 +1,6 @@
 //! Detection of the text encoding of a file.
 
-use crate::ConfigError;
+use crate::error::ConfigError;
 
 /// The text of a file in UTF-8 or UTF-16. Lines that are not valid UTF-8 are read as ISO-8859-1.
 pub(super) fn decode(bytes: &[u8]) -> Result<String, ConfigError> {

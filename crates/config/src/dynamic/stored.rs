@@ -5,12 +5,13 @@
 
 use std::fmt;
 
+use super::validate::group_bound;
 use crate::{
-    BrokerConfig, CleanupPolicy, ConfigError, ConfigMap, Scope, TopicConfig, find,
-    protection::check_dynamic,
-    topic::{Resolved, inherited},
-    validate::{base_name, group_bound},
-    values::number,
+    error::ConfigError,
+    node::{broker::BrokerConfig, protection::check_dynamic, values::number},
+    schema::table::{base_name, find},
+    terms::{ConfigMap, Scope},
+    topic::{CleanupPolicy, Resolved, TopicConfig, inherited},
 };
 
 /// Topic keys that determine which records retention and compaction delete.

@@ -2,7 +2,12 @@
 
 use ottla_security::acl::Authorizer;
 
-use crate::{BrokerConfig, ConfigError, Reason, Type, Value};
+use super::broker::BrokerConfig;
+use crate::{
+    error::{ConfigError, Reason},
+    schema::value::Value,
+    terms::Type,
+};
 
 /// The only value of `authorizer.class.name` that this version supports.
 pub(crate) const STANDARD_AUTHORIZER: &str =

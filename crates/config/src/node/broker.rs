@@ -2,21 +2,23 @@
 
 use std::{fmt, sync::Arc};
 
-use crate::{
-    ConfigMap,
-    error::ConfigError,
-    key::Scope,
+use super::{
     listeners::Listeners,
-    providers::is_provider_key,
     rules,
     sections::{
         Admin, Groups, Identity, Logs, MetadataLog, Network, Offsets, Quorum, Quotas, Replication,
         Shares, Topics, Transactions,
     },
-    table::{find, is_dynamic_only},
-    validate::base_name,
-    value::Value,
     values::Values,
+};
+use crate::{
+    error::ConfigError,
+    properties::providers::is_provider_key,
+    schema::{
+        table::{base_name, find, is_dynamic_only},
+        value::Value,
+    },
+    terms::{ConfigMap, Scope},
 };
 
 /// The configuration of a node: typed values by area, every other key by name.

@@ -5,36 +5,13 @@
 use std::fmt;
 
 use crate::{
-    ConfigMap,
     error::ConfigError,
-    key::{DefaultValue, Key, Scope, Type},
-    table::find,
-    validate::base_name,
+    schema::{
+        key::{DefaultValue, Key},
+        table::{base_name, find},
+    },
+    terms::{AlterOp, ConfigMap, Scope, Type},
 };
-
-/// The operation on a key.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum AlterOp {
-    /// Sets the value.
-    Set,
-    /// Restores the default.
-    Delete,
-    /// Adds items to a list.
-    Append,
-    /// Removes items from a list.
-    Subtract,
-}
-
-impl fmt::Display for AlterOp {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Set => "SET",
-            Self::Delete => "DELETE",
-            Self::Append => "APPEND",
-            Self::Subtract => "SUBTRACT",
-        })
-    }
-}
 
 /// A change of one key.
 #[derive(Clone, PartialEq, Eq)]

@@ -3,26 +3,15 @@
 //! The operator would wrongly assume that the node is protected. Therefore a node does not start
 //! with such a setting, and refuses it as dynamic configuration.
 
-use thiserror::Error;
-
+use super::{authorization::STANDARD_AUTHORIZER, broker::BrokerConfig, sasl::is_sasl_key};
 use crate::{
-    BrokerConfig, ConfigMap,
-    authorization::STANDARD_AUTHORIZER,
-    key::{Key, Scope},
-    sasl::is_sasl_key,
-    table::find,
-    validate::base_name,
+    error::MissingProtection,
+    schema::{
+        key::Key,
+        table::{base_name, find},
+    },
+    terms::{ConfigMap, Scope},
 };
-
-/// A setting that asks for a protection which this version does not have.
-#[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[error("{key} asks for {protection}, which Ottla does not have yet")]
-pub struct MissingProtection {
-    /// The key.
-    pub key: String,
-    /// The protection that the key asks for.
-    pub protection: &'static str,
-}
 
 impl MissingProtection {
     /// The reason for refusing the start, with the remedy and its consequence.

@@ -1,6 +1,6 @@
 //! The limit of new connections for one listener.
 
-use crate::BrokerConfig;
+use super::broker::BrokerConfig;
 
 impl BrokerConfig {
     /// `listener.name.NAME.max.connection.creation.rate`, or `i32::MAX` if it is not set. The key without a prefix is

@@ -1,8 +1,7 @@
 //! Conditions on values, beyond their type.
 
+use super::{value::Value, voters};
 use crate::error::{ConfigError, Reason};
-use crate::quorum;
-use crate::value::Value;
 
 /// A condition on the value of one key. Values that are not set pass.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -101,10 +100,10 @@ impl Check {
                 };
                 fail(OffsetReset::parse(text).is_none().then(reason))
             }
-            (Self::Voters, Value::List(items)) => quorum::parse_voters(items)
+            (Self::Voters, Value::List(items)) => voters::parse_voters(items)
                 .map(drop)
                 .map_err(ConfigError::from),
-            (Self::BootstrapServers, Value::List(items)) => quorum::parse_bootstrap_servers(items)
+            (Self::BootstrapServers, Value::List(items)) => voters::parse_bootstrap_servers(items)
                 .map(drop)
                 .map_err(ConfigError::from),
             _ => Ok(()),

@@ -1,6 +1,10 @@
 //! The TLS settings of a listener.
 
-use crate::{BrokerConfig, ConfigMap, Scope, SecurityProtocol, find};
+use super::{broker::BrokerConfig, listeners::SecurityProtocol};
+use crate::{
+    schema::table::find,
+    terms::{ConfigMap, Scope},
+};
 
 /// The admin listener's name in keys with a listener prefix.
 const ADMIN_LISTENER: &str = "admin";
@@ -79,7 +83,7 @@ impl BrokerConfig {
 
 #[cfg(test)]
 mod tests {
-    use crate::{ConfigMap, Sources};
+    use crate::{Sources, terms::ConfigMap};
 
     fn map(pairs: &[(&str, &str)]) -> ConfigMap {
         pairs

@@ -3,7 +3,8 @@
 use std::fmt;
 
 use ottla_types::BrokerId;
-use thiserror::Error;
+
+use crate::error::QuorumError;
 
 /// A voter that `controller.quorum.voters` names.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,38 +21,6 @@ impl fmt::Display for Voter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}@{}:{}", self.id, self.host, self.port)
     }
-}
-
-/// Why `controller.quorum.voters` or `controller.quorum.bootstrap.servers` is refused.
-#[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[non_exhaustive]
-pub enum QuorumError {
-    /// A voter without exactly one `@`.
-    #[error(
-        "Invalid configuration value for controller.quorum.voters. Each entry should be in the form `{{id}}@{{host}}:{{port}}`."
-    )]
-    NotAVoter,
-    /// A voter's id is not a number.
-    #[error("Failed to parse voter ID as an integer from {0}")]
-    NotAnId(String),
-    /// A voter's address has no host.
-    #[error(
-        "Failed to parse host name from entry {0} for the configuration controller.quorum.voters. Each entry should be in the form `{{id}}@{{host}}:{{port}}`."
-    )]
-    NoHost(String),
-    /// A voter's address has no port.
-    #[error(
-        "Failed to parse host port from entry {0} for the configuration controller.quorum.voters. Each entry should be in the form `{{id}}@{{host}}:{{port}}`."
-    )]
-    NoPort(String),
-    /// A voter's host means every interface.
-    #[error("Host string ({0}) is not routeable")]
-    NotRoutable(String),
-    /// A bootstrap server is not `host:port`.
-    #[error(
-        "Failed to parse host name from {0} for the configuration controller.quorum.bootstrap.servers. Each entry should be in the form \"{{host}}:{{port}}\""
-    )]
-    NotAnAddress(String),
 }
 
 pub(crate) fn parse_voters(items: &[String]) -> Result<Vec<Voter>, QuorumError> {

@@ -4,9 +4,10 @@ use std::path::absolute;
 
 use ottla_types::BrokerId;
 
+use super::values::{Values, number};
 use crate::{
-    quorum::{Voter, parse_bootstrap_servers, parse_voters},
-    values::{Values, number},
+    schema::voters::{Voter, parse_bootstrap_servers, parse_voters},
+    terms::RACK_AWARE_SELECTOR,
 };
 
 /// One struct per area; each field names the key it comes from and, where the value takes more than
@@ -306,10 +307,6 @@ fn nearest_replica(values: &Values) -> bool {
     let class: Option<String> = values.get("replica.selector.class");
     class.is_some_and(|class| class == RACK_AWARE_SELECTOR)
 }
-
-/// The one `replica.selector.class` that there is.
-pub(crate) const RACK_AWARE_SELECTOR: &str =
-    "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 
 /// The number of threads that move replicas between log directories; by default one for each directory.
 fn move_threads(values: &Values) -> i32 {

@@ -2,9 +2,10 @@
 
 use std::fmt;
 
-use crate::error::{ConfigError, Reason};
-use crate::key::Type;
-use crate::properties::is_invisible;
+use crate::{
+    error::{ConfigError, Reason},
+    terms::Type,
+};
 
 /// A parsed value.
 #[derive(Debug, Clone, PartialEq)]
@@ -246,6 +247,12 @@ pub(crate) fn double_text(value: f64) -> String {
         Some((mantissa, exponent)) => format!("{mantissa}.0E{exponent}"),
         None => text,
     }
+}
+
+/// Whether a character is white space, has no width, or is a byte order mark.
+pub(crate) fn is_invisible(char: char) -> bool {
+    char.is_whitespace()
+        || matches!(char, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}' | '\u{feff}')
 }
 
 #[cfg(test)]

@@ -12,7 +12,8 @@ use std::{
 use ottla_security::jvm;
 use regex::Regex;
 
-use crate::{ConfigError, ConfigMap, Properties, value::split_list};
+use super::Properties;
+use crate::{error::ConfigError, schema::value::split_list, terms::ConfigMap};
 
 const PROVIDERS: &str = "config.providers";
 const PACKAGE: &str = "org.apache.kafka.common.config.provider.";

@@ -4,7 +4,8 @@ use std::{fmt, time::Duration};
 
 use ottla_types::Saturate;
 
-use crate::{BrokerConfig, ConfigMap};
+use super::broker::BrokerConfig;
+use crate::terms::ConfigMap;
 
 /// The SASL settings with which a node was started. `Debug` hides the properties.
 #[non_exhaustive]

@@ -6,15 +6,16 @@
 
 use ottla_types::java::sort_like_hash_map;
 
+use super::stored::resolve_group_lenient;
 use crate::{
-    ConfigMap,
-    broker::BrokerConfig,
-    key::{DefaultValue, Key, Scope, Type},
-    stored::resolve_group_lenient,
-    table::{find, is_dynamic_only, keys},
+    node::broker::BrokerConfig,
+    schema::{
+        key::{DefaultValue, Key},
+        table::{base_name, find, is_dynamic_only, keys},
+        value::Value,
+    },
+    terms::{ConfigMap, Scope, Type},
     topic::inherited,
-    validate::base_name,
-    value::Value,
 };
 
 /// One key in an answer.

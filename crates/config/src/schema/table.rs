@@ -19,7 +19,8 @@ mod transaction;
 
 use std::sync::LazyLock;
 
-use crate::key::{Key, Scope};
+use super::key::Key;
+use crate::terms::Scope;
 
 /// Keys of a scope in the order in which they are checked, hidden ones included.
 #[must_use]
@@ -99,9 +100,9 @@ const fn position(scope: Scope) -> usize {
 /// `Type "name" = default, Check, Importance UpdateMode [hidden] [from [synonyms]], [lacks "protection",]
 /// "documentation";`
 macro_rules! rows {
-    (@default null) => { $crate::key::DefaultValue::Null };
-    (@default required) => { $crate::key::DefaultValue::Required };
-    (@default $text:literal) => { $crate::key::DefaultValue::Text($text) };
+    (@default null) => { $crate::schema::key::DefaultValue::Null };
+    (@default required) => { $crate::schema::key::DefaultValue::Required };
+    (@default $text:literal) => { $crate::schema::key::DefaultValue::Text($text) };
     (@protection) => { None };
     (@protection $text:literal) => { Some($text) };
     (@hidden) => { false };
@@ -112,16 +113,16 @@ macro_rules! rows {
     };
     ($table:ident; $($kind:ident $name:literal = $default:tt, $check:expr, $importance:ident $mode:ident
         $($hidden:ident)? $([$($synonym:literal),*])?, $(lacks $protection:literal,)? $doc:literal;)*) => {
-        pub(super) const $table: &[$crate::key::Key] = {
+        pub(super) const $table: &[$crate::schema::key::Key] = {
             #[allow(unused_imports, reason = "an area may use no check at all")]
-            use $crate::check::Check::*;
-            &[$($crate::key::Key {
+            use $crate::schema::check::Check::*;
+            &[$($crate::schema::key::Key {
                 name: $name,
-                kind: $crate::key::Type::$kind,
+                kind: $crate::terms::Type::$kind,
                 default: rows!(@default $default),
                 check: $check,
-                importance: $crate::key::Importance::$importance,
-                mode: $crate::key::UpdateMode::$mode,
+                importance: $crate::schema::key::Importance::$importance,
+                mode: $crate::schema::key::UpdateMode::$mode,
                 hidden: rows!(@hidden $($hidden)?),
                 synonyms: &[$($($synonym),*)?],
                 missing_protection: rows!(@protection $($protection)?),
@@ -131,3 +132,22 @@ macro_rules! rows {
     };
 }
 use rows;
+
+/// A broker key without `listener.name.` and the name of a listener and SASL mechanism in front.
+pub(crate) fn base_name(name: &str) -> &str {
+    let Some((_, rest)) = name
+        .strip_prefix("listener.name.")
+        .and_then(|it| it.split_once('.'))
+    else {
+        return name;
+    };
+    match rest.split_once('.') {
+        Some((_, key))
+            if find(Scope::Broker, rest).is_none()
+                && (key.starts_with("sasl.") || key == "connections.max.reauth.ms") =>
+        {
+            key
+        }
+        _ => rest,
+    }
+}

@@ -1,16 +1,16 @@
 //! Checks of dynamic configuration, before it is written.
 
+use super::stored::entries_to_validate;
 use crate::{
-    ConfigMap,
-    broker::BrokerConfig,
     error::{ConfigError, Reason, ThreadBound},
-    key::{Key, Scope, UpdateMode},
-    protection,
-    stored::entries_to_validate,
-    table::{find, keys},
+    node::{broker::BrokerConfig, protection, values::number},
+    schema::{
+        key::{Key, UpdateMode},
+        table::{base_name, find, keys},
+        value::Value,
+    },
+    terms::{ConfigMap, Scope},
     topic::{TopicConfig, inherited},
-    value::Value,
-    values::number,
 };
 
 /// Checks the values of a topic that is created or altered.
@@ -282,25 +282,6 @@ fn check_names(scope: Scope, configs: &ConfigMap) -> Result<(), ConfigError> {
             key: key.clone(),
         }),
         None => Ok(()),
-    }
-}
-
-/// A broker key without `listener.name.` and the name of a listener and SASL mechanism in front.
-pub(crate) fn base_name(name: &str) -> &str {
-    let Some((_, rest)) = name
-        .strip_prefix("listener.name.")
-        .and_then(|it| it.split_once('.'))
-    else {
-        return name;
-    };
-    match rest.split_once('.') {
-        Some((_, key))
-            if find(Scope::Broker, rest).is_none()
-                && (key.starts_with("sasl.") || key == "connections.max.reauth.ms") =>
-        {
-            key
-        }
-        _ => rest,
     }
 }
 

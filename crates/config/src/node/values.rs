@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 
 use crate::{
-    ConfigMap,
     error::ConfigError,
-    key::{DefaultValue, Scope},
-    table::keys,
-    value::{Typed, Value},
+    schema::{
+        key::DefaultValue,
+        table::keys,
+        value::{Typed, Value},
+    },
+    terms::{ConfigMap, Scope},
 };
 
 /// A value for each broker key.

@@ -2,9 +2,8 @@
 
 use std::{collections::BTreeMap, fmt};
 
-use thiserror::Error;
-
-use crate::{error::ConfigError, values::Values};
+use super::values::Values;
+use crate::error::{ConfigError, ListenerError};
 
 /// How the clients of a listener authenticate, and whether its connections are encrypted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -195,86 +194,6 @@ impl Listeners {
     }
 }
 
-/// Why the listeners are refused.
-#[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[non_exhaustive]
-pub enum ListenerError {
-    /// Not `NAME://host:port`.
-    #[error(
-        "Error creating broker listeners from '[{all}]': Unable to parse {entry} to a broker endpoint"
-    )]
-    NotAnEndpoint {
-        /// All entries.
-        all: String,
-        /// The entry.
-        entry: String,
-    },
-    /// The protocol map does not name the listener.
-    #[error(
-        "Error creating broker listeners from '[{all}]': No security protocol defined for listener {listener}"
-    )]
-    NoProtocol {
-        /// All entries.
-        all: String,
-        /// Name of the listener.
-        listener: String,
-    },
-    /// Two listeners have one name.
-    #[error(
-        "Error creating broker listeners from '[{all}]': Each listener must have a different name, listeners: [{all}]"
-    )]
-    SameName {
-        /// All entries.
-        all: String,
-    },
-    /// Two listeners have one port.
-    #[error(
-        "Error creating broker listeners from '[{all}]': Each listener must have a different port, listeners: [{all}]"
-    )]
-    SamePort {
-        /// All entries.
-        all: String,
-    },
-    /// Both keys that choose the listener between brokers are set.
-    #[error(
-        "Only one of inter.broker.listener.name and security.inter.broker.protocol should be set."
-    )]
-    TwoInterBroker,
-    /// The listener that brokers use among themselves has no protocol.
-    #[error(
-        "Listener with name {name} defined in inter.broker.listener.name not found in listener.security.protocol.map."
-    )]
-    NoInterBrokerProtocol {
-        /// Its name.
-        name: String,
-    },
-    /// The listener that brokers use towards controllers has no protocol.
-    #[error(
-        "Controller listener with name {name} defined in controller.listener.names not found in listener.security.protocol.map  (an explicit security mapping for each controller listener is required if listener.security.protocol.map is non-empty, or if there are security protocols other than PLAINTEXT in use)"
-    )]
-    NoControllerProtocol {
-        /// Its name.
-        name: String,
-    },
-    /// A listener without name.
-    #[error("The provided listener name is null or empty string")]
-    NoName,
-    /// An early listener that does not exist.
-    #[error(
-        "early.start.listeners contains listener {name}, but this is not contained in listeners or controller.listener.names"
-    )]
-    UnknownEarly {
-        /// Its name.
-        name: String,
-    },
-    /// A protocol in the map does not exist.
-    #[error("Invalid security protocol `{protocol}` defined in listener.security.protocol.map")]
-    UnknownProtocol {
-        /// Its name.
-        protocol: String,
-    },
-}
-
 /// The protocol of each listener name. If the map has its default, controller listeners are plaintext, unless
 /// a listener is named after a secure protocol.
 fn protocol_map(
@@ -303,7 +222,7 @@ fn protocol_map(
         })?;
         protocols.insert(name.trim().to_uppercase(), protocol);
     }
-    let is_default = crate::find(crate::Scope::Broker, PROTOCOL_MAP)
+    let is_default = crate::schema::table::find(crate::terms::Scope::Broker, PROTOCOL_MAP)
         .is_some_and(|key| key.default_value().to_text().as_deref() == Some(&text));
     let is_secure = |name: &str| {
         SecurityProtocol::from_name(name).is_some_and(|it| it != SecurityProtocol::Plaintext)

@@ -1,0 +1,12 @@
+//! The configuration of a node: its typed values, and the rules that span several keys.
+
+pub(crate) mod authorization;
+pub(crate) mod broker;
+pub(crate) mod connection_rate;
+pub(crate) mod listeners;
+pub(crate) mod protection;
+pub(crate) mod rules;
+pub(crate) mod sasl;
+pub(crate) mod sections;
+pub(crate) mod tls;
+pub(crate) mod values;
