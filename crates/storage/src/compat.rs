@@ -1,6 +1,6 @@
 //! Names from earlier releases. See `docs/develop/compatibility.md`.
 
-use crate::{
+use crate::log::{
     Dirtiness, Log, LogSlice, OffsetMapFull, StorageError, Throttle, UnverifiedBatch, next_to_clean,
 };
 

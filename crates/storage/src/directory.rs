@@ -72,8 +72,8 @@ pub use self::{
     partition_name::{Role, current_name, parse_name, suffixed_name},
 };
 use crate::{
-    fs::{Access, DirEntry, FileSystem, Lock},
-    log::{UNSYNCED, rewrite, segment_paths},
+    file_names::{UNSYNCED, segment_paths},
+    fs::{Access, DirEntry, FileSystem, Lock, rewrite},
     snapshot::SnapshotId,
 };
 use checkpoint::share_topics;

@@ -307,5 +307,31 @@ pub(crate) fn remove_leftover(fs: &dyn FileSystem, path: &Path) -> bool {
     }
 }
 
+/// A copy of an error, with its OS error code if it has one.
+pub(crate) fn copy_error(error: &io::Error) -> io::Error {
+    match error.raw_os_error() {
+        Some(code) => io::Error::from_raw_os_error(code),
+        None => io::Error::new(error.kind(), error.to_string()),
+    }
+}
+
+/// Rewrites a file with its cached content, so that the next sync writes it.
+pub(crate) fn rewrite(fs: &dyn FileSystem, path: &Path) -> io::Result<Arc<dyn File>> {
+    const CHUNK: usize = 1 << 20;
+    let file = fs.open(path, Access::Write)?;
+    let mut at = 0;
+    loop {
+        let mut bytes = Vec::new();
+        let read = file.read_at(&mut bytes, CHUNK, at)?;
+        if read == 0 {
+            // A truncation of the file may have been lost as well.
+            file.set_len(at)?;
+            return Ok(file);
+        }
+        file.write_at(&[IoSlice::new(&bytes)], at)?;
+        at += u64::try_from(read).map_err(io::Error::other)?;
+    }
+}
+
 #[cfg(test)]
 mod tests;

@@ -42,14 +42,14 @@ use ottla_types::{Offset, Saturate, Uuid};
 use parking_lot::Mutex;
 
 use crate::{
+    fault::Fault,
     fs::{Access, FileSystem, remove_leftover},
-    log::{Fault, Log},
+    log::{EVERYTHING, Log, LogJournal, Member, Membership},
 };
 
 mod commit;
 mod damage;
 mod form;
-mod member;
 mod recover;
 mod registrations;
 mod ring;
@@ -60,7 +60,6 @@ mod write_behind;
 
 pub use damage::Damage;
 pub use form::{Content, Entries, Entry};
-pub(crate) use member::{Member, Membership};
 pub use recover::{Recovered, Report, recover, recover_node, recover_with_report};
 pub use set_aside::review_set_aside;
 pub use write_back::{JournaledLog, Leftover, LogState, WrittenBack};
@@ -373,7 +372,7 @@ impl Journal {
         };
         let mut commit = Commit::begin(ring);
         for ((log, topic_id), outcome) in logs.iter().zip(&mut outcomes) {
-            let membership = log.join(|| Membership::new(self, log, *topic_id));
+            let membership = log.join(|| Membership::new(self.clone(), log, *topic_id));
             // The flush that follows returns the error of a closed or failed log.
             let Ok(waiting) = log.unpromised() else {
                 continue;
@@ -420,45 +419,6 @@ impl Journal {
     #[must_use]
     pub fn end(&self) -> u64 {
         self.end.load(Ordering::Acquire)
-    }
-
-    /// Voids the entries for a log's segments with base offsets in `first..end` (J4).
-    pub(crate) fn void(&self, member: &Member, first: i64, end: i64) -> Result<(), Fault> {
-        // Creating a journal is slow, and until then it holds nothing of the log.
-        if self.is_absent() {
-            return Ok(());
-        }
-        // A commit under way may hold bytes of these segments.
-        let mut writer = self.writer.lock();
-        let start = self.start.load(Ordering::Acquire);
-        let Some(ring) = writer
-            .as_mut()
-            .filter(|_| member.may_be_written_back(start))
-        else {
-            return Ok(());
-        };
-        let failed = |error| Fault::new("write to", &self.path, error);
-        if !self.is_ready() || !ring.has_room(form::BLOCK, 0) {
-            // Both conditions end once the logs are synced.
-            return Err(failed(io::ErrorKind::StorageFull.into()));
-        }
-        let entry = Entry {
-            name: member.name(),
-            topic_id: member.topic_id(),
-            content: Content::Void { first, end },
-        };
-        let mut commit = Commit::begin(ring);
-        commit.add_void(&entry);
-        let written = commit.write(ring);
-        self.end.store(ring.end(), Ordering::Release);
-        if let Err(error) = written {
-            self.fail(&error);
-            return Err(failed(error));
-        }
-        if (first, end) == EVERYTHING {
-            member.note_void();
-        }
-        Ok(())
     }
 
     /// Frees the space of all commits whose bytes are synced in the logs' own files.
@@ -520,6 +480,51 @@ impl Journal {
     }
 }
 
+impl LogJournal for Journal {
+    fn end_position(&self) -> u64 {
+        self.end()
+    }
+
+    /// Voids the entries for a log's segments with base offsets in `first..end` (J4).
+    fn void_segments(&self, member: &Member, first: i64, end: i64) -> Result<(), Fault> {
+        // Creating a journal is slow, and until then it holds nothing of the log.
+        if self.is_absent() {
+            return Ok(());
+        }
+        // A commit under way may hold bytes of these segments.
+        let mut writer = self.writer.lock();
+        let start = self.start.load(Ordering::Acquire);
+        let Some(ring) = writer
+            .as_mut()
+            .filter(|_| member.may_be_written_back(start))
+        else {
+            return Ok(());
+        };
+        let failed = |error| Fault::new("write to", &self.path, error);
+        if !self.is_ready() || !ring.has_room(form::BLOCK, 0) {
+            // Both conditions end once the logs are synced.
+            return Err(failed(io::ErrorKind::StorageFull.into()));
+        }
+        let entry = Entry {
+            name: member.name(),
+            topic_id: member.topic_id(),
+            content: Content::Void { first, end },
+        };
+        let mut commit = Commit::begin(ring);
+        commit.add_void(&entry);
+        let written = commit.write(ring);
+        self.end.store(ring.end(), Ordering::Release);
+        if let Err(error) = written {
+            self.fail(&error);
+            return Err(failed(error));
+        }
+        if (first, end) == EVERYTHING {
+            member.note_void();
+        }
+        Ok(())
+    }
+}
+
 impl fmt::Debug for Journal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Journal({})", self.path.display())
@@ -534,9 +539,6 @@ fn remove_file(fs: &dyn FileSystem, path: &Path) -> io::Result<()> {
     }
     fs.sync_dir(path.parent().unwrap_or_else(|| Path::new("")))
 }
-
-/// All segments of a log.
-pub(crate) const EVERYTHING: (i64, i64) = (i64::MIN, i64::MAX);
 
 /// Journal bytes per log. A larger value lets a log collect more bytes between syncs of its file,
 /// so that fewer pages of the file are written twice.

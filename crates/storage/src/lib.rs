@@ -155,6 +155,8 @@
 
 mod compat;
 pub mod directory;
+mod fault;
+mod file_names;
 pub mod fs;
 pub mod journal;
 mod log;
@@ -162,9 +164,10 @@ pub mod snapshot;
 
 #[expect(deprecated, reason = "names from earlier releases")]
 pub use compat::{FirstBatch, Full, Origin, Pace, Slice, filthiest};
+pub use fault::Fault;
 pub use log::{
     AbortedTransaction, AppendError, Appended, CleanError, CleanTools, Cleaned, Cut, Dirtiness,
-    Fault, Log, LogConfig, LogSlice, LogSummary, OffsetMap, OffsetMapFull, OpenError, OpenState,
+    Log, LogConfig, LogSlice, LogSummary, OffsetMap, OffsetMapFull, OpenError, OpenState,
     ProducerBatch, ProducerState, ReadError, Recovered, StorageError, Throttle, TimestampedOffset,
     UnverifiedBatch, Verification, VerificationGuard, close_together, next_to_clean,
     put_on_file_together,

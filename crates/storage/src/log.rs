@@ -31,81 +31,63 @@ use std::{
 use ottla_types::{LeaderEpoch, Mono, Offset, ProducerId};
 use parking_lot::Mutex;
 
-use crate::{fs::FileSystem, journal::Membership};
+use crate::{fault::Fault, fs::FileSystem};
 
 mod append;
-mod append_positions;
 mod buffers;
 mod clean;
-mod close;
 mod config;
+mod durability;
 mod embedded;
 mod epochs;
 mod error;
 mod file_bytes;
-mod files;
-mod flush;
-mod flush_turns;
-mod group;
 mod index;
-mod index_builder;
-mod index_files;
 mod lookup;
 mod open;
 mod own_directory;
 mod producers;
-mod promise;
 mod published;
-mod put_on_file;
-mod quarantine;
 mod read;
-mod recover;
-mod repair;
-mod replay;
+mod recovery;
 mod retention;
 mod roll;
 mod scan;
 mod segment;
-mod service;
-mod snapshot;
-mod snapshots;
+mod status;
 mod summary;
-mod sync;
 mod truncate;
-mod unsynced;
-mod verification;
 
 pub use append::Appended;
 pub use clean::{
     CleanError, CleanTools, Cleaned, Dirtiness, OffsetMap, OffsetMapFull, Throttle, next_to_clean,
 };
-pub use close::close_together;
 pub use config::LogConfig;
-pub use error::{AppendError, Fault, ReadError, StorageError};
+pub use durability::{close::close_together, sync_together::put_on_file_together};
+pub use error::{AppendError, ReadError, StorageError};
 pub use lookup::{AbortedTransaction, TimestampedOffset};
 pub use open::{Cut, OpenState, Recovered};
 pub use own_directory::OpenError;
-pub use producers::{ProducerBatch, ProducerState};
-pub use put_on_file::put_on_file_together;
+pub use producers::{
+    ProducerBatch, ProducerState,
+    verification::{UnverifiedBatch, Verification, VerificationGuard},
+};
 pub use read::LogSlice;
 pub use summary::LogSummary;
-pub use verification::{UnverifiedBatch, Verification, VerificationGuard};
 
-pub(crate) use error::copy_error;
-pub(crate) use files::{segment_path, segment_paths};
-pub(crate) use promise::{Piece, Unpromised};
-pub(crate) use unsynced::{UNSYNCED, rewrite};
+pub(crate) use durability::{
+    journaled::{Piece, Unpromised},
+    membership::{EVERYTHING, LogJournal, Member, Membership},
+};
 
 use config::Settings;
+use durability::{flush_turns::FlushTurns, sync::Syncs};
 use epochs::SavedEpochs;
-use flush_turns::FlushTurns;
 use own_directory::OwnDirectory;
-use producers::ProducerTable;
+use producers::{ProducerTable, snapshot_offsets::Snapshots};
 use published::{Published, View};
 pub(crate) use segment::Segment;
-use service::Service;
-use snapshots::Snapshots;
-use sync::Syncs;
+use status::Status;
 
 /// The log of one partition. All methods may be called from any thread.
 ///
@@ -117,7 +99,7 @@ pub struct Log {
     fs: Arc<dyn FileSystem>,
     dir: Arc<Path>,
     settings: Settings,
-    service: Service,
+    status: Status,
     published: Published,
     producers: ProducerTable,
     epochs: SavedEpochs,
@@ -238,12 +220,12 @@ impl Log {
     /// The failure that took the log out of service.
     #[must_use]
     pub fn fault(&self) -> Option<&Fault> {
-        self.service.fault()
+        self.status.fault()
     }
 
     /// Takes the log out of service because its disk failed elsewhere.
     pub fn take_out_of_service(&self, fault: &Fault) {
-        self.service.latch(fault);
+        self.status.latch(fault);
         self.release_files();
     }
 
@@ -306,7 +288,7 @@ impl Log {
     fn failed(&self, operation: &'static str, path: &Path, error: std::io::Error) -> Fault {
         let fault = Fault::new(operation, path, error);
         if !fault.is_shortage() {
-            self.service.latch(&fault);
+            self.status.latch(&fault);
         }
         fault
     }

@@ -10,7 +10,7 @@ use std::{
 use ottla_types::{BrokerId, InvalidUuid, Uuid};
 
 use super::inventory::{DIRECTORIES, UNCONFIRMED};
-use crate::{Fault, log::copy_error};
+use crate::{fault::Fault, fs::copy_error};
 
 /// The end of the message for a file of an unknown format.
 const UNKNOWN_FORMAT: &str = "which this release cannot read. The file was not changed. Start the release that \

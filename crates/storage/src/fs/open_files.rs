@@ -33,8 +33,7 @@ use rustix::{
     process::{Resource, getrlimit},
 };
 
-use super::File;
-use crate::log::copy_error;
+use super::{File, copy_error};
 
 /// The open files of a file system, which may be closed and opened again.
 pub struct OpenFiles {

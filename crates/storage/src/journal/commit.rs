@@ -5,12 +5,12 @@ use std::{io, sync::Arc};
 use ottla_types::Offset;
 
 use super::{
-    Entry, Member,
+    Entry,
     form::{self, BLOCK, COMMIT_HEADER},
     ring::{self, Ring},
     write_behind::WriteBehind,
 };
-use crate::log::{Log, Unpromised};
+use crate::log::{Log, Member, Unpromised};
 
 /// The bytes of logs that are to become durable together.
 pub(super) struct Commit<'l, 'o> {

@@ -12,8 +12,8 @@ use ottla_types::{BrokerId, Offset, Uuid};
 use super::Leftover;
 use crate::{
     directory::DirectoryError,
+    file_names::segment_paths,
     fs::FileSystem,
-    log::segment_paths,
     snapshot::{self, SnapshotId},
 };
 

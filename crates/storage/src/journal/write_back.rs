@@ -21,8 +21,8 @@ use crate::{
     directory::{
         CLEAN_SHUTDOWN, DirectoryError, inventory::ReplicaList, parse_name, partition_metadata,
     },
-    fs::{Access, File, FileSystem},
-    log::{rewrite, segment_path, segment_paths},
+    file_names::{segment_path, segment_paths},
+    fs::{Access, File, FileSystem, rewrite},
 };
 
 mod compare;

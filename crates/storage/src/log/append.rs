@@ -1,5 +1,8 @@
 //! Appending batches: as the leader, as a follower, or for the coordinators of this broker.
 
+pub(super) mod grouped;
+pub(super) mod positions;
+
 use std::{
     io::IoSlice,
     sync::{Arc, atomic::Ordering},
@@ -12,19 +15,17 @@ use ottla_records::{
 use ottla_types::{LeaderEpoch, Now, Offset, Saturate, WallMs};
 use parking_lot::MutexGuard;
 
+use self::grouped::{BatchDraft, GroupAppend, SharedWrite};
 use super::{
     Log, Writer,
-    error::{AppendError, Fault, StorageError},
-    files::Kind,
-    group::{BatchDraft, GroupAppend, SharedWrite},
+    error::{AppendError, StorageError},
     index::OffsetEntry,
-    producers::{AppendOrigin, Change, ProducerBatch, Producers},
+    producers::{AppendOrigin, Change, ProducerBatch, Producers, verification::Verification},
     roll::AppendSummary,
     scan::ScanError,
     segment::Segment,
-    verification::Verification,
 };
-use crate::fs::File;
+use crate::{fault::Fault, file_names::Kind, fs::File};
 
 /// Where an append put its records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -278,7 +279,7 @@ impl Log {
     /// Locks the writer of a log that takes appends.
     pub(super) fn lock_writer(&self) -> Result<MutexGuard<'_, Writer>, StorageError> {
         let writer = self.lock_writer_unchecked();
-        self.service.check_open()?;
+        self.status.check_open()?;
         Ok(writer)
     }
 
@@ -355,7 +356,7 @@ impl Log {
         // The failed write may have left a part of a batch.
         if let Err(error) = file.set_len(position) {
             let fault = Fault::new("cut back", &path, error);
-            self.service.latch(&fault);
+            self.status.latch(&fault);
             return Err(StorageError::Io(fault).into());
         }
         Err(AppendError::NoSpace(fault))

@@ -25,9 +25,12 @@ use parking_lot::{Mutex, MutexGuard};
 
 use super::{
     Flushing, Log, View,
-    error::{Fault, StorageError, unknown_version},
+    error::{StorageError, unknown_version},
 };
-use crate::fs::{Access, write_whole};
+use crate::{
+    fault::Fault,
+    fs::{Access, write_whole},
+};
 
 /// Name of the file.
 pub(crate) const FILE_NAME: &str = "leader-epoch-checkpoint";
@@ -272,7 +275,7 @@ impl Log {
     /// # Errors
     /// [`StorageError`] when the log is closed or out of service.
     pub fn assign_epoch(&self, epoch: LeaderEpoch) -> Result<(), StorageError> {
-        self.service.check_open()?;
+        self.status.check_open()?;
         let view = self.published.lock();
         self.note_epochs(&view, std::iter::once((epoch, view.end, view.end)));
         Ok(())

@@ -1,75 +1,12 @@
 //! Errors of a partition log.
 
-use std::{
-    io,
-    path::{Path, PathBuf},
-    sync::Arc,
-};
+use std::{io, path::PathBuf};
 
 use ottla_records::{BatchError, BuildError};
 use ottla_types::{ErrorCode, Offset, ProducerEpoch, ProducerId};
 use thiserror::Error;
 
-/// An operation of the file system that failed.
-#[derive(Clone, Debug, Error)]
-#[error("cannot {operation} {}", path.display())]
-pub struct Fault {
-    operation: &'static str,
-    path: PathBuf,
-    #[source]
-    source: Arc<io::Error>,
-}
-
-impl Fault {
-    /// `operation` is a verb: "cannot `operation` `path`".
-    #[must_use]
-    pub fn new(operation: &'static str, path: &Path, source: io::Error) -> Self {
-        Self {
-            operation,
-            path: path.to_owned(),
-            source: Arc::new(source),
-        }
-    }
-
-    /// The operation, as a verb.
-    #[must_use]
-    pub const fn operation(&self) -> &'static str {
-        self.operation
-    }
-
-    /// The file or directory it was tried on.
-    #[must_use]
-    pub fn path(&self) -> &Path {
-        &self.path
-    }
-
-    /// The kind of the system's error.
-    #[must_use]
-    pub fn kind(&self) -> io::ErrorKind {
-        self.source.kind()
-    }
-
-    /// Whether the system lacked space or descriptors. The operation may be tried again, unless it was a sync:
-    /// [`Log::fault`](super::Log::fault) is set then.
-    #[must_use]
-    pub fn is_shortage(&self) -> bool {
-        self.is_no_space() || self.is_no_descriptor()
-    }
-
-    /// Whether the system lacked descriptors, so that the file was not even opened.
-    pub(crate) fn is_no_descriptor(&self) -> bool {
-        crate::fs::is_no_descriptor(&self.source)
-    }
-
-    /// Whether the system lacked space: the operation may be tried again.
-    #[must_use]
-    pub fn is_no_space(&self) -> bool {
-        matches!(
-            self.kind(),
-            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
-        )
-    }
-}
+use crate::fault::Fault;
 
 /// The error for a file of a log whose version this release does not know.
 pub(super) fn unknown_version(file: &str, version: i32) -> io::Error {
@@ -77,14 +14,6 @@ pub(super) fn unknown_version(file: &str, version: i32) -> io::Error {
         "the {file} has version {version}, which this release cannot read. Start the release that wrote it"
     );
     io::Error::new(io::ErrorKind::Unsupported, message)
-}
-
-/// A copy of an error, with its OS error code if it has one.
-pub(crate) fn copy_error(error: &io::Error) -> io::Error {
-    match error.raw_os_error() {
-        Some(code) => io::Error::from_raw_os_error(code),
-        None => io::Error::new(error.kind(), error.to_string()),
-    }
 }
 
 /// The disk failed, or a file is damaged.
@@ -258,6 +187,8 @@ impl ReadError {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use rustix::io::Errno;
 
     use super::*;

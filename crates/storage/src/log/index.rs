@@ -7,6 +7,9 @@
 //! files of a log in use: [`SparseIndex::unwritten`] and [`SparseIndex::note_written`]. An index can always be
 //! rebuilt from the log.
 
+pub(super) mod builder;
+pub(super) mod write;
+
 use std::{fmt::Debug, io, sync::Arc};
 
 use ottla_types::Saturate;

@@ -14,20 +14,19 @@ use super::{
     Flushing, Log, LogConfig, PendingWork, StorageError, Writer,
     append::scan_failed,
     config::Settings,
+    durability::{flush_turns::FlushTurns, sync::Syncs},
     epochs::{self, Epochs, SavedEpochs},
-    error::Fault,
-    files::Kind,
-    flush_turns::FlushTurns,
     producers::{ProducerTable, Producers},
     published::{Published, View},
-    repair::{Listing, repair},
+    recovery::{
+        repair::{Listing, repair},
+        unsynced::write_again,
+    },
     scan::Scan,
     segment::Segment,
-    service::Service,
-    sync::Syncs,
-    unsynced::write_again,
+    status::Status,
 };
-use crate::fs::FileSystem;
+use crate::{fault::Fault, file_names::Kind, fs::FileSystem};
 
 mod segments;
 
@@ -334,7 +333,7 @@ impl Opening {
                 ..PendingWork::default()
             },
             settings: Settings::new(self.config),
-            service: Service::default(),
+            status: Status::default(),
             journal: OnceLock::new(),
             own_directory: None,
         };

@@ -16,11 +16,12 @@ use std::{
 use ottla_types::{BrokerEpoch, Offset, TopicPartition};
 use parking_lot::Mutex;
 
-use super::{Log, OpenState, StorageError, error::Fault};
+use super::{Log, OpenState, StorageError};
 use crate::{
     directory::{
         DirectoryError, LogDirectory, OffsetCheckpoint, PARTITION_METADATA, PartitionOffsets,
     },
+    fault::Fault,
     fs::FileSystem,
 };
 
@@ -155,7 +156,7 @@ impl Log {
         act(own).map_err(|error| {
             let fault = fault_of(&self.dir, error);
             if !fault.is_shortage() {
-                self.service.latch(&fault);
+                self.status.latch(&fault);
             }
             fault.into()
         })

@@ -10,13 +10,18 @@
 //!
 //! Spec: KIP-98, KIP-360, KIP-447, KIP-890.
 
+pub(super) mod snapshot;
+pub(super) mod snapshot_offsets;
+pub(super) mod verification;
+
 use std::{collections::BTreeMap, sync::atomic::AtomicBool};
 
 use ottla_records::{BatchHeader, control::EndTxnMarker};
 use ottla_types::{Offset, ProducerEpoch, ProducerId};
 use parking_lot::{Mutex, MutexGuard};
 
-use super::{error::AppendError, index::TxnEntry, verification::Verifications};
+use self::verification::Verifications;
+use super::{error::AppendError, index::TxnEntry};
 
 /// The state of one producer.
 #[derive(Clone, Debug, PartialEq, Eq)]

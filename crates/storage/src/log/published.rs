@@ -16,7 +16,7 @@ use std::sync::{
 use ottla_types::Offset;
 use parking_lot::{Mutex, MutexGuard};
 
-use super::{append_positions::AppendPositions, segment::Segment};
+use super::{append::positions::AppendPositions, segment::Segment};
 
 /// The published state of a log.
 #[derive(Debug)]

@@ -13,8 +13,7 @@ use parking_lot::Mutex;
 
 use super::{
     Log, View,
-    append::scan_failed,
-    append_positions::AppendPositions,
+    append::{positions::AppendPositions, scan_failed},
     buffers,
     error::{ReadError, StorageError},
     file_bytes::LogBytes,
@@ -184,7 +183,7 @@ impl Log {
         &self,
         read: impl Fn(&View, u64) -> Result<T, E>,
     ) -> Result<T, E> {
-        self.service.check_readable()?;
+        self.status.check_readable()?;
         loop {
             let before = self.published.truncation_count();
             let view = self.view();
@@ -195,7 +194,7 @@ impl Log {
             if is_uncut && is_current {
                 return result;
             }
-            self.service.check_readable()?;
+            self.status.check_readable()?;
         }
     }
 }

@@ -9,12 +9,10 @@ use std::{
 
 use ottla_types::{Now, Offset};
 
-use super::{
-    Flushing, Log, PendingDeletion, StorageError,
-    append::scan_failed,
-    error::Fault,
-    files::{self, Kind},
-    segment::Segment,
+use super::{Flushing, Log, PendingDeletion, StorageError, append::scan_failed, segment::Segment};
+use crate::{
+    fault::Fault,
+    file_names::{self, Kind},
 };
 
 /// The segments that may be removed, counted from the first one.
@@ -42,7 +40,7 @@ impl Log {
         high_watermark: Offset,
     ) -> Result<Vec<Offset>, StorageError> {
         let mut flushing = self.flushing.lock();
-        self.service.check_open()?;
+        self.status.check_open()?;
         let config = self.config();
         let mut removed = Vec::new();
         let start = self.log_start_offset();
@@ -250,7 +248,7 @@ impl Log {
         self.pending.snapshots.lock().retain(|(at, _)| *at != base);
         flushing.snapshots.remove(base);
         for kind in Kind::ALL {
-            let from = files::path(&self.dir, base, kind);
+            let from = file_names::path(&self.dir, base, kind);
             deletion.paths.extend(self.set_aside(&from)?);
             self.syncs.note_new_name();
             // The names of each segment's files are synced before the next segment is removed, and
@@ -268,7 +266,7 @@ impl Log {
     /// on, and others would not find it by its old name anyway. It must not stay, or it would belong to
     /// the log again after a restart.
     pub(super) fn set_aside(&self, from: &Path) -> Result<Option<PathBuf>, Fault> {
-        let to = files::deleted(from);
+        let to = file_names::deleted(from);
         let is_gone = |error: &std::io::Error| error.kind() == ErrorKind::NotFound;
         match self.fs.rename(from, &to) {
             Ok(()) => return Ok(Some(to)),

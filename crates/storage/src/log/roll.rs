@@ -7,11 +7,14 @@ use ottla_types::{Now, Offset, Saturate, WallMs};
 use super::{
     Log, StorageError, Writer,
     append::{Appended, PlacedBatch, no_space, scan_failed},
-    error::{AppendError, Fault},
-    files::{self, Kind},
+    error::AppendError,
     index::{Entry, OffsetEntry, TimeEntry},
+    producers::snapshot,
     segment::Segment,
-    snapshot,
+};
+use crate::{
+    fault::Fault,
+    file_names::{self, Kind},
 };
 
 /// Batches that are about to be appended together, in sum.
@@ -188,7 +191,7 @@ impl Log {
     pub(super) fn roll_at(&self, writer: &mut Writer, now: Now, base: Offset) -> Result<(), Fault> {
         let view = self.view();
         let old = view.active();
-        let path = files::path(&self.dir, base.0, Kind::Log);
+        let path = file_names::path(&self.dir, base.0, Kind::Log);
         // Loaded now, because the last entry of the old segment's time index is derived from it.
         old.largest_timestamp()
             .map_err(|error| Fault::new("read", &old.path(Kind::TimeIndex), error))?;

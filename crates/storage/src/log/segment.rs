@@ -17,12 +17,14 @@ use ottla_types::{Offset, Saturate};
 use parking_lot::Mutex;
 
 use super::{
-    files::{self, Kind},
     index::{OffsetEntry, OnDisk, SparseIndex, TimeEntry, TxnEntry},
     read::ReadEnds,
     scan::{Scan, ScanError, ScannedBatch},
 };
-use crate::fs::{Access, File, FileSystem, Slots};
+use crate::{
+    file_names::{self, Kind},
+    fs::{Access, File, FileSystem, Slots},
+};
 
 /// One segment.
 #[derive(Debug)]
@@ -265,7 +267,7 @@ impl Segment {
     }
 
     pub(crate) fn path(&self, kind: Kind) -> PathBuf {
-        files::path(&self.dir, self.base, kind)
+        file_names::path(&self.dir, self.base, kind)
     }
 
     /// The offset relative to this segment, limited to the range of index entries.

@@ -7,12 +7,12 @@ use ottla_types::{LeaderEpoch, ProducerId};
 
 use super::{
     epochs::{self, Epochs},
-    files::{self, Kind, SegmentFileName},
+    producers::snapshot,
     scan::Scan,
-    snapshot,
 };
 use crate::{
     directory::DirectoryError,
+    file_names::{self, Kind, SegmentFileName},
     fs::{Access, FileSystem},
 };
 
@@ -76,7 +76,10 @@ impl LogSummary {
         segments.sort_unstable();
         let last = segments.into_iter().rfind(|(_, len)| *len > 0);
         if let Some((offset, len)) = last {
-            let file = fs.open(&files::path(directory, offset, Kind::Log), Access::Read)?;
+            let file = fs.open(
+                &file_names::path(directory, offset, Kind::Log),
+                Access::Read,
+            )?;
             let mut scan = Scan::new(&*file, 0, len);
             while let Some(found) = scan.next_intact()? {
                 summary.add_batch(&found.header);

@@ -12,14 +12,15 @@ use parking_lot::MutexGuard;
 use super::{
     Flushing, Log, StorageError, View, Writer,
     append::scan_failed,
-    error::Fault,
-    files::{self, Kind},
     index::{OffsetEntry, TimeEntry, TxnEntry},
-    producers::Producers,
-    replay::replay,
+    producers::{Producers, snapshot},
+    recovery::replay::replay,
     scan::{Scan, ScanError},
     segment::{LargestTimestamp, NO_TIMESTAMP, Segment},
-    snapshot,
+};
+use crate::{
+    fault::Fault,
+    file_names::{self, Kind},
 };
 
 impl Log {
@@ -87,7 +88,7 @@ impl Log {
     ///
     /// Spec: KIP-107.
     pub fn delete_records_before(&self, offset: Offset) -> Result<Offset, StorageError> {
-        self.service.check_open()?;
+        self.status.check_open()?;
         {
             let view = self.published.lock();
             self.raise_start(&view, offset.min(view.end));
@@ -180,7 +181,7 @@ impl Log {
         let pending = |(offset, _): &(i64, Vec<u8>)| *offset <= end.0;
         self.pending.snapshots.lock().retain(pending);
         for offset in flushing.snapshots.take_after(end.0) {
-            let path = files::path(&self.dir, offset, Kind::Snapshot);
+            let path = file_names::path(&self.dir, offset, Kind::Snapshot);
             self.fs
                 .remove_file(&path)
                 .map_err(|error| Fault::new("remove", &path, error))?;
@@ -205,7 +206,7 @@ impl Log {
         let bytes = match (newest, pending) {
             (newest, Some((offset, bytes))) if Some(offset) >= newest => Some((offset, bytes)),
             (Some(offset), _) => {
-                let path = files::path(&self.dir, offset, Kind::Snapshot);
+                let path = file_names::path(&self.dir, offset, Kind::Snapshot);
                 let read = self.fs.read(&path);
                 Some((offset, read.map_err(|e| Fault::new("read", &path, e))?))
             }
@@ -216,7 +217,7 @@ impl Log {
         {
             match snapshot::decode(&bytes, now.wall.0, expiration_ms) {
                 Some(decoded) => (from, producers) = (Offset(offset), decoded),
-                None => snapshot::log_damage(&files::path(&self.dir, offset, Kind::Snapshot)),
+                None => snapshot::log_damage(&file_names::path(&self.dir, offset, Kind::Snapshot)),
             }
         }
         replay(segments, from, *end, &mut producers)?;

@@ -10,9 +10,9 @@ use ottla_types::Saturate;
 use super::{Leftover, Piece, Pieces, doubtful, write_pieces};
 use crate::{
     directory::{CLEAN_SHUTDOWN, DirectoryError, Role, parse_name, partition_metadata},
+    file_names::{segment_path, segment_paths},
     fs::{Access, File},
     journal::remove_file,
-    log::{segment_path, segment_paths},
 };
 
 /// The bytes that a journal has for one log.

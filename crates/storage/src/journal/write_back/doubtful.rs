@@ -10,8 +10,8 @@ use ottla_types::Saturate;
 
 use super::Piece;
 use crate::{
+    file_names::{segment_path, segment_paths},
     fs::{Access, File, FileSystem},
-    log::{segment_path, segment_paths},
 };
 
 /// The pieces to write to the log in `directory`, in their original order.

@@ -9,16 +9,18 @@ use super::{
     super::{
         Log,
         append::scan_failed,
-        error::Fault,
-        files::{self, Kind, Suffix},
         index::{Entry, SparseIndex, TxnEntry},
-        index_builder::{IndexBuilder, ResumePoint},
         scan::ScanError,
         segment::Segment,
     },
     CleanError, FULL_SCAN_BYTES,
 };
-use crate::fs::{Access, File};
+use crate::{
+    fault::Fault,
+    file_names::{self, Kind, Suffix},
+    fs::{Access, File},
+    log::index::builder::{IndexBuilder, ResumePoint},
+};
 
 /// Takes batches in their order.
 ///
@@ -133,7 +135,7 @@ impl<'a> Output<'a> {
         self.depart()?;
         let file = self.file()?;
         self.write_buffer()?;
-        let path = files::path(&self.log.dir, self.base, Kind::Log);
+        let path = file_names::path(&self.log.dir, self.base, Kind::Log);
         self.log.sync(&*file, &path)?;
         file.set_modified(modified_ms)
             .map_err(|error| self.log.failed("set the time of", &path, error))?;
@@ -169,7 +171,7 @@ impl<'a> Output<'a> {
 
     fn bad(&self, error: BatchError) -> CleanError {
         let position = self.walk.position();
-        let path = files::path(&self.log.dir, self.base, Kind::Log);
+        let path = file_names::path(&self.log.dir, self.base, Kind::Log);
         super::StorageError::Corrupt {
             path,
             position,
@@ -253,8 +255,8 @@ impl Log {
         // While this lock is held, the log cannot be closed and its directory cannot become another
         // log's.
         let _flushing = self.flushing.lock();
-        self.service.check_open()?;
-        let path = files::suffixed(&files::path(&self.dir, base, kind), Suffix::Cleaned);
+        self.status.check_open()?;
+        let path = file_names::suffixed(&file_names::path(&self.dir, base, kind), Suffix::Cleaned);
         let made = self.fs.open(&path, Access::Create).and_then(|file| {
             file.set_len(0)?;
             Ok(file)
@@ -275,7 +277,7 @@ impl Log {
         };
         file.write_at(&[IoSlice::new(&missing.bytes)], 0)
             .map_err(|error| self.cleaned_failed("write to", base, kind, error))?;
-        let path = files::path(&self.dir, base, kind);
+        let path = file_names::path(&self.dir, base, kind);
         self.sync(&*file, &path)?;
         index.note_synced(&missing);
         Ok((kind, file))
@@ -288,7 +290,7 @@ impl Log {
         kind: Kind,
         error: std::io::Error,
     ) -> Fault {
-        let path = files::suffixed(&files::path(&self.dir, base, kind), Suffix::Cleaned);
+        let path = file_names::suffixed(&file_names::path(&self.dir, base, kind), Suffix::Cleaned);
         self.failed(operation, &path, error)
     }
 }

@@ -12,8 +12,6 @@ use super::{
     super::{
         Log, LogConfig,
         append::marker_of,
-        error::Fault,
-        files::Kind,
         index::{Entry, OffsetEntry, TimeEntry},
         scan::{Scan, ScanError},
         segment::Segment,
@@ -23,6 +21,7 @@ use super::{
     output::Output,
     plan::{Limits, SegmentSize, groups},
 };
+use crate::{fault::Fault, file_names::Kind};
 
 /// The rewrite of a log.
 pub(super) struct Rewrite<'a> {

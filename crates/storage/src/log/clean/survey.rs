@@ -53,7 +53,7 @@ impl Log {
     /// Reports `bytes` that were read or written, and checks whether the compaction should
     /// continue.
     pub(super) fn go_on(&self, throttle: &mut Throttle<'_>, bytes: u64) -> Result<(), CleanError> {
-        self.service.check_open()?;
+        self.status.check_open()?;
         match throttle(bytes) {
             true => Ok(()),
             false => Err(CleanError::Interrupted),

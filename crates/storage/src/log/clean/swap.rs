@@ -23,14 +23,13 @@ use std::{
 use ottla_types::Now;
 
 use super::{
-    super::{
-        Log, PendingDeletion, View,
-        error::Fault,
-        files::{self, Kind, Suffix},
-        segment::Segment,
-    },
+    super::{Log, PendingDeletion, View, segment::Segment},
     CleanError,
     output::Replacement,
+};
+use crate::{
+    fault::Fault,
+    file_names::{self, Kind, Suffix},
 };
 
 impl Log {
@@ -46,7 +45,7 @@ impl Log {
         cuts: u64,
     ) -> Result<(), CleanError> {
         let _flushing = self.flushing.lock();
-        self.service.check_open()?;
+        self.status.check_open()?;
         // Under this lock the log is not truncated, and no closed segment is removed.
         let is_cut = self.published.truncation_count() != cuts;
         if is_cut || place_of(&self.view(), old).is_none() {
@@ -65,8 +64,8 @@ impl Log {
             let deletion = self.set_old_aside(now, old)?;
             self.sync_dir(&self.dir)?;
             for kind in &new.kinds {
-                let path = files::path(&self.dir, base, *kind);
-                self.rename(&files::suffixed(&path, Suffix::Swap), &path)?;
+                let path = file_names::path(&self.dir, base, *kind);
+                self.rename(&file_names::suffixed(&path, Suffix::Swap), &path)?;
             }
             self.sync_dir(&self.dir)?;
             self.pending.deletions.lock().push(deletion);
@@ -74,7 +73,7 @@ impl Log {
         });
         if let Err(fault) = finished {
             // The files are half renamed. Only opening the log again finishes that.
-            self.service.latch(&fault);
+            self.status.latch(&fault);
             return Err(fault.into());
         }
         new.segment.unpin();
@@ -93,9 +92,9 @@ impl Log {
     fn commit(&self, new: &Replacement) -> Result<(), Fault> {
         self.sync_dir(&self.dir)?;
         for kind in &new.kinds {
-            let path = files::path(&self.dir, new.segment.base(), *kind);
-            let from = files::suffixed(&path, Suffix::Cleaned);
-            self.rename(&from, &files::suffixed(&path, Suffix::Swap))?;
+            let path = file_names::path(&self.dir, new.segment.base(), *kind);
+            let from = file_names::suffixed(&path, Suffix::Cleaned);
+            self.rename(&from, &file_names::suffixed(&path, Suffix::Swap))?;
         }
         self.sync_dir(&self.dir)
     }
@@ -168,7 +167,7 @@ impl Log {
     pub(super) fn remove_cleaned(&self, old: &[Arc<Segment>]) {
         let _flushing = self.flushing.lock();
         // Once the log is closed, its directory may be another log's.
-        if let (Some(first), Ok(())) = (old.first(), self.service.check_open()) {
+        if let (Some(first), Ok(())) = (old.first(), self.status.check_open()) {
             self.remove_with(first.base(), Suffix::Cleaned);
         }
     }
@@ -177,7 +176,7 @@ impl Log {
     fn remove_with(&self, base: i64, suffix: Suffix) -> bool {
         let mut are_gone = true;
         for kind in SWAPPED {
-            let path = files::suffixed(&files::path(&self.dir, base, kind), suffix);
+            let path = file_names::suffixed(&file_names::path(&self.dir, base, kind), suffix);
             // The next start removes the file if this fails, and the next compaction overwrites it.
             are_gone &= crate::fs::remove_leftover(&*self.fs, &path);
         }

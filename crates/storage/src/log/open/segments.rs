@@ -9,17 +9,21 @@ use super::{
     super::{
         StorageError,
         append::scan_failed,
-        error::Fault,
-        files::{self, Kind},
         index::{OffsetEntry, SparseIndex, TimeEntry, TxnEntry},
-        recover::{RecoveredSegment, Recovery},
         scan::Scan,
         segment::{LargestTimestamp, Segment, SegmentParts},
-        snapshot,
     },
     Cut, Opening,
 };
-use crate::fs::Access;
+use crate::{
+    fault::Fault,
+    file_names::{self, Kind},
+    fs::Access,
+    log::{
+        producers::snapshot,
+        recovery::rescan::{RecoveredSegment, Recovery},
+    },
+};
 
 impl Opening {
     pub(in crate::log) fn open_segments(&mut self) -> Result<(), StorageError> {
@@ -57,7 +61,7 @@ impl Opening {
                 self.gap_snapshots.insert(base);
             }
             if self.start.clean && self.len_of(base) > 0 && self.parts_of_files(base).is_none() {
-                let path = files::path(&self.dir, base, Kind::Log);
+                let path = file_names::path(&self.dir, base, Kind::Log);
                 tracing::warn!(
                     "An index of {} is missing or damaged. Rebuilding it",
                     path.display()
@@ -144,7 +148,7 @@ impl Opening {
         if outcome.parts.size < size {
             tracing::error!(
                 "{} is damaged at byte {}. The file is kept, and reads there fail. Restore this replica from another one",
-                files::path(&self.dir, base, Kind::Log).display(),
+                file_names::path(&self.dir, base, Kind::Log).display(),
                 outcome.parts.size
             );
         }
@@ -159,7 +163,7 @@ impl Opening {
 
     /// Whether the file holds nothing but zeros from `position` on.
     fn is_blank(&self, base: i64, position: u64) -> Result<bool, Fault> {
-        let path = files::path(&self.dir, base, Kind::Log);
+        let path = file_names::path(&self.dir, base, Kind::Log);
         let failed = |error| Fault::new("read", &path, error);
         let file = self.fs.open(&path, Access::Read).map_err(failed)?;
         let (mut at, len) = (position, self.len_of(base));
@@ -175,7 +179,7 @@ impl Opening {
     }
 
     fn cut_file(&self, base: i64, len: u64) -> Result<(), Fault> {
-        let path = files::path(&self.dir, base, Kind::Log);
+        let path = file_names::path(&self.dir, base, Kind::Log);
         let failed = |error| Fault::new("cut", &path, error);
         let file = self.fs.open(&path, Access::Write).map_err(failed)?;
         file.set_len(len).map_err(failed)?;
@@ -346,7 +350,7 @@ impl Opening {
 
     pub(in crate::log) fn remove(&mut self, offset: i64, kind: Kind) -> Result<(), Fault> {
         self.names_dirty = true;
-        let path = files::path(&self.dir, offset, kind);
+        let path = file_names::path(&self.dir, offset, kind);
         if kind == Kind::Snapshot {
             let checked = self
                 .fs

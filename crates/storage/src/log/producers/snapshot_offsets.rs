@@ -2,7 +2,7 @@
 
 /// The offsets, in rising order.
 #[derive(Debug, Default)]
-pub(super) struct Snapshots(Vec<i64>);
+pub(in crate::log) struct Snapshots(Vec<i64>);
 
 impl FromIterator<i64> for Snapshots {
     fn from_iter<I: IntoIterator<Item = i64>>(offsets: I) -> Self {
@@ -15,34 +15,34 @@ impl FromIterator<i64> for Snapshots {
 }
 
 impl Snapshots {
-    pub(super) fn contains(&self, offset: i64) -> bool {
+    pub(in crate::log) fn contains(&self, offset: i64) -> bool {
         self.0.binary_search(&offset).is_ok()
     }
 
     /// In rising order.
-    pub(super) fn iter(&self) -> impl Iterator<Item = i64> {
+    pub(in crate::log) fn iter(&self) -> impl Iterator<Item = i64> {
         self.0.iter().copied()
     }
 
-    pub(super) fn last(&self) -> Option<i64> {
+    pub(in crate::log) fn last(&self) -> Option<i64> {
         self.0.last().copied()
     }
 
-    pub(super) fn insert(&mut self, offset: i64) {
+    pub(in crate::log) fn insert(&mut self, offset: i64) {
         if let Err(place) = self.0.binary_search(&offset) {
             self.0.reserve_exact(1);
             self.0.insert(place, offset);
         }
     }
 
-    pub(super) fn remove(&mut self, offset: i64) {
+    pub(in crate::log) fn remove(&mut self, offset: i64) {
         if let Ok(place) = self.0.binary_search(&offset) {
             self.0.remove(place);
         }
     }
 
     /// Removes and returns the offsets after `offset`.
-    pub(super) fn take_after(&mut self, offset: i64) -> Vec<i64> {
+    pub(in crate::log) fn take_after(&mut self, offset: i64) -> Vec<i64> {
         let kept = self.0.partition_point(|other| *other <= offset);
         self.0.split_off(kept)
     }

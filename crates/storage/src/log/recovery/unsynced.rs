@@ -6,29 +6,21 @@
 //! marker file in its directory, and [`Log::open`] rewrites everything that may not be on disk. The
 //! marker needs no sync: any event that loses it also drops the stale pages.
 
-use std::{
-    io::{self, IoSlice},
-    path::Path,
-    sync::Arc,
-};
+use std::path::Path;
 
 use ottla_types::Offset;
 
-use super::{
-    Log,
-    error::Fault,
-    files::{Kind, SegmentFileName},
+use crate::{
+    fault::Fault,
+    file_names::{Kind, SegmentFileName, UNSYNCED},
+    fs::{Access, FileSystem, rewrite},
+    log::Log,
 };
-use crate::fs::{Access, File, FileSystem};
-
-/// The name of the marker file.
-pub(crate) const UNSYNCED: &str = "ottla.unsynced";
-const CHUNK: usize = 1 << 20;
 
 impl Log {
     /// Takes the log out of service after a failed sync, which has lost an unknown number of
     /// written bytes.
-    pub(super) fn latch_unsynced(&self, fault: &Fault) {
+    pub(in crate::log) fn latch_unsynced(&self, fault: &Fault) {
         if let Err(error) = self.fs.open(&self.dir.join(UNSYNCED), Access::Create) {
             tracing::error!(
                 "Cannot mark {} as unsynced: {error}. Remount its file system before the next start, so \
@@ -36,13 +28,13 @@ impl Log {
                 self.dir.display()
             );
         }
-        self.service.latch(fault);
+        self.status.latch(fault);
     }
 }
 
 /// Writes the files of the log in `dir` again from the segment with `recovery_point` on, if a sync has failed, and
 /// syncs their names.
-pub(super) fn write_again(
+pub(in crate::log) fn write_again(
     fs: &dyn FileSystem,
     dir: &Path,
     recovery_point: Offset,
@@ -71,21 +63,4 @@ pub(super) fn write_again(
         fs.sync_dir(parent).map_err(failed)?;
     }
     fs.remove_file(&mark).map_err(failed)
-}
-
-/// Rewrites a file with its cached content, so that the next sync writes it.
-pub(crate) fn rewrite(fs: &dyn FileSystem, path: &Path) -> io::Result<Arc<dyn File>> {
-    let file = fs.open(path, Access::Write)?;
-    let mut at = 0;
-    loop {
-        let mut bytes = Vec::new();
-        let read = file.read_at(&mut bytes, CHUNK, at)?;
-        if read == 0 {
-            // A truncation of the file may have been lost as well.
-            file.set_len(at)?;
-            return Ok(file);
-        }
-        file.write_at(&[IoSlice::new(&bytes)], at)?;
-        at += u64::try_from(read).map_err(io::Error::other)?;
-    }
 }

@@ -28,19 +28,22 @@ use std::{
 use ottla_types::Saturate;
 use parking_lot::Mutex;
 
-use super::{
-    Log, StorageError,
-    error::Fault,
-    files::Kind,
-    index::{Entry, MissingEntries, OffsetEntry, SparseIndex},
-    segment::Segment,
+use super::{Entry, MissingEntries, OffsetEntry, SparseIndex};
+use crate::{
+    fault::Fault,
+    file_names::Kind,
+    fs::{Access, File},
+    log::{Log, StorageError, segment::Segment},
 };
-use crate::fs::{Access, File};
 
 impl Log {
     /// Writes the entries that the index files of the segment lack. `next` is the base offset of the
     /// next segment. The names of the files must be synced afterwards.
-    pub(super) fn write_indexes(&self, segment: &Segment, next: Option<i64>) -> Result<(), Fault> {
+    pub(in crate::log) fn write_indexes(
+        &self,
+        segment: &Segment,
+        next: Option<i64>,
+    ) -> Result<(), Fault> {
         // Taken before the time index is looked at, to which appends add first (X1).
         let offsets = segment.offsets.lock().missing();
         let has_times = segment.times.lock().index.missing().is_some();
@@ -77,7 +80,7 @@ impl Log {
 
     /// Writes the entries that the time index and the transaction index of the last segment lack. The
     /// offset index relies on them (X1).
-    pub(super) fn write_indexes_but_offsets(&self, segment: &Segment) -> Result<(), Fault> {
+    pub(in crate::log) fn write_indexes_but_offsets(&self, segment: &Segment) -> Result<(), Fault> {
         let times = segment.times.lock().index.missing();
         if let Some(pending) = &times {
             self.index_file(segment, Kind::TimeIndex)?.write(pending)?;
@@ -91,7 +94,7 @@ impl Log {
     }
 
     /// Writes the entries that the offset index lacks, once the other index files are on disk.
-    pub(super) fn write_offset_index(&self, segment: &Segment) -> Result<(), Fault> {
+    pub(in crate::log) fn write_offset_index(&self, segment: &Segment) -> Result<(), Fault> {
         let offsets = segment.offsets.lock().missing();
         if let Some(pending) = &offsets {
             self.index_file(segment, Kind::OffsetIndex)?
@@ -108,12 +111,12 @@ impl Log {
     /// [`StorageError`]; a failed write takes the log out of service.
     pub fn write_index_entries(&self) -> Result<(), StorageError> {
         let _flushing = self.flushing.lock();
-        self.service.check_open()?;
+        self.status.check_open()?;
         self.pending
             .has_index_entries
             .store(false, Ordering::Release);
         match self.write_entries_of(self.view().active()) {
-            Err(fault) if fault.is_shortage() => self.service.check_readable(),
+            Err(fault) if fault.is_shortage() => self.status.check_readable(),
             written => Ok(written?),
         }
     }
@@ -175,7 +178,7 @@ impl Log {
     }
 
     /// Whether an index file of the segment is longer than its valid entries.
-    pub(super) fn is_index_longer(&self, segment: &Segment) -> Result<bool, Fault> {
+    pub(in crate::log) fn is_index_longer(&self, segment: &Segment) -> Result<bool, Fault> {
         let offsets = segment.offsets.lock().missing();
         let times = segment.times.lock().index.missing();
         let longer = |kind, pending: Option<MissingEntries>| {

@@ -8,12 +8,15 @@ use std::{
 
 use ottla_types::Offset;
 
-use super::{Fault, Log, StorageError};
-use crate::fs::FileSystem;
+use crate::{
+    fault::Fault,
+    fs::FileSystem,
+    log::{Log, StorageError},
+};
 
 impl Log {
     /// Flushes everything, writes indexes and producers, and refuses every append afterwards. If
-    /// the next [`OpenState`](super::OpenState) has `clean` set, opening it reads no record. A log
+    /// the next [`OpenState`](crate::log::OpenState) has `clean` set, opening it reads no record. A log
     /// that did not change since it was opened is closed without a sync.
     ///
     /// A log that was opened with [`Log::open_dir`] writes a clean shutdown marker to its
@@ -32,7 +35,7 @@ impl Log {
 
     fn end_appends(&self) -> Result<(), StorageError> {
         let writer = self.lock_writer()?;
-        self.service.close();
+        self.status.close();
         drop(writer);
         let trimmed = self.view().active().trim();
         Ok(trimmed.map_err(|error| self.failed("cut", &self.dir, error))?)

@@ -5,17 +5,21 @@ use std::{io, path::Path, sync::Arc};
 use ottla_records::BatchError;
 use ottla_types::{Offset, Saturate};
 
-use super::{
-    epochs::EpochRun,
-    error::Fault,
-    files::{self, Kind},
-    index::{Entry, OffsetEntry, OnDisk, SparseIndex, TimeEntry, TxnEntry},
-    index_builder::{IndexBuilder, ResumePoint},
-    repair::Listing,
-    scan::{FULL_SCAN_BYTES, Scan, ScanError},
-    segment::SegmentParts,
+use super::repair::Listing;
+use crate::{
+    fault::Fault,
+    file_names::{self, Kind},
+    fs::{Access, File, FileSystem},
+    log::{
+        epochs::EpochRun,
+        index::{
+            Entry, OffsetEntry, OnDisk, SparseIndex, TimeEntry, TxnEntry,
+            builder::{IndexBuilder, ResumePoint},
+        },
+        scan::{FULL_SCAN_BYTES, Scan, ScanError},
+        segment::SegmentParts,
+    },
 };
-use crate::fs::{Access, File, FileSystem};
 
 /// A segment that is to be read.
 #[derive(Debug)]
@@ -51,7 +55,7 @@ pub(crate) struct RecoveredSegment {
 impl Recovery<'_> {
     /// Reads the segment from the last index entry on that can be trusted.
     pub(crate) fn run(&self, listing: &Listing) -> Result<RecoveredSegment, Fault> {
-        let path = files::path(self.dir, self.base, Kind::Log);
+        let path = file_names::path(self.dir, self.base, Kind::Log);
         let failed = |error| Fault::new("read", &path, error);
         let file = self.fs.open(&path, Access::Write).map_err(failed)?;
         let resume = self.resume(&*file, listing).map_err(failed)?;
@@ -64,7 +68,7 @@ impl Recovery<'_> {
 
     /// The same for a segment whose batches were synced: its index entries need fewer checks.
     pub(crate) fn run_behind_index(&self, listing: &Listing) -> Result<RecoveredSegment, Fault> {
-        let path = files::path(self.dir, self.base, Kind::Log);
+        let path = file_names::path(self.dir, self.base, Kind::Log);
         let failed = |error| Fault::new("read", &path, error);
         let file = self.fs.open(&path, Access::Read).map_err(failed)?;
         let resume = self.behind_index(&*file, listing).map_err(failed)?;
@@ -274,7 +278,7 @@ impl Recovery<'_> {
                 count: 0,
             });
         };
-        let path = files::path(self.dir, self.base, kind);
+        let path = file_names::path(self.dir, self.base, kind);
         let len: usize = (*len).saturate();
         Ok(OnDisk {
             file: Some(self.fs.open(&path, Access::Read)?),

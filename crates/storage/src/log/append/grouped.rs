@@ -19,17 +19,16 @@ use ottla_records::{
 use ottla_types::{LeaderEpoch, Now, Offset};
 use parking_lot::MutexGuard;
 
-use super::{
+use super::{Appended, PlacedBatch};
+use crate::log::{
     Log, Writer,
-    append::{Appended, PlacedBatch},
     error::AppendError,
-    producers::{AppendOrigin, Change},
+    producers::{AppendOrigin, Change, verification::Verification},
     roll::AppendSummary,
-    verification::Verification,
 };
 
 /// Appends batches of producers one after the other, and collects the outcomes.
-pub(super) struct GroupAppend<'a> {
+pub(in crate::log) struct GroupAppend<'a> {
     log: &'a Log,
     writer: MutexGuard<'a, Writer>,
     now: Now,
@@ -42,7 +41,7 @@ pub(super) struct GroupAppend<'a> {
 
 /// Batches with their offsets, to be written with one call.
 #[derive(Default)]
-pub(super) struct SharedWrite<'a> {
+pub(in crate::log) struct SharedWrite<'a> {
     drafts: Vec<BatchDraft<'a>>,
     placed: Vec<PlacedBatch>,
     incoming: Option<AppendSummary>,
@@ -50,7 +49,7 @@ pub(super) struct SharedWrite<'a> {
 }
 
 /// A batch that is about to be appended.
-pub(super) struct BatchDraft<'a> {
+pub(in crate::log) struct BatchDraft<'a> {
     header: [u8; HEADER_LEN],
     fields: BatchHeader,
     payload: &'a [u8],
@@ -58,7 +57,7 @@ pub(super) struct BatchDraft<'a> {
 }
 
 impl<'a> GroupAppend<'a> {
-    pub(super) fn new(log: &'a Log, now: Now, epoch: LeaderEpoch) -> Self {
+    pub(in crate::log) fn new(log: &'a Log, now: Now, epoch: LeaderEpoch) -> Self {
         Self {
             log,
             writer: log.lock_writer_unchecked(),
@@ -71,13 +70,13 @@ impl<'a> GroupAppend<'a> {
     }
 
     /// Appends a batch.
-    pub(super) fn add(&mut self, draft: BatchDraft<'a>, verification: Verification) {
+    pub(in crate::log) fn add(&mut self, draft: BatchDraft<'a>, verification: Verification) {
         let outcome = self.plan(draft, verification);
         self.outcomes.push(outcome);
     }
 
     /// Writes the last run. Returns the outcome of each batch, in order.
-    pub(super) fn finish(mut self) -> Vec<Result<Appended, AppendError>> {
+    pub(in crate::log) fn finish(mut self) -> Vec<Result<Appended, AppendError>> {
         self.write();
         let Self {
             log,
@@ -105,7 +104,7 @@ impl<'a> GroupAppend<'a> {
         if !self.joins(&draft) {
             self.write();
         }
-        self.log.service.check_open()?;
+        self.log.status.check_open()?;
         if let Some(batch) = self.log.duplicate_of(&self.run.change, &draft.fields) {
             return Ok(Appended::from(batch).timed(&self.writer));
         }
@@ -154,7 +153,7 @@ impl<'a> SharedWrite<'a> {
     }
 
     /// Adds a batch at the end. A refused batch leaves the run unchanged.
-    pub(super) fn push(
+    pub(in crate::log) fn push(
         &mut self,
         log: &Log,
         mut draft: BatchDraft<'a>,
@@ -173,7 +172,7 @@ impl<'a> SharedWrite<'a> {
     }
 
     /// Writes the whole run or nothing, and empties it.
-    pub(super) fn write(
+    pub(in crate::log) fn write(
         &mut self,
         log: &Log,
         writer: &mut Writer,
@@ -205,7 +204,7 @@ impl<'a> SharedWrite<'a> {
 
 impl<'a> BatchDraft<'a> {
     /// A batch from a producer that was validated.
-    pub(super) fn of(batch: &'a ValidatedBatch<'_>) -> Self {
+    pub(in crate::log) fn of(batch: &'a ValidatedBatch<'_>) -> Self {
         Self {
             header: *batch.header_bytes(),
             fields: *batch.header(),

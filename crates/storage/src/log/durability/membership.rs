@@ -1,12 +1,23 @@
-//! The journal's state for one log.
+//! The link between a log and the journal of its directory.
 
-use std::sync::Arc;
+use std::{fmt::Debug, sync::Arc};
 
 use ottla_types::Uuid;
 use parking_lot::Mutex;
 
-use super::Journal;
-use crate::log::{Fault, Log};
+use crate::{fault::Fault, log::Log};
+
+/// The range of base offsets that covers all segments of a log.
+pub(crate) const EVERYTHING: (i64, i64) = (i64::MIN, i64::MAX);
+
+/// The calls that a log makes to its journal. A trait, because the journal is built on logs.
+pub(crate) trait LogJournal: Debug + Send + Sync {
+    /// The position behind the last commit.
+    fn end_position(&self) -> u64;
+
+    /// Voids the member's entries for the segments with base offsets in `first..end`.
+    fn void_segments(&self, member: &Member, first: i64, end: i64) -> Result<(), Fault>;
+}
 
 /// The part of a journal that is about one log.
 #[derive(Debug)]
@@ -28,16 +39,16 @@ struct Span {
 }
 
 impl Member {
-    pub(super) fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         &self.name
     }
 
-    pub(super) const fn topic_id(&self) -> Uuid {
+    pub(crate) const fn topic_id(&self) -> Uuid {
         self.topic_id
     }
 
     /// Notes that the commit at `position` has bytes of the log. Returns whether the log is to be listed.
-    pub(super) fn note(&self, position: u64) -> bool {
+    pub(crate) fn note(&self, position: u64) -> bool {
         let mut span = self.span.lock();
         span.oldest.get_or_insert(position);
         span.newest = Some(position);
@@ -45,7 +56,7 @@ impl Member {
     }
 
     /// Notes that the log's bytes in all commits before `position` are synced in its own files.
-    pub(super) fn note_on_file(&self, position: u64) {
+    pub(crate) fn note_on_file(&self, position: u64) {
         let mut span = self.span.lock();
         let is_behind = span.newest.is_some_and(|newest| newest >= position);
         span.oldest = span
@@ -56,24 +67,24 @@ impl Member {
 
     /// Notes that the journal no longer holds anything of the log. The log must not be voided
     /// again: by then another topic may have the name of its directory.
-    pub(super) fn note_void(&self) {
+    pub(crate) fn note_void(&self) {
         let mut span = self.span.lock();
         (span.oldest, span.newest) = (None, None);
     }
 
-    pub(super) fn oldest(&self) -> Option<u64> {
+    pub(crate) fn oldest(&self) -> Option<u64> {
         self.span.lock().oldest
     }
 
     /// Whether the log stays listed, because some of its bytes may not be synced in its own files.
-    pub(super) fn keep_listed(&self) -> bool {
+    pub(crate) fn keep_listed(&self) -> bool {
         let mut span = self.span.lock();
         span.is_listed = span.oldest.is_some();
         span.is_listed
     }
 
     /// Whether a start would write bytes of the log back, if the journal begins at `start`.
-    pub(super) fn may_be_written_back(&self, start: u64) -> bool {
+    pub(crate) fn may_be_written_back(&self, start: u64) -> bool {
         self.span
             .lock()
             .newest
@@ -84,15 +95,15 @@ impl Member {
 /// Links a log to the journal of its directory.
 #[derive(Debug)]
 pub(crate) struct Membership {
-    journal: Arc<Journal>,
+    journal: Arc<dyn LogJournal>,
     member: Arc<Member>,
 }
 
 impl Membership {
-    pub(super) fn new(journal: &Arc<Journal>, log: &Log, topic_id: Uuid) -> Self {
+    pub(crate) fn new(journal: Arc<dyn LogJournal>, log: &Log, topic_id: Uuid) -> Self {
         let name = log.dir().file_name().unwrap_or_default();
         Self {
-            journal: Arc::clone(journal),
+            journal,
             member: Arc::new(Member {
                 name: name.to_string_lossy().into(),
                 topic_id,
@@ -101,13 +112,13 @@ impl Membership {
         }
     }
 
-    pub(super) const fn member(&self) -> &Arc<Member> {
+    pub(crate) const fn member(&self) -> &Arc<Member> {
         &self.member
     }
 
     /// The current end of the journal. Read it before the end of the log.
     pub(crate) fn position(&self) -> u64 {
-        self.journal.end()
+        self.journal.end_position()
     }
 
     /// Notes that the log's journal entries before `position` are synced in its own files.
@@ -123,6 +134,6 @@ impl Membership {
 
     /// Voids the entries for the segments with base offsets in `first..end`.
     pub(crate) fn void(&self, first: i64, end: i64) -> Result<(), Fault> {
-        self.journal.void(&self.member, first, end)
+        self.journal.void_segments(&self.member, first, end)
     }
 }

@@ -10,10 +10,8 @@ use ottla_records::crc32c;
 use ottla_types::{Offset, ProducerEpoch, ProducerId};
 use ottla_wire::{Reader, Writer};
 
-use super::{
-    error::unknown_version,
-    producers::{ProducerBatch, ProducerState, Producers},
-};
+use super::{ProducerBatch, ProducerState, Producers};
+use crate::log::error::unknown_version;
 
 /// The bytes of the file.
 pub(crate) fn encode(producers: &Producers) -> Vec<u8> {
@@ -37,7 +35,7 @@ pub(crate) fn encode(producers: &Producers) -> Vec<u8> {
 }
 
 /// Fails if the file is of a later version. A version above 255 is taken for damage.
-pub(super) fn check_version(bytes: &[u8]) -> std::io::Result<()> {
+pub(in crate::log) fn check_version(bytes: &[u8]) -> std::io::Result<()> {
     match bytes {
         [0, version, ..] if i16::from(*version) > VERSION => {
             Err(unknown_version("producer snapshot", (*version).into()))
@@ -47,7 +45,7 @@ pub(super) fn check_version(bytes: &[u8]) -> std::io::Result<()> {
 }
 
 /// Logs that a snapshot cannot be used.
-pub(super) fn log_damage(path: &std::path::Path) {
+pub(in crate::log) fn log_damage(path: &std::path::Path) {
     tracing::warn!(
         "The producer snapshot {} is unreadable. Rebuilding the producer state from the log",
         path.display()

@@ -11,8 +11,10 @@ use std::{
 
 use ottla_types::Offset;
 
-use super::{Log, StorageError, View, error::Fault, segment::Segment};
-use crate::journal::{EVERYTHING, Membership};
+use crate::{
+    fault::Fault,
+    log::{EVERYTHING, Log, Membership, StorageError, View, segment::Segment},
+};
 
 /// Bytes that were appended, and are neither in a journal nor in a synced file.
 #[derive(Debug)]
@@ -95,7 +97,7 @@ impl Log {
         // In this order: a truncation after the count is seen by `promise`.
         let truncations = self.published.truncation_count();
         let view = self.view();
-        self.service.check_open()?;
+        self.status.check_open()?;
         let first = view.floor(self.on_file_end_offset().plus(-1));
         let (mut pieces, mut unsynced) = (Vec::new(), 0);
         for (index, segment) in view.segments.iter().enumerate().skip(first) {
@@ -157,7 +159,7 @@ impl Log {
 
     /// Syncs the log, and voids all its journal entries. Call it before the log's files are
     /// changed, and hold the writer's lock until then, so that no new entry is added.
-    pub(super) fn leave_journal(&self) -> Result<(), StorageError> {
+    pub(in crate::log) fn leave_journal(&self) -> Result<(), StorageError> {
         if self.tie_to_journal().is_some() {
             self.flush_batches()?;
         }
@@ -166,7 +168,7 @@ impl Log {
 
     /// Voids the journal's entries for the segments with base offsets in `first..end`. These must
     /// be closed and synced.
-    pub(super) fn void(&self, (first, end): (i64, i64)) -> Result<(), Fault> {
+    pub(in crate::log) fn void(&self, (first, end): (i64, i64)) -> Result<(), Fault> {
         match self.tie_to_journal() {
             Some(journal) => journal.void(first, end),
             None => Ok(()),
@@ -174,7 +176,7 @@ impl Log {
     }
 
     /// Whether the journal may hold something of this log.
-    pub(super) fn is_tied_to_journal(&self) -> bool {
+    pub(in crate::log) fn is_tied_to_journal(&self) -> bool {
         self.tie_to_journal().is_some()
     }
 

@@ -4,14 +4,14 @@ use parking_lot::{Condvar, Mutex};
 
 /// Lets one thread flush at a time.
 #[derive(Debug, Default)]
-pub(super) struct FlushTurns {
+pub(in crate::log) struct FlushTurns {
     is_taken: Mutex<bool>,
     ended: Condvar,
 }
 
 /// The turn of one thread. It ends when this is dropped.
 #[derive(Debug)]
-pub(super) struct FlushTurn<'a>(&'a FlushTurns);
+pub(in crate::log) struct FlushTurn<'a>(&'a FlushTurns);
 
 impl FlushTurns {
     /// Waits until no other thread flushes, and takes the next turn. Returns `None` if `is_done` says after

@@ -21,17 +21,17 @@ use std::{
 use ottla_records::AnyBatch;
 use ottla_types::Saturate;
 
-use super::{
-    error::Fault,
-    files::{self, Kind},
-    open::Opening,
+use crate::{
+    fault::Fault,
+    file_names::{self, Kind},
+    fs::{Access, File, FileSystem, remove_leftover},
+    log::open::Opening,
 };
-use crate::fs::{Access, File, FileSystem, remove_leftover};
 
 impl Opening {
     /// Whether an intact batch lies at or behind `from` in the segment at `base`, or in a later
     /// segment.
-    pub(super) fn has_batch_behind(
+    pub(in crate::log) fn has_batch_behind(
         &self,
         base: i64,
         from: u64,
@@ -39,7 +39,7 @@ impl Opening {
     ) -> Result<bool, Fault> {
         let places = std::iter::once((base, from)).chain(later.iter().map(|base| (*base, 0)));
         for (base, from) in places {
-            let path = files::path(&self.dir, base, Kind::Log);
+            let path = file_names::path(&self.dir, base, Kind::Log);
             let failed = |error| Fault::new("read", &path, error);
             let file = self.fs.open(&path, Access::Read).map_err(failed)?;
             let len = self.len_of(base);
@@ -54,8 +54,8 @@ impl Opening {
 
     /// Copies the bytes from `from` on of the segment at `base` to a file of their own. Returns how
     /// many: none if there is no space, which must not keep the log from opening.
-    pub(super) fn quarantine_tail(&mut self, base: i64, from: u64) -> Result<u64, Fault> {
-        let path = files::path(&self.dir, base, Kind::Log);
+    pub(in crate::log) fn quarantine_tail(&mut self, base: i64, from: u64) -> Result<u64, Fault> {
+        let path = file_names::path(&self.dir, base, Kind::Log);
         let len = self.len_of(base);
         if from >= len {
             return Ok(0);
@@ -88,9 +88,9 @@ impl Opening {
     }
 
     /// Renames whole segments, the last one first, so that a power cut meanwhile leaves no gap.
-    pub(super) fn quarantine_segments(&mut self, bases: &[i64]) -> Result<(), Fault> {
+    pub(in crate::log) fn quarantine_segments(&mut self, bases: &[i64]) -> Result<(), Fault> {
         for &base in bases.iter().rev() {
-            let path = files::path(&self.dir, base, Kind::Log);
+            let path = file_names::path(&self.dir, base, Kind::Log);
             let target = self.free_name(&path)?;
             self.rename(&path, &target)?;
             self.sync_dir()?;

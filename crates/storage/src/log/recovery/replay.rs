@@ -5,23 +5,24 @@ use std::{collections::BTreeSet, sync::Arc};
 use ottla_records::{AnyBatch, AnyHeader};
 use ottla_types::Offset;
 
-use super::{
-    StorageError,
-    append::{marker_of, scan_failed},
-    error::Fault,
-    files::{self, Kind},
-    index::{Entry, TxnEntry},
-    open::Opening,
-    producers::{AppendOrigin, Change, Producers},
-    scan::{FULL_SCAN_BYTES, Scan, ScanError, ScannedBatch},
-    segment::Segment,
-    snapshot,
+use crate::{
+    fault::Fault,
+    file_names::{self, Kind},
+    log::{
+        StorageError,
+        append::{marker_of, scan_failed},
+        index::{Entry, TxnEntry},
+        open::Opening,
+        producers::{AppendOrigin, Change, Producers, snapshot},
+        scan::{FULL_SCAN_BYTES, Scan, ScanError, ScannedBatch},
+        segment::Segment,
+    },
 };
 
 impl Opening {
     /// Deleted records count as long as their segment is there: the state of producers must not depend
     /// on when a segment is removed.
-    pub(super) fn replay_producers(&mut self) -> Result<Producers, StorageError> {
+    pub(in crate::log) fn replay_producers(&mut self) -> Result<Producers, StorageError> {
         let first = self.segments.first().map_or(0, |first| first.base());
         let (from, mut producers) = self.newest_snapshot(Offset(first))?;
         // Versions that wrote no snapshots had no producers.
@@ -39,7 +40,7 @@ impl Opening {
 
     /// Restores the missing entries of synced transaction indexes that end within an entry. Otherwise
     /// `read_committed` consumers would get aborted records.
-    pub(super) fn complete_transaction_indexes(&mut self) -> Result<(), StorageError> {
+    pub(in crate::log) fn complete_transaction_indexes(&mut self) -> Result<(), StorageError> {
         let segments = self.segments.clone();
         let first = Offset(segments.first().map_or(0, |first| first.base()));
         for (index, segment) in segments.iter().enumerate() {
@@ -71,7 +72,7 @@ impl Opening {
     }
 
     /// Removes the snapshots after `limit`.
-    pub(super) fn drop_snapshots(&mut self, limit: Offset) -> Result<(), StorageError> {
+    pub(in crate::log) fn drop_snapshots(&mut self, limit: Offset) -> Result<(), StorageError> {
         let after = limit.0.saturating_add(1);
         let mut dropped = self.listing.snapshots.split_off(&after);
         dropped.extend(self.gap_snapshots.split_off(&after));
@@ -80,7 +81,7 @@ impl Opening {
 
     /// Removes the doubtful snapshots, except those that show that a gap in the offsets is due to
     /// compaction.
-    pub(super) fn drop_doubtful_snapshots(&mut self) -> Result<(), StorageError> {
+    pub(in crate::log) fn drop_doubtful_snapshots(&mut self) -> Result<(), StorageError> {
         let mut dropped = std::mem::take(&mut self.doubtful_snapshots);
         dropped.retain(|offset| !self.gap_snapshots.contains(offset));
         self.remove_snapshots(dropped)
@@ -93,7 +94,7 @@ impl Opening {
 
     /// Writes the snapshots at gaps again, with the right content, without ever removing them. If there
     /// is no space, the old content stays and the next flush replaces it.
-    pub(super) fn rewrite_gap_snapshots(&mut self) -> Result<(), Fault> {
+    pub(in crate::log) fn rewrite_gap_snapshots(&mut self) -> Result<(), Fault> {
         for offset in std::mem::take(&mut self.gap_snapshots) {
             self.listing.snapshots.insert(offset);
             let is_it = |(at, _): &(i64, Vec<u8>)| *at == offset;
@@ -101,7 +102,7 @@ impl Opening {
                 continue;
             };
             let (_, bytes) = self.new_snapshots.remove(index);
-            let path = files::path(&self.dir, offset, Kind::Snapshot);
+            let path = file_names::path(&self.dir, offset, Kind::Snapshot);
             let written = self.fs.replace(&path, &bytes);
             match written.map_err(|error| Fault::new("replace", &path, error)) {
                 Err(fault) if fault.is_no_space() => {
@@ -114,7 +115,7 @@ impl Opening {
     }
 
     /// Removes the snapshots that are neither at the start of a segment nor the last one.
-    pub(super) fn drop_stray_snapshots(&mut self) -> Result<(), Fault> {
+    pub(in crate::log) fn drop_stray_snapshots(&mut self) -> Result<(), Fault> {
         let last = self.listing.snapshots.last().copied();
         let is_base = |offset: i64| self.segments.iter().any(|segment| segment.base() == offset);
         let all = std::mem::take(&mut self.listing.snapshots);
@@ -131,17 +132,20 @@ impl Opening {
         self.listing.snapshots.remove(&offset);
         self.remove(offset, Kind::Snapshot)?;
         self.has_lost_snapshot = true;
-        snapshot::log_damage(&files::path(&self.dir, offset, Kind::Snapshot));
+        snapshot::log_damage(&file_names::path(&self.dir, offset, Kind::Snapshot));
         Ok(())
     }
 
-    pub(super) fn newest_snapshot(&mut self, first: Offset) -> Result<(Offset, Producers), Fault> {
+    pub(in crate::log) fn newest_snapshot(
+        &mut self,
+        first: Offset,
+    ) -> Result<(Offset, Producers), Fault> {
         let expiration_ms = self.config.producer_id_expiration_ms;
         while let Some(offset) = self.listing.snapshots.last().copied() {
             if offset < first.0 {
                 break;
             }
-            let path = files::path(&self.dir, offset, Kind::Snapshot);
+            let path = file_names::path(&self.dir, offset, Kind::Snapshot);
             let bytes = self
                 .fs
                 .read(&path)
@@ -158,7 +162,7 @@ impl Opening {
 
 /// Applies the batches in `[from, end)` to the producers, and adds aborted transactions to the indexes.
 /// Returns a snapshot for each segment that begins there.
-pub(super) fn replay(
+pub(in crate::log) fn replay(
     segments: &[Arc<Segment>],
     from: Offset,
     end: Offset,

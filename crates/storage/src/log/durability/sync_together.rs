@@ -4,8 +4,11 @@ use std::path::Path;
 
 use ottla_types::Offset;
 
-use super::{Fault, Log, StorageError, View};
-use crate::fs::FileSystem;
+use crate::{
+    fault::Fault,
+    fs::FileSystem,
+    log::{Log, StorageError, View},
+};
 
 /// The end of a log before its volume was synced.
 struct Mark {
@@ -38,7 +41,7 @@ pub fn put_on_file_together(
             log.check_earlier_syncs(segment)?;
         }
         log.note_synced(&mark);
-        log.service.check_readable()?;
+        log.status.check_readable()?;
         Ok(log.durable_end_offset())
     });
     Some(ends.collect())

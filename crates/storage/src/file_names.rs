@@ -7,6 +7,9 @@ use std::{
 
 use crate::fs::FileSystem;
 
+/// The marker file that a log leaves in its directory after a failed sync.
+pub(crate) const UNSYNCED: &str = "ottla.unsynced";
+
 /// The files of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Kind {

@@ -4,16 +4,11 @@ use std::sync::{Arc, atomic::Ordering};
 
 use ottla_types::{Mono, Now, Offset, Saturate};
 
-use super::{
-    Flushing, Log, StorageError, View,
-    error::Fault,
-    files::{self, Kind},
-    segment::Segment,
-    snapshot,
-};
 use crate::{
+    fault::Fault,
+    file_names::{self, Kind},
     fs::{Access, write_whole},
-    journal::EVERYTHING,
+    log::{EVERYTHING, Flushing, Log, StorageError, View, producers::snapshot, segment::Segment},
 };
 
 impl Log {
@@ -32,7 +27,7 @@ impl Log {
             return Ok(self.durable_end_offset());
         };
         let mut flushing = self.flushing.lock();
-        self.service.check_open()?;
+        self.status.check_open()?;
         let end = self.flush_batches()?;
         self.seal_closed_segments(&mut flushing)?;
         match self.write_own_checkpoints() {
@@ -62,7 +57,7 @@ impl Log {
 
     /// Flushes if `flush_messages` records or more are unsynced. Must be called without the writer's
     /// lock.
-    pub(super) fn flush_if_many(&self, flush_messages: i64) -> Result<(), StorageError> {
+    pub(in crate::log) fn flush_if_many(&self, flush_messages: i64) -> Result<(), StorageError> {
         let unsynced = self.log_end_offset().0 - self.durable_end_offset().0;
         if unsynced >= flush_messages {
             self.flush()?;
@@ -84,13 +79,13 @@ impl Log {
     }
 
     /// Flushes, and writes indexes and producers, so that after a crash only later records are read.
-    /// Returns the recovery point, for the next [`OpenState`](super::OpenState).
+    /// Returns the recovery point, for the next [`OpenState`](crate::log::OpenState).
     ///
     /// # Errors
     /// [`StorageError`].
     pub fn checkpoint(&self) -> Result<Offset, StorageError> {
         let mut flushing = self.flushing.lock();
-        self.service.check_open()?;
+        self.status.check_open()?;
         self.checkpoint_locked(&mut flushing)?;
         self.write_own_checkpoints()?;
         Ok(self.recovery_point())
@@ -131,9 +126,9 @@ impl Log {
     pub fn abandon(&self) -> Result<(), StorageError> {
         let _flushing = self.flushing.lock();
         let _writer = self.writer.lock();
-        self.service.close();
+        self.status.close();
         self.release_own_directory();
-        self.service.check_readable()?;
+        self.status.check_readable()?;
         if let Err(fault) = self.void(EVERYTHING) {
             // This log is never flushed again, and the journal cannot be removed until all its
             // bytes are synced in their logs.
@@ -144,7 +139,7 @@ impl Log {
     }
 
     pub(super) fn checkpoint_locked(&self, flushing: &mut Flushing) -> Result<(), StorageError> {
-        self.service.check_readable()?;
+        self.status.check_readable()?;
         let (active, size, at, producers) = {
             let _writer = self.writer.lock();
             let active = self.view().active().clone();
@@ -196,9 +191,9 @@ impl Log {
     }
 
     /// Syncs all segments but the last, and writes their indexes.
-    pub(super) fn flush_closed_segments(&self) -> Result<(), StorageError> {
+    pub(in crate::log) fn flush_closed_segments(&self) -> Result<(), StorageError> {
         let mut flushing = self.flushing.lock();
-        self.service.check_open()?;
+        self.status.check_open()?;
         let view = self.view();
         let closed = view.segments.len() - 1;
         self.sync_segments(&view, closed)?;
@@ -223,7 +218,11 @@ impl Log {
     }
 
     /// Syncs the unsynced ones of the first `count` segments.
-    pub(super) fn sync_segments(&self, view: &View, count: usize) -> Result<(), StorageError> {
+    pub(in crate::log) fn sync_segments(
+        &self,
+        view: &View,
+        count: usize,
+    ) -> Result<(), StorageError> {
         // The segment before the on-file end may have been trimmed since its last sync.
         let first = view.floor(self.on_file_end_offset().plus(-1));
         for index in first..count {
@@ -246,7 +245,7 @@ impl Log {
 
     fn seal_closed_segments(&self, flushing: &mut Flushing) -> Result<(), StorageError> {
         match self.try_to_seal(flushing) {
-            Err(fault) if fault.is_shortage() => self.service.check_readable(),
+            Err(fault) if fault.is_shortage() => self.status.check_readable(),
             sealed => Ok(sealed?),
         }
     }
@@ -286,13 +285,13 @@ impl Log {
         Ok(())
     }
 
-    pub(super) fn write_snapshot(
+    pub(in crate::log) fn write_snapshot(
         &self,
         flushing: &mut Flushing,
         offset: i64,
         bytes: &[u8],
     ) -> Result<(), Fault> {
-        let path = files::path(&self.dir, offset, Kind::Snapshot);
+        let path = file_names::path(&self.dir, offset, Kind::Snapshot);
         let failed = |error| self.failed("write to", &path, error);
         let file = self.fs.open(&path, Access::Create).map_err(failed)?;
         write_whole(&*file, bytes).map_err(failed)?;
@@ -312,7 +311,7 @@ impl Log {
             .filter(|offset| *offset != last && !is_base(*offset))
             .collect();
         for offset in stray {
-            let path = files::path(&self.dir, offset, Kind::Snapshot);
+            let path = file_names::path(&self.dir, offset, Kind::Snapshot);
             self.fs
                 .remove_file(&path)
                 .map_err(|error| self.failed("remove", &path, error))?;

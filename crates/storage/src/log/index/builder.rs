@@ -5,25 +5,25 @@
 use ottla_records::AnyHeader;
 use ottla_types::{Offset, Saturate};
 
-use super::{
+use super::{OffsetEntry, SparseIndex, TimeEntry, TxnEntry};
+use crate::log::{
     epochs::EpochRun,
-    index::{OffsetEntry, SparseIndex, TimeEntry, TxnEntry},
     segment::{LargestTimestamp, SegmentParts},
 };
 
 /// The position from which on a segment is read, and its index entries before that.
 #[derive(Debug)]
-pub(super) struct ResumePoint {
-    pub(super) position: u64,
-    pub(super) offsets: SparseIndex<OffsetEntry>,
-    pub(super) times: SparseIndex<TimeEntry>,
-    pub(super) aborted: SparseIndex<TxnEntry>,
-    pub(super) largest: Option<TimeEntry>,
+pub(in crate::log) struct ResumePoint {
+    pub(in crate::log) position: u64,
+    pub(in crate::log) offsets: SparseIndex<OffsetEntry>,
+    pub(in crate::log) times: SparseIndex<TimeEntry>,
+    pub(in crate::log) aborted: SparseIndex<TxnEntry>,
+    pub(in crate::log) largest: Option<TimeEntry>,
 }
 
 impl ResumePoint {
     /// Reads the segment from its start.
-    pub(super) const fn nothing() -> Self {
+    pub(in crate::log) const fn nothing() -> Self {
         Self {
             position: 0,
             offsets: SparseIndex::empty(),
@@ -36,7 +36,7 @@ impl ResumePoint {
 
 /// The indexes while they are built.
 #[derive(Debug)]
-pub(super) struct IndexBuilder {
+pub(in crate::log) struct IndexBuilder {
     base: i64,
     interval: u64,
     position: u64,
@@ -52,7 +52,7 @@ pub(super) struct IndexBuilder {
 
 impl IndexBuilder {
     /// Builds the indexes of the segment at `base`, with an entry after every `interval` bytes.
-    pub(super) fn new(base: i64, interval: u64, resume: ResumePoint) -> Self {
+    pub(in crate::log) fn new(base: i64, interval: u64, resume: ResumePoint) -> Self {
         Self {
             base,
             interval,
@@ -69,17 +69,17 @@ impl IndexBuilder {
     }
 
     /// The position behind the last batch.
-    pub(super) const fn position(&self) -> u64 {
+    pub(in crate::log) const fn position(&self) -> u64 {
         self.position
     }
 
     /// The offset behind the last batch.
-    pub(super) const fn end(&self) -> Offset {
+    pub(in crate::log) const fn end(&self) -> Offset {
         self.end
     }
 
     /// Whether the offsets of the batch follow the last one, and fit the segment.
-    pub(super) fn fits(&self, header: &AnyHeader) -> bool {
+    pub(in crate::log) fn fits(&self, header: &AnyHeader) -> bool {
         let last = header.last_offset();
         let first = match header {
             AnyHeader::V2(header) => header.base_offset(),
@@ -89,7 +89,7 @@ impl IndexBuilder {
     }
 
     /// Adds the next batch.
-    pub(super) fn add(&mut self, header: &AnyHeader, size: u64) {
+    pub(in crate::log) fn add(&mut self, header: &AnyHeader, size: u64) {
         let last = header.last_offset();
         let relative: u32 = (last.0 - self.base).saturate();
         let timestamp = header.max_timestamp();
@@ -122,7 +122,7 @@ impl IndexBuilder {
     }
 
     /// Adds the last entry of the time index.
-    pub(super) fn push_time(&mut self) {
+    pub(in crate::log) fn push_time(&mut self) {
         if let Some(largest) = self.largest
             && self.indexed.is_none_or(|i| largest.timestamp > i.timestamp)
         {
@@ -132,22 +132,22 @@ impl IndexBuilder {
     }
 
     /// Adds an aborted transaction, whose marker was in the last batch.
-    pub(super) fn push_aborted(&mut self, entry: TxnEntry) {
+    pub(in crate::log) fn push_aborted(&mut self, entry: TxnEntry) {
         self.aborted.push(entry);
     }
 
     /// The number of aborted transactions so far.
-    pub(super) const fn aborted_count(&self) -> usize {
+    pub(in crate::log) const fn aborted_count(&self) -> usize {
         self.aborted.count()
     }
 
     /// The leader epochs of the batches.
-    pub(super) fn take_epochs(&mut self) -> Vec<EpochRun> {
+    pub(in crate::log) fn take_epochs(&mut self) -> Vec<EpochRun> {
         std::mem::take(&mut self.epochs)
     }
 
     /// The segment as it was built.
-    pub(super) fn into_parts(self, created_ms: i64) -> SegmentParts {
+    pub(in crate::log) fn into_parts(self, created_ms: i64) -> SegmentParts {
         SegmentParts {
             size: self.position,
             offsets: self.offsets,

@@ -12,14 +12,13 @@ use std::{
 
 use ottla_types::Offset;
 
-use super::{
-    error::Fault,
-    files::{self, Kind, SegmentFileName, Suffix},
-    quarantine::is_quarantined,
-    scan::Scan,
-    unsynced::UNSYNCED,
+use super::quarantine::is_quarantined;
+use crate::{
+    fault::Fault,
+    file_names::{self, Kind, SegmentFileName, Suffix, UNSYNCED},
+    fs::{Access, DirEntry, FileSystem},
+    log::scan::Scan,
 };
-use crate::fs::{Access, DirEntry, FileSystem};
 
 /// The files of a log, with their sizes, by offset.
 #[derive(Debug, Default)]
@@ -65,7 +64,7 @@ pub(crate) fn repair(fs: &dyn FileSystem, dir: &Path) -> Result<Listing, Fault> 
         .copied()
         .collect();
     for (offset, kind) in orphans {
-        repair.remove(&files::path(dir, offset, kind))?;
+        repair.remove(&file_names::path(dir, offset, kind))?;
         listing.indexes.remove(&(offset, kind));
     }
     listing.is_dirty = repair.is_dirty;
@@ -106,10 +105,10 @@ impl Repair<'_> {
     }
 
     fn path_of(&self, name: &SegmentFileName) -> std::path::PathBuf {
-        let path = files::path(self.dir, name.offset, name.kind);
+        let path = file_names::path(self.dir, name.offset, name.kind);
         match name.suffix {
             None => path,
-            Some(suffix) => files::suffixed(&path, suffix),
+            Some(suffix) => file_names::suffixed(&path, suffix),
         }
     }
 
@@ -174,7 +173,7 @@ impl Repair<'_> {
             let from = self.path_of(name);
             self.is_dirty = true;
             self.fs
-                .rename(&from, &files::path(self.dir, name.offset, name.kind))
+                .rename(&from, &file_names::path(self.dir, name.offset, name.kind))
                 .map_err(|error| Fault::new("rename", &from, error))?;
         }
         Ok(())

@@ -11,7 +11,8 @@ use std::collections::BTreeMap;
 use ottla_records::BatchHeader;
 use ottla_types::{Now, ProducerEpoch, ProducerId};
 
-use super::{Log, error::AppendError, producers::Producers};
+use super::Producers;
+use crate::log::{Log, error::AppendError};
 
 /// Shows that a transaction was verified. Valid until the transaction ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +46,7 @@ pub struct UnverifiedBatch {
 
 /// The transactions that are being verified.
 #[derive(Debug, Default)]
-pub(super) struct Verifications {
+pub(in crate::log) struct Verifications {
     pending: BTreeMap<i64, PendingVerification>,
     given: u64,
 }
@@ -97,7 +98,7 @@ impl Verifications {
     }
 
     /// Checks that the transaction of a batch is open or verified.
-    pub(super) fn check(
+    pub(in crate::log) fn check(
         &self,
         producers: &Producers,
         header: &BatchHeader,
@@ -138,12 +139,12 @@ impl Verifications {
 
     /// Invalidates the guard of a producer, because a batch or a marker of its transaction was
     /// appended.
-    pub(super) fn end(&mut self, id: ProducerId) {
+    pub(in crate::log) fn end(&mut self, id: ProducerId) {
         self.pending.remove(&id.0);
     }
 
     /// Forgets verifications that were begun long ago.
-    pub(super) fn expire(&mut self, now_ms: i64, expiration_ms: i64) {
+    pub(in crate::log) fn expire(&mut self, now_ms: i64, expiration_ms: i64) {
         self.pending
             .retain(|_, pending| now_ms.saturating_sub(pending.since_ms) < expiration_ms);
     }

@@ -5,17 +5,18 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
-use super::{Fault, StorageError};
+use super::StorageError;
+use crate::fault::Fault;
 
 /// A log is in service once it is opened. Closing and failure are both final.
 #[derive(Debug, Default)]
-pub(super) struct Service {
+pub(super) struct Status {
     /// Set under `flushing` and `writer`: a thread that takes one of them later changes no file.
     is_closed: AtomicBool,
     fault: OnceLock<Box<Fault>>,
 }
 
-impl Service {
+impl Status {
     pub(super) fn fault(&self) -> Option<&Fault> {
         self.fault.get().map(|fault| &**fault)
     }

@@ -8,15 +8,17 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
 };
 
-use super::{Log, error::Fault, files::Kind, segment::Segment};
 use crate::{
     directory::PARTITION_METADATA,
+    fault::Fault,
+    file_names::Kind,
     fs::{Access, File},
+    log::{Log, segment::Segment},
 };
 
 /// Tracks the names that a power cut may still undo, and whether the log syncs at all.
 #[derive(Debug)]
-pub(super) struct Syncs {
+pub(in crate::log) struct Syncs {
     /// Whether files were created, renamed or removed since the log's directory was synced.
     has_new_names: AtomicBool,
     /// Whether the parent of the log's directory was not synced since the directory was created.
@@ -28,7 +30,7 @@ pub(super) struct Syncs {
 }
 
 impl Syncs {
-    pub(super) const fn new(has_new_names: bool, is_directory_new: bool) -> Self {
+    pub(in crate::log) const fn new(has_new_names: bool, is_directory_new: bool) -> Self {
         Self {
             has_new_names: AtomicBool::new(has_new_names),
             is_directory_new: AtomicBool::new(is_directory_new),
@@ -38,7 +40,7 @@ impl Syncs {
     }
 
     /// Notes that a file was created, renamed or removed.
-    pub(super) fn note_new_name(&self) {
+    pub(in crate::log) fn note_new_name(&self) {
         self.has_new_names.store(true, Ordering::Release);
     }
 
@@ -52,13 +54,13 @@ impl Syncs {
         self.is_left_to_volume.store(true, Ordering::Release);
     }
 
-    pub(super) fn are_left_to_volume(&self) -> bool {
+    pub(in crate::log) fn are_left_to_volume(&self) -> bool {
         self.is_left_to_volume.load(Ordering::Acquire)
     }
 }
 
 impl Log {
-    pub(super) fn sync(&self, file: &dyn File, path: &Path) -> Result<(), Fault> {
+    pub(in crate::log) fn sync(&self, file: &dyn File, path: &Path) -> Result<(), Fault> {
         if self.syncs.are_left_to_volume() {
             return Ok(());
         }
@@ -71,7 +73,7 @@ impl Log {
 
     /// Fails the log if a sync failed when the segment's file was closed to free its descriptor. Call it after
     /// each sync of the segment, which does not report that error again.
-    pub(super) fn check_earlier_syncs(&self, segment: &Segment) -> Result<(), Fault> {
+    pub(in crate::log) fn check_earlier_syncs(&self, segment: &Segment) -> Result<(), Fault> {
         let Some(error) = segment.sync_error() else {
             return Ok(());
         };
@@ -81,7 +83,7 @@ impl Log {
     }
 
     /// Syncs the directories whose names changed.
-    pub(super) fn sync_names(&self) -> Result<(), Fault> {
+    pub(in crate::log) fn sync_names(&self) -> Result<(), Fault> {
         let is_directory_new = &self.syncs.is_directory_new;
         if is_directory_new.load(Ordering::Acquire) && !self.syncs.are_left_to_volume() {
             self.sync_topic_id()?;
@@ -96,7 +98,7 @@ impl Log {
 
     /// Ensures that the name of the first segment is durable before a second one is created: if a
     /// power cut left only the second, the log would seem to begin with it.
-    pub(super) fn sync_first_segment_name(&self) -> Result<(), Fault> {
+    pub(in crate::log) fn sync_first_segment_name(&self) -> Result<(), Fault> {
         if !self.syncs.has_named_segment.load(Ordering::Acquire) {
             self.sync_dir(&self.dir)?;
             self.syncs.has_named_segment.store(true, Ordering::Release);
@@ -124,7 +126,7 @@ impl Log {
             .inspect_err(|_| has_new_names.store(true, Ordering::Release))
     }
 
-    pub(super) fn sync_dir(&self, dir: &Path) -> Result<(), Fault> {
+    pub(in crate::log) fn sync_dir(&self, dir: &Path) -> Result<(), Fault> {
         if self.syncs.are_left_to_volume() {
             return Ok(());
         }
@@ -132,7 +134,7 @@ impl Log {
             let fault = Fault::new("sync", dir, error);
             // Without a descriptor the directory was not even opened: the sync can be tried again.
             if !fault.is_no_descriptor() {
-                self.service.latch(&fault);
+                self.status.latch(&fault);
             }
             fault
         })
