@@ -13,9 +13,9 @@ use ottla_protocol::messages::{
 use ottla_types::{ErrorCode, Now, RequestToken, TopicPartition, WallMs};
 
 use crate::{
+    classic::group::{CONSUMER_PROTOCOL, Group, GroupState},
     commit::Removal,
     coordinator::{Coordinator, GroupKind, IncomingCall},
-    group::{CONSUMER_PROTOCOL, Group, GroupState},
     journal::Continuation,
     offsets::{CommittedOffset, Entry, OffsetKey},
     request::GroupReply,

@@ -5,8 +5,8 @@ use std::{collections::btree_map::Entry, sync::Arc};
 use ottla_types::{ErrorCode, Now};
 
 use crate::{
+    classic::group::{Group, GroupState},
     coordinator::{Coordinator, GroupKind},
-    group::{Group, GroupState},
     journal::{Continuation, Effects, Pending, WriteId},
     timers::TimerKey,
 };

@@ -1,6 +1,6 @@
 //! The numbers of groups, for monitoring.
 
-use crate::{coordinator::Coordinator, group::GroupState};
+use crate::{classic::group::GroupState, coordinator::Coordinator};
 
 /// The numbers of groups by protocol, and of classic groups by state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -13,9 +13,9 @@ use ottla_types::{ErrorCode, Now, ProducerEpoch, ProducerId, TopicId, WallMs};
 use ottla_wire::EncodeError;
 
 use crate::{
+    classic::group::{Group, GroupState},
     coordinator::{Coordinator, GroupKind, IncomingCall},
     epochs::MemberEpoch,
-    group::{Group, GroupState},
     journal::{Continuation, Effects, Transaction, Write},
     offsets::{CommittedOffset, OffsetKey},
     record::{KeyValue, OffsetKeyRef, group_tombstone, offset_record, offset_tombstone},

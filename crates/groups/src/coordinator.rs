@@ -14,9 +14,9 @@ use ottla_protocol::messages::JoinGroupRequest;
 use ottla_types::{ErrorCode, Mono, Now, ProducerId, RequestToken, TopicPartition};
 
 use crate::{
+    classic::group::Group,
     config::{GroupConfig, OwnSettings},
     consumer::{self, ConsumerGroups, TopicFilter},
-    group::Group,
     journal::{Context, Journal, Output, Write},
     member_ids::MemberIds,
     offsets::Offsets,

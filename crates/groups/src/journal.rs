@@ -7,10 +7,9 @@ use ottla_types::{ErrorCode, Now, ProducerEpoch, ProducerId, RequestToken};
 use ottla_wire::EncodeError;
 
 use crate::{
+    classic::{group::Group, member::Member},
     config::GroupConfig,
     consumer::RegexJob,
-    group::Group,
-    member::Member,
     offsets::OffsetKey,
     record::KeyValue,
     request::GroupReply,

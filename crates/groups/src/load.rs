@@ -5,8 +5,8 @@ use std::sync::Arc;
 use ottla_types::{Now, Offset, ProducerId, WallMs};
 
 use crate::{
+    classic::group::Group,
     coordinator::Coordinator,
-    group::Group,
     offsets::{CommittedOffset, OffsetKey},
     record::{GroupRecord, RecordFault},
     timers::TimerKey,

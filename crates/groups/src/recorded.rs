@@ -9,9 +9,9 @@ use ottla_wire::EncodeError;
 
 use crate::{
     change::{Change, OwnChange, RecordTypes, RecordValue},
+    classic::group::Group,
     config::GroupConfig,
     epochs::TargetEpoch,
-    group::Group,
     journal::{Context, Continuation, Effects, Write, WriteId},
     record::{KeyValue, group_tombstone},
     timeline::{Replay, Timeline},

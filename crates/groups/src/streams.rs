@@ -40,8 +40,8 @@ use std::sync::Arc;
 use ottla_types::Now;
 
 use crate::{
+    classic::group::Group,
     coordinator::Coordinator,
-    group::Group,
     journal::Continuation,
     recorded::{Conversion, RecordedGroup, RecordedGroups},
     timers::TimerKey,

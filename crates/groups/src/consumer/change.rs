@@ -21,8 +21,8 @@ use super::state::{
 use crate::{
     assignment::MemberState,
     change::{ChangeRecord, OwnChange, RecordParts, RecordTypes, RecordValue},
+    classic::member::Protocol,
     epochs::GroupEpoch,
-    member::Protocol,
     partition_set::{by_topic, of_topic},
     record::RecordFault,
 };

@@ -21,13 +21,15 @@ use super::{
 };
 use crate::{
     assignment::MemberState,
+    classic::{
+        group::CONSUMER_PROTOCOL,
+        join::FIRST_WITH_MEMBER_ID_REQUIRED,
+        member::{Protocol, protocols_of},
+        membership::{leaving, left, left_all},
+    },
     config::{MigrationPolicy, millis},
     coordinator::{Coordinator, IncomingCall},
-    group::CONSUMER_PROTOCOL,
-    join::FIRST_WITH_MEMBER_ID_REQUIRED,
     journal::Continuation,
-    member::{Protocol, protocols_of},
-    membership::{leaving, left, left_all},
     recorded::Conversion,
     refusals::{heartbeat, join_refused, sync_refused},
     request::{Call, GroupReply},

@@ -15,11 +15,13 @@ use super::{
 };
 use crate::{
     assignment::MemberState,
+    classic::{
+        group::{CONSUMER_PROTOCOL, Group, GroupState},
+        member::Member as ClassicMember,
+    },
     coordinator::Coordinator,
     epochs::{GroupEpoch, TargetEpoch},
-    group::{CONSUMER_PROTOCOL, Group, GroupState},
     journal::Continuation,
-    member::Member as ClassicMember,
     partition_set::TopicIdPartition,
     recorded::Conversion,
     refusals::Refusal,

@@ -20,9 +20,9 @@ use super::{
 use crate::{
     assignment::{self, MemberState},
     change::RecordTypes,
+    classic::member::Protocol,
     config::{GroupConfig, millis},
     epochs::{GroupEpoch, TargetEpoch},
-    member::Protocol,
     partition_set::TopicIdPartition,
     recorded::{self, GroupState, Members},
     timeline::Replay,

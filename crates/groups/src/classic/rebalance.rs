@@ -5,11 +5,13 @@ use std::{collections::BTreeMap, sync::Arc};
 use ottla_protocol::messages::SyncGroupResponse;
 use ottla_types::ErrorCode;
 
+use super::{
+    group::{Group, GroupState, InitialDelay},
+    member::Member,
+};
 use crate::{
     config::millis,
-    group::{Group, GroupState, InitialDelay},
     journal::{Context, Continuation, Write},
-    member::Member,
     refusals::sync_refused,
     request::GroupReply,
     timers::TimerKey,

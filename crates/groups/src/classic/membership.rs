@@ -8,9 +8,9 @@ use ottla_protocol::messages::{
 };
 use ottla_types::ErrorCode;
 
+use super::group::{Group, GroupState};
 use crate::{
     coordinator::{Coordinator, GroupKind, IncomingCall},
-    group::{Group, GroupState},
     journal::{Context, Continuation, Write},
     refusals::{heartbeat, sync_refused},
     request::{Call, GroupReply},

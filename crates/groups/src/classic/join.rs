@@ -5,11 +5,13 @@ use std::sync::Arc;
 use ottla_protocol::messages::{JoinGroupRequest, JoinGroupResponse};
 use ottla_types::{ErrorCode, Now};
 
+use super::{
+    group::{Group, GroupState},
+    member::{Member, Parked, Protocol, protocols_of},
+};
 use crate::{
     coordinator::{Coordinator, GroupKind, IncomingCall},
-    group::{Group, GroupState},
     journal::{Context, Continuation, Effects, Rejoin, Write},
-    member::{Member, Parked, Protocol, protocols_of},
     refusals::join_refused,
     request::{Call, GroupReply},
 };

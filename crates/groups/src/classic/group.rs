@@ -24,9 +24,9 @@ use ottla_protocol::messages::{
 use ottla_types::{ErrorCode, WallMs, java::sort_like_hash_map};
 use ottla_wire::{DecodeError, EncodeError, Reader};
 
+use super::member::{Member, Parked};
 use crate::{
     journal::{Context, WriteId},
-    member::{Member, Parked},
     record::{KeyValue, group_record},
     refusals::{join_refused, no_protocol, sync_refused},
     request::GroupReply,
