@@ -32,13 +32,16 @@ use tracing::{error, info};
 
 use self::health::Phase;
 use crate::{
-    AdminDefaults, StartError,
+    admin_defaults::AdminDefaults,
     clock::Clock,
     descriptors,
+    error::StartError,
     failure::Failure,
     metrics::NodeMetrics,
-    sasl::Sasl,
-    tls::{ADMIN_LISTENER, Tls},
+    network::{
+        sasl::Sasl,
+        tls::{ADMIN_LISTENER, Tls},
+    },
 };
 
 /// With two threads, a slow page does not delay a health check.

@@ -19,27 +19,30 @@ use tokio::runtime::{Handle, Runtime};
 use tracing::{error, info, warn};
 
 use crate::{
-    AdminDefaults, StartError,
     admin::{self, AdminListener},
-    cleaner,
+    admin_defaults::AdminDefaults,
     clock::Clock,
     descriptors::{self, Descriptors},
-    disk_threads::DiskThreads,
-    dispatch::Dispatch,
     entropy,
-    error::with_causes,
+    error::{StartError, with_causes},
     failure::Failure,
-    housekeeping::{TimerInbox, Timers},
     listeners::{Servers, advertised},
-    metadata::{MetadataInbox, MetadataThread},
     metrics::{NodeMetrics, TimedFileSystem},
-    movers, peer_clients,
+    network::{
+        sasl::Sasl,
+        sockets::{bind, quota_limits},
+        tls::Tls,
+    },
     running::{Ending, Running},
     runtime::NodeRuntime,
-    sasl::Sasl,
-    sockets::{bind, quota_limits},
-    threads::Threads,
-    tls::Tls,
+    threads::{
+        Threads, cleaner,
+        disks::DiskThreads,
+        dispatch::Dispatch,
+        housekeeping::{TimerInbox, Timers},
+        metadata::{MetadataInbox, MetadataThread},
+        movers, peer_clients,
+    },
 };
 
 /// The options for starting a node.
@@ -159,7 +162,7 @@ impl Broker {
         let loading_since = clock.mono();
         let (node, quorum) = open_node(&options, opened, fs, clock, &addresses)?;
         let disks = Arc::new(DiskThreads::new(&node));
-        metrics.attach(&node, &disks, clock);
+        metrics.attach(&node, &disks.metrics, clock);
         admin.attach(&node);
         let mut guard = StartGuard(Some(Arc::clone(&node)));
         let (metadata, messages) = unbounded();

@@ -14,7 +14,7 @@ use ottla_storage::fs::{FileSystem, OsFileSystem};
 
 pub use self::cluster::EmbeddedCluster;
 use self::settings::Settings;
-use crate::{Broker, StartError};
+use crate::{broker::Broker, error::StartError};
 
 /// The most nodes of a cluster. All of them are voters of the metadata quorum.
 const MAX_NODES: i32 = 9;

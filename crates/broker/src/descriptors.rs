@@ -24,7 +24,10 @@ use parking_lot::Mutex;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::{runtime::Runtime, sync::Notify};
 
-use crate::{dispatch::Dispatch, housekeeping::HousekeepingTask, platform};
+use crate::{
+    platform,
+    threads::{dispatch::Dispatch, housekeeping::HousekeepingTask},
+};
 
 /// How often a waiting connection checks whether descriptors have become free.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);

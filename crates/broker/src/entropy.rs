@@ -4,7 +4,7 @@ use std::{fs::File, io::Read as _};
 
 use ottla_types::Uuid;
 
-use crate::StartError;
+use crate::error::StartError;
 
 /// Unpredictable bytes.
 pub(crate) fn seed() -> Result<[u8; 32], StartError> {

@@ -11,12 +11,14 @@ use tracing::warn;
 
 use crate::{
     clock::Clock,
-    dispatch::Dispatch,
     failure::Failure,
-    memory::{self, MemoryBounds},
+    network::{
+        memory::{self, MemoryBounds},
+        sockets::{limits, names::hostname},
+        tls::Tls,
+    },
     service::NodeService,
-    sockets::{limits, names::hostname},
-    tls::Tls,
+    threads::dispatch::Dispatch,
 };
 
 /// How long a stop waits for the tasks of the listeners, which finish the requests of their connections.

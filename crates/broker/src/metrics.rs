@@ -21,7 +21,7 @@ use parking_lot::Mutex;
 
 pub(crate) use self::{
     connections::ConnectionMetrics,
-    disks::DiskMetrics,
+    disks::{DiskMetrics, DiskMetricsById},
     file_system::TimedFileSystem,
     quorum::{BrokerState, QuorumObserver},
     requests::classify,
@@ -30,7 +30,7 @@ use self::{
     connections::Listeners, file_system::FileMetrics, quorum::QuorumMetrics,
     requests::RequestMetrics, threads::ThreadMetrics,
 };
-use crate::{clock::Clock, disk_threads::DiskThreads};
+use crate::clock::Clock;
 
 /// The connections of a node are spread over this many sets of counters, so that threads seldom share a lock.
 const SHARDS: usize = 8;
@@ -54,7 +54,7 @@ struct Shared {
 #[derive(Debug)]
 struct Running {
     node: Weak<Node>,
-    disks: Weak<DiskThreads>,
+    disks: Weak<DiskMetricsById>,
     clock: Clock,
 }
 
@@ -94,7 +94,7 @@ impl Collector<'_> {
 }
 
 impl NodeMetrics {
-    pub(crate) fn attach(&self, node: &Arc<Node>, disks: &Arc<DiskThreads>, clock: Clock) {
+    pub(crate) fn attach(&self, node: &Arc<Node>, disks: &Arc<DiskMetricsById>, clock: Clock) {
         self.0.running.get_or_init(|| Running {
             node: Arc::downgrade(node),
             disks: Arc::downgrade(disks),

@@ -6,8 +6,12 @@ use ottla_config::BrokerConfig;
 use ottla_node::Node;
 
 use crate::{
-    AdminDefaults, StartError, clock::Clock, failure::Failure, metrics::NodeMetrics, sasl::Sasl,
-    tls::Tls,
+    admin_defaults::AdminDefaults,
+    clock::Clock,
+    error::StartError,
+    failure::Failure,
+    metrics::NodeMetrics,
+    network::{sasl::Sasl, tls::Tls},
 };
 
 pub(crate) struct Parts;

@@ -3,15 +3,16 @@
 use tracing::{error, info, warn};
 
 use crate::{
-    StartError,
-    dispatch::Dispatch,
-    error::with_causes,
-    housekeeping::Timers,
+    error::{StartError, with_causes},
     listeners::Servers,
-    metadata::{MetadataMessage, MetadataThread},
-    publisher::log_faults,
     runtime::{NodeRuntime, outside_async},
-    threads::Threads,
+    threads::{
+        Threads,
+        dispatch::Dispatch,
+        housekeeping::Timers,
+        metadata::{MetadataMessage, MetadataThread},
+        publisher::log_faults,
+    },
 };
 
 /// How a node ends.

@@ -5,7 +5,7 @@ use std::{io, panic::resume_unwind, thread};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tracing::warn;
 
-use crate::StartError;
+use crate::error::StartError;
 
 /// The minimum number of threads for connections. Threads beyond the number of processors are used
 /// only while others wait for a disk.

@@ -8,8 +8,8 @@ use std::{
 
 use crate::{
     clock::Clock,
-    dispatch::Dispatch,
     metrics::{self, ConnectionMetrics},
+    threads::dispatch::Dispatch,
 };
 use ottla_net::{
     Activity, ConnectionContext, ListenerRole, Pace, Peer, Reply as NetReply, RequestTimes,

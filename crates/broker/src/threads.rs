@@ -1,13 +1,26 @@
-//! A fixed number of threads of one kind, which are stopped together.
+//! The threads of a node. `dispatch` hands each output of the node to the thread that is responsible for it.
+
+pub(crate) mod cleaner;
+pub(crate) mod commit_queue;
+pub(crate) mod disks;
+pub(crate) mod dispatch;
+pub(crate) mod housekeeping;
+pub(crate) mod metadata;
+pub(crate) mod movers;
+pub(crate) mod new_logs;
+pub(crate) mod peer_clients;
+pub(crate) mod publisher;
+pub(crate) mod rate;
+pub(crate) mod worker_pool;
 
 use std::{sync::Arc, thread::JoinHandle};
 
 use crossbeam_channel::{Receiver, Sender, bounded};
 use parking_lot::Mutex;
 
-use crate::{StartError, failure::Failure};
+use crate::{error::StartError, failure::Failure};
 
-/// The running threads.
+/// A fixed number of threads of one kind, which are stopped together.
 #[derive(Debug)]
 pub(crate) struct Threads {
     handles: Vec<JoinHandle<()>>,

@@ -284,6 +284,12 @@ mod tests {
                 "ottla_node::partitions::log_creation",
                 "ottla_node::creations",
             ),
+            ("ottla_broker::threads::disks", "ottla_broker::disk_threads"),
+            ("ottla_broker::network::peers::login", "ottla_broker::peers"),
+            (
+                "ottla_storage::log::recovery::replay",
+                "ottla_storage::log::replay",
+            ),
         ] {
             let loggers = Loggers::default();
             loggers.set(former, LogLevel::Trace);

@@ -23,7 +23,7 @@ use super::{
     routes::Refusal,
     visitors,
 };
-use crate::StartError;
+use crate::error::StartError;
 
 struct Site {
     shared: Arc<Shared>,

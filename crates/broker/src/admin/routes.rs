@@ -21,7 +21,7 @@ use super::{
     exposure,
     health::{Phase, readiness},
 };
-use crate::{StartError, process::ProcessMetrics};
+use crate::{error::StartError, process::ProcessMetrics};
 
 /// The most scrapes of `/metrics` that are written at the same time. Others wait.
 const CONCURRENT_SCRAPES: usize = 2;

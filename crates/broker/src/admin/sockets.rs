@@ -11,8 +11,9 @@ use tracing::{info, warn};
 
 use super::{agent::Agent, exposure};
 use crate::{
-    AdminDefaults, StartError,
-    sockets::{bind_with_any_ip, names},
+    admin_defaults::AdminDefaults,
+    error::StartError,
+    network::sockets::{bind_with_any_ip, names},
 };
 
 type Bound = (TcpListener, SocketAddr);

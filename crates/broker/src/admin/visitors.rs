@@ -10,7 +10,7 @@ use ottla_http::Peer;
 use ottla_node::Node;
 use ottla_security::acl::{Acl, Permission};
 
-use crate::sockets::{names, quota_limits};
+use crate::network::sockets::{names, quota_limits};
 
 /// The reason why a visitor from another machine is refused, if there is one. May block.
 pub(super) fn check_remote(

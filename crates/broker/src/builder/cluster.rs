@@ -21,7 +21,11 @@ use super::{
     probe::{Deadline, Probe},
     unsynced::Unsynced,
 };
-use crate::{Broker, Options, StartError, error::with_causes, running::Ending};
+use crate::{
+    broker::{Broker, Options},
+    error::{StartError, with_causes},
+    running::Ending,
+};
 
 /// One or more nodes that run in this process. [`Builder::start`] creates it.
 ///
@@ -244,7 +248,7 @@ impl EmbeddedCluster {
             match Broker::start_with(
                 Arc::clone(&self.fs),
                 options,
-                &crate::AdminDefaults::default(),
+                &crate::admin_defaults::AdminDefaults::default(),
                 false,
                 is_stopped,
             ) {

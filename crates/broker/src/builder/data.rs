@@ -10,7 +10,7 @@ use ottla_types::text::{Quoted, joined};
 use tempfile::TempDir;
 
 use super::MAX_NODES;
-use crate::{StartError, entropy};
+use crate::{entropy, error::StartError};
 
 /// The parent of `node-1`, `node-2` and so on.
 #[derive(Debug)]

@@ -12,7 +12,7 @@ use std::{
 use ottla_config::SecurityProtocol;
 use socket2::{Domain, Socket, Type};
 
-use crate::StartError;
+use crate::error::StartError;
 
 /// The ports of one node.
 #[derive(Debug)]

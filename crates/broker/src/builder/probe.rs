@@ -24,7 +24,7 @@ use ottla_protocol::{
 use ottla_types::{BrokerId, ErrorCode, Mono, Saturate, text::Quoted};
 
 use super::Topic;
-use crate::{Broker, StartError, clock::Clock};
+use crate::{broker::Broker, clock::Clock, error::StartError};
 
 /// The pause between two checks is a tenth of the time waited so far, within these bounds.
 const MIN_PAUSE: Duration = Duration::from_micros(200);

@@ -8,7 +8,7 @@ use ottla_types::text::Quoted;
 use tracing::warn;
 
 use super::{data::Data, ports::Ports};
-use crate::StartError;
+use crate::error::StartError;
 
 /// The keys that users cannot set.
 const MANAGED: [&str; 14] = [

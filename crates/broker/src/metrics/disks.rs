@@ -2,7 +2,10 @@
 
 use std::{
     collections::BTreeMap,
-    sync::atomic::{AtomicU64, Ordering::Relaxed},
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
     time::Duration,
 };
 
@@ -11,10 +14,13 @@ use ottla_metrics::{
     catalog::{disks, logs},
 };
 use ottla_node::Node;
+use ottla_types::Uuid;
 use parking_lot::Mutex;
 
 use super::Collector;
-use crate::disk_threads::DiskThreads;
+
+/// The measurements of all log directories, by directory id.
+pub(crate) type DiskMetricsById = BTreeMap<Uuid, Arc<DiskMetrics>>;
 
 /// The measurements of the threads of one log directory.
 #[derive(Debug, Default)]
@@ -39,7 +45,7 @@ impl DiskMetrics {
     }
 }
 
-pub(super) fn collect(out: &mut Collector<'_>, node: &Node, threads: &DiskThreads) {
+pub(super) fn collect(out: &mut Collector<'_>, node: &Node, by_id: &DiskMetricsById) {
     let (scrape, directories) = (&mut *out.scrape, node.directories());
     let offline = directories.failed().count()
         + directories.unopened().len()
@@ -57,7 +63,7 @@ pub(super) fn collect(out: &mut Collector<'_>, node: &Node, threads: &DiskThread
         scrape.add(&disks::WRITTEN_BYTES, &labels, state.journal_written);
         scrape.add(&disks::WRITTEN_BACK_BYTES, &labels, state.written_back);
         scrape.add(&disks::BYPASSES, &labels, state.journal_bypasses);
-        let Some(measured) = threads.of(directory.id()).map(|it| &it.metrics) else {
+        let Some(measured) = by_id.get(&directory.id()) else {
             continue;
         };
         scrape.add(

@@ -50,6 +50,45 @@ const MOVED: &[(&str, &str)] = &[
         "ottla_node::producer_ids",
     ),
     ("ottla_node::admission::connection", "ottla_node::call"),
+    ("ottla_broker::network::memory", "ottla_broker::memory"),
+    ("ottla_broker::network::peers", "ottla_broker::peers"),
+    ("ottla_broker::network::sasl", "ottla_broker::sasl"),
+    ("ottla_broker::network::sockets", "ottla_broker::sockets"),
+    ("ottla_broker::network::tls", "ottla_broker::tls"),
+    ("ottla_broker::threads::cleaner", "ottla_broker::cleaner"),
+    ("ottla_broker::threads::disks", "ottla_broker::disk_threads"),
+    ("ottla_broker::threads::dispatch", "ottla_broker::dispatch"),
+    (
+        "ottla_broker::threads::housekeeping",
+        "ottla_broker::housekeeping",
+    ),
+    ("ottla_broker::threads::metadata", "ottla_broker::metadata"),
+    ("ottla_broker::threads::movers", "ottla_broker::movers"),
+    ("ottla_broker::threads::new_logs", "ottla_broker::new_logs"),
+    (
+        "ottla_broker::threads::publisher",
+        "ottla_broker::publisher",
+    ),
+    (
+        "ottla_broker::threads::worker_pool",
+        "ottla_broker::worker_pool",
+    ),
+    (
+        "ottla_storage::log::producers::snapshot",
+        "ottla_storage::log::snapshot",
+    ),
+    (
+        "ottla_storage::log::recovery::quarantine",
+        "ottla_storage::log::quarantine",
+    ),
+    (
+        "ottla_storage::log::recovery::replay",
+        "ottla_storage::log::replay",
+    ),
+    (
+        "ottla_storage::log::recovery::unsynced",
+        "ottla_storage::log::unsynced",
+    ),
 ];
 
 /// The former name of a module's logger, if the module has moved.

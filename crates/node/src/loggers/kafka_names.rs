@@ -58,12 +58,12 @@ const MODULES: &[(&[&str], &[&str])] = &[
         &[
             "ottla_net",
             "ottla_broker::listeners",
-            "ottla_broker::sockets",
+            "ottla_broker::network::sockets",
         ],
     ),
     (
         &["org.apache.kafka.clients.NetworkClient"],
-        &["ottla_broker::peers", "ottla_links"],
+        &["ottla_broker::network::peers", "ottla_links"],
     ),
     (
         &["kafka.server.ReplicaManager", "kafka.cluster.Partition"],
@@ -88,7 +88,10 @@ const MODULES: &[(&[&str], &[&str])] = &[
     ),
     (
         &["kafka.server.ReplicaAlterLogDirsThread"],
-        &["ottla_node::partitions::moves", "ottla_broker::movers"],
+        &[
+            "ottla_node::partitions::moves",
+            "ottla_broker::threads::movers",
+        ],
     ),
     (
         &["state.change.logger"],
@@ -111,9 +114,9 @@ const MODULES: &[(&[&str], &[&str])] = &[
             "ottla_node::partitions::directories",
             "ottla_node::partitions::disk_space",
             "ottla_node::partitions::journals",
-            "ottla_broker::housekeeping",
-            "ottla_broker::new_logs",
-            "ottla_broker::disk_threads",
+            "ottla_broker::threads::housekeeping",
+            "ottla_broker::threads::new_logs",
+            "ottla_broker::threads::disks",
         ],
     ),
     (
@@ -123,7 +126,10 @@ const MODULES: &[(&[&str], &[&str])] = &[
             "org.apache.kafka.storage.internals.log.LogCleaner$CleanerThread",
             "org.apache.kafka.storage.internals.log.Cleaner",
         ],
-        &["ottla_broker::cleaner", "ottla_node::partitions::cleaning"],
+        &[
+            "ottla_broker::threads::cleaner",
+            "ottla_node::partitions::cleaning",
+        ],
     ),
     (
         &[
@@ -142,14 +148,14 @@ const MODULES: &[(&[&str], &[&str])] = &[
             "kafka.server.BrokerLifecycleManager",
             "org.apache.kafka.server.BrokerLifecycleManager",
         ],
-        &["ottla_quorum", "ottla_broker::metadata"],
+        &["ottla_quorum", "ottla_broker::threads::metadata"],
     ),
     (
         &[
             "kafka.server.metadata.BrokerMetadataPublisher",
             "org.apache.kafka.image.loader.MetadataLoader",
         ],
-        &["ottla_node::publish", "ottla_broker::publisher"],
+        &["ottla_node::publish", "ottla_broker::threads::publisher"],
     ),
     (
         &[

@@ -7,7 +7,7 @@ use ottla_login::System;
 use ottla_security::sasl::{Client, ConfigError, Mechanism, Server};
 use tracing::warn;
 
-use crate::peers::PeerLogin;
+use super::peers::PeerLogin;
 
 #[derive(Debug)]
 pub(crate) struct Sasl {

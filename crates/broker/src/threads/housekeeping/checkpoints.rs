@@ -16,7 +16,7 @@ use ottla_node::{DirectoryError, Output, Partition};
 use ottla_types::{Mono, Saturate, Uuid};
 use parking_lot::Mutex;
 
-use crate::dispatch::Dispatch;
+use crate::threads::dispatch::Dispatch;
 
 /// The time between two steps of a round.
 pub(super) const STEP: Duration = Duration::from_millis(50);

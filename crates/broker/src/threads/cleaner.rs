@@ -14,9 +14,11 @@ use ottla_types::Saturate;
 use parking_lot::Mutex;
 use tracing::{error, info, warn};
 
+use super::{Threads, dispatch::Dispatch, rate::Rate};
 use crate::{
-    StartError, clock::Clock, dispatch::Dispatch, entropy, error::with_causes, rate::Rate,
-    threads::Threads,
+    clock::Clock,
+    entropy,
+    error::{StartError, with_causes},
 };
 
 /// Starts the threads, and one more that restarts them when the settings change. A log whose compaction is interrupted

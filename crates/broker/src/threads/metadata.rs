@@ -10,13 +10,12 @@ use ottla_types::{Mono, Saturate, Uuid};
 use tokio::runtime::Handle;
 use tracing::error;
 
+use super::{dispatch::Dispatch, publisher::Publisher};
 use crate::{
-    StartError,
     clock::Clock,
-    dispatch::Dispatch,
+    error::StartError,
     metrics::{BrokerState, QuorumObserver},
-    peers::Peers,
-    publisher::Publisher,
+    network::peers::Peers,
 };
 
 /// The longest sleep before the next deadline.

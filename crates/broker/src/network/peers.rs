@@ -31,11 +31,11 @@ use self::{
     connect::{ConnectOptions, Lookups, first_to_connect},
     health::{Failure, Health},
 };
-use crate::{
-    failure,
+use super::{
     sockets::{self, names},
     tls::SharedContext,
 };
+use crate::failure;
 
 /// The largest response to ApiVersions, the first request. Later responses may have any size that the protocol allows,
 /// since a follower must be able to copy any batch.

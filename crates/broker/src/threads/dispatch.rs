@@ -8,14 +8,12 @@ use ottla_node::{FailedDirectory, Message, Node, Output, Partition};
 use ottla_types::{Mono, Uuid};
 use tracing::{error, warn};
 
-use crate::{
-    clock::Clock,
-    disk_threads::{DirectoryThreads, DiskThreads},
-    error::with_causes,
-    failure::Failure,
+use super::{
+    disks::{DirectoryThreads, DiskThreads},
     housekeeping::HousekeepingTask,
     metadata::MetadataMessage,
 };
+use crate::{clock::Clock, error::with_causes, failure::Failure};
 
 /// The channels and thread pools that the outputs go to. Sending never blocks. Messages to a thread that has ended are
 /// dropped, since the node is stopping then.
@@ -39,8 +37,8 @@ pub(crate) struct Dispatch {
     pub(crate) index_writes: Sender<Arc<Partition>>,
     /// The limits of the number of connections.
     pub(crate) connections: ConnectionQuota,
-    pub(crate) sasl: Arc<crate::sasl::Sasl>,
-    pub(crate) tls: Arc<crate::tls::Tls>,
+    pub(crate) sasl: Arc<crate::network::sasl::Sasl>,
+    pub(crate) tls: Arc<crate::network::tls::Tls>,
     pub(crate) metrics: crate::metrics::NodeMetrics,
     /// Set when the node has to halt.
     pub(crate) failed: Failure,

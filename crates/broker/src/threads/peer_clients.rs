@@ -10,7 +10,8 @@ use ottla_links::{LinkEvent, LinkId};
 use ottla_node::{Node, PeerClient};
 use tokio::runtime::Handle;
 
-use crate::{StartError, clock::Clock, dispatch::Dispatch, peers::Peers, threads::Threads};
+use super::{Threads, dispatch::Dispatch};
+use crate::{clock::Clock, error::StartError, network::peers::Peers};
 
 /// The longest sleep before the next deadline.
 const MAX_SLEEP: Duration = Duration::from_secs(60);

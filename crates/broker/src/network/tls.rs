@@ -14,7 +14,7 @@ pub(crate) use ottla_tls::{SharedContext, TlsError};
 use ottla_types::text::Quoted;
 use tracing::{error, info, warn};
 
-use crate::{StartError, clock::Clock};
+use crate::{clock::Clock, error::StartError};
 
 const CRL_LOCATION: &str = "ottla.ssl.crl.location";
 const MAPPING_RULES: &str = "ssl.principal.mapping.rules";

@@ -20,7 +20,8 @@ use ottla_types::{Mono, Saturate, Uuid};
 use tracing::{error, info};
 
 use self::checkpoints::Round;
-use crate::{StartError, dispatch::Dispatch, error::with_causes};
+use super::dispatch::Dispatch;
+use crate::error::{StartError, with_causes};
 
 /// The longest sleep of the timer thread.
 const MAX_SLEEP: Duration = Duration::from_secs(60);

@@ -5,7 +5,7 @@ use std::{io, sync::Arc, time::Duration};
 use ottla_protocol::FrameError;
 use tokio::time::Instant;
 
-use crate::tls::TlsError;
+use crate::network::tls::TlsError;
 
 /// How long a peer may be unreachable without a warning: the nodes of a cluster never start at the same instant.
 const GRACE: Duration = Duration::from_secs(4);

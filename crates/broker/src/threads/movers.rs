@@ -12,8 +12,10 @@ use ottla_types::Saturate;
 use parking_lot::Mutex;
 use tracing::{error, info};
 
+use super::{Threads, dispatch::Dispatch, rate::Rate};
 use crate::{
-    StartError, clock::Clock, dispatch::Dispatch, error::with_causes, rate::Rate, threads::Threads,
+    clock::Clock,
+    error::{StartError, with_causes},
 };
 
 /// After this many steps with one partition, a thread goes on with the next one.

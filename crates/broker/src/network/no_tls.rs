@@ -8,7 +8,7 @@ use ottla_node::ConfigCheck;
 use ottla_security::Principal;
 use tokio::net::TcpStream;
 
-use crate::{StartError, clock::Clock};
+use crate::{clock::Clock, error::StartError};
 
 /// Proves that no listener uses TLS.
 #[derive(Debug)]

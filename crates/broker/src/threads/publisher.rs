@@ -26,15 +26,15 @@ use ottla_quorum::{QuorumOutput, Summary};
 use ottla_types::{Mono, Offset, text::Escaped};
 use tracing::{info, warn};
 
-use crate::{
-    StartError,
-    clock::Clock,
+use super::{
     dispatch::Dispatch,
-    error::with_causes,
-    memory,
     metadata::{MetadataMessage, Started},
     new_logs::NewLogs,
-    sockets::quota_limits,
+};
+use crate::{
+    clock::Clock,
+    error::{StartError, with_causes},
+    network::{memory, sockets::quota_limits},
 };
 
 /// How often the creation of logs is tried again while the disk is full.
@@ -266,7 +266,7 @@ impl PublisherThread {
 fn report_misplaced_keys(config: &BrokerConfig) {
     let keys = config.misplaced_tls_keys();
     if !keys.is_empty() {
-        warn!(target: "ottla_broker::tls",
+        warn!(target: "ottla_broker::network::tls",
             "These settings have no effect, since they name no SSL or SASL_SSL listener in lower case: {}",
             Escaped(keys.join(", "))
         );

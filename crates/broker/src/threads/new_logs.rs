@@ -10,7 +10,7 @@ use crossbeam_channel::Receiver;
 use ottla_types::Uuid;
 use tracing::{info, warn};
 
-use crate::dispatch::Dispatch;
+use super::dispatch::Dispatch;
 
 /// A disk counts as hanging if no log is finished for this time. A healthy disk needs less than a millisecond for a
 /// log. If the machine is busy, a sync may take a hundred times that.

@@ -21,13 +21,15 @@ use ottla_types::Uuid;
 use parking_lot::Mutex;
 use tracing::{error, info, warn};
 
-use crate::{
+use super::{
     commit_queue::CommitQueue,
     dispatch::Dispatch,
-    error::with_causes,
     housekeeping::{HousekeepingTask, PeriodicTask},
-    metrics::DiskMetrics,
     worker_pool::WorkerPool,
+};
+use crate::{
+    error::with_causes,
+    metrics::{DiskMetrics, DiskMetricsById},
 };
 
 /// How long a commit of the journal waits for further partitions: about as long as a large commit takes.
@@ -45,6 +47,8 @@ const COORDINATORS: usize = 2;
 #[derive(Debug)]
 pub(crate) struct DiskThreads {
     by_directory: BTreeMap<Uuid, DirectoryThreads>,
+    /// The measurements of these threads. Scrapes hold a weak reference.
+    pub(crate) metrics: Arc<DiskMetricsById>,
 }
 
 /// The threads of one log directory.
@@ -70,17 +74,21 @@ pub(crate) struct DirectoryThreads {
     pub(crate) housekeeper: WorkerPool<Dispatch, HousekeepingTask>,
     /// The periodic tasks whose last run failed.
     pub(crate) failing_tasks: Mutex<BTreeSet<PeriodicTask>>,
-    pub(crate) metrics: DiskMetrics,
+    pub(crate) metrics: Arc<DiskMetrics>,
 }
 
 impl DiskThreads {
     /// Thread pools for the log directories of a node. Their threads are started when there are jobs.
     pub(crate) fn new(node: &Node) -> Self {
         let directories = node.directories().all().iter().enumerate();
-        let threads = directories
+        let threads: BTreeMap<_, _> = directories
             .map(|(index, directory)| (directory.id(), DirectoryThreads::new(index)))
             .collect();
+        let metrics = threads
+            .iter()
+            .map(|(id, it)| (*id, Arc::clone(&it.metrics)));
         Self {
+            metrics: Arc::new(metrics.collect()),
             by_directory: threads,
         }
     }
@@ -157,7 +165,7 @@ impl DirectoryThreads {
             coordinators: WorkerPool::new(name("coordinator"), COORDINATORS, run_coordinator_task),
             housekeeper: WorkerPool::new(name("housekeeper"), 1, HousekeepingTask::run),
             failing_tasks: Mutex::default(),
-            metrics: DiskMetrics::default(),
+            metrics: Arc::default(),
         }
     }
 }

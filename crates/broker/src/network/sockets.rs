@@ -14,7 +14,7 @@ use ottla_types::{Saturate, text::Quoted};
 use rustix::io::Errno;
 use tracing::warn;
 
-use crate::StartError;
+use crate::error::StartError;
 
 pub(crate) fn bind(config: &BrokerConfig) -> Result<Vec<Listener>, StartError> {
     let options = BindOptions {

@@ -1,0 +1,9 @@
+//! The parts of a node's connections that need none of its threads: sockets, TLS, SASL, memory bounds, and
+//! connections to other nodes.
+
+pub(crate) mod memory;
+pub(crate) mod peers;
+pub(crate) mod sasl;
+pub(crate) mod sockets;
+#[cfg_attr(not(feature = "tls"), path = "network/no_tls.rs")]
+pub(crate) mod tls;
