@@ -15,7 +15,7 @@ use ottla_types::{
 use tracing::info;
 
 use super::{
-    Leading, MetadataLogError, Purpose, Quorum, UncommittedDecision,
+    MetadataLogError, Quorum,
     command::{MetadataCommand, MetadataReply as Reply},
     decisions::log_decision,
     features,
@@ -23,7 +23,8 @@ use super::{
     lifecycle::heartbeats_promptly,
     opaque::OpaqueCall,
     problems::{Subject, explain},
-    with_reserve,
+    quorum::{Leading, Purpose, UncommittedDecision},
+    reserve::with_reserve,
 };
 
 /// Most records in one batch, if a decision may be split into several.

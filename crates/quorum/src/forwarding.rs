@@ -13,12 +13,14 @@ use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Mono, Now, RequestToken};
 use tracing::info;
 
 use super::{
-    Envelope, MetadataLogError, Purpose, Quorum, QuorumOutput, SHUTDOWN_TIMEOUT,
+    Envelope, MetadataLogError, Quorum, QuorumOutput,
     command::{MetadataCommand, MetadataReply, MetadataRequest},
     lifecycle::BrokerRequest,
     opaque::{OpaqueAnswer, OpaqueCall},
     problems::{Subject, explain},
+    quorum::Purpose,
     remote,
+    shutdown::SHUTDOWN_TIMEOUT,
     voters::VoterChange,
 };
 

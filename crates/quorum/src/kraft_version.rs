@@ -16,13 +16,13 @@ use ottla_storage::snapshot;
 use ottla_types::{ErrorCode, Now};
 
 use super::{
-    MetadataLogError, Quorum, UncommittedDecision,
+    MetadataLogError, Quorum,
     command::MetadataReply,
     forwarding::Requester,
     log::LoggedVoters,
-    voter_keys,
-    voters::{VoterChange, VoterChangeKind},
-    with_reserve,
+    quorum::UncommittedDecision,
+    reserve::with_reserve,
+    voters::{VoterChange, VoterChangeKind, voter_keys},
 };
 
 impl Quorum {

@@ -12,12 +12,14 @@ use ottla_storage::snapshot::SnapshotId;
 use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset, RequestToken, Saturate};
 
 use super::{
-    MetadataLogError, Purpose, Quorum, QuorumOutput,
+    MetadataLogError, Quorum, QuorumOutput,
     forwarding::RequestContext,
     opaque::{MemberCall, OpaqueAnswer},
     problems::Subject,
+    quorum::Purpose,
     raft_wire::{self, MemberAnswer},
-    voter_keys, with_reserve,
+    reserve::with_reserve,
+    voters::voter_keys,
 };
 
 impl Quorum {

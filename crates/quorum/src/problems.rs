@@ -10,7 +10,7 @@ use ottla_raft::Response;
 use ottla_types::{BrokerId, ErrorCode, Mono, text::Escaped};
 use tracing::{info, warn};
 
-use super::{Quorum, QuorumOutput, timing};
+use super::{Quorum, QuorumOutput, settings::timing};
 
 /// The likely cause of metadata logs that contradict each other, and the remedy.
 pub(crate) const DIVERGED: &str = "A majority of the voters may have been formatted again, and have started a second \

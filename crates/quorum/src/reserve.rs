@@ -14,8 +14,10 @@ use std::{
 };
 
 use ottla_storage::fs::{Access, FileSystem};
-use ottla_types::Mono;
+use ottla_types::{Mono, Now};
 use tracing::{debug, warn};
+
+use super::log::MetadataLogError;
 
 /// Name of the file, in `metadata.log.dir`. Apache Kafka ignores files there.
 const FILE: &str = ".ottla-reserve";
@@ -84,6 +86,19 @@ impl ReservedSpace {
         self.is_held = false;
         self.not_before = now + PAUSE;
         self.remove()
+    }
+}
+
+/// Runs `work`, which writes to the metadata log's disk. If the disk is full, releases the reserved space and
+/// runs it again.
+pub(crate) fn with_reserve<T>(
+    reserve: &mut ReservedSpace,
+    now: Now,
+    mut work: impl FnMut() -> Result<T, MetadataLogError>,
+) -> Result<T, MetadataLogError> {
+    match work() {
+        Err(error) if error.is_no_space() && reserve.release(now.mono) => work(),
+        outcome => outcome,
     }
 }
 

@@ -1,8 +1,10 @@
 //! Facts about the metadata quorum that follow from the configuration alone.
 
-use std::path::Path;
+use std::{path::Path, time::Duration};
 
 use ottla_config::BrokerConfig;
+use ottla_raft::Timing;
+use ottla_types::Saturate;
 
 /// Whether this node is a controller and the only voter of the quorum.
 #[must_use]
@@ -40,4 +42,16 @@ pub fn is_sole_voter(config: &BrokerConfig) -> bool {
 #[must_use]
 pub fn metadata_directory(config: &BrokerConfig) -> &Path {
     Path::new(&config.metadata_log.dir)
+}
+
+pub(crate) fn timing(config: &BrokerConfig) -> Timing {
+    let millis = |ms: i32| Duration::from_millis(ms.saturate());
+    Timing {
+        election_timeout: millis(config.quorum.election_timeout_ms),
+        fetch_timeout: millis(config.quorum.fetch_timeout_ms),
+        election_backoff_max: millis(config.quorum.election_backoff_max_ms),
+        request_timeout: millis(config.quorum.request_timeout_ms),
+        retry_backoff: millis(config.quorum.retry_backoff_ms),
+        ..Timing::default()
+    }
 }

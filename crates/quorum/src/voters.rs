@@ -11,10 +11,10 @@ use ottla_raft::ReplicaKey;
 use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Now, Offset, Uuid};
 
 use super::{
-    MetadataLogError, Purpose, Quorum,
+    MetadataLogError, Quorum,
     command::{MetadataCommand, MetadataReply},
     forwarding::{RequestContext, Requester},
-    voter_keys,
+    quorum::Purpose,
 };
 
 /// A request to add, remove or update a voter.
@@ -379,4 +379,12 @@ fn key(replica: &ReplicaKey) -> String {
 fn keys(record: &VotersRecord<'_>) -> String {
     let keys: Vec<String> = voter_keys(record).iter().map(key).collect();
     format!("[{}]", keys.join(", "))
+}
+
+pub(crate) fn voter_keys(record: &VotersRecord<'_>) -> Vec<ReplicaKey> {
+    let key = |voter: &voters_record::Voter<'_>| ReplicaKey {
+        id: BrokerId(voter.voter_id),
+        directory: voter.voter_directory_id,
+    };
+    record.voters.iter().map(key).collect()
 }
