@@ -1,6 +1,10 @@
 //! One connection: reads frames, passes them to the service, and sends the answers.
+//!
+//! This file has the state, the event loop and the end of a connection.
 
+mod exchange;
 mod flow;
+mod requests;
 
 use std::{
     future::poll_fn,
@@ -9,25 +13,23 @@ use std::{
     task::{Context, Poll, ready},
 };
 
-use bytes::BufMut;
 use ottla_types::{Mono, RequestToken};
-use ottla_wire::Frame;
 
-use self::flow::Turn;
+use self::exchange::Exchange;
 use crate::{
     answers::Answers,
-    inbox::{Head, Inbox},
+    inbox::Inbox,
     limits::Limits,
     login_memory::{LoginMemory, LoginShare},
     pool::BufferPool,
     quota::Permit,
-    request_queue::{RequestQueue, State},
+    request_queue::RequestQueue,
     response_memory::{MemoryShare, ResponseMemory},
-    service::{ConnectionContext, Order, Peer, Reply, Resume, Service},
-    timeline::{Started, Timeline},
+    service::{ConnectionContext, Peer, Service},
+    timeline::Timeline,
     timer::Timer,
     transport::Transport,
-    wakers::{self, Registration},
+    wakers::Registration,
     workers::Workers,
 };
 
@@ -313,262 +315,6 @@ impl<S: Service> Connection<S> {
         true
     }
 
-    /// Reads, starts requests and sends answers, until it has to wait for the peer or for an answer.
-    fn exchange(&mut self, now: Mono, cx: &mut Context<'_>) -> io::Result<Exchange> {
-        let mut turn = Turn::default();
-        self.starved = false;
-        loop {
-            self.start_requests(&mut turn);
-            let has_sent = self.send(cx)?;
-            if has_sent {
-                self.active_at = now;
-            }
-            let held = self.answers.memory() + self.stream.unsent_memory();
-            self.memory.update(now, held, has_sent);
-            self.is_memory_full = self.memory.is_full();
-            if self.is_complete() {
-                return Ok(Exchange::Complete);
-            }
-            if self.may_start_head() {
-                if turn.is_over() {
-                    return Ok(Exchange::TurnOver);
-                }
-                continue;
-            }
-            if !self.wants_bytes() {
-                break;
-            }
-            match self.poll_read(cx) {
-                Poll::Ready(Ok(0)) => self.intake = Intake::Buffered,
-                Poll::Ready(Ok(_)) => self.active_at = now,
-                Poll::Ready(Err(error)) => return Err(error),
-                Poll::Pending => break,
-            }
-        }
-        self.timeline
-            .set_waiting_requests(self.inbox.frames().count());
-        self.inbox.settle();
-        Ok(Exchange::Waiting)
-    }
-
-    /// Starts the received requests that may start now.
-    fn start_requests(&mut self, turn: &mut Turn) {
-        let mut replies = Vec::new();
-        while !turn.is_over() && self.may_start_head() {
-            match self.inbox.head() {
-                Head::Frame(_) => self.start(turn, &mut replies),
-                Head::Refused(length) => {
-                    report_refused(self.context.peer(), length);
-                    self.intake = Intake::Closed;
-                }
-                Head::Partial => break,
-            }
-        }
-        if self.intake == Intake::Closed {
-            self.inbox.clear();
-        }
-    }
-
-    /// Passes the first frame of the inbox to the service, with the frames that may start together
-    /// with it.
-    fn start(&mut self, turn: &mut Turn, replies: &mut Vec<Reply<S::Parked>>) {
-        let count = self.startable(turn);
-        let (id, first) = (self.registration.id(), self.queue.next_sequence());
-        let tokens = (first..).map(|sequence| wakers::token(id, sequence));
-        let requests = tokens.zip(self.inbox.frames()).take(count);
-        let called_at = self.service.now();
-        self.workers.call(|| {
-            self.service
-                .handle_each(&mut self.context, requests, replies);
-        });
-        let times = self.timeline.called(called_at, self.service.now());
-        for reply in replies.drain(..) {
-            let Head::Frame(length) = self.inbox.head() else {
-                break;
-            };
-            turn.add(length);
-            // The order matters only for a request that waits.
-            let order = match reply {
-                Reply::Parked { .. } => self.service.order(self.inbox.frame(length)),
-                _ => Order::Pipelined,
-            };
-            let class = self
-                .service
-                .classify(&self.context, self.inbox.frame(length));
-            self.inbox.consume(length);
-            self.timeline.count_request(length);
-            self.started(reply, length, order, times.of_class(class));
-        }
-        self.apply_request_limit();
-    }
-
-    /// Queues the reply to a started request, behind those of the requests before it.
-    fn started(&mut self, reply: Reply<S::Parked>, length: usize, order: Order, times: Started) {
-        if let Reply::Parked {
-            parked,
-            deadline,
-            holds_others,
-        } = reply
-        {
-            let state = State::Parked {
-                parked,
-                deadline,
-                holds_others,
-            };
-            self.queue.push(state, length, order);
-            self.timeline.enqueue(times);
-            return;
-        }
-        let (answer, intake) = conclude(reply, self.intake);
-        self.intake = intake;
-        if self.queue.is_empty() {
-            self.queue.skip();
-            self.answer(answer, Some(times));
-        } else {
-            self.queue.push(State::Answered(answer), length, order);
-            self.timeline.enqueue(times);
-        }
-    }
-
-    /// Queues the answer to the oldest request for sending, if it has one.
-    fn answer(&mut self, answer: Option<Frame>, times: Option<Started>) {
-        let due = match answer {
-            Some(frame) => {
-                let before = self.answers.unsent();
-                self.answers.push(frame);
-                let bytes = self.answers.unsent() - before;
-                times.and_then(|times| self.timeline.answered(times, bytes))
-            }
-            None if self.intake == Intake::Closed => None,
-            None => times.and_then(|times| self.timeline.ended_unanswered(times)),
-        };
-        if let Some(times) = due {
-            self.service.completed(&self.context, &times);
-        }
-    }
-
-    /// Passes a parked request back to the service, which resumes it.
-    fn resume(&mut self, index: usize, parked: S::Parked, cause: Resume, now: Mono) {
-        let sequence = self.queue.sequence(index);
-        self.context
-            .set_token(wakers::token(self.registration.id(), sequence));
-        self.active_at = now;
-        let reply = self
-            .workers
-            .call(|| self.service.resume(&mut self.context, parked, cause));
-        self.timeline.resumed(index, self.service.now());
-        self.apply_request_limit();
-        let state = match reply {
-            Reply::Parked {
-                parked,
-                deadline,
-                holds_others,
-            } => State::Parked {
-                parked,
-                deadline,
-                holds_others,
-            },
-            reply => {
-                if matches!(reply, Reply::Last(_) | Reply::Close) {
-                    self.queue.cut_behind(index, &mut self.abandoned);
-                }
-                let (answer, intake) = conclude(reply, self.intake);
-                self.intake = intake;
-                State::Answered(answer)
-            }
-        };
-        self.queue.put(index, state);
-        while let Some(answer) = self.queue.pop_answered() {
-            let times = self.timeline.dequeue();
-            self.answer(answer, times);
-        }
-    }
-
-    fn resume_woken(&mut self, now: Mono) {
-        let mut woken = std::mem::take(&mut self.woken);
-        for token in woken.drain(..) {
-            if let Some((index, parked)) = self.queue.take_woken(token) {
-                self.resume(index, parked, Resume::Woken, now);
-            }
-        }
-        self.woken = woken;
-    }
-
-    /// Resumes the requests whose deadline has passed, each once.
-    fn resume_expired(&mut self, now: Mono) {
-        for _ in 0..self.queue.len() {
-            let Some((index, parked)) = self.queue.take_expired(now) else {
-                break;
-            };
-            self.resume(index, parked, Resume::Expired, now);
-        }
-    }
-
-    /// When the server stops: accepts no more requests, and resumes the parked ones with
-    /// [`Resume::Stopping`].
-    fn notice_stop(&mut self, now: Mono) {
-        if self.stop_noticed || !self.registration.mailbox().is_stopping() {
-            return;
-        }
-        self.stop_noticed = true;
-        self.intake = Intake::Closed;
-        self.inbox.clear();
-        for sequence in self.queue.sequence(0)..self.queue.next_sequence() {
-            if let Some((index, parked)) = self.queue.take_sequence(sequence) {
-                self.resume(index, parked, Resume::Stopping, now);
-            }
-        }
-    }
-
-    /// Sends as much as the socket accepts. Returns whether that was anything.
-    fn send(&mut self, cx: &mut Context<'_>) -> io::Result<bool> {
-        let mut sent = 0;
-        while !self.answers.is_empty() {
-            if sent >= SENT_AT_ONCE {
-                // Sending continues after other connections of the same worker had their turn.
-                cx.waker().wake_by_ref();
-                break;
-            }
-            let written = if self.stream.may_read_file(&self.answers) {
-                self.workers
-                    .call(|| self.stream.poll_write(cx, &mut self.answers))
-            } else {
-                self.stream.poll_write(cx, &mut self.answers)
-            };
-            match written {
-                Poll::Ready(Ok(0)) => return Err(io::ErrorKind::WriteZero.into()),
-                Poll::Ready(Ok(bytes)) => sent += bytes,
-                Poll::Ready(Err(error)) => return Err(error),
-                Poll::Pending => break,
-            }
-        }
-        if sent > 0 {
-            let report = |times: &_| self.service.completed(&self.context, times);
-            self.timeline.sent(sent, self.service.now(), report);
-        }
-        Ok(sent > 0)
-    }
-
-    fn poll_read(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
-        // Checked first, so that a buffer is taken only when there are bytes to read.
-        ready!(self.stream.poll_read_ready(cx))?;
-        let Some((buffer, room)) = self.inbox.room(cx.waker()) else {
-            self.starved = true;
-            return Poll::Pending;
-        };
-        self.stream.poll_read(cx, &mut buffer.limit(room))
-    }
-
-    /// Whether all requests are answered, and no further one will come.
-    fn is_complete(&self) -> bool {
-        let nothing_to_start = match self.intake {
-            Intake::Open => false,
-            Intake::Buffered => self.inbox.head() == Head::Partial,
-            Intake::Closed => true,
-        };
-        nothing_to_start && self.queue.is_empty() && self.answers.is_empty()
-    }
-
     /// When the connection is closed if nothing is received or sent until then. `None` while requests wait,
     /// which have their own deadlines, and while it is muted.
     fn idle_at(&self) -> Option<Mono> {
@@ -621,30 +367,6 @@ fn is_disconnect(error: &io::Error) -> bool {
     )
 }
 
-/// The answer in a reply that ends its request, and what the connection takes in after it.
-fn conclude<P>(reply: Reply<P>, intake: Intake) -> (Option<Frame>, Intake) {
-    match reply {
-        Reply::Ready(frame) => (Some(frame), intake),
-        Reply::Last(frame) => (Some(frame), Intake::Closed),
-        Reply::Close => (None, Intake::Closed),
-        Reply::NoReply | Reply::Parked { .. } => (None, intake),
-    }
-}
-
-/// The state of a connection after [`Connection::exchange`].
-enum Exchange {
-    /// It waits for the peer, for the buffer pool, or for a parked request.
-    Waiting,
-    /// It has more to do, but other connections of the same worker come first.
-    TurnOver,
-    /// All answers were sent, and no further request will come.
-    Complete,
-}
-
 /// How often a connection looks for deadlines and woken requests before others of the same worker get their turn. The
 /// second round answers a request whose wait ended in the first one, or sets a timer again that has fired early.
 const ROUNDS: usize = 2;
-
-/// Bytes that a connection sends before others of the same worker get their turn. Matters only if the peer
-/// reads as fast as files are sent.
-const SENT_AT_ONCE: usize = 4 * 1024 * 1024;
