@@ -2,6 +2,7 @@
 //!
 //! A line `node/request: context node` in `docs/develop/edges.txt` lists the modules that `request` of the crate `node` may
 //! import. It may name only modules whose lines stand above it, so the table cannot allow a cycle.
+//! Every module of a crate needs a line once one has it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,9 +52,22 @@ impl<'t> Layers<'t> {
         let Some(allowed) = modules.get(module) else {
             return vec![finding(format!("{krate}/{module} has no line in {EDGES}"))];
         };
-        let forbidden = |name: &&str| *name != module && !allowed.contains(name);
-        let names = root_names(text, path.len()).into_iter().filter(forbidden);
+        let (code, tests) = text.split_once("\nmod tests {").unwrap_or((text, ""));
+        let mut names = root_names(code, path.len());
+        // A re-exported name such as `crate::Node` hides its module, so only tests may use it, as any user of the crate.
+        let is_module = |name: &&str| modules.contains_key(name);
+        if path.contains(&"tests") {
+            names.retain(is_module);
+        }
+        // In the tests at the end of a file, `super` is the file itself.
+        names.extend(
+            root_names(tests, path.len() + 1)
+                .into_iter()
+                .filter(is_module),
+        );
         names
+            .into_iter()
+            .filter(|name| *name != module && !allowed.contains(name))
             .map(|name| {
                 finding(format!(
                     "{krate}/{module} may not use crate::{name} ({EDGES})"
@@ -63,33 +77,30 @@ impl<'t> Layers<'t> {
     }
 }
 
-/// The crate of a source file, and the path of its module. The path of `lib.rs` is empty.
+/// The crate of a source file, and the path of its module. The path of the crate root is empty.
 fn module_path(place: &str) -> Option<(&str, Vec<&str>)> {
-    let (krate, file) = place.strip_prefix("crates/")?.split_once("/src/")?;
+    let package = place
+        .strip_prefix("crates/")
+        .or_else(|| place.strip_prefix("bins/"))?;
+    let (krate, file) = package.split_once("/src/")?;
     let mut path: Vec<_> = file.strip_suffix(".rs")?.split('/').collect();
-    if path == ["lib"] || path.last() == Some(&"mod") {
+    if path == ["lib"] || path == ["main"] || path.last() == Some(&"mod") {
         path.pop();
     }
     Some((krate, path))
 }
 
-/// The names in the crate root that a file refers to, with `crate::` or with enough `super::`. `depth` is the length
-/// of the file's module path.
-///
-/// Re-exported names such as `crate::Node` are returned too. No line allows them, since they hide the module.
-fn root_names(text: &str, depth: usize) -> BTreeSet<&str> {
-    // In the tests at the end of a file, `super` is the file itself.
-    let (code, tests) = text.split_once("\nmod tests {").unwrap_or((text, ""));
+/// The names in the crate root that code refers to, with `crate::` or with enough `super::`. `depth` is the length
+/// of its module path.
+fn root_names(code: &str, depth: usize) -> BTreeSet<&str> {
     let mut names = BTreeSet::new();
-    for (text, depth) in [(code, depth), (tests, depth + 1)] {
-        let mut supers = 0;
-        let mut tokens = tokens(text);
-        while let Some(token) = tokens.next() {
-            supers = if token == "super" { supers + 1 } else { 0 };
-            if token == "crate" || supers == depth {
-                names.extend(first_segments(&mut tokens));
-                supers = 0;
-            }
+    let mut supers = 0;
+    let mut tokens = tokens(code);
+    while let Some(token) = tokens.next() {
+        supers = if token == "super" { supers + 1 } else { 0 };
+        if token == "crate" || supers == depth {
+            names.extend(first_segments(&mut tokens));
+            supers = 0;
         }
     }
     names
@@ -160,6 +171,7 @@ mod tests {
             ("middle.rs", "fn f() { crate::high::g(1, 2) }"),
             ("middle.rs", "use super::high;"),
             ("middle/mod.rs", "use super::{high, low};"),
+            ("middle/tests.rs", "use crate::high::Thing;"),
             ("middle/inner.rs", "use super::super::high::Thing;"),
             (
                 "middle.rs",
@@ -194,6 +206,11 @@ mod tests {
                 "node/src/middle.rs",
                 "warn!(\"super.users lists the super users\");",
             ),
+            ("node/src/low/tests.rs", "use crate::Node;"),
+            (
+                "node/src/low.rs",
+                "#[cfg(test)]\nmod tests {\n    use crate::Node;\n}",
+            ),
             ("node/src/lib.rs", "pub use crate::high::Thing;"),
             ("node/tests/low.rs", "use crate::high;"),
             ("wire/src/low.rs", "use crate::high;"),
@@ -212,6 +229,41 @@ mod tests {
             check("node/src/other/file.rs", ""),
             ["node/other has no line in docs/develop/edges.txt"]
         );
+    }
+
+    #[test]
+    fn the_table_of_the_repository_forbids_upward_imports() {
+        let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+        let table = std::fs::read_to_string(root.join(EDGES)).unwrap();
+        let mut findings = Vec::new();
+        let layers = Layers::parse(&table, &mut findings);
+        assert_eq!(findings, []);
+        for (krate, low, high) in [
+            ("node", "partitions", "api"),
+            ("broker", "metrics", "threads"),
+            ("broker", "network", "threads"),
+            ("storage", "fs", "log"),
+            ("storage", "log", "journal"),
+            ("config", "schema", "node"),
+            ("config", "node", "dynamic"),
+        ] {
+            let check = |from, to| {
+                let place = format!("crates/{krate}/src/{from}/file.rs");
+                let found = layers.check(&place, &format!("use crate::{to}::Thing;"));
+                found.into_iter().map(|it| it.what).collect::<Vec<_>>()
+            };
+            let expected = format!("{krate}/{low} may not use crate::{high} ({EDGES})");
+            assert_eq!(check(low, high), [expected]);
+            assert_eq!(check(high, low), [""; 0]);
+        }
+    }
+
+    #[test]
+    fn a_binary_can_have_layers() {
+        let layers = Layers::parse("ottla/log:\nottla/server: log\n", &mut Vec::new());
+        let check = |file| layers.check(&format!("bins/ottla/src/{file}"), "use crate::server;");
+        assert_eq!(check("log.rs").len(), 1);
+        assert_eq!(check("main.rs"), []);
     }
 
     #[test]
