@@ -1,4 +1,4 @@
-//! The HTTP ports that a program opens without a setting.
+//! Defaults for the admin listener and the JMX exporter's port.
 
 use std::{fmt, net::SocketAddr};
 

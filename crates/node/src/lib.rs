@@ -43,9 +43,11 @@ pub use loggers::{LogLevel, Loggers};
 pub use messages::Message;
 pub use node::{ConfigCheck, Node};
 pub use ottla_links::{Address, LinkEvent, LinkId, LinkOrder};
+#[expect(deprecated, reason = "a name from an earlier release")]
+pub use ottla_quorum::RaftCall;
 pub use ottla_quorum::{
     LogCut, METADATA_DIRECTORY, MetadataCommand, MetadataLogError, MetadataReply, MetadataRequest,
-    Quorum, QuorumOutput, QuorumReplica, QuorumStart, QuorumStatus, RaftCall, VoterChange,
+    OpaqueCommand, Quorum, QuorumOutput, QuorumReplica, QuorumStart, QuorumStatus, VoterChange,
     is_sole_voter, metadata_directory, quorum_state,
 };
 pub use partitions::{

@@ -11,7 +11,7 @@ use ottla_protocol::ApiKey;
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, RequestToken};
 
 use super::{
-    opaque::{OpaqueAnswer, RaftAnswer, RaftCall},
+    opaque::{OpaqueAnswer, OpaqueCommand, RaftAnswer},
     status::QuorumStatus,
     voters::VoterChange,
 };
@@ -57,7 +57,7 @@ pub enum MetadataCommand {
     ChangeVoters(VoterChange),
     /// A request of the quorum protocol, which any member answers; or the result of [`Self::generic`] or
     /// [`Self::in_envelope`].
-    Raft(Box<RaftCall>),
+    Raft(Box<OpaqueCommand>),
 }
 
 /// The reply to a [`MetadataCommand`].

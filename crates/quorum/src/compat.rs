@@ -3,7 +3,11 @@
 // Not a type alias, through which variants cannot be imported.
 #[deprecated(note = "renamed to `FileVersion`")]
 pub use crate::quorum_state::FileVersion as Form;
-use crate::{Quorum, lifecycle::Lifecycle};
+use crate::{OpaqueCommand, Quorum, lifecycle::Lifecycle};
+
+/// The former name of [`OpaqueCommand`].
+#[deprecated(note = "renamed to `OpaqueCommand`")]
+pub type RaftCall = OpaqueCommand;
 
 impl Quorum {
     /// Whether the controlled shutdown has ended. Unlike [`Self::is_shut_down`], ignores the time limit.

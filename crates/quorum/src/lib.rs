@@ -47,11 +47,13 @@ mod turn;
 mod voters;
 
 pub use command::{MetadataCommand, MetadataReply, MetadataRequest};
+#[expect(deprecated, reason = "a name from an earlier release")]
+pub use compat::RaftCall;
 pub use envelope::{Envelope, ForwardedClient, ForwardedResponse};
 pub use log::{METADATA_DIRECTORY, MetadataLogError};
 pub use log_cut::LogCut;
 pub use metrics::{ControllerCounts, QuorumMetrics};
-pub use opaque::RaftCall;
+pub use opaque::OpaqueCommand;
 pub use open::QuorumStart;
 pub use quorum::{Quorum, QuorumOutput};
 pub use settings::{is_sole_voter, metadata_directory};

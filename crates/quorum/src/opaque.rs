@@ -17,7 +17,7 @@ use crate::{
 
 /// A request of another quorum member, or a command without a variant of its own in [`MetadataCommand`].
 #[derive(Clone, Debug)]
-pub struct RaftCall(pub(crate) OpaqueCall);
+pub struct OpaqueCommand(pub(crate) OpaqueCall);
 
 #[derive(Clone, Debug)]
 pub(crate) enum OpaqueCall {
@@ -36,7 +36,7 @@ pub(crate) struct MemberCall {
     pub(crate) leader_at: Option<(BrokerId, Address)>,
 }
 
-impl RaftCall {
+impl OpaqueCommand {
     /// A request that [`raft_wire`](crate::raft_wire) has decoded, with the most bytes of records that its answer
     /// may have, and the leader if the request names its address.
     #[must_use]
@@ -61,7 +61,7 @@ impl RaftCall {
     }
 }
 
-/// The reply to a [`RaftCall`].
+/// The reply to a [`OpaqueCommand`].
 #[derive(Clone, Debug)]
 pub struct RaftAnswer(pub(crate) OpaqueAnswer);
 
@@ -121,16 +121,18 @@ impl MetadataCommand {
         C: Command + Clone + Send + Sync + RefUnwindSafe + 'static,
         C::Reply: fmt::Debug + Send + Sync + RefUnwindSafe + 'static,
     {
-        Self::Raft(Box::new(RaftCall(OpaqueCall::Generic(Arc::new(Typed(
-            command,
-        ))))))
+        Self::Raft(Box::new(OpaqueCommand(OpaqueCall::Generic(Arc::new(
+            Typed(command),
+        )))))
     }
 
     /// Adds the client's request, which is sent instead of this command if the active controller is on another node.
     /// The reply then is [that controller's response](MetadataReply::forwarded).
     #[must_use]
     pub fn in_envelope(self, envelope: Envelope) -> Self {
-        Self::Raft(Box::new(RaftCall(OpaqueCall::Enveloped(self, envelope))))
+        Self::Raft(Box::new(OpaqueCommand(OpaqueCall::Enveloped(
+            self, envelope,
+        ))))
     }
 
     /// The command of a client's request, if this is the result of [`Self::in_envelope`].
@@ -150,7 +152,7 @@ impl MetadataCommand {
         match self {
             Self::Raft(call) => match call.0 {
                 OpaqueCall::Enveloped(command, envelope) => (command.unpack().0, Some(envelope)),
-                other => (Self::Raft(Box::new(RaftCall(other))), None),
+                other => (Self::Raft(Box::new(OpaqueCommand(other))), None),
             },
             command => (command, None),
         }

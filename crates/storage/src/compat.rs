@@ -1,7 +1,13 @@
 //! Names from earlier releases. See `docs/develop/compatibility.md`.
 
-use crate::log::{
-    Dirtiness, Log, LogSlice, OffsetMapFull, StorageError, Throttle, UnverifiedBatch, next_to_clean,
+use ottla_types::Offset;
+
+use crate::{
+    fs::FileSystem,
+    log::{
+        Dirtiness, Log, LogSlice, OffsetMapFull, StorageError, Throttle, UnverifiedBatch,
+        next_to_clean, sync_together,
+    },
 };
 
 /// The former name of [`UnverifiedBatch`].
@@ -45,7 +51,23 @@ pub fn filthiest<'a, K>(logs: impl IntoIterator<Item = (K, &'a Dirtiness, f64)>)
     next_to_clean(logs)
 }
 
+/// The former name of [`sync_together`].
+#[deprecated(note = "renamed to `sync_together`")]
+pub fn put_on_file_together(
+    fs: &dyn FileSystem,
+    logs: &[&Log],
+) -> Option<Vec<Result<Offset, StorageError>>> {
+    sync_together(fs, logs)
+}
+
 impl Log {
+    /// The former name of [`Self::synced_end_offset`].
+    #[deprecated(note = "renamed to `synced_end_offset`")]
+    #[must_use]
+    pub fn on_file_end_offset(&self) -> Offset {
+        self.synced_end_offset()
+    }
+
     /// The former name of [`Self::write_index_entries`].
     ///
     /// # Errors

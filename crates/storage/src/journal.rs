@@ -11,7 +11,7 @@
 //!
 //! J1  a log has two end offsets that survive a power cut. Bytes before the *durable end*
 //!     ("promised" in the code) are in a synced commit or a synced file, and may be acknowledged.
-//!     Bytes before the *on-file end* are synced in the log's own files; only this end governs
+//!     Bytes before the *synced end* are synced in the log's own files; only this end governs
 //!     recovery points, indexes, producer snapshots, compaction and moves
 //! J2  the journal holds every byte of a log between these two ends
 //! J3  the space of an entry is reused only when its bytes are synced in the log's files, and a

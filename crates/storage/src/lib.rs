@@ -163,14 +163,13 @@ mod log;
 pub mod snapshot;
 
 #[expect(deprecated, reason = "names from earlier releases")]
-pub use compat::{FirstBatch, Full, Origin, Pace, Slice, filthiest};
+pub use compat::{FirstBatch, Full, Origin, Pace, Slice, filthiest, put_on_file_together};
 pub use fault::Fault;
 pub use log::{
     AbortedTransaction, AppendError, Appended, CleanError, CleanTools, Cleaned, Cut, Dirtiness,
     Log, LogConfig, LogSlice, LogSummary, OffsetMap, OffsetMapFull, OpenError, OpenState,
     ProducerBatch, ProducerState, ReadError, Recovered, StorageError, Throttle, TimestampedOffset,
-    UnverifiedBatch, Verification, VerificationGuard, close_together, next_to_clean,
-    put_on_file_together,
+    UnverifiedBatch, Verification, VerificationGuard, close_together, next_to_clean, sync_together,
 };
 // Re-exports, so that programs need only this crate.
 #[doc(inline)]

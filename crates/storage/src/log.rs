@@ -4,8 +4,8 @@
 //! indexes, producer snapshots, leader epochs. Not responsible for the checkpoints in the log
 //! directory, nor for the high watermark: callers pass it.
 //!
-//! L1  log start <= log end, and on-file end <= durable end <= log end; a recovery point is never past the
-//!     on-file end
+//! L1  log start <= log end, and synced end <= durable end <= log end; a recovery point is never past the
+//!     synced end
 //! L2  readers see whole batches only, and never bytes that were truncated and overwritten
 //! L3  records that a flush reported as durable survive a power cut
 //! L4  after a failed write or sync, other than for lack of space or descriptors, the log answers every
@@ -63,7 +63,7 @@ pub use clean::{
     CleanError, CleanTools, Cleaned, Dirtiness, OffsetMap, OffsetMapFull, Throttle, next_to_clean,
 };
 pub use config::LogConfig;
-pub use durability::{close::close_together, sync_together::put_on_file_together};
+pub use durability::{close::close_together, volume::sync_together};
 pub use error::{AppendError, ReadError, StorageError};
 pub use lookup::{AbortedTransaction, TimestampedOffset};
 pub use open::{Cut, OpenState, Recovered};
@@ -180,8 +180,8 @@ impl Log {
 
     /// Everything before this offset survives a power cut in the log's own files.
     #[must_use]
-    pub fn on_file_end_offset(&self) -> Offset {
-        Offset(self.published.on_file_end.load(Ordering::Acquire))
+    pub fn synced_end_offset(&self) -> Offset {
+        Offset(self.published.synced_end.load(Ordering::Acquire))
     }
 
     /// Bytes of all segments.

@@ -12,7 +12,7 @@ use ottla_protocol::{
         FetchSnapshotResponse, VoteRequest, VoteResponse,
     },
 };
-use ottla_quorum::{MetadataCommand, MetadataReply, RaftCall, raft_wire};
+use ottla_quorum::{MetadataCommand, MetadataReply, OpaqueCommand, raft_wire};
 use ottla_raft::Request;
 use ottla_types::{BrokerId, ErrorCode};
 
@@ -33,7 +33,7 @@ fn ask(
     leader_at: Option<(BrokerId, Address)>,
 ) -> Reply {
     let command = request.map(|(request, max_bytes)| {
-        MetadataCommand::Raft(Box::new(RaftCall::new(request, max_bytes, leader_at)))
+        MetadataCommand::Raft(Box::new(OpaqueCommand::new(request, max_bytes, leader_at)))
     });
     call.ask_controller(command, TIMEOUT_MS, respond)
 }

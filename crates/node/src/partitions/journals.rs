@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
-use ottla_storage::{Log, StorageError, journal::WRITE_BEHIND_BYTES, put_on_file_together};
+use ottla_storage::{Log, StorageError, journal::WRITE_BEHIND_BYTES, sync_together};
 use ottla_types::{Now, Offset, Saturate, Uuid};
 
 use super::{
@@ -184,7 +184,7 @@ impl HostedPartitions {
             let percent_left: u32 = (later.len() * 100 / logs.len()).saturate();
             let is_urgent = journal.leisure() * 2 <= percent_left;
             if can_sync_volume && is_urgent && later.len() >= MIN_LOGS_FOR_VOLUME_SYNC {
-                let ends = put_on_file_together(self.directories.fs(), rest);
+                let ends = sync_together(self.directories.fs(), rest);
                 can_sync_volume = ends.is_some();
                 flushed.extend(ends.unwrap_or_default());
                 continue;

@@ -45,7 +45,7 @@ fn acknowledged_records_of_many_partitions_survive_a_power_cut() {
     let behind = node.node().all_partitions();
     let behind = behind.iter().filter(|partition| {
         let log = partition.log();
-        log.on_file_end_offset() < log.durable_end_offset()
+        log.synced_end_offset() < log.durable_end_offset()
     });
     assert!(behind.count() > 0, "no log has records in the journal only");
     let left = fs.crash(Crash::LoseUnsynced);

@@ -119,7 +119,7 @@ fn one_commit_makes_many_logs_durable() {
     assert_eq!(ends, [Some(Offset(1)), Some(Offset(2))]);
     assert_eq!(home.fs.steps() - steps, 2, "a write and a sync");
     assert_eq!(logs[1].durable_end_offset(), Offset(2));
-    assert_eq!(logs[1].on_file_end_offset(), Offset(0));
+    assert_eq!(logs[1].synced_end_offset(), Offset(0));
     assert_eq!(logs[1].recovery_point(), Offset(0));
 
     append(&logs[0], "not promised");

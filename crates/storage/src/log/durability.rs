@@ -6,4 +6,4 @@ pub(super) mod flush_turns;
 pub(super) mod journaled;
 pub(super) mod membership;
 pub(super) mod sync;
-pub(super) mod sync_together;
+pub(super) mod volume;

@@ -26,10 +26,10 @@ pub(super) struct Published {
     pub(super) append_positions: Mutex<AppendPositions>,
     pub(super) log_start: AtomicI64,
     pub(super) log_end: AtomicI64,
-    /// Never behind `on_file_end`, and past it for what the journal of the directory holds.
+    /// Never behind `synced_end`, and past it for what the journal of the directory holds.
     pub(super) durable_end: AtomicI64,
     /// Everything before this offset is in synced files.
-    pub(super) on_file_end: AtomicI64,
+    pub(super) synced_end: AtomicI64,
     /// Everything before this offset is in the index files, closing entries included.
     pub(super) checkpointed: AtomicI64,
     /// Bytes of all segments.
@@ -60,7 +60,7 @@ impl Published {
             log_start: AtomicI64::new(log_start.0),
             log_end: AtomicI64::new(view.end.0),
             durable_end: AtomicI64::new(durable_end.0),
-            on_file_end: AtomicI64::new(durable_end.0),
+            synced_end: AtomicI64::new(durable_end.0),
             checkpointed: AtomicI64::new(durable_end.0),
             size: AtomicU64::new(size),
             truncations: Arc::default(),
@@ -80,10 +80,10 @@ impl Published {
     }
 
     /// Notes that everything before `end` is in synced files.
-    pub(super) fn put_on_file(&self, end: Offset) {
+    pub(super) fn raise_synced_end(&self, end: Offset) {
         // In this order, so that the durable end is never behind.
         self.durable_end.fetch_max(end.0, Ordering::AcqRel);
-        self.on_file_end.fetch_max(end.0, Ordering::AcqRel);
+        self.synced_end.fetch_max(end.0, Ordering::AcqRel);
     }
 
     /// Shows the log with its end moved up.
@@ -108,7 +108,7 @@ impl Published {
         self.size.store(size, Ordering::Release);
         self.log_end.store(end, Ordering::Release);
         self.lowest_truncation.fetch_min(end, Ordering::AcqRel);
-        self.on_file_end.fetch_min(end, Ordering::AcqRel);
+        self.synced_end.fetch_min(end, Ordering::AcqRel);
         self.durable_end.fetch_min(end, Ordering::AcqRel);
         self.checkpointed.fetch_min(end, Ordering::AcqRel);
         self.log_start.fetch_min(end, Ordering::AcqRel);
@@ -122,7 +122,7 @@ impl Published {
         let ends = [
             &self.log_start,
             &self.durable_end,
-            &self.on_file_end,
+            &self.synced_end,
             &self.checkpointed,
         ];
         for end in ends {

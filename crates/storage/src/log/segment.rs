@@ -42,7 +42,7 @@ pub(crate) struct Segment {
     promised: AtomicU64,
     /// Bytes whose writeback has started. Only a hint.
     written: AtomicU64,
-    /// Bytes that are not read again after a crash.
+    /// The length of the checkpointed prefix, which recovery skips.
     checkpointed: AtomicU64,
     /// Whether the index files are complete and synced.
     sealed: AtomicBool,

@@ -125,7 +125,7 @@ fn a_reused_ring_is_recovered_without_either_header() {
         }
         assert_eq!(try_recover(&changed(&home, |_| ())).unwrap().damage, None);
     }
-    assert!(log.on_file_end_offset() < log.log_end_offset());
+    assert!(log.synced_end_offset() < log.log_end_offset());
     for lost in [0..BLOCK, BLOCK..2 * BLOCK, 0..2 * BLOCK] {
         let fs = changed(&home, |bytes| bytes[lost].fill(7));
         recover_damaged(&fs);

@@ -48,7 +48,7 @@ fn written_bytes_stay_in_the_journal_until_they_are_synced() {
     home.commit(&[&log]);
     assert_eq!(home.journal.write_behind(), 2 * STEP);
     home.journal.release().unwrap();
-    assert_eq!(log.on_file_end_offset(), Offset(0));
+    assert_eq!(log.synced_end_offset(), Offset(0));
     assert_eq!(values(&open(&home.after_power_cut(), "a-0")), values(&log));
 }
 

@@ -22,7 +22,7 @@ impl Log {
     /// [`StorageError`]; a failed sync takes the log out of service.
     pub fn flush(&self) -> Result<Offset, StorageError> {
         let wanted = self.log_end_offset();
-        let is_done = || self.on_file_end_offset() >= wanted;
+        let is_done = || self.synced_end_offset() >= wanted;
         let Some(_turn) = self.flush_turns.take_unless(is_done) else {
             return Ok(self.durable_end_offset());
         };
@@ -47,7 +47,7 @@ impl Log {
         let wait_ms = self.config().flush_ms;
         let last = Mono(self.flushed_at.load(Ordering::Acquire));
         let waited_ms: i64 = now.mono.since(last).as_millis().saturate();
-        if waited_ms < wait_ms || self.on_file_end_offset() >= self.log_end_offset() {
+        if waited_ms < wait_ms || self.synced_end_offset() >= self.log_end_offset() {
             return Ok(false);
         }
         self.flush()?;
@@ -105,7 +105,7 @@ impl Log {
             .unwrap_or_else(|| view.active());
         checkpointed
             .max(Offset(first_open.base()))
-            .min(self.on_file_end_offset())
+            .min(self.synced_end_offset())
     }
 
     /// Bytes that would be read if the process crashed now.
@@ -198,7 +198,8 @@ impl Log {
         let closed = view.segments.len() - 1;
         self.sync_segments(&view, closed)?;
         self.sync_names()?;
-        self.published.put_on_file(Offset(view.active().base()));
+        self.published
+            .raise_synced_end(Offset(view.active().base()));
         // Compaction writes segments with complete indexes, so their epochs must be in the file (E2).
         self.write_epochs(&mut flushing)?;
         self.seal_closed_segments(&mut flushing)
@@ -210,9 +211,9 @@ impl Log {
         let view = self.view();
         self.sync_segments(&view, view.segments.len())?;
         self.sync_names()?;
-        self.published.put_on_file(view.end);
+        self.published.raise_synced_end(view.end);
         if let Some((journal, position)) = journal {
-            journal.note_on_file(position);
+            journal.note_synced(position);
         }
         Ok(self.durable_end_offset())
     }
@@ -223,8 +224,8 @@ impl Log {
         view: &View,
         count: usize,
     ) -> Result<(), StorageError> {
-        // The segment before the on-file end may have been trimmed since its last sync.
-        let first = view.floor(self.on_file_end_offset().plus(-1));
+        // The segment before the synced end may have been trimmed since its last sync.
+        let first = view.floor(self.synced_end_offset().plus(-1));
         for index in first..count {
             let Some(segment) = view.segments.get(index) else {
                 break;

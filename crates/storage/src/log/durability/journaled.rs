@@ -98,7 +98,7 @@ impl Log {
         let truncations = self.published.truncation_count();
         let view = self.view();
         self.status.check_open()?;
-        let first = view.floor(self.on_file_end_offset().plus(-1));
+        let first = view.floor(self.synced_end_offset().plus(-1));
         let (mut pieces, mut unsynced) = (Vec::new(), 0);
         for (index, segment) in view.segments.iter().enumerate().skip(first) {
             let (from, to) = (segment.promised(), view.size_of(index));

@@ -56,7 +56,7 @@ impl Member {
     }
 
     /// Notes that the log's bytes in all commits before `position` are synced in its own files.
-    pub(crate) fn note_on_file(&self, position: u64) {
+    pub(crate) fn note_synced(&self, position: u64) {
         let mut span = self.span.lock();
         let is_behind = span.newest.is_some_and(|newest| newest >= position);
         span.oldest = span
@@ -122,8 +122,8 @@ impl Membership {
     }
 
     /// Notes that the log's journal entries before `position` are synced in its own files.
-    pub(crate) fn note_on_file(&self, position: u64) {
-        self.member.note_on_file(position);
+    pub(crate) fn note_synced(&self, position: u64) {
+        self.member.note_synced(position);
     }
 
     /// Whether some of the log's journal entries before `position` may not be synced in its own

@@ -24,7 +24,7 @@ pub enum Verification {
     /// None: `transaction.partition.verification.enable` is off.
     #[default]
     Off,
-    /// The transaction is open in this log, or the guard is valid.
+    /// The append needs an open transaction in this log, or a valid guard.
     Required(Option<VerificationGuard>),
     /// For the marker of a producer whose epoch rises with every transaction (KIP-1228): it ends only a
     /// transaction with a lower epoch, so that a delayed marker does not end the next one.

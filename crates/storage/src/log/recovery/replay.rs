@@ -79,8 +79,8 @@ impl Opening {
         self.remove_snapshots(dropped)
     }
 
-    /// Removes the doubtful snapshots, except those that show that a gap in the offsets is due to
-    /// compaction.
+    /// Removes the producer snapshots past the recovery point. A snapshot at an offset gap stays, as proof that
+    /// compaction caused the gap.
     pub(in crate::log) fn drop_doubtful_snapshots(&mut self) -> Result<(), StorageError> {
         let mut dropped = std::mem::take(&mut self.doubtful_snapshots);
         dropped.retain(|offset| !self.gap_snapshots.contains(offset));

@@ -1,7 +1,7 @@
 use std::io::ErrorKind;
 
 use super::*;
-use crate::{StorageError, fs::Crash, log::put_on_file_together};
+use crate::{StorageError, fs::Crash, log::sync_together};
 
 fn is_latched(result: Result<impl std::fmt::Debug, StorageError>) -> bool {
     matches!(result, Err(StorageError::Latched(_)))
@@ -321,7 +321,7 @@ fn records_of_a_failed_sync_are_written_again_by_the_next_start() {
     let syncs: [fn(&MemoryFileSystem, &Log) -> bool; 3] = [
         |_, log| log.flush().is_ok(),
         |fs, log| {
-            let ends = put_on_file_together(fs, &[log]).unwrap();
+            let ends = sync_together(fs, &[log]).unwrap();
             ends.iter().all(Result::is_ok)
         },
         |_, log| log.close_clean().is_ok(),

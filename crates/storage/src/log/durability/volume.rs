@@ -21,7 +21,7 @@ struct Mark {
 /// Syncs everything that was appended to these logs before the call, with one sync of their volume.
 /// Other threads may keep appending. Returns the end of the durable part of each, in order, or
 /// `None` if the file system cannot sync a whole volume.
-pub fn put_on_file_together(
+pub fn sync_together(
     fs: &dyn FileSystem,
     logs: &[&Log],
 ) -> Option<Vec<Result<Offset, StorageError>>> {
@@ -64,7 +64,7 @@ impl Log {
     /// bytes that are left, and returns how many are written next.
     pub fn begin_writing(&self, mut next: impl FnMut(u64) -> u64) {
         let view = self.view();
-        let first = view.floor(self.on_file_end_offset().plus(-1));
+        let first = view.floor(self.synced_end_offset().plus(-1));
         for (index, segment) in view.segments.iter().enumerate().skip(first) {
             let (mut from, to) = (segment.written(), view.size_of(index));
             // A file that cannot be opened now is written when it is synced.
@@ -84,14 +84,14 @@ impl Log {
         if self.published.truncation_count() != mark.truncations {
             return;
         }
-        let first = mark.view.floor(self.on_file_end_offset().plus(-1));
+        let first = mark.view.floor(self.synced_end_offset().plus(-1));
         for (index, segment) in mark.view.segments.iter().enumerate().skip(first) {
             segment.raise_synced(mark.view.size_of(index));
         }
-        self.published.put_on_file(mark.view.end);
+        self.published.raise_synced_end(mark.view.end);
         drop(view);
         if let Some(journal) = self.journal.get() {
-            journal.note_on_file(mark.position);
+            journal.note_synced(mark.position);
         }
     }
 }
