@@ -84,7 +84,7 @@ pub use consumer::re2::compile as compile_re2;
 pub use consumer::{RegexJob, RegexMatches, TopicFilter};
 pub use coordinator::Coordinator;
 pub use journal::{Output, Transaction, WriteId};
-pub use record::{KeyValue, RecordFault};
+pub use record::{KeyValue, OFFSETS_TOPIC, RecordFault};
 pub use request::{Call, GroupReply, GroupRequest};
 pub use share::{ShareCallId, ShareStateCall, ShareStateRequest, ShareStateResult};
 pub use topics::{Topic, Topics};

@@ -16,6 +16,9 @@ use crate::{
     consumer, share, streams,
 };
 
+/// The internal topic with group metadata and committed offsets.
+pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
 /// Key and value of a record. A record without a value is a tombstone.
 pub type KeyValue = (Vec<u8>, Option<Vec<u8>>);
 

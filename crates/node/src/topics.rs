@@ -1,5 +1,6 @@
 //! Topics: the internal ones, the partition of each coordinator in them, and the description of a new topic.
 
+pub use ottla_groups::OFFSETS_TOPIC;
 use ottla_metadata::{Image, ManualAssignment, NewTopic};
 use ottla_protocol::{
     hash::coordinator_partition, messages::create_topics_request::CreatableTopic,
@@ -10,8 +11,6 @@ use ottla_types::{BrokerId, PartitionIndex};
 /// Topics with state of the cluster. Clients may not write to them.
 const INTERNAL_TOPICS: [&str; 3] = [OFFSETS_TOPIC, TRANSACTION_TOPIC, SHARE_STATE_TOPIC];
 
-/// Group metadata and committed offsets.
-pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// State of transactional ids.
 pub(crate) const TRANSACTION_TOPIC: &str = "__transaction_state";
 /// State of share partitions.

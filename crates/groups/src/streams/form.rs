@@ -8,15 +8,12 @@ use ottla_types::ErrorCode;
 
 use crate::{
     epochs::{JOIN, LEAVE},
+    record::OFFSETS_TOPIC,
     refusals::Refusal,
 };
 
 /// Topics of the brokers, which an application may not use.
-const BROKER_TOPICS: [&str; 3] = [
-    "__consumer_offsets",
-    "__transaction_state",
-    "__share_group_state",
-];
+const BROKER_TOPICS: [&str; 3] = [OFFSETS_TOPIC, "__transaction_state", "__share_group_state"];
 const TOPIC_NAME_LENGTH_MAX: usize = 249;
 
 pub(crate) fn check_form(request: &StreamsGroupHeartbeatRequest<'static>) -> Result<(), Refusal> {
