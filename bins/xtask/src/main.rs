@@ -5,7 +5,7 @@ use std::{fmt::Display, path::Path, process::ExitCode};
 
 const USAGE: &str = "\
 usage: cargo xtask codegen           write crates/protocol/src/generated and docs/reference/protocol-matrix.md
-       cargo xtask tidy              checks of dependencies, generated files, unfinished work, large files
+       cargo xtask tidy              checks of dependencies, generated files, links, unfinished work, large files
        cargo xtask compat [--baseline COMMIT]
                                      checks the public API of every crate against the latest release
        cargo xtask packages [--no-verify | --contents-only]

@@ -2,8 +2,9 @@
 //!
 //! The checks find dependencies between crates or modules that `docs/develop/edges.txt` does not allow, heavy libraries in crates that
 //! must do without them, libraries that `cargo run` and `cargo test` would each build, outdated generated files, marks of
-//! unfinished work, and files that are too long. Reports all findings.
+//! unfinished work, broken links and paths in the docs, and files that are too long. Reports all findings.
 
+mod docs;
 mod footprint;
 mod layers;
 mod shared_build;
@@ -104,6 +105,7 @@ pub fn run(root: &Path) -> Result<(), TidyError> {
     ] {
         collect(&root.join(top), &mut files)?;
     }
+    findings.extend(docs::check(root, &files)?);
     for path in files {
         let place = path
             .strip_prefix(root)
