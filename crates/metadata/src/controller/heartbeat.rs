@@ -51,7 +51,7 @@ pub struct LostContact {
     pub broker: BrokerId,
     /// Epoch of its registration.
     pub broker_epoch: BrokerEpoch,
-    /// When that began. If there was a heartbeat since, the session goes on.
+    /// The time at which contact was lost. A later heartbeat keeps the session alive.
     pub since: Mono,
     /// The session ends after this time unless there is another heartbeat.
     pub grace: Duration,
