@@ -1,4 +1,7 @@
-//! The final errors of the tools for partitions and replicas: an exception with its cause, or a bare message.
+//! The error with which a tool ends: an exception with its cause, a bare message, or a mistake in the command line.
+//!
+//! Apache Kafka's tools print the same error in different forms, so each tool chooses one of the `report` methods.
+//! The group tools have their own error, since they also choose the exit code by the kind of failure.
 
 use std::{ffi::OsString, fmt::Display};
 
@@ -11,8 +14,6 @@ use crate::{
     print::report,
     shared::runtime,
 };
-
-const TERSE: &str = "org.apache.kafka.tools.TerseException";
 
 /// Runs `execute` unless the command line asks for the help or lacks a `required` option. Returns the exit code.
 pub(crate) fn run(
@@ -41,15 +42,35 @@ pub(crate) fn run(
 /// The error with which a tool ends.
 #[derive(Clone, Debug)]
 pub(crate) struct ToolError {
+    kind: Kind,
     exception: Exception,
     /// A more precise reason, such as the line of a file. A terminal gets only this.
     cause: Option<Box<Exception>>,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    Thrown,
+    Terse,
+    Usage,
+}
+
 impl ToolError {
     /// An error of which Apache Kafka's tools print only the message.
     pub(crate) fn terse(message: impl Into<String>) -> Self {
-        Exception::new(TERSE, message).into()
+        let exception = Exception::new("org.apache.kafka.tools.TerseException", message);
+        Self {
+            kind: Kind::Terse,
+            ..exception.into()
+        }
+    }
+
+    /// A mistake in the command line. The table of options follows its message.
+    pub(crate) fn usage(message: impl Into<String>) -> Self {
+        Self {
+            kind: Kind::Usage,
+            ..Exception::illegal_argument(message).into()
+        }
     }
 
     /// An `AdminCommandFailedException`.
@@ -74,13 +95,43 @@ impl ToolError {
     /// This error inside a `RuntimeException`.
     pub(crate) fn unchecked(self) -> Self {
         Self {
+            kind: Kind::Thrown,
             exception: Exception::new("java.lang.RuntimeException", self.exception.to_string()),
             cause: self.cause.or_else(|| Some(Box::new(self.exception))),
         }
     }
 
     pub(crate) fn is_terse(&self) -> bool {
-        self.exception.class == TERSE
+        self.kind == Kind::Terse
+    }
+
+    pub(crate) fn is_usage(&self) -> bool {
+        self.kind == Kind::Usage
+    }
+
+    pub(crate) const fn exception(&self) -> &Exception {
+        &self.exception
+    }
+
+    /// The exception that is explained on a terminal.
+    fn reason(&self) -> &Exception {
+        self.cause.as_deref().unwrap_or(&self.exception)
+    }
+
+    /// Prints only the message. Returns the exit code.
+    pub(crate) fn report_message(&self, io: &Io) -> i32 {
+        report::failure(io, self.reason(), || {
+            io.err.line(self.exception.text());
+            1
+        })
+    }
+
+    /// Prints the message, and unless it is terse, the exception and an empty line. Returns the exit code.
+    pub(crate) fn report_trace(&self, io: &Io) -> i32 {
+        if self.is_terse() {
+            return self.report_message(io);
+        }
+        report::failure(io, self.reason(), || report::trace(io, &self.exception))
     }
 
     /// Prints the message after `prefix` to `sink`, and unless it is terse, the exception, its cause and an
@@ -113,9 +164,22 @@ impl ToolError {
 impl From<Exception> for ToolError {
     fn from(exception: Exception) -> Self {
         Self {
+            kind: Kind::Thrown,
             exception,
             cause: None,
         }
+    }
+}
+
+impl From<String> for ToolError {
+    fn from(message: String) -> Self {
+        Self::terse(message)
+    }
+}
+
+impl From<&str> for ToolError {
+    fn from(message: &str) -> Self {
+        Self::terse(message)
     }
 }
 

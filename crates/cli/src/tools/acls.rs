@@ -23,10 +23,10 @@ use crate::{
         output::{self, Format},
         report,
     },
-    shared::{connect, runtime},
+    shared::{connect, runtime, tool_error::ToolError},
 };
 use options::USAGE;
-use selection::{Acls, Entry, Failure, by_resource};
+use selection::{Acls, Entry, by_resource};
 
 pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
 
@@ -43,8 +43,9 @@ pub(crate) fn run(arguments: Vec<OsString>, mut io: Io) -> i32 {
     runtime::run(&io, async {
         match execute(&parsed, input, &io).await {
             Ok(()) => 0,
-            Err(Failure::Usage(message)) => USAGE.refuse(&io.err, message),
-            Err(Failure::Exception(exception)) => report::failure(&io, &exception, || {
+            Err(error) if error.is_usage() => USAGE.refuse(&io.err, error.exception().text()),
+            Err(error) => report::failure(&io, error.exception(), || {
+                let exception = error.exception();
                 let message = exception.text();
                 io.out.line(format_args!(
                     "Error while executing ACL command: {message}\n{exception}\n"
@@ -55,7 +56,7 @@ pub(crate) fn run(arguments: Vec<OsString>, mut io: Io) -> i32 {
     })
 }
 
-async fn execute(parsed: &Parsed, input: Box<dyn Read + Send>, io: &Io) -> Result<(), Failure> {
+async fn execute(parsed: &Parsed, input: Box<dyn Read + Send>, io: &Io) -> Result<(), ToolError> {
     let format = Format::parse(parsed.value("output")?)?;
     let admin = connect::admin_of(parsed, &io.err)?;
     if parsed.has("list") {
@@ -75,18 +76,17 @@ fn lines<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> String {
     lines.join("\n")
 }
 
-async fn add(admin: &Admin, parsed: &Parsed, out: &Sink) -> Result<(), Failure> {
+async fn add(admin: &Admin, parsed: &Parsed, out: &Sink) -> Result<(), ToolError> {
     let pattern_type = selection::pattern_type(parsed)?;
     if !matches!(pattern_type, PatternType::LITERAL | PatternType::PREFIXED) {
-        return Err(Failure::Usage(format!(
+        return Err(ToolError::usage(format!(
             "A '--resource-pattern-type' value of '{pattern_type}' is not valid when adding acls."
         )));
     }
     let selected = selection::selected(parsed)?;
     if selected.values().any(|entries| entries.is_empty()) {
-        return Err(Failure::Usage(
-            "You must specify one of: --allow-principal, --deny-principal when trying to add ACLs."
-                .to_owned(),
+        return Err(ToolError::usage(
+            "You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.",
         ));
     }
     for (pattern, entries) in &selected {
@@ -123,7 +123,7 @@ async fn remove(
     parsed: &Parsed,
     mut answers: Answers,
     io: &Io,
-) -> Result<(), Failure> {
+) -> Result<(), ToolError> {
     for (pattern, entries) in &selection::selected(parsed)? {
         if !parsed.has("force") {
             io.out.line(if entries.is_empty() {
@@ -167,7 +167,7 @@ async fn confirm(mut answers: Answers, is_interactive: bool) -> Result<(bool, An
     read.map_err(|error| Exception::of_file("standard input", &error))
 }
 
-async fn list(admin: &Admin, parsed: &Parsed, format: Format, out: &Sink) -> Result<(), Failure> {
+async fn list(admin: &Admin, parsed: &Parsed, format: Format, out: &Sink) -> Result<(), ToolError> {
     let mut filters: Vec<_> = selection::patterns(parsed)?
         .iter()
         .map(|it| it.filter(None))

@@ -16,10 +16,7 @@ use crate::{
         output::{self, Format},
         pretty_table::printable,
     },
-    shared::{
-        admin_tool::{self, Failure},
-        connect, runtime,
-    },
+    shared::{admin_tool, connect, runtime, tool_error::ToolError},
 };
 
 const BOOTSTRAP: Group = Group::exclusive().required();
@@ -84,11 +81,11 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
     };
     runtime::run(&io, async {
         let result = execute(&matches, &io).await;
-        result.map_or_else(|failure| failure.report(&io), |()| 0)
+        result.map_or_else(|error| error.report_trace(&io), |()| 0)
     })
 }
 
-async fn execute(matches: &Matches, io: &Io) -> Result<(), Failure> {
+async fn execute(matches: &Matches, io: &Io) -> Result<(), ToolError> {
     let format = admin_tool::format(matches, &["cluster-id", "list-endpoints"])?;
     let notices = match format {
         Format::Text => &io.out,
@@ -117,7 +114,7 @@ fn config_file<'a>(matches: &'a Matches, notices: &Sink) -> Result<Option<&'a st
     }
 }
 
-async fn cluster_id(admin: &Admin, format: Format, out: &Sink) -> Result<(), Failure> {
+async fn cluster_id(admin: &Admin, format: Format, out: &Sink) -> Result<(), ToolError> {
     match (format, admin.describe_cluster(false).await?.id) {
         (Format::Json, id) => output::json(out, &json!({ "clusterId": id })),
         (Format::Text, Some(id)) => out.line(format_args!("Cluster ID: {}", printable(out, &id))),
@@ -128,7 +125,7 @@ async fn cluster_id(admin: &Admin, format: Format, out: &Sink) -> Result<(), Fai
     Ok(())
 }
 
-async fn unregister(admin: &Admin, id: i32, out: &Sink) -> Result<(), Failure> {
+async fn unregister(admin: &Admin, id: i32, out: &Sink) -> Result<(), ToolError> {
     match admin.unregister_broker(id).await {
         Ok(()) => out.line(format_args!("Broker {id} is no longer registered.")),
         Err(error) if is_unsupported(&error) && !out.is_terminal() => {
@@ -144,7 +141,7 @@ async fn list_endpoints(
     include_fenced: bool,
     format: Format,
     out: &Sink,
-) -> Result<(), Failure> {
+) -> Result<(), ToolError> {
     let are_controllers = admin.cluster().is_for_controllers();
     if include_fenced && are_controllers {
         let text =

@@ -16,10 +16,10 @@ use crate::{
     io::{Io, Sink, lossy},
     print::output::{self, Format},
     shared::{
-        admin_tool::{self, Failure},
-        connect,
+        admin_tool, connect,
         feature_levels::{print_dependencies, print_mapping, release},
         runtime,
+        tool_error::ToolError,
     },
 };
 use options::PROGRAM;
@@ -34,11 +34,11 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
     };
     runtime::run(&io, async {
         let result = execute(&matches, &io).await;
-        result.unwrap_or_else(|failure| failure.report_message(&io))
+        result.unwrap_or_else(|error| error.report_message(&io))
     })
 }
 
-async fn execute(matches: &Matches, io: &Io) -> Result<i32, Failure> {
+async fn execute(matches: &Matches, io: &Io) -> Result<i32, ToolError> {
     let format = admin_tool::format(matches, &["describe"])?;
     match matches.command {
         "version-mapping" => print_mapping(matches.value("--release-version"), &io.out)?,
@@ -71,7 +71,7 @@ async fn describe(
     node: Option<i32>,
     format: Format,
     out: &Sink,
-) -> Result<(), Failure> {
+) -> Result<(), ToolError> {
     if let Some(id @ ..0) = node {
         return Err(format!("Invalid node id {id}: must be non-negative.").into());
     }
@@ -112,7 +112,7 @@ fn level_text(feature: &str, level: i16) -> String {
 }
 
 /// `upgrade`, `downgrade` and `disable`.
-async fn update(admin: &Admin, matches: &Matches, out: &Sink) -> Result<(), Failure> {
+async fn update(admin: &Admin, matches: &Matches, out: &Sink) -> Result<(), ToolError> {
     let verb = matches.command;
     let updates = updates(matches, out)?;
     if updates.is_empty() {

@@ -11,10 +11,7 @@ use ottla_config::Properties;
 use crate::{
     args::{argparse::Matches, syntax::Syntax},
     io::{Io, lossy},
-    shared::{
-        admin_tool::{self, Failure},
-        connect, runtime,
-    },
+    shared::{admin_tool, connect, runtime, tool_error::ToolError},
 };
 use options::PROGRAM;
 
@@ -28,11 +25,11 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
     };
     runtime::run(&io, async {
         let result = execute(&matches, &io).await;
-        result.map_or_else(|failure| failure.report(&io), |()| 0)
+        result.map_or_else(|error| error.report_trace(&io), |()| 0)
     })
 }
 
-async fn execute(matches: &Matches, io: &Io) -> Result<(), Failure> {
+async fn execute(matches: &Matches, io: &Io) -> Result<(), ToolError> {
     let format = admin_tool::format(matches, &["describe"])?;
     let file = matches.value("--command-config");
     if let Some(path) = file.filter(|path| !Path::new(path).exists()) {

@@ -17,32 +17,21 @@ use crate::{
     io::{Io, Sink, lossy},
     java::exception::Exception,
     print::{output::Format, report},
-    shared::{
-        admin_tool::{self, Failure},
-        connect, runtime,
-    },
+    shared::{admin_tool, connect, runtime, tool_error::ToolError},
 };
 use options::PROGRAM;
 
-/// The error with which the tool ends.
-#[derive(Debug)]
-enum Error {
-    /// A mistake in the command line, or a transaction that does not exist.
-    Refused(Failure),
-    /// The step that failed, and its cause.
-    Step(String, Exception),
-    /// A client that cannot be created.
-    Uncaught(Exception),
+/// The error of a step that has failed because of `cause`.
+fn failed_step(step: &str, cause: &Exception) -> ToolError {
+    let message = format!("{step}: {}", cause.text());
+    ToolError::terse(format!(
+        "{message}. Enable debug logging for additional detail."
+    ))
+    .caused_by(Exception::new(&cause.class, message))
 }
 
-impl<T: Into<Failure>> From<T> for Error {
-    fn from(failure: T) -> Self {
-        Self::Refused(failure.into())
-    }
-}
-
-fn step<E: Into<Exception>>(step: impl Into<String>) -> impl FnOnce(E) -> Error {
-    |cause| Error::Step(step.into(), cause.into())
+fn step<E: Into<Exception>>(step: impl Into<String>) -> impl FnOnce(E) -> ToolError {
+    |cause| failed_step(&step.into(), &cause.into())
 }
 
 pub(crate) const SYNTAX: Syntax = Syntax::Argparse(&PROGRAM);
@@ -54,32 +43,24 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
         Err(code) => return code,
     };
     runtime::run(&io, async {
-        match execute(&matches, &io).await {
-            Ok(()) => 0,
-            Err(Error::Refused(failure)) => failure.report_message(&io),
-            Err(Error::Uncaught(exception)) => report::uncaught(&io, &exception),
-            Err(Error::Step(step, cause)) => {
-                let message = format!("{step}: {}", cause.text());
-                report::failure(&io, &Exception::new(&cause.class, &message), || {
-                    io.err.line(format_args!(
-                        "{message}. Enable debug logging for additional detail."
-                    ));
-                    1
-                })
-            }
-        }
+        let result = execute(&matches, &io).await;
+        result.unwrap_or_else(|error| error.report_message(&io))
     })
 }
 
-async fn execute(matches: &Matches, io: &Io) -> Result<(), Error> {
+/// Runs the sub-command, and returns the exit code.
+async fn execute(matches: &Matches, io: &Io) -> Result<i32, ToolError> {
     let with_json = ["list", "describe", "describe-producers", "find-hanging"];
     let format = admin_tool::format(matches, &with_json)?;
     let properties = connect::properties_of(matches.value("--command-config"))
         .map_err(step("Failed to load admin client properties"))?;
     let admin = connect::admin(admin_tool::bootstrap(matches)?, &properties, &io.err);
-    let admin = &admin.map_err(Error::Uncaught)?;
+    let admin = match &admin {
+        Ok(admin) => admin,
+        Err(exception) => return Ok(report::uncaught(io, exception)),
+    };
     let out = &io.out;
-    match matches.command {
+    let result = match matches.command {
         "list" => list(admin, matches, format, out).await,
         "describe" => describe(admin, matches, format, out).await,
         "describe-producers" => describe_producers(admin, matches, format, out).await,
@@ -90,10 +71,16 @@ async fn execute(matches: &Matches, io: &Io) -> Result<(), Error> {
             let failed = step(format!("Failed to force terminate transactionalId `{id}`"));
             admin.force_terminate_transaction(id).await.map_err(failed)
         }
-    }
+    };
+    result.map(|()| 0)
 }
 
-async fn list(admin: &Admin, matches: &Matches, format: Format, out: &Sink) -> Result<(), Error> {
+async fn list(
+    admin: &Admin,
+    matches: &Matches,
+    format: Format,
+    out: &Sink,
+) -> Result<(), ToolError> {
     let mut filter = TransactionFilter::default();
     let millis = matches.long("--duration-filter");
     let millis = millis.and_then(|millis| millis.try_into().ok());
@@ -110,7 +97,7 @@ async fn describe(
     matches: &Matches,
     format: Format,
     out: &Sink,
-) -> Result<(), Error> {
+) -> Result<(), ToolError> {
     let id = matches.value("--transactional-id").unwrap_or_default();
     let failed = format!("Failed to describe transaction state of transactional-id `{id}`");
     let description = admin.describe_transaction(id).await.map_err(step(failed))?;
@@ -123,7 +110,7 @@ async fn describe_producers(
     matches: &Matches,
     format: Format,
     out: &Sink,
-) -> Result<(), Error> {
+) -> Result<(), ToolError> {
     let partition = partition(matches);
     let broker = matches.integer("--broker-id");
     let replica = broker.map_or_else(|| "leader".to_owned(), |id| format!("broker {id}"));
@@ -138,7 +125,7 @@ async fn find_hanging(
     matches: &Matches,
     format: Format,
     out: &Sink,
-) -> Result<(), Error> {
+) -> Result<(), ToolError> {
     let mut search = HangingSearch::default();
     search.broker = matches.integer("--broker-id");
     search.topic = matches.value("--topic").map(Into::into);
@@ -153,14 +140,14 @@ async fn find_hanging(
         return Err("The --partition argument requires --topic to be provided".into());
     }
     let hanging = admin.find_hanging_transactions(&search).await;
-    let hanging = hanging.map_err(|error| Error::Step(error.step, error.cause.into()))?;
+    let hanging = hanging.map_err(|error| failed_step(&error.step, &error.cause.into()))?;
     print::hanging(&hanging, format, out);
     Ok(())
 }
 
 const UNIDENTIFIED: &str = "The transaction to abort must be identified either with --start-offset (for brokers on 3.0 or above) or with --producer-id, --producer-epoch, and --coordinator-epoch (for older brokers)";
 
-async fn abort(admin: &Admin, matches: &Matches) -> Result<(), Error> {
+async fn abort(admin: &Admin, matches: &Matches) -> Result<(), ToolError> {
     let partition = partition(matches);
     let spec = match (
         matches.long("--start-offset"),

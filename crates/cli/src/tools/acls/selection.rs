@@ -15,34 +15,8 @@ use crate::{
         options::{ParseError, Parsed},
         principal::principals,
     },
-    java::exception::Exception,
+    shared::tool_error::ToolError,
 };
-
-/// The reason why a command fails.
-#[derive(Debug)]
-pub(super) enum Failure {
-    /// A mistake that is printed with the table of options.
-    Usage(String),
-    Exception(Exception),
-}
-
-impl From<Exception> for Failure {
-    fn from(exception: Exception) -> Self {
-        Self::Exception(exception)
-    }
-}
-
-impl From<ParseError> for Failure {
-    fn from(error: ParseError) -> Self {
-        Self::Exception(error.into())
-    }
-}
-
-impl From<ottla_client::ClientError> for Failure {
-    fn from(error: ottla_client::ClientError) -> Self {
-        Self::Exception(Exception::of_call(error))
-    }
-}
 
 /// A resource pattern, or a filter for such patterns.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -191,12 +165,14 @@ pub(super) fn patterns(parsed: &Parsed) -> Result<BTreeSet<Pattern>, ParseError>
 }
 
 /// The ACLs to add or remove. A resource has no entries if no principal was named.
-pub(super) fn selected(parsed: &Parsed) -> Result<Acls, Failure> {
+pub(super) fn selected(parsed: &Parsed) -> Result<Acls, ToolError> {
     let (is_producer, is_consumer) = (parsed.has("producer"), parsed.has("consumer"));
     let named = operations(parsed);
     let mut patterns = patterns(parsed)?;
     if patterns.is_empty() {
-        return Err(Failure::Usage("You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>".to_owned()));
+        return Err(ToolError::usage(
+            "You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>",
+        ));
     }
     if parsed.has("idempotent") {
         patterns.insert(Pattern::cluster());
@@ -218,7 +194,7 @@ pub(super) fn selected(parsed: &Parsed) -> Result<Acls, Failure> {
         if entries.iter().any(|it| !supported.contains(&it.operation)) {
             let names: Vec<_> = supported.iter().map(Op::to_string).collect();
             let (resource_type, names) = (pattern.resource_type, names.join(", "));
-            return Err(Failure::Usage(format!(
+            return Err(ToolError::usage(format!(
                 "ResourceType {resource_type} only supports operations [{names}]"
             )));
         }
@@ -252,7 +228,7 @@ fn operations(parsed: &Parsed) -> Vec<Op> {
 }
 
 /// An entry for each combination of principal, host and operation.
-fn entries(parsed: &Parsed, operations: &[Op]) -> Result<BTreeSet<Entry>, Failure> {
+fn entries(parsed: &Parsed, operations: &[Op]) -> Result<BTreeSet<Entry>, ToolError> {
     let mut entries = BTreeSet::new();
     for (prefix, permission) in [("allow", Permission::ALLOW), ("deny", Permission::DENY)] {
         let mut hosts = parsed.values(&format!("{prefix}-host"));

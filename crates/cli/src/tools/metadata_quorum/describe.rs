@@ -14,7 +14,7 @@ use crate::{
         output::{self, Format},
         pretty_table,
     },
-    shared::admin_tool::Failure,
+    shared::tool_error::ToolError,
 };
 
 const HEADERS: [&str; 7] = [
@@ -32,7 +32,7 @@ pub(super) async fn run(
     matches: &Matches,
     format: Format,
     out: &Sink,
-) -> Result<(), Failure> {
+) -> Result<(), ToolError> {
     let is_relative = matches.has("--human-readable");
     let mistake = match (matches.has("--status"), matches.has("--replication")) {
         (true, true) => {
@@ -56,7 +56,7 @@ pub(super) async fn run(
     Err(mistake.into())
 }
 
-async fn status(admin: &Admin, format: Format, out: &Sink) -> Result<(), Failure> {
+async fn status(admin: &Admin, format: Format, out: &Sink) -> Result<(), ToolError> {
     let cluster_id = admin.describe_cluster(false).await?.id;
     let quorum = admin.describe_quorum().await?;
     let slowest = quorum.slowest_voter();
@@ -124,7 +124,7 @@ fn replication(
     is_relative: bool,
     format: Format,
     out: &Sink,
-) -> Result<(), Failure> {
+) -> Result<(), ToolError> {
     let followers = quorum.followers().map(|it| (it, "Follower"));
     let observers = quorum.observers.iter().map(|it| (it, "Observer"));
     let replicas = std::iter::once((&quorum.leader, "Leader"))

@@ -7,7 +7,7 @@ use ottla_config::Properties;
 use ottla_storage::directory::meta_properties::{META_PROPERTIES, MetaProperties};
 
 use crate::{
-    args::argparse::Matches, io::Sink, java::exception::Exception, shared::admin_tool::Failure,
+    args::argparse::Matches, io::Sink, java::exception::Exception, shared::tool_error::ToolError,
 };
 
 /// Adds the controller whose configuration is `properties`.
@@ -16,7 +16,7 @@ pub(super) async fn add(
     matches: &Matches,
     properties: &Properties,
     out: &Sink,
-) -> Result<(), Failure> {
+) -> Result<(), ToolError> {
     let id = node_id(properties)?;
     let directory_id = directory_id(properties)?;
     let endpoints = endpoints(properties)?;
@@ -34,7 +34,7 @@ pub(super) async fn add(
     Ok(())
 }
 
-pub(super) async fn remove(admin: &Admin, matches: &Matches, out: &Sink) -> Result<(), Failure> {
+pub(super) async fn remove(admin: &Admin, matches: &Matches, out: &Sink) -> Result<(), ToolError> {
     let id = matches.integer("--controller-id").unwrap_or(-1);
     if id < 0 {
         return Err(format!("Invalid negative --controller-id: {id}").into());
@@ -54,11 +54,11 @@ pub(super) async fn remove(admin: &Admin, matches: &Matches, out: &Sink) -> Resu
     Ok(())
 }
 
-fn invalid_file(reason: &str) -> Failure {
+fn invalid_file(reason: &str) -> ToolError {
     format!("{reason}. Is this a valid controller configuration file?").into()
 }
 
-fn node_id(properties: &Properties) -> Result<i32, Failure> {
+fn node_id(properties: &Properties) -> Result<i32, ToolError> {
     let text = properties.get("node.id");
     let text = text.ok_or_else(|| invalid_file("node.id not found in configuration file"))?;
     let id = text.parse().map_err(|_| {
@@ -78,7 +78,7 @@ fn node_id(properties: &Properties) -> Result<i32, Failure> {
 }
 
 /// The id of the directory that holds the metadata log.
-fn directory_id(properties: &Properties) -> Result<Uuid, Failure> {
+fn directory_id(properties: &Properties) -> Result<Uuid, ToolError> {
     let first = || properties.get("log.dirs")?.split(',').next();
     let directory = properties.get("metadata.log.dir").or_else(first);
     let directory = directory
@@ -97,7 +97,7 @@ fn directory_id(properties: &Properties) -> Result<Uuid, Failure> {
 }
 
 /// The advertised endpoints of the controller listeners.
-fn endpoints(properties: &Properties) -> Result<Vec<VoterEndpoint>, Failure> {
+fn endpoints(properties: &Properties) -> Result<Vec<VoterEndpoint>, ToolError> {
     let mut listeners = BTreeMap::new();
     for key in ["listeners", "advertised.listeners"] {
         let items = properties.get(key).unwrap_or_default().split(',');

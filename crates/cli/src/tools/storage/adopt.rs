@@ -22,9 +22,8 @@ use ottla_storage::{
 };
 
 use super::{
-    Failure, failed,
+    failed,
     format::{listener, only_voter, wall_ms},
-    new_id,
     settings::Settings,
     voters,
 };
@@ -32,13 +31,14 @@ use crate::{
     args::argparse::Matches,
     io::{Io, Sink},
     java::exception::Exception,
+    shared::{random::random_uuid, tool_error::ToolError},
 };
 use configs::DescribedTopic;
 use directories::{Directories, Found};
 use records::AdoptedTopic;
 use topics::FoundTopic;
 
-pub(super) fn run(matches: &Matches, io: &Io) -> Result<i32, Failure> {
+pub(super) fn run(matches: &Matches, io: &Io) -> Result<i32, ToolError> {
     let settings = Settings::of_server(matches)?;
     let config = &settings.config;
     let described = match matches.value("--topic-configs") {
@@ -69,12 +69,12 @@ pub(super) fn run(matches: &Matches, io: &Io) -> Result<i32, Failure> {
 }
 
 /// An error that is printed as one line.
-fn terse(error: impl Display) -> Failure {
-    Failure::Terse(error.to_string())
+fn terse(error: impl Display) -> ToolError {
+    ToolError::terse(error.to_string())
 }
 
 /// The topics in a file of `--topic-configs`.
-fn read_described(path: &str) -> Result<BTreeMap<String, DescribedTopic>, Failure> {
+fn read_described(path: &str) -> Result<BTreeMap<String, DescribedTopic>, ToolError> {
     let bytes = std::fs::read(path).map_err(|error| Exception::of_file(path, &error))?;
     let described = configs::parse(&String::from_utf8_lossy(&bytes));
     if described.is_empty() {
@@ -101,7 +101,7 @@ impl Plan {
         identity: Identity,
         directories: Directories,
         described: &BTreeMap<String, DescribedTopic>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, ToolError> {
         if !config.identity.roles.controller || config.quorum.voters.len() > 1 {
             return Err(terse(
                 "Only a node that is a controller, and the only one, can adopt its log directories.",
@@ -155,7 +155,7 @@ impl Plan {
     }
 
     /// Whether the bootstrap records were written already.
-    fn is_carried_out(&self) -> Result<bool, Failure> {
+    fn is_carried_out(&self) -> Result<bool, ToolError> {
         let path = self.directories.metadata_path.join(BOOTSTRAP_FILE);
         let bytes = match self.directories.fs.read(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
@@ -166,13 +166,13 @@ impl Plan {
     }
 
     /// The bootstrap records, encoded.
-    fn records(&self) -> Result<Vec<Vec<u8>>, Failure> {
+    fn records(&self) -> Result<Vec<Vec<u8>>, ToolError> {
         let records = self.bootstrap.records().iter();
         let encoded = records.map(|written| written.record.encode(written.version));
         encoded.collect::<Result<_, _>>().map_err(failed)
     }
 
-    fn carry_out(&mut self, config: &BrokerConfig) -> Result<(), Failure> {
+    fn carry_out(&mut self, config: &BrokerConfig) -> Result<(), ToolError> {
         for topic in self.topics.values() {
             for partition in &topic.partitions {
                 self.directories.give_topic_id(partition, topic.id)?;
@@ -200,7 +200,7 @@ fn configure(
     found: BTreeMap<Arc<str>, FoundTopic>,
     described: &BTreeMap<String, DescribedTopic>,
     notes: &mut Vec<String>,
-) -> Result<BTreeMap<Arc<str>, AdoptedTopic>, Failure> {
+) -> Result<BTreeMap<Arc<str>, AdoptedTopic>, ToolError> {
     let is_absent = |name: &&String| !found.contains_key(name.as_str());
     let absent = described.keys().filter(is_absent);
     notes.extend(absent.map(|name| format!("{name} is described, but has no partition here")));
@@ -216,7 +216,7 @@ fn configure(
         }
         match configs::choose(config, &name, described, notes) {
             Ok(configs) => {
-                let id = id.map_or_else(new_id, Ok)?;
+                let id = id.map_or_else(random_uuid, Ok)?;
                 let topic = AdoptedTopic {
                     id,
                     partitions,
@@ -235,7 +235,7 @@ fn configure(
 }
 
 /// A failure for several reasons, each in a line of its own.
-fn refused(problems: Vec<String>) -> Failure {
+fn refused(problems: Vec<String>) -> ToolError {
     terse(format_args!(
         "These log directories cannot be adopted, and nothing was changed:\n  {}",
         problems.join("\n  ")

@@ -3,13 +3,16 @@
 
 use ottla_metadata::MetadataVersion;
 
-use super::Failure;
-use crate::{args::argparse::Matches, io::Sink, shared::feature_levels};
+use crate::{
+    args::argparse::Matches,
+    io::Sink,
+    shared::{feature_levels, tool_error::ToolError},
+};
 
 /// `version-mapping`.
-pub(super) fn version_mapping(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
+pub(super) fn version_mapping(matches: &Matches, out: &Sink) -> Result<i32, ToolError> {
     let name = matches.value("--release-version");
-    feature_levels::print_mapping(name, out).map_err(Failure::Terse)?;
+    feature_levels::print_mapping(name, out).map_err(ToolError::terse)?;
     Ok(0)
 }
 
@@ -17,29 +20,29 @@ pub(super) fn version_mapping(matches: &Matches, out: &Sink) -> Result<i32, Fail
 pub(super) fn release(
     name: &str,
     newest: Option<MetadataVersion>,
-) -> Result<MetadataVersion, Failure> {
-    feature_levels::release(name, newest).map_err(Failure::Terse)
+) -> Result<MetadataVersion, ToolError> {
+    feature_levels::release(name, newest).map_err(ToolError::terse)
 }
 
 /// `feature-dependencies`.
-pub(super) fn dependencies(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
+pub(super) fn dependencies(matches: &Matches, out: &Sink) -> Result<i32, ToolError> {
     for argument in matches.values("--feature") {
         let (name, level) = split(argument)?;
         let unknown = || format!("Feature level {level} is not supported for feature {name}");
-        feature_levels::print_dependencies(name, level, out, unknown).map_err(Failure::Terse)?;
+        feature_levels::print_dependencies(name, level, out, unknown).map_err(ToolError::terse)?;
     }
     Ok(0)
 }
 
-fn split(argument: &str) -> Result<(&str, i16), Failure> {
+fn split(argument: &str) -> Result<(&str, i16), ToolError> {
     let Some((name, level)) = argument.split_once('=') else {
-        return Err(Failure::Terse(format!(
+        return Err(ToolError::terse(format!(
             "Invalid feature format: {argument}. Expected format: 'feature=version' (e.g. 'group.version=1')"
         )));
     };
     match level.parse() {
         Ok(level) => Ok((name, level)),
-        Err(_) => Err(Failure::Terse(format!(
+        Err(_) => Err(ToolError::terse(format!(
             "Invalid version format: {level} for feature {name}"
         ))),
     }

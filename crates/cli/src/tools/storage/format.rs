@@ -22,19 +22,23 @@ use ottla_storage::{
 use ottla_types::{Saturate, Uuid, WallMs};
 
 use super::{
-    Failure, directories, failed,
+    directories, failed,
     features::release,
-    new_id, scram,
+    scram,
     settings::Settings,
     voters::{self, Voter},
 };
 use crate::{
-    args::argparse::Matches, io::Io, java::exception::Exception, print::log::log_exception,
+    args::argparse::Matches,
+    io::Io,
+    java::exception::Exception,
+    print::log::log_exception,
+    shared::{random::random_uuid, tool_error::ToolError},
 };
 
 const FLAGS: &str = "--standalone, --initial-controllers, or --no-initial-controllers";
 
-pub(super) fn run(matches: &Matches, io: &Io) -> Result<i32, Failure> {
+pub(super) fn run(matches: &Matches, io: &Io) -> Result<i32, ToolError> {
     let config = Settings::of_kraft_node(matches)?.config;
     let named = match matches.value("--release-version") {
         Some(name) => Some(release(name, Some(MetadataVersion::LATEST))?),
@@ -57,10 +61,9 @@ pub(super) fn run(matches: &Matches, io: &Io) -> Result<i32, Failure> {
 }
 
 /// The `--feature name=level` arguments. If a feature is repeated, its last level counts.
-fn levels(matches: &Matches) -> Result<BTreeMap<String, i16>, Failure> {
+fn levels(matches: &Matches) -> Result<BTreeMap<String, i16>, ToolError> {
     let mut levels = BTreeMap::new();
-    let fail =
-        |text: String| Failure::Exception(Exception::new("java.lang.RuntimeException", text));
+    let fail = |text: String| ToolError::from(Exception::new("java.lang.RuntimeException", text));
     for argument in matches.values("--feature") {
         let (name, level) = argument.split_once('=').ok_or_else(|| {
             fail(format!(
@@ -77,8 +80,11 @@ fn levels(matches: &Matches) -> Result<BTreeMap<String, i16>, Failure> {
     Ok(levels)
 }
 
-fn initial_voters(matches: &Matches, config: &BrokerConfig) -> Result<Option<Vec<Voter>>, Failure> {
-    let terse = |text: &str| Err(Failure::Terse(text.to_owned()));
+fn initial_voters(
+    matches: &Matches,
+    config: &BrokerConfig,
+) -> Result<Option<Vec<Voter>>, ToolError> {
+    let terse = |text: &str| Err(ToolError::terse(text));
     let is_static = !config.quorum.voters.is_empty();
     let list = matches.value("--initial-controllers");
     let standalone = matches.has("--standalone");
@@ -92,7 +98,7 @@ fn initial_voters(matches: &Matches, config: &BrokerConfig) -> Result<Option<Vec
         if !config.identity.roles.controller {
             return terse("You can only use --standalone on a controller.");
         }
-        found = Some(vec![only_voter(config, new_id()?)?]);
+        found = Some(vec![only_voter(config, random_uuid()?)?]);
     }
     let must_choose = config.identity.roles.controller && !is_static && found.is_none();
     if must_choose && !matches.has("--no-initial-controllers") {
@@ -105,14 +111,12 @@ fn initial_voters(matches: &Matches, config: &BrokerConfig) -> Result<Option<Vec
 
 /// This node, at the first controller listener that it advertises. `directory` is the id of the directory
 /// of its metadata log.
-pub(super) fn only_voter(config: &BrokerConfig, directory: Uuid) -> Result<Voter, Failure> {
+pub(super) fn only_voter(config: &BrokerConfig, directory: Uuid) -> Result<Voter, ToolError> {
     let endpoint = config
         .listeners
         .advertised_controllers()
         .next()
-        .ok_or_else(|| {
-            Failure::Terse("There is no controller listener that is advertised.".to_owned())
-        })?;
+        .ok_or_else(|| ToolError::terse("There is no controller listener that is advertised."))?;
     Ok(Voter {
         id: config.identity.node_id.0,
         host: endpoint
@@ -130,7 +134,7 @@ fn bootstrap(
     config: &BrokerConfig,
     named: Option<MetadataVersion>,
     mut levels: BTreeMap<String, i16>,
-) -> Result<Bootstrap, Failure> {
+) -> Result<Bootstrap, ToolError> {
     let version = metadata_version(named, levels.remove(MetadataVersion::FEATURE))?;
     if let Some(name) = levels.keys().find(|name| Feature::named(name).is_none()) {
         return Err(unsupported(name));
@@ -146,12 +150,12 @@ fn bootstrap(
             }
             other => other.to_string(),
         };
-        Failure::Exception(Exception::illegal_argument(text))
+        ToolError::from(Exception::illegal_argument(text))
     })?;
     let credentials = matches.values("--add-scram");
     if !credentials.is_empty() && !version.has_scram() {
-        return Err(Failure::Terse(
-            "SCRAM is only supported in metadata.version 3.5-IV2 or later.".to_owned(),
+        return Err(ToolError::terse(
+            "SCRAM is only supported in metadata.version 3.5-IV2 or later.",
         ));
     }
     for credential in credentials {
@@ -163,11 +167,10 @@ fn bootstrap(
 fn metadata_version(
     named: Option<MetadataVersion>,
     level: Option<i16>,
-) -> Result<MetadataVersion, Failure> {
+) -> Result<MetadataVersion, ToolError> {
     match (named, level) {
-        (Some(_), Some(_)) => Err(Failure::Terse(
-            "Use --release-version instead of --feature metadata.version=X to avoid ambiguity."
-                .to_owned(),
+        (Some(_), Some(_)) => Err(ToolError::terse(
+            "Use --release-version instead of --feature metadata.version=X to avoid ambiguity.",
         )),
         (Some(version), None) => Ok(version),
         (None, None) => Ok(MetadataVersion::LATEST),
@@ -184,7 +187,7 @@ fn metadata_version(
                 .into());
             }
             if version > MetadataVersion::LATEST {
-                return Err(Failure::Terse(format!(
+                return Err(ToolError::terse(format!(
                     "metadata.version {version} is not yet stable."
                 )));
             }
@@ -193,24 +196,24 @@ fn metadata_version(
     }
 }
 
-fn unsupported(name: &str) -> Failure {
+fn unsupported(name: &str) -> ToolError {
     let mut known: Vec<_> = ottla_metadata::FEATURES
         .iter()
         .map(|feature| feature.name)
         .collect();
     known.sort_unstable();
-    Failure::Terse(format!(
+    ToolError::terse(format!(
         "Unsupported feature: {name}. Supported features are: {}",
         known.join(", ")
     ))
 }
 
-fn check_kraft(level: Option<i16>, is_dynamic: bool) -> Result<(), Failure> {
+fn check_kraft(level: Option<i16>, is_dynamic: bool) -> Result<(), ToolError> {
     match (level, is_dynamic) {
-        (Some(0), true) => Err(Failure::Terse(format!(
+        (Some(0), true) => Err(ToolError::terse(format!(
             "Cannot set kraft.version to 0 if controller.quorum.voters is empty and one of the flags {FLAGS} is used. For dynamic controllers support, try removing the --feature flag for kraft.version."
         ))),
-        (Some(level @ 1..), false) => Err(Failure::Terse(format!(
+        (Some(level @ 1..), false) => Err(ToolError::terse(format!(
             "Cannot set kraft.version to {level} unless controller.quorum.voters is empty and one of the flags {FLAGS} is used. For dynamic controllers support, try using one of {FLAGS} and removing controller.quorum.voters."
         ))),
         _ => Ok(()),
@@ -254,7 +257,7 @@ impl Kind {
 }
 
 impl Plan<'_> {
-    fn carry_out(&self, io: &Io) -> Result<i32, Failure> {
+    fn carry_out(&self, io: &Io) -> Result<i32, ToolError> {
         let Survey {
             formatted,
             empty,
@@ -263,7 +266,7 @@ impl Plan<'_> {
         if let Some(first) = formatted.first()
             && !self.ignore_formatted
         {
-            return Err(Failure::Terse(format!(
+            return Err(ToolError::terse(format!(
                 "Log directory {first} is already formatted. Use --ignore-formatted to ignore this directory and format the others."
             )));
         }
@@ -273,9 +276,7 @@ impl Plan<'_> {
             ));
         }
         if !broken.is_empty() && empty.is_empty() && formatted.is_empty() {
-            return Err(Failure::Terse(
-                "No available log directories to format.".to_owned(),
-            ));
+            return Err(ToolError::terse("No available log directories to format."));
         }
         if let Err(unconfirmed) = Layout::of(self.config).check_confirmed(&OsFileSystem)
             && broken.is_empty()
@@ -298,7 +299,7 @@ impl Plan<'_> {
     }
 
     /// Checks all directories. Formatted directories must belong to this cluster and node.
-    fn survey(&self, io: &Io) -> Result<Survey, Failure> {
+    fn survey(&self, io: &Io) -> Result<Survey, ToolError> {
         let (mut empty, mut broken) = (Vec::new(), Vec::new());
         let mut formatted: BTreeMap<String, MetaProperties> = BTreeMap::new();
         for directory in directories::of(self.config) {
@@ -310,7 +311,7 @@ impl Plan<'_> {
                     if has_metadata_records(&OsFileSystem, Path::new(&directory))
                         .map_err(failed)? =>
                 {
-                    return Err(Failure::Terse(format!(
+                    return Err(ToolError::terse(format!(
                         "{directory} has a metadata log but no meta.properties. Nothing was changed. Restore that \
                          file, or write it again as described under 'Lost meta.properties' in operate/disks.md."
                     )));
@@ -363,7 +364,7 @@ impl Plan<'_> {
     }
 
     /// Formats a directory. `meta.properties` is written last, so that a directory which has it is complete.
-    fn format(&self, directory: &str, io: &Io) -> Result<(), Failure> {
+    fn format(&self, directory: &str, io: &Io) -> Result<(), ToolError> {
         let kind = self.kind(directory);
         let version = self.bootstrap.metadata_version();
         io.out.line(format_args!(
@@ -372,11 +373,11 @@ impl Plan<'_> {
         ));
         let id = match self.own_vote() {
             Some(voter) if kind == Kind::DynamicVoter => voter.directory,
-            _ => new_id()?,
+            _ => random_uuid()?,
         };
         self.write(Path::new(directory), kind, id).map_err(|error| {
             let path = Path::new(directory).join(META_PROPERTIES);
-            Failure::Terse(format!(
+            ToolError::terse(format!(
                 "Error while writing meta.properties file {}: {error}",
                 path.display()
             ))

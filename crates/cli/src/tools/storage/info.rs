@@ -11,14 +11,15 @@ use ottla_storage::{
 };
 use serde_json::json;
 
-use super::{Failure, directories, settings::Settings};
+use super::{directories, settings::Settings};
 use crate::{
     args::argparse::Matches,
     io::Sink,
     print::output::{self, Format},
+    shared::tool_error::ToolError,
 };
 
-pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
+pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, ToolError> {
     let settings = Settings::of_kraft_node(matches)?;
     let listed = directories::of(&settings.config);
     let format = Format::parse(matches.value("--output"))?;

@@ -11,15 +11,17 @@ use ottla_storage::{
     journal::{JOURNAL, JournaledLog, Leftover, LogState},
 };
 
-use super::{Failure, failed};
-use crate::{args::argparse::Matches, io::Sink, print::pretty_table};
+use super::failed;
+use crate::{
+    args::argparse::Matches, io::Sink, print::pretty_table, shared::tool_error::ToolError,
+};
 
-pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
+pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, ToolError> {
     let file = matches.value("--file").unwrap_or_default();
     let path = std::path::absolute(file).map_err(failed)?;
     let fs: Arc<dyn FileSystem> = Arc::new(OsFileSystem);
     let journal = Leftover::read(&fs, &path).map_err(failed)?;
-    let journal = journal.ok_or_else(|| Failure::Terse(format!("{file} does not exist.")))?;
+    let journal = journal.ok_or_else(|| ToolError::terse(format!("{file} does not exist.")))?;
     if journal.is_damaged() {
         out.line(format_args!(
             "{file} is damaged, or not a journal. Only its readable part is used."
@@ -34,7 +36,7 @@ pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
     let directory = path.parent().unwrap_or(&path);
     if !directory.join(META_PROPERTIES).exists() {
         let text = format!("{file} is not in a log directory. Only --extract works elsewhere.");
-        return Err(Failure::Terse(text));
+        return Err(ToolError::terse(text));
     }
     let restores = matches.has("--restore");
     let logs = if restores {

@@ -11,10 +11,10 @@ use ottla_storage::{
     journal::{self, Report, WrittenBack},
 };
 
-use super::{Failure, directories, failed, settings::Settings};
-use crate::{args::argparse::Matches, io::Sink};
+use super::{directories, failed, settings::Settings};
+use crate::{args::argparse::Matches, io::Sink, shared::tool_error::ToolError};
 
-pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
+pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, ToolError> {
     let settings = Settings::of_server(matches)?;
     let layout = Layout::of(&settings.config);
     let fs: Arc<dyn FileSystem> = Arc::new(OsFileSystem);
@@ -36,7 +36,7 @@ pub(super) fn run(matches: &Matches, out: &Sink) -> Result<i32, Failure> {
         ));
     }
     match directories::absence(&layout).map_err(failed)? {
-        Some(absence) => Err(Failure::Terse(format!("{absence} It was not recovered."))),
+        Some(absence) => Err(ToolError::terse(format!("{absence} It was not recovered."))),
         None => Ok(i32::from(!is_whole)),
     }
 }

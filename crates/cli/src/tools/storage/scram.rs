@@ -6,32 +6,32 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use ottla_protocol::metadata::{MetadataRecord, UserScramCredentialRecord};
 use ottla_security::sasl::scram::{self, Credential, Hash, ITERATIONS};
 
-use super::Failure;
+use crate::shared::tool_error::ToolError;
 
 const MIN_ITERATIONS: i32 = *ITERATIONS.start();
 const MAX_ITERATIONS: i32 = *ITERATIONS.end();
 
 /// The record of `MECHANISM=[name=..,password=..]`.
-pub(super) fn parse(argument: &str) -> Result<MetadataRecord<'static>, Failure> {
-    let terse = |text: String| Failure::Terse(text);
+pub(super) fn parse(argument: &str) -> Result<MetadataRecord<'static>, ToolError> {
     let (name, settings) = argument.split_once('=').ok_or_else(|| {
-        terse(format!(
+        ToolError::terse(format!(
             "Failed to find equals sign in SCRAM argument '{argument}'"
         ))
     })?;
-    let mechanism = Hash::of_mechanism(name)
-        .ok_or_else(|| terse(format!("The add-scram mechanism {name} is not supported.")))?;
+    let mechanism = Hash::of_mechanism(name).ok_or_else(|| {
+        ToolError::terse(format!("The add-scram mechanism {name} is not supported."))
+    })?;
     let settings = settings
         .strip_prefix('[')
-        .ok_or_else(|| terse("Expected configuration string to start with [".to_owned()))?;
+        .ok_or_else(|| ToolError::terse("Expected configuration string to start with ["))?;
     let settings = settings
         .strip_suffix(']')
-        .ok_or_else(|| terse("Expected configuration string to end with ]".to_owned()))?;
+        .ok_or_else(|| ToolError::terse("Expected configuration string to end with ]"))?;
     credential(mechanism, split(settings)?).map(MetadataRecord::UserScramCredentialRecord)
 }
 
 /// `key=value` pairs; a value may stand in quotes.
-fn split(settings: &str) -> Result<BTreeMap<String, String>, Failure> {
+fn split(settings: &str) -> Result<BTreeMap<String, String>, ToolError> {
     let mut pairs = BTreeMap::<String, String>::new();
     let mut rest = settings.trim();
     while !rest.is_empty() {
@@ -42,7 +42,7 @@ fn split(settings: &str) -> Result<BTreeMap<String, String>, Failure> {
             } else {
                 rest
             };
-            Failure::Terse(format!(
+            ToolError::terse(format!(
                 "Failed to find equals sign in SCRAM argument '{shown}'"
             ))
         })?;
@@ -62,11 +62,10 @@ fn split(settings: &str) -> Result<BTreeMap<String, String>, Failure> {
 fn credential(
     mechanism: Hash,
     mut settings: BTreeMap<String, String>,
-) -> Result<UserScramCredentialRecord<'static>, Failure> {
-    let terse = |text: &str| Failure::Terse(text.to_owned());
+) -> Result<UserScramCredentialRecord<'static>, ToolError> {
     let name = settings
         .remove("name")
-        .ok_or_else(|| terse("You must supply 'name' to add-scram"))?;
+        .ok_or_else(|| ToolError::terse("You must supply 'name' to add-scram"))?;
     let iterations = iterations(mechanism, settings.remove("iterations"))?;
     let salt = settings
         .remove("salt")
@@ -82,19 +81,19 @@ fn credential(
         }
         (None, Some(salted)) => {
             let salt = salt.ok_or_else(|| {
-                terse("You must supply 'salt' with 'saltedpassword' to add-scram")
+                ToolError::terse("You must supply 'salt' with 'saltedpassword' to add-scram")
             })?;
             (salt, decode(&salted)?)
         }
         (None, None) => {
-            return Err(terse(
+            return Err(ToolError::terse(
                 "You must supply one of 'password' or 'saltedpassword' to add-scram",
             ));
         }
     };
     if !settings.is_empty() {
         let keys: Vec<_> = settings.into_keys().collect();
-        return Err(Failure::Terse(format!(
+        return Err(ToolError::terse(format!(
             "Unknown SCRAM configurations: {}",
             keys.join(", ")
         )));
@@ -111,15 +110,15 @@ fn credential(
     })
 }
 
-fn iterations(mechanism: Hash, text: Option<String>) -> Result<i32, Failure> {
+fn iterations(mechanism: Hash, text: Option<String>) -> Result<i32, ToolError> {
     let Some(text) = text else {
         return Ok(MIN_ITERATIONS);
     };
     let number: i32 = text
         .parse()
-        .map_err(|_| Failure::Terse(format!("Failed to parse iterations count: {text}")))?;
+        .map_err(|_| ToolError::terse(format!("Failed to parse iterations count: {text}")))?;
     let bound = |sign: &str, bound: i32| {
-        Failure::Terse(format!(
+        ToolError::terse(format!(
             "The 'iterations' value must be {sign} {bound} for add-scram using {}",
             mechanism.mechanism_name().replace('-', "_")
         ))
@@ -133,15 +132,15 @@ fn iterations(mechanism: Hash, text: Option<String>) -> Result<i32, Failure> {
     Ok(number)
 }
 
-fn decode(text: &str) -> Result<Vec<u8>, Failure> {
+fn decode(text: &str) -> Result<Vec<u8>, ToolError> {
     STANDARD
         .decode(text)
-        .map_err(|_| Failure::Terse(format!("Failed to decode given value: {text}")))
+        .map_err(|_| ToolError::terse(format!("Failed to decode given value: {text}")))
 }
 
-fn random_salt() -> Result<Vec<u8>, Failure> {
+fn random_salt() -> Result<Vec<u8>, ToolError> {
     scram::random_salt()
-        .map_err(|error| Failure::Terse(format!("Failed to create a salt: {error}")))
+        .map_err(|error| ToolError::terse(format!("Failed to create a salt: {error}")))
 }
 
 #[cfg(test)]

@@ -6,11 +6,11 @@ use ottla_config::{
 };
 use ottla_storage::directory::Expected;
 
-use super::Failure;
 use crate::{
     args::argparse::Matches,
     java::exception::Exception,
     properties::{load, variables},
+    shared::tool_error::ToolError,
 };
 
 /// The configuration that the server would have.
@@ -22,12 +22,12 @@ pub(super) struct Settings {
 
 impl Settings {
     /// Accepts every configuration that the server accepts.
-    pub(super) fn of_server(matches: &Matches) -> Result<Self, Failure> {
+    pub(super) fn of_server(matches: &Matches) -> Result<Self, ToolError> {
         Self::load(sources(matches)?)
     }
 
     /// Refuses a configuration from before KRaft, as Apache Kafka's tool does.
-    pub(super) fn of_kraft_node(matches: &Matches) -> Result<Self, Failure> {
+    pub(super) fn of_kraft_node(matches: &Matches) -> Result<Self, ToolError> {
         let sources = sources(matches)?;
         if sources.sets("process.roles") {
             return Self::load(sources);
@@ -44,7 +44,7 @@ impl Settings {
         Err(Exception::config(message).into())
     }
 
-    fn load(sources: Sources) -> Result<Self, Failure> {
+    fn load(sources: Sources) -> Result<Self, ToolError> {
         match sources.load() {
             Ok(loaded) => Ok(Self {
                 config: loaded.config,
@@ -66,7 +66,7 @@ impl Settings {
     }
 }
 
-fn sources(matches: &Matches) -> Result<Sources, Failure> {
+fn sources(matches: &Matches) -> Result<Sources, ToolError> {
     let overrides = matches
         .values("--override")
         .iter()

@@ -19,7 +19,10 @@ use ottla_storage::{
 use ottla_types::{ProducerId, TopicId, Uuid};
 
 use super::{configs::TRANSACTIONS_TOPIC, producers, terse, topics::FoundPartition};
-use crate::tools::storage::{Failure, failed, new_id};
+use crate::{
+    shared::{random::random_uuid, tool_error::ToolError},
+    tools::storage::failed,
+};
 
 /// A log directory that this process has locked.
 struct Directory {
@@ -51,7 +54,7 @@ impl Directories {
     ///
     /// # Errors
     /// When a server uses one, or a disk may not be mounted.
-    pub(super) fn open(config: &BrokerConfig) -> Result<Self, Failure> {
+    pub(super) fn open(config: &BrokerConfig) -> Result<Self, ToolError> {
         let fs: Arc<dyn FileSystem> = Arc::new(OsFileSystem);
         let metadata_path = PathBuf::from(&config.metadata_log.dir);
         let mut paths: Vec<PathBuf> = config.logs.dirs.iter().map(PathBuf::from).collect();
@@ -70,7 +73,7 @@ impl Directories {
             let properties = handle.meta_properties();
             let id = match properties.and_then(|properties| properties.directory_id) {
                 Some(id) => id,
-                None => new_id()?,
+                None => random_uuid()?,
             };
             let is_data = place < data_count;
             all.push(Directory {
@@ -87,7 +90,7 @@ impl Directories {
     }
 
     /// Whether a node has been started with these directories, so that its metadata log names its topics.
-    pub(super) fn have_metadata_log(&self) -> Result<bool, Failure> {
+    pub(super) fn have_metadata_log(&self) -> Result<bool, ToolError> {
         let mut metadata = self.all.iter().filter(|dir| self.holds_metadata(dir));
         let directory = metadata.next().map(|directory| &directory.handle);
         let has_records = directory.map_or(Ok(false), LogDirectory::has_metadata_records);
@@ -106,7 +109,7 @@ impl Directories {
 
     /// The cluster and the node to which the directories belong. A cluster from before Apache Kafka 0.10.1
     /// has no id, and gets one.
-    pub(super) fn identity(&self, expected: Expected) -> Result<Identity, Failure> {
+    pub(super) fn identity(&self, expected: Expected) -> Result<Identity, ToolError> {
         let (cluster_id, node_id) = (expected.cluster_id.clone(), expected.node_id);
         let found = self.all.iter().filter_map(|directory| {
             let properties = directory.handle.meta_properties()?;
@@ -115,7 +118,8 @@ impl Directories {
         match meta_properties::agree(found, expected) {
             Err(MetaPropertiesError::NoneReadable | MetaPropertiesError::NoClusterId) => {
                 Ok(Identity {
-                    cluster_id: cluster_id.map_or_else(|| new_id().map(|id| id.to_string()), Ok)?,
+                    cluster_id: cluster_id
+                        .map_or_else(|| random_uuid().map(|id| id.to_string()), Ok)?,
                     node_id: node_id.ok_or_else(|| terse("node.id is not set."))?,
                 })
             }
@@ -133,7 +137,7 @@ impl Directories {
     }
 
     /// Finds the partitions in all directories. Skips those that were deleted, are stray, or are being moved.
-    pub(super) fn find_partitions(&self) -> Result<Found, Failure> {
+    pub(super) fn find_partitions(&self) -> Result<Found, ToolError> {
         let mut found = Found::default();
         for directory in self.all.iter().filter(|directory| directory.is_data) {
             for partition in directory.handle.scan().map_err(failed)?.partitions {
@@ -150,7 +154,7 @@ impl Directories {
         found: &mut Found,
         log_dir: Uuid,
         directory: PartitionDirectory,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), ToolError> {
         let path: &Path = &directory.path;
         let summary = LogSummary::read(&*self.fs, path).map_err(failed)?;
         found.last_producer = found.last_producer.max(summary.producer_id);
@@ -168,7 +172,11 @@ impl Directories {
     }
 
     /// Writes and syncs the topic id of a partition directory that has none.
-    pub(super) fn give_topic_id(&self, found: &FoundPartition, id: TopicId) -> Result<(), Failure> {
+    pub(super) fn give_topic_id(
+        &self,
+        found: &FoundPartition,
+        id: TopicId,
+    ) -> Result<(), ToolError> {
         let holder = self.all.iter().find(|dir| dir.id == found.log_dir);
         match holder.filter(|_| found.topic_id.is_none()) {
             Some(Directory { handle, .. }) => handle
@@ -180,7 +188,7 @@ impl Directories {
     }
 
     /// Writes `meta.properties` to each directory, in the version that KRaft needs.
-    pub(super) fn give_identity(&mut self, identity: &Identity) -> Result<(), Failure> {
+    pub(super) fn give_identity(&mut self, identity: &Identity) -> Result<(), ToolError> {
         for Directory { handle, id, .. } in &mut self.all {
             handle.complete(identity, *id).map_err(failed)?;
         }
@@ -190,7 +198,7 @@ impl Directories {
 
 /// Fails if a disk may be missing or in the wrong place. The topics would lack its partitions, or be created beside
 /// a metadata log that still exists.
-fn check_all_present(fs: &dyn FileSystem, layout: &Layout) -> Result<(), Failure> {
+fn check_all_present(fs: &dyn FileSystem, layout: &Layout) -> Result<(), ToolError> {
     let has = |directory: &Path, file: &str| directory.join(file).exists();
     for path in layout.all().filter(|path| !has(path, META_PROPERTIES)) {
         let is_missed = if layout.is_data(path) {
