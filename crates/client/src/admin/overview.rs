@@ -18,8 +18,9 @@ use ottla_types::TopicPartition;
 use tokio::time::Instant;
 
 use super::{
-    Admin, OffsetQuery,
-    groups::{GroupFilter, GroupLag},
+    Admin, ListedOffset, OffsetQuery,
+    groups::{GroupFilter, GroupLag, GroupListing, GroupResults},
+    partitions::{LogDir, PartitionResults},
 };
 use crate::{
     BrokerNode, ClientError, ClusterMetadata, Isolation, PartitionMetadata, cluster::Topics,
@@ -104,15 +105,26 @@ struct Position {
     bytes: Option<i64>,
 }
 
+/// The responses from which an [`Overview`] and a snapshot of the console are derived.
+#[doc(hidden)]
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Readings {
+    /// The end offset of each partition that has a leader.
+    pub offsets: PartitionResults<Option<ListedOffset>>,
+    /// The log directories of each broker that is not fenced.
+    pub directories: BTreeMap<i32, Result<Vec<LogDir>, ClientError>>,
+    /// The groups of all kinds, and the lag of each by its id.
+    pub groups: Result<(Vec<GroupListing>, GroupResults<GroupLag>), ClientError>,
+    offsets_taken: Instant,
+}
+
 impl Admin {
-    /// The state of the cluster now. With an `earlier` overview, it has the rates since then.
-    ///
-    /// # Errors
-    /// The errors of [`Admin::brokers`]. Other failures are listed in [`Overview::errors`].
-    pub async fn overview(&self, earlier: Option<&Overview>) -> Result<Overview, ClientError> {
-        let deadline = Instant::now() + self.cluster().config().api_timeout;
-        let metadata = self.cluster().refresh(Topics::All, false, deadline).await?;
-        let led = partitions(&metadata).filter(|(_, it)| metadata.brokers.contains_key(&it.leader));
+    /// Reads the end offsets, log directories and groups of the cluster concurrently. The number of requests grows
+    /// with the brokers, not with the topics or groups.
+    #[doc(hidden)]
+    pub async fn readings(&self, metadata: &ClusterMetadata) -> Readings {
+        let led = partitions(metadata).filter(|(_, it)| metadata.brokers.contains_key(&it.leader));
         let queries: Vec<_> = led.map(|(id, _)| (id, OffsetQuery::Latest)).collect();
         let brokers: Vec<_> = metadata.brokers.keys().copied().collect();
         let offsets = async {
@@ -123,10 +135,32 @@ impl Admin {
         };
         let groups = async {
             let listed = self.list_groups(&GroupFilter::default()).await?;
-            Ok::<_, ClientError>(self.group_lags(&listed).await)
+            let lags = self.group_lags(&listed).await;
+            Ok((listed, lags))
         };
-        let ((offsets, taken), directories, groups) =
+        let ((offsets, offsets_taken), directories, groups) =
             join3(offsets, self.describe_log_dirs(&brokers), groups).await;
+        Readings {
+            offsets,
+            directories,
+            groups,
+            offsets_taken,
+        }
+    }
+
+    /// The state of the cluster now. With an `earlier` overview, it has the rates since then.
+    ///
+    /// # Errors
+    /// The errors of [`Admin::brokers`]. Other failures are listed in [`Overview::errors`].
+    pub async fn overview(&self, earlier: Option<&Overview>) -> Result<Overview, ClientError> {
+        let deadline = Instant::now() + self.cluster().config().api_timeout;
+        let metadata = self.cluster().refresh(Topics::All, false, deadline).await?;
+        let Readings {
+            offsets,
+            offsets_taken: taken,
+            directories,
+            groups,
+        } = self.readings(&metadata).await;
 
         let mut errors = Errors::default();
         let mut sizes: BTreeMap<i32, BTreeMap<TopicPartition, i64>> = BTreeMap::new();
@@ -151,8 +185,11 @@ impl Admin {
                 .copied();
             positions.insert(id, Position { offset, bytes });
         }
-        let groups = errors.note(groups).unwrap_or_default().into_values();
-        let groups: Vec<_> = groups.filter_map(|it| errors.note(it)).collect();
+        let (_, lags) = errors.note(groups).unwrap_or_default();
+        let groups: Vec<_> = lags
+            .into_values()
+            .filter_map(|it| errors.note(it))
+            .collect();
         let mut overview = Overview {
             cluster_id: metadata.cluster_id.clone(),
             brokers: Vec::new(),

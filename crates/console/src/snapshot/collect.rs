@@ -1,13 +1,12 @@
-//! The requests for a snapshot. Their number grows with the brokers, not with the topics or groups.
+//! Builds a snapshot from the metadata and from the readings that `ottla top` also uses.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use axum::http::StatusCode;
 use ottla_client::{
-    Admin, BrokerNode, ClientError, ClusterMetadata, Isolation, TopicPartition,
+    Admin, BrokerNode, ClusterMetadata,
     admin::{
-        OffsetQuery,
-        groups::{GroupFilter, GroupLag, GroupListing},
+        groups::{GroupLag, GroupListing},
         partitions::LogDir,
     },
 };
@@ -21,36 +20,13 @@ impl Snapshot {
     pub(crate) async fn take(admin: &Admin) -> Result<Self> {
         let began = Instant::now();
         let metadata = admin.describe_all_partitions().await?;
-        let running: Vec<_> = metadata.brokers.keys().copied().collect();
-        let mut queries = Vec::new();
-        for (name, topic) in &metadata.topics {
-            let led = topic
-                .partitions
-                .iter()
-                .filter(|it| metadata.brokers.contains_key(&it.leader));
-            queries.extend(led.map(|it| {
-                (
-                    TopicPartition::new(Arc::clone(name), it.index),
-                    OffsetQuery::Latest,
-                )
-            }));
-        }
-        let groups = async {
-            let listed = admin.list_groups(&GroupFilter::default()).await?;
-            let lags = admin.group_lags(&listed).await;
-            Ok::<_, ClientError>((listed, lags))
-        };
-        let (offsets, directories, groups, registered) = tokio::join!(
-            admin.partition_offsets(&queries, Isolation::ReadUncommitted),
-            admin.describe_log_dirs(&running),
-            groups,
-            admin.describe_cluster(true),
-        );
+        let (readings, registered) =
+            tokio::join!(admin.readings(&metadata), admin.describe_cluster(true));
 
         // Before Kafka 4.0, a fenced broker is known only by its replicas.
         let registered = registered.map(|it| it.nodes).unwrap_or_default();
         let mut snapshot = Self::of(began, &metadata, registered);
-        for (partition, offset) in offsets {
+        for (partition, offset) in readings.offsets {
             let topic = snapshot.topics.get_mut(&partition.topic);
             if let Some(position) =
                 topic.and_then(|it| it.positions.get_mut(&partition.partition.0))
@@ -58,7 +34,7 @@ impl Snapshot {
                 position.offset = offset.ok().flatten().map(|it| it.offset);
             }
         }
-        for (id, described) in directories {
+        for (id, described) in readings.directories {
             let add = |all: Vec<LogDir>| {
                 all.into_iter()
                     .map(|it| snapshot.add_directory(id, it))
@@ -67,7 +43,7 @@ impl Snapshot {
             let directories = described.map(add).map_err(Error::from);
             snapshot.broker(id).directories = directories;
         }
-        match groups {
+        match readings.groups {
             Ok((mut listed, mut lags)) => {
                 listed.sort_by(|left, right| left.id.cmp(&right.id));
                 for listing in listed {
