@@ -186,6 +186,7 @@ mod error;
 mod membership;
 mod metadata;
 mod producer;
+mod record_requests;
 pub mod relay;
 mod share;
 

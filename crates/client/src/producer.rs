@@ -47,7 +47,7 @@ pub enum Acks {
 }
 
 impl Acks {
-    const fn wire(self) -> i16 {
+    pub(crate) const fn wire(self) -> i16 {
         match self {
             Self::None => 0,
             Self::Leader => 1,

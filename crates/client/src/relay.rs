@@ -8,6 +8,8 @@
 //!   refused batch stops only its own partition, and the transaction goes on.
 //! - [`SlotMember`] shares a fixed number of work slots among the members of a consumer group.
 
+#[doc(hidden)]
+pub use crate::record_requests::{fetch_once, produce_once};
 pub use crate::{
     consumer::{
         batch_fetcher::{BatchFetcher, FetchOutcome, FetchPosition},

@@ -16,8 +16,8 @@ use ottla_protocol::{
 };
 use ottla_types::{ErrorCode, Uuid};
 
-use super::{Admin, partitions::requests::millis};
-use crate::{ClientError, cluster::Topics};
+use super::Admin;
+use crate::{ClientError, cluster::Topics, coordinator::millis};
 
 /// A topic to create.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,21 +5,19 @@ use std::{collections::BTreeMap, sync::Arc};
 use ottla_protocol::{
     ApiKey,
     messages::{
-        FetchRequest, FetchResponse,
-        fetch_request::{FetchPartition, FetchTopic},
-        fetch_response::PartitionData,
+        FetchRequest, FetchResponse, fetch_request::FetchPartition, fetch_response::PartitionData,
     },
 };
 use ottla_types::{LeaderEpoch, TopicPartition, Uuid};
 
 use super::{ConsumerConfig, Isolation, PartitionBatches, offsets::ask_leader};
 use crate::{
-    ClientError, Cluster, ClusterMetadata, Connector, OffsetSpec, Reply, clock, cluster::Topics,
+    ClientError, Cluster, ClusterMetadata, Connector, OffsetSpec, Reply, clock,
+    cluster::Topics,
     coordinator::millis,
+    record_requests::{LAST_BY_NAME, add_fetch, version_for},
 };
 
-/// The last version in which a request names topics instead of giving their ids.
-const LAST_BY_NAME: i16 = 12;
 /// The first version in which the leader checks the epoch of the last fetched record.
 const FIRST_WITH_LAST_EPOCH: i16 = 12;
 
@@ -185,11 +183,10 @@ pub(super) async fn request(
     wanted: &[FetchPosition],
 ) -> Result<Reply, ClientError> {
     let connection = cluster.connect(broker).await?;
-    let mut version = connection.version_of(ApiKey::FETCH)?;
-    let lacks_id = |it: &FetchPosition| topic_id(metadata, &it.partition.topic).is_zero();
-    if wanted.iter().any(lacks_id) {
-        version = version.min(LAST_BY_NAME);
-    }
+    let topic_ids = wanted
+        .iter()
+        .map(|it| topic_id(metadata, &it.partition.topic));
+    let version = version_for(&connection, ApiKey::FETCH, topic_ids)?;
     let mut request = FetchRequest {
         replica_id: -1,
         max_wait_ms: millis(config.fetch_max_wait),
@@ -218,15 +215,8 @@ pub(super) async fn request(
             partition_max_bytes: config.max_partition_fetch_bytes,
             ..FetchPartition::default()
         };
-        match request.topics.last_mut() {
-            Some(topic) if *topic.topic == *partition.topic => topic.partitions.push(entry),
-            _ => request.topics.push(FetchTopic {
-                topic: partition.topic.as_ref().into(),
-                topic_id: topic_id(metadata, &partition.topic),
-                partitions: vec![entry],
-                ..FetchTopic::default()
-            }),
-        }
+        let id = topic_id(metadata, &partition.topic);
+        add_fetch(&mut request, &partition.topic, id, entry);
     }
     connection.call_at(version, &request).await
 }

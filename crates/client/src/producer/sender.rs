@@ -5,13 +5,9 @@ use std::{sync::Arc, time::Duration};
 use bytes::Bytes;
 use ottla_protocol::{
     ApiKey, Records,
-    messages::{
-        InitProducerIdRequest, InitProducerIdResponse, ProduceRequest, ProduceResponse,
-        produce_request::{PartitionProduceData, TopicProduceData},
-        produce_response::PartitionProduceResponse,
-    },
+    messages::{InitProducerIdRequest, InitProducerIdResponse, ProduceRequest, ProduceResponse},
 };
-use ottla_types::{ErrorCode, ProducerEpoch, ProducerId, Saturate, Uuid};
+use ottla_types::{ErrorCode, ProducerEpoch, ProducerId};
 use tokio::{
     sync::oneshot,
     time::{Instant, sleep, sleep_until, timeout},
@@ -22,7 +18,12 @@ use super::{
     accumulator::{Drained, Failed},
     leaders,
 };
-use crate::{ClientError, Cluster, Connection, clock, connection::Reply};
+use crate::{
+    ClientError, Cluster, Connection, clock,
+    connection::Reply,
+    coordinator::millis,
+    record_requests::{add_produce, result_of},
+};
 
 const LOGGER: &str = "org.apache.kafka.clients.producer.internals.Sender";
 
@@ -242,33 +243,21 @@ fn start(
     if transactions.is_some() && !shared.accumulator.ledger(|ledger| ledger.is_version_2) {
         version = version.min(LAST_OF_VERSION_1);
     }
-    let timeout_ms: u64 = shared
-        .cluster
-        .config()
-        .request_timeout
-        .as_millis()
-        .saturate();
     let mut request = ProduceRequest {
         transactional_id: transactions.map(|it| it.config.transactional_id.as_str().into()),
         acks: shared.config.acks.wire(),
-        timeout_ms: timeout_ms.saturate(),
+        timeout_ms: millis(shared.cluster.config().request_timeout),
         ..ProduceRequest::default()
     };
     for drained in batches {
-        let partition = PartitionProduceData {
-            index: drained.partition,
-            records: Some(Records::Shared(vec![drained.bytes.clone().into()])),
-            ..PartitionProduceData::default()
-        };
-        match request.topic_data.last_mut() {
-            Some(topic) if *topic.name == *drained.topic => topic.partition_data.push(partition),
-            _ => request.topic_data.push(TopicProduceData {
-                name: drained.topic.as_ref().into(),
-                topic_id: drained.topic_id,
-                partition_data: vec![partition],
-                ..TopicProduceData::default()
-            }),
-        }
+        let records = Records::Shared(vec![drained.bytes.clone().into()]);
+        add_produce(
+            &mut request,
+            &drained.topic,
+            drained.topic_id,
+            drained.partition,
+            records,
+        );
     }
     if shared.config.acks == Acks::None {
         let written = connection.send_unanswered(version, &request)?;
@@ -341,34 +330,6 @@ fn note_leader(shared: &Shared, response: &ProduceResponse<'_>, drained: &Draine
             .cluster
             .note_leader((&drained.topic, id), told.index, leader, epoch);
     }
-}
-
-/// The base offset that the batch got, or the error of its partition.
-pub(super) fn result_of(
-    response: &ProduceResponse<'_>,
-    name: &str,
-    id: Uuid,
-    index: i32,
-) -> Result<i64, ClientError> {
-    let partition = response
-        .responses
-        .iter()
-        .filter(|topic| topic.name == name || (topic.name.is_empty() && topic.topic_id == id))
-        .flat_map(|topic| &topic.partition_responses)
-        .find(|partition| partition.index == index)
-        .ok_or(ClientError::Disconnected)?;
-    match partition.error_code {
-        ErrorCode::NONE | ErrorCode::DUPLICATE_SEQUENCE_NUMBER => Ok(partition.base_offset),
-        code => Err(refusal(partition, code)),
-    }
-}
-
-fn refusal(partition: &PartitionProduceResponse<'_>, code: ErrorCode) -> ClientError {
-    let first = partition
-        .record_errors
-        .first()
-        .and_then(|error| error.batch_index_error_message.as_deref());
-    ClientError::api_with(code, first.or(partition.error_message.as_deref()))
 }
 
 /// Splits a batch that is too large, puts it back if the error is transient, or else fails it.

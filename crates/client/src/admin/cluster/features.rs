@@ -8,7 +8,7 @@ use ottla_protocol::messages::{
 };
 use ottla_types::ErrorCode;
 
-use crate::{Admin, ClientError, Reply, admin::partitions::requests::millis};
+use crate::{Admin, ClientError, Reply, coordinator::millis};
 
 /// The features that a node supports.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use ottla_protocol::messages::{
 };
 use ottla_types::{ErrorCode, Uuid};
 
-use crate::{Admin, ClientError, Reply, admin::partitions::requests::millis, clock};
+use crate::{Admin, ClientError, Reply, clock, coordinator::millis};
 
 /// The metadata quorum as its leader sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]

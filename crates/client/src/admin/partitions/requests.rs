@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use ottla_types::{ErrorCode, Saturate, TopicPartition};
+use ottla_types::{ErrorCode, TopicPartition};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::{Admin, ClientError, Connection, cluster::Topics};
@@ -23,12 +23,6 @@ pub(crate) fn by_topic<'a, T>(
         }
     }
     topics.into_iter()
-}
-
-/// A time limit as requests express it.
-pub(crate) fn millis(limit: Duration) -> i32 {
-    let millis: u64 = limit.as_millis().saturate();
-    millis.saturate()
 }
 
 /// The error of `call` when no broker could take it in time.

@@ -4,16 +4,15 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures_util::future::join_all;
 use ottla_protocol::ApiKey;
-use ottla_protocol::messages::{
-    FetchRequest, FetchResponse,
-    fetch_request::{FetchPartition, FetchTopic},
-};
+use ottla_protocol::messages::{FetchRequest, FetchResponse, fetch_request::FetchPartition};
 use ottla_records::any_batches;
 use ottla_types::{ErrorCode, TopicPartition, Uuid};
 use tokio::time::sleep;
 
-use super::requests::{by_topic, millis};
-use crate::{Admin, ClientError, Isolation, Reply, admin::OffsetQuery};
+use crate::{
+    Admin, ClientError, Isolation, Reply, admin::OffsetQuery, coordinator::millis,
+    record_requests::add_fetch,
+};
 
 /// The replica id with which a client may fetch from followers.
 const DEBUGGING_CONSUMER: i32 = -2;
@@ -195,8 +194,8 @@ impl ReplicaVerifier {
         Ok(round)
     }
 
-    fn requests(&self) -> Vec<(i32, FetchRequest<'static>)> {
-        let mut brokers: BTreeMap<i32, Vec<_>> = BTreeMap::new();
+    fn requests(&self) -> BTreeMap<i32, FetchRequest<'_>> {
+        let mut requests = BTreeMap::new();
         for (partition, followed) in &self.partitions {
             for broker in &followed.replicas {
                 let entry = FetchPartition {
@@ -205,35 +204,21 @@ impl ReplicaVerifier {
                     partition_max_bytes: self.fetch_size,
                     ..FetchPartition::default()
                 };
-                let entries = brokers.entry(*broker).or_default();
-                entries.push((partition, (followed.topic_id, entry)));
+                let request = requests.entry(*broker).or_insert_with(|| FetchRequest {
+                    max_wait_ms: millis(self.max_wait),
+                    min_bytes: 1,
+                    ..FetchRequest::default()
+                });
+                add_fetch(request, &partition.topic, followed.topic_id, entry);
             }
         }
-        let request = |entries| {
-            let topics = by_topic(entries).map(|(name, entries)| {
-                let (ids, partitions): (Vec<Uuid>, _) = entries.into_iter().unzip();
-                FetchTopic {
-                    topic: name.to_owned().into(),
-                    topic_id: ids.first().copied().unwrap_or(Uuid::ZERO),
-                    partitions,
-                    ..FetchTopic::default()
-                }
-            });
-            FetchRequest {
-                max_wait_ms: millis(self.max_wait),
-                min_bytes: 1,
-                topics: topics.collect(),
-                ..FetchRequest::default()
-            }
-        };
-        let brokers = brokers.into_iter();
-        brokers.map(|(id, it)| (id, request(it))).collect()
+        requests
     }
 
     async fn fetch(
         &self,
         broker: i32,
-        mut request: FetchRequest<'static>,
+        mut request: FetchRequest<'_>,
     ) -> (i32, Result<Reply, ClientError>) {
         let cluster = self.admin.cluster();
         let reply = async {
@@ -345,6 +330,11 @@ mod tests {
         let found = found.iter().map(|it| (it.offsets, it.checksums));
         (followed.offset, found.collect())
     }
+
+    /// Callers spawn the comparison, and its requests borrow from the verifier.
+    const _: fn(&mut ReplicaVerifier) = |verifier| {
+        let _round: Box<dyn Send> = Box::new(verifier.next_round());
+    };
 
     #[test]
     fn the_comparison_waits_for_the_slowest_replica() {

@@ -15,10 +15,8 @@ use ottla_types::{ErrorCode, TopicPartition};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::{
-    Admin, ClientError, Connection, Reply,
-    admin::partitions::requests::{millis, unassigned},
-    clock,
-    cluster::Topics,
+    Admin, ClientError, Connection, Reply, admin::partitions::requests::unassigned, clock,
+    cluster::Topics, coordinator::millis,
 };
 
 const LIST_LOGGER: &str = "org.apache.kafka.clients.admin.internals.ListTransactionsHandler";

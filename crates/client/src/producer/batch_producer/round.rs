@@ -5,10 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 use ottla_protocol::{
     ApiKey,
-    messages::{
-        ProduceRequest, ProduceResponse,
-        produce_request::{PartitionProduceData, TopicProduceData},
-    },
+    messages::{ProduceRequest, ProduceResponse},
 };
 use ottla_types::{ErrorCode, TopicPartition, Uuid};
 
@@ -16,16 +13,9 @@ use super::{BatchProducer, WriteError, Written};
 use crate::{
     ClientError, ClusterMetadata,
     coordinator::{Coordinator, millis},
-    producer::{
-        Acks,
-        batch::advance,
-        prepared::PreparedBatch,
-        sender::{LAST_OF_VERSION_1, result_of},
-    },
+    producer::{Acks, batch::advance, prepared::PreparedBatch, sender::LAST_OF_VERSION_1},
+    record_requests::{add_produce, result_of, version_for},
 };
-
-/// The last version in which a request names topics instead of giving their ids.
-const LAST_BY_NAME: i16 = 12;
 
 /// The state of one partition during a write.
 pub(super) struct Progress<'a> {
@@ -255,12 +245,10 @@ impl BatchProducer {
         partitions: &[&mut Progress<'_>],
     ) -> Result<Vec<Vec<Result<i64, ClientError>>>, ClientError> {
         let connection = self.cluster.connect(leader).await?;
-        let mut version = connection.version_of(ApiKey::PRODUCE)?;
+        let topic_ids = partitions.iter().map(|it| it.topic_id);
+        let mut version = version_for(&connection, ApiKey::PRODUCE, topic_ids)?;
         if self.coordinator.is_some() && !self.is_version_2 {
             version = version.min(LAST_OF_VERSION_1);
-        }
-        if partitions.iter().any(|it| it.topic_id.is_zero()) {
-            version = version.min(LAST_BY_NAME);
         }
         let limit = self.cluster.config().request_timeout;
         let mut sent = Vec::new();
@@ -316,20 +304,7 @@ impl BatchProducer {
                 entry
                     .batch
                     .to_records(self.identity, entry.sequence, transactional_id.is_some());
-            let data = PartitionProduceData {
-                index: partition.0,
-                records: Some(records),
-                ..PartitionProduceData::default()
-            };
-            match request.topic_data.last_mut() {
-                Some(last) if *last.name == **topic => last.partition_data.push(data),
-                _ => request.topic_data.push(TopicProduceData {
-                    name: topic.as_ref().into(),
-                    topic_id: progress.topic_id,
-                    partition_data: vec![data],
-                    ..TopicProduceData::default()
-                }),
-            }
+            add_produce(&mut request, topic, progress.topic_id, partition.0, records);
         }
         request
     }

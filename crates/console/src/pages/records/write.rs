@@ -3,16 +3,7 @@
 //! Unlike the producer of `ottla-client`, this never makes a broker create a topic, and never
 //! repeats a request: after a failure nothing is still on its way, and the visitor decides.
 
-use ottla_client::{
-    ClientError, ErrorCode, partition_for_key,
-    protocol::{
-        ApiKey, Records,
-        messages::{
-            ProduceRequest, ProduceResponse,
-            produce_request::{PartitionProduceData, TopicProduceData},
-        },
-    },
-};
+use ottla_client::{ClientError, ErrorCode, partition_for_key, relay::produce_once};
 use ottla_records::{BatchBuilder, Compression, Header, RecordDraft};
 use ottla_types::Saturate;
 
@@ -74,51 +65,15 @@ pub(super) async fn append(
     let batch = batch(records, format::now_ms())?;
     let cluster = topic.admin().cluster();
     let connection = cluster.node(topic.leader(partition)?.0).await?;
-    let version = topic.version(connection.version_of(ApiKey::PRODUCE)?);
-    let timeout: u64 = (cluster.config().request_timeout / 2)
-        .as_millis()
-        .saturate();
-    let request = ProduceRequest {
-        acks: -1,
-        timeout_ms: timeout.saturate(),
-        topic_data: vec![TopicProduceData {
-            name: topic.name().into(),
-            topic_id: topic.metadata().id,
-            partition_data: vec![PartitionProduceData {
-                index: partition,
-                records: Some(Records::View(&batch)),
-                ..PartitionProduceData::default()
-            }],
-            ..TopicProduceData::default()
-        }],
-        ..ProduceRequest::default()
-    };
-    let offset = connection
-        .call_at(version, &request)
-        .await
-        .and_then(|reply| {
-            let response = reply.decode(ProduceResponse::decode)?;
-            let mut results = response
-                .responses
-                .iter()
-                .flat_map(|it| &it.partition_responses);
-            let result = results
-                .next()
-                .ok_or(ClientError::api(ErrorCode::UNKNOWN_SERVER_ERROR))?;
-            let detail = result
-                .record_errors
-                .first()
-                .map(|it| &it.batch_index_error_message);
-            let detail = detail.and_then(|it| it.as_deref());
-            ClientError::check(
-                result.error_code,
-                detail.or(result.error_message.as_deref()),
-            )?;
-            Ok(result.base_offset)
-        });
-    offset.map_err(|cause| WriteError {
-        is_uncertain: !cause.code().is_some_and(precedes_append),
-        cause,
+    let (name, id) = (topic.name(), topic.metadata().id);
+    let timeout = cluster.config().request_timeout / 2;
+    let offset = produce_once(&connection, name, id, partition, &batch, timeout).await;
+    offset.map_err(|cause| {
+        let is_unsent = matches!(cause, ClientError::UnsupportedApi(_));
+        WriteError {
+            is_uncertain: !is_unsent && !cause.code().is_some_and(precedes_append),
+            cause,
+        }
     })
 }
 

@@ -6,22 +6,16 @@ use futures_util::future::{join_all, join3};
 use ottla_client::{
     Admin, ClientError, ErrorCode, Isolation, TopicMetadata, TopicPartition,
     admin::OffsetQuery,
-    protocol::{
-        ApiKey,
-        messages::{
-            FetchRequest, FetchResponse,
-            fetch_request::{FetchPartition, FetchTopic},
-            fetch_response::PartitionData,
-        },
+    protocol::messages::{
+        FetchResponse, fetch_request::FetchPartition, fetch_response::PartitionData,
     },
+    relay::fetch_once,
 };
 
 use super::source::{Fetched, Source, Want};
 
 /// The most bytes in the response of one broker, unless its first batch is larger.
 const MAX_RESPONSE_BYTES: i32 = 4 << 20;
-/// The last version of Fetch and Produce that names topics instead of giving their ids.
-const LAST_BY_NAME: i16 = 12;
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
 
 /// The offsets of a partition.
@@ -90,15 +84,6 @@ impl Topic {
         Ok((known.leader, known.leader_epoch))
     }
 
-    /// The newest version of Fetch or Produce that can address this topic.
-    pub(crate) fn version(&self, supported: i16) -> i16 {
-        if self.metadata.id.is_zero() {
-            supported.min(LAST_BY_NAME)
-        } else {
-            supported
-        }
-    }
-
     pub(crate) async fn bounds(
         &self,
         partitions: &[i32],
@@ -157,29 +142,25 @@ impl Topic {
             partition: want.partition,
             current_leader_epoch: *epoch,
             fetch_offset: want.offset,
-            last_fetched_epoch: -1,
-            log_start_offset: -1,
             partition_max_bytes: want.max_bytes,
             ..FetchPartition::default()
         });
-        let request = FetchRequest {
-            replica_id: -1,
-            max_wait_ms: 0,
-            min_bytes: 0,
-            max_bytes: MAX_RESPONSE_BYTES,
-            isolation_level: is_stable.into(),
-            session_epoch: -1,
-            topics: vec![FetchTopic {
-                topic: self.name().into(),
-                topic_id: self.metadata.id,
-                partitions: partitions.collect(),
-                ..FetchTopic::default()
-            }],
-            ..FetchRequest::default()
+        let partitions = partitions.collect();
+        let isolation = match is_stable {
+            true => Isolation::ReadCommitted,
+            false => Isolation::ReadUncommitted,
         };
         let connection = self.admin.cluster().node(leader).await?;
-        let version = self.version(connection.version_of(ApiKey::FETCH)?);
-        let reply = connection.call_at(version, &request).await?;
+        let (name, id) = (self.name(), self.metadata.id);
+        let reply = fetch_once(
+            &connection,
+            name,
+            id,
+            partitions,
+            isolation,
+            MAX_RESPONSE_BYTES,
+        )
+        .await?;
         let response = reply.decode(FetchResponse::decode)?;
         ClientError::check(response.error_code, None)?;
         let partitions = || response.responses.iter().flat_map(|it| &it.partitions);
