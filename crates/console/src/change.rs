@@ -183,7 +183,11 @@ impl Change {
         visit: &Visit,
         action: impl Future<Output = Result<Done>>,
     ) -> Result<Response> {
-        let result = action.await;
+        self.conclude(visit, action.await)
+    }
+
+    /// Logs the result of the action, and redirects to the page that shows it.
+    fn conclude(&self, visit: &Visit, result: Result<Done>) -> Result<Response> {
         visit.session.sampler.invalidate();
         let (user, path) = (visit.session.logged_user(), Escaped(&visit.path));
         let rows = self.rows.iter().map(|row| row.join(" | "));

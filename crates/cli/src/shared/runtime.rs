@@ -1,6 +1,6 @@
 //! The asynchronous runtime that a tool's client runs on.
 
-use std::future::Future;
+use std::{future::Future, pin::Pin};
 
 use tokio::{
     runtime::Builder,
@@ -30,8 +30,15 @@ impl Signals {
     }
 }
 
+/// A command whose result is its exit code. It is boxed so that the runtime is compiled once, not for each tool.
+type Command<'a> = Pin<Box<dyn Future<Output = i32> + 'a>>;
+
 /// Runs a command whose result is its exit code. Ctrl-C or SIGTERM cancels it at its next `await`.
 pub(crate) fn run(io: &Io, command: impl Future<Output = i32>) -> i32 {
+    run_until_signal(io, Box::pin(command))
+}
+
+fn run_until_signal(io: &Io, command: Command<'_>) -> i32 {
     run_with_signals(io, async |mut signals| {
         tokio::select! {
             code = command => code,
@@ -43,6 +50,10 @@ pub(crate) fn run(io: &Io, command: impl Future<Output = i32>) -> i32 {
 /// Runs a command that handles Ctrl-C and SIGTERM itself, for example to leave its group. The command and its
 /// tasks share this thread, so a blocking call belongs in `spawn_blocking`.
 pub(crate) fn run_with_signals(io: &Io, command: impl AsyncFnOnce(Signals) -> i32) -> i32 {
+    run_boxed(io, Box::new(|signals| Box::pin(command(signals))))
+}
+
+fn run_boxed<'a>(io: &Io, command: Box<dyn FnOnce(Signals) -> Command<'a> + 'a>) -> i32 {
     let result = Builder::new_current_thread().enable_all().build();
     let result = result.and_then(|runtime| {
         let code = runtime.block_on(async {

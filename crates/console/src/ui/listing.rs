@@ -92,8 +92,23 @@ impl Listing {
 
     /// Sorts by the chosen column. Equal rows keep their order.
     pub(crate) fn sort<T>(&self, rows: &mut [T], key: impl for<'a> Fn(&'a T, &str) -> SortKey<'a>) {
-        rows.sort_by(|left, right| {
-            let order = key(left, &self.column).partial_cmp(&key(right, &self.column));
+        let keys: Vec<_> = rows.iter().map(|row| key(row, &self.column)).collect();
+        let mut order = self.order(&keys);
+        drop(keys);
+        for place in 0..rows.len() {
+            // A row from an earlier place has been swapped away, to the place that is recorded there.
+            while order[place] < place {
+                order[place] = order[order[place]];
+            }
+            rows.swap(place, order[place]);
+        }
+    }
+
+    /// The indexes of `keys` in sorted order. This is not generic, so that all tables share one copy of the sort.
+    fn order(&self, keys: &[SortKey<'_>]) -> Vec<usize> {
+        let mut indexes: Vec<_> = (0..keys.len()).collect();
+        indexes.sort_by(|left, right| {
+            let order = keys[*left].partial_cmp(&keys[*right]);
             let order = order.unwrap_or(Ordering::Equal);
             if self.descending {
                 order.reverse()
@@ -101,6 +116,7 @@ impl Listing {
                 order
             }
         });
+        indexes
     }
 
     /// The rows of the chosen page, or of the last one if there are fewer.
@@ -219,6 +235,19 @@ impl HtmlSafe for Pager {}
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn equal_rows_keep_their_order_in_both_directions() {
+        for (order, expected) in [
+            ("n", [3, 1, 12, 10, 25, 21]),
+            ("-n", [25, 21, 12, 10, 3, 1]),
+        ] {
+            let mut rows: [usize; 6] = [12, 25, 3, 10, 1, 21];
+            let list = Listing::new("/t", &Fields::decode(b""), order);
+            list.sort(&mut rows, |row, _| SortKey::number(row / 10));
+            assert_eq!(rows, expected, "{order}");
+        }
+    }
 
     #[test]
     fn a_page_beyond_the_end_is_the_last_and_links_keep_the_search() {

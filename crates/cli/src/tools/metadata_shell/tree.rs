@@ -20,9 +20,12 @@ impl Node {
     }
 
     pub(super) fn directory(entries: impl IntoIterator<Item = (impl ToString, Self)>) -> Self {
-        let entries = entries.into_iter();
-        let entries = entries.map(|(name, node)| (name.to_string(), node));
-        Self::Directory(Rc::new(entries.collect()))
+        // `collect` would compile a sort for each caller.
+        let mut directory = BTreeMap::new();
+        for (name, node) in entries {
+            directory.insert(name.to_string(), node);
+        }
+        Self::Directory(Rc::new(directory))
     }
 
     pub(super) const fn is_directory(&self) -> bool {
