@@ -118,14 +118,8 @@ impl<'a> Clients<'a> {
 
     pub(super) fn producer(&self, role: &Role<'a>) -> ProducerSettings {
         let (own, default) = (&role.own, ProducerConfig::default());
-        let codecs = [
-            Compression::None,
-            Compression::Gzip,
-            Compression::Snappy,
-            Compression::Lz4,
-            Compression::Zstd,
-        ];
-        let compression = own.choice("compression.type", &codecs.map(|it| (it.name(), it)));
+        let codecs = Compression::ALL.map(|it| (it.name(), it));
+        let compression = own.choice("compression.type", &codecs);
         let compression_level = match compression {
             Some(Compression::Gzip) => own
                 .number("compression.gzip.level", -1..=9)
