@@ -5,11 +5,11 @@ mod batch;
 pub(crate) mod batch_producer;
 mod delivery;
 mod leaders;
-mod ledger;
 mod partitioner;
 pub(crate) mod prepared;
 mod sender;
 mod transaction;
+mod transaction_state;
 
 use std::{fmt, sync::Arc, time::Duration};
 

@@ -6,7 +6,7 @@ use std::ffi::OsString;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Explanation {
     pub(crate) text: &'static str,
-    /// Whether a tutorial's shell script may go on, since there was nothing to do.
+    /// Whether the script exits with 0.
     pub(crate) is_success: bool,
 }
 

@@ -8,7 +8,7 @@ use regex::Regex;
 use crate::java::exception::Exception;
 
 /// A subscription to the topics whose whole names match `pattern`.
-pub(crate) fn matching(pattern: &str) -> Result<Subscription, Exception> {
+pub(crate) fn pattern_subscription(pattern: &str) -> Result<Subscription, Exception> {
     let regex = Regex::new(pattern).and_then(|_| Regex::new(&format!("^(?:{pattern})$")));
     let regex = regex.map_err(|_| bad_pattern(pattern))?;
     Ok(Subscription::Matching(Arc::new(move |name| {

@@ -80,7 +80,9 @@ fn start(consumer: &mut Consumer, topics: &Topics) -> Result<(), Exception> {
         Topics::Named(topic) => {
             consumer.subscribe(Subscription::Topics(vec![topic.as_str().into()]));
         }
-        Topics::Matching(pattern) => consumer.subscribe(subscription::matching(pattern)?),
+        Topics::Matching(pattern) => {
+            consumer.subscribe(subscription::pattern_subscription(pattern)?)
+        }
     }
     Ok(())
 }

@@ -87,7 +87,7 @@ async fn measure(parsed: &Parsed, mut signals: Signals, io: &Io) -> Result<i32, 
     let plan = Plan::of(parsed)?;
     let mut consumer = settings.open()?;
     consumer.subscribe(match parsed.value("include")? {
-        Some(pattern) => subscription::matching(pattern)?,
+        Some(pattern) => subscription::pattern_subscription(pattern)?,
         None => Subscription::Topics(parsed.value("topic")?.map(Into::into).into_iter().collect()),
     });
     let mut run = Run {

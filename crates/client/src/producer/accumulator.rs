@@ -18,7 +18,7 @@ use tokio::time::{Duration, Instant};
 use super::{
     Delivery, ProducerConfig,
     batch::{Identity, PendingBatch, upper_bound},
-    ledger::{Ledger, Phase},
+    transaction_state::{Phase, ProducerTransaction},
 };
 use crate::{ClientError, ClusterMetadata, TopicMetadata};
 use queues::{Partition, Topic};
@@ -90,7 +90,7 @@ struct State {
     connecting: BTreeSet<i32>,
     is_transactional: bool,
     /// Stays uninitialized unless the producer is transactional.
-    ledger: Ledger,
+    transaction: ProducerTransaction,
 }
 
 impl Accumulator {
@@ -105,7 +105,7 @@ impl Accumulator {
                 in_flight: BTreeMap::new(),
                 connecting: BTreeSet::new(),
                 is_transactional: false,
-                ledger: Ledger::default(),
+                transaction: ProducerTransaction::default(),
             }),
         }
     }
@@ -127,8 +127,10 @@ impl Accumulator {
         let mut guard = self.lock();
         let state = &mut *guard;
         if state.is_transactional {
-            let ledger = &state.ledger;
-            ledger.check(&[Phase::Open]).map_err(|error| error.cause)?;
+            let transaction = &state.transaction;
+            transaction
+                .check(&[Phase::Open])
+                .map_err(|error| error.cause)?;
         }
         let Some((name, known)) = state.topics.get_key_value(topic) else {
             return Ok(Append::TopicUnknown);
@@ -274,11 +276,11 @@ impl Accumulator {
             unadded: Vec::new(),
             unbuilt: Vec::new(),
         };
-        if state.ledger.failure.is_some() {
+        if state.transaction.failure.is_some() {
             return drain;
         }
-        let must_add = state.is_transactional && !state.ledger.is_version_2;
-        let hurry = state.ledger.phase == Phase::Flushing
+        let must_add = state.is_transactional && !state.transaction.is_version_2;
+        let hurry = state.transaction.phase == Phase::Flushing
             || state.closed
             || state.memory.saturating_mul(10) > self.config.buffer_memory.saturating_mul(9);
         let has_own_identity = self.config.idempotent && !state.is_transactional;
@@ -325,7 +327,7 @@ impl Accumulator {
                     continue;
                 };
                 batch.is_transactional = state.is_transactional;
-                state.ledger.is_started |= state.is_transactional;
+                state.transaction.is_started |= state.is_transactional;
                 match batch.bytes(partition.identity) {
                     Ok(bytes) => {
                         *in_flight = in_flight.saturating_add(started);
@@ -415,7 +417,7 @@ impl Accumulator {
                 ClientError::Timeout(text.into())
             })
         });
-        if let Some(failure) = state.ledger.failure.clone() {
+        if let Some(failure) = state.transaction.failure.clone() {
             expired.extend(state.remove(|_, _, _| Some(failure.cause.clone())));
         }
         expired
@@ -443,7 +445,7 @@ impl State {
                     && let Some(batch) = partition.queue.pop_front()
                 {
                     partition.in_flight.push(batch.number);
-                    self.ledger.fail_write(&error);
+                    self.transaction.fail_write(&error);
                     removed.push((Arc::clone(name), index, batch, error));
                 }
             }

@@ -240,7 +240,11 @@ fn start(
 ) -> Result<Started, ClientError> {
     let mut version = connection.version_of(ApiKey::PRODUCE)?;
     let transactions = shared.transactions.as_ref();
-    if transactions.is_some() && !shared.accumulator.ledger(|ledger| ledger.is_version_2) {
+    if transactions.is_some()
+        && !shared
+            .accumulator
+            .with_transaction(|transaction| transaction.is_version_2)
+    {
         version = version.min(LAST_OF_VERSION_1);
     }
     let mut request = ProduceRequest {

@@ -16,7 +16,7 @@ use tokio::{
 use super::{
     Acks, Producer, ProducerConfig, Shared,
     accumulator::Accumulator,
-    ledger::{Ledger, Phase},
+    transaction_state::{Phase, ProducerTransaction},
 };
 use crate::{
     ClientError, Cluster, Connector, GroupMetadata, OffsetAndMetadata, TransactionError,
@@ -73,12 +73,12 @@ impl Transactions {
         }
     }
 
-    fn requests(&self, ledger: &Ledger, deadline: Instant) -> Requests<'_> {
+    fn requests(&self, transaction: &ProducerTransaction, deadline: Instant) -> Requests<'_> {
         let none = (ProducerId::NONE, ProducerEpoch::NONE);
         Requests {
             coordinator: &self.coordinator,
-            identity: ledger.identity.unwrap_or(none),
-            is_version_2: ledger.is_version_2,
+            identity: transaction.identity.unwrap_or(none),
+            is_version_2: transaction.is_version_2,
             deadline,
         }
     }
@@ -88,10 +88,10 @@ impl Transactions {
     pub(super) async fn add_partitions(&self, shared: &Shared, partitions: &[TopicPartition]) {
         let _adding = self.adding.lock().await;
         let deadline = clock::after(shared.cluster.config().request_timeout);
-        let requests = shared.accumulator.ledger(|ledger| {
-            ledger.check(&[Phase::Open, Phase::Flushing]).ok()?;
-            ledger.is_started = true;
-            Some(self.requests(ledger, deadline))
+        let requests = shared.accumulator.with_transaction(|transaction| {
+            transaction.check(&[Phase::Open, Phase::Flushing]).ok()?;
+            transaction.is_started = true;
+            Some(self.requests(transaction, deadline))
         });
         let Some(requests) = requests else {
             return;
@@ -164,9 +164,9 @@ impl Producer {
     pub async fn init_transactions(&self) -> Result<(), TransactionError> {
         let (transactions, accumulator, deadline) = self.context()?;
         let _call = transactions.calls.lock().await;
-        let requests = accumulator.ledger(|ledger| {
-            ledger.check(&[Phase::Uninitialized])?;
-            Ok(transactions.requests(ledger, deadline))
+        let requests = accumulator.with_transaction(|transaction| {
+            transaction.check(&[Phase::Uninitialized])?;
+            Ok(transactions.requests(transaction, deadline))
         })?;
         let failed = |cause| self.record(TransactionError::of_recovery(cause));
         let config = &transactions.config;
@@ -176,7 +176,7 @@ impl Producer {
             .init(millis(config.timeout))
             .await
             .map_err(failed)?;
-        accumulator.ledger(|ledger| ledger.is_version_2 = is_version_2);
+        accumulator.with_transaction(|transaction| transaction.is_version_2 = is_version_2);
         accumulator.start_afresh(identity);
         Ok(())
     }
@@ -188,9 +188,9 @@ impl Producer {
     /// If transactions are not initialized, the last one has not ended, or an error was fatal.
     pub fn begin_transaction(&self) -> Result<(), TransactionError> {
         let (_, accumulator, _) = self.context()?;
-        accumulator.ledger(|ledger| {
-            ledger.check(&[Phase::Ready])?;
-            ledger.phase = Phase::Open;
+        accumulator.with_transaction(|transaction| {
+            transaction.check(&[Phase::Ready])?;
+            transaction.phase = Phase::Open;
             Ok(())
         })
     }
@@ -208,12 +208,12 @@ impl Producer {
     ) -> Result<(), TransactionError> {
         let (transactions, accumulator, deadline) = self.context()?;
         let mut group = transactions.calls.lock().await;
-        let requests = accumulator.ledger(|ledger| {
-            check_offsets_sent(ledger);
-            ledger.check(&[Phase::Open])?;
-            ledger.is_started |= !offsets.is_empty();
-            ledger.is_sending_offsets = !offsets.is_empty();
-            Ok(transactions.requests(ledger, deadline))
+        let requests = accumulator.with_transaction(|transaction| {
+            check_offsets_sent(transaction);
+            transaction.check(&[Phase::Open])?;
+            transaction.is_started |= !offsets.is_empty();
+            transaction.is_sending_offsets = !offsets.is_empty();
+            Ok(transactions.requests(transaction, deadline))
         })?;
         if offsets.is_empty() {
             return Ok(());
@@ -223,7 +223,7 @@ impl Producer {
         let group = group.get_or_insert_with(|| Coordinator::of_group(cluster, &member.group_id));
         let result = requests.add_offsets(group, member, offsets).await;
         let result = result.map_err(|cause| self.record(TransactionError::of_write(cause)));
-        accumulator.ledger(|ledger| ledger.is_sending_offsets = false);
+        accumulator.with_transaction(|transaction| transaction.is_sending_offsets = false);
         result
     }
 
@@ -235,27 +235,31 @@ impl Producer {
     pub async fn commit_transaction(&self) -> Result<(), TransactionError> {
         let (transactions, accumulator, deadline) = self.context()?;
         let _call = transactions.calls.lock().await;
-        accumulator.ledger(|ledger| {
-            check_offsets_sent(ledger);
-            ledger.check(&[Phase::Open, Phase::Flushing, Phase::Committing])?;
-            if ledger.phase == Phase::Open {
-                ledger.phase = Phase::Flushing;
+        accumulator.with_transaction(|transaction| {
+            check_offsets_sent(transaction);
+            transaction.check(&[Phase::Open, Phase::Flushing, Phase::Committing])?;
+            if transaction.phase == Phase::Open {
+                transaction.phase = Phase::Flushing;
             }
             Ok(())
         })?;
         self.settle_batches(deadline).await?;
-        let (requests, is_started) = accumulator.ledger(|ledger| {
-            ledger.check(&[Phase::Flushing, Phase::Committing])?;
-            ledger.phase = Phase::Committing;
-            Ok((transactions.requests(ledger, deadline), ledger.is_started))
+        let (requests, is_started) = accumulator.with_transaction(|transaction| {
+            transaction.check(&[Phase::Flushing, Phase::Committing])?;
+            transaction.phase = Phase::Committing;
+            Ok((
+                transactions.requests(transaction, deadline),
+                transaction.is_started,
+            ))
         })?;
         if !is_started {
             accumulator.start_afresh(requests.identity);
             return Ok(());
         }
         let cause = loop {
-            let was_in_doubt = accumulator.ledger(|ledger| ledger.is_in_doubt);
-            let on_send = || accumulator.ledger(|ledger| ledger.is_in_doubt = true);
+            let was_in_doubt = accumulator.with_transaction(|transaction| transaction.is_in_doubt);
+            let on_send =
+                || accumulator.with_transaction(|transaction| transaction.is_in_doubt = true);
             let cause = match requests.end(true, on_send).await {
                 Ok(identity) => {
                     accumulator.start_afresh(identity);
@@ -264,7 +268,7 @@ impl Producer {
                 Err(cause) => cause,
             };
             if is_refusal(&cause) {
-                accumulator.ledger(|ledger| ledger.is_in_doubt = was_in_doubt);
+                accumulator.with_transaction(|transaction| transaction.is_in_doubt = was_in_doubt);
             }
             if !cause.is_transient() {
                 break cause;
@@ -273,7 +277,7 @@ impl Producer {
                 break timeout;
             }
         };
-        let is_in_doubt = accumulator.ledger(|ledger| ledger.is_in_doubt);
+        let is_in_doubt = accumulator.with_transaction(|transaction| transaction.is_in_doubt);
         Err(self.record(TransactionError::of_commit(cause, is_in_doubt)))
     }
 
@@ -286,21 +290,21 @@ impl Producer {
     pub async fn abort_transaction(&self) -> Result<(), TransactionError> {
         let (transactions, accumulator, deadline) = self.context()?;
         let _call = transactions.calls.lock().await;
-        accumulator.ledger(|ledger| {
-            ledger.check_not_fatal()?;
-            if ledger.phase != Phase::Committing || ledger.is_in_doubt {
-                ledger.check_phase(&[
+        accumulator.with_transaction(|transaction| {
+            transaction.check_not_fatal()?;
+            if transaction.phase != Phase::Committing || transaction.is_in_doubt {
+                transaction.check_phase(&[
                     Phase::Open,
                     Phase::Flushing,
                     Phase::Aborting,
                     Phase::Bumping,
                 ])?;
             }
-            if ledger.phase != Phase::Bumping {
-                ledger.phase = Phase::Aborting;
+            if transaction.phase != Phase::Bumping {
+                transaction.phase = Phase::Aborting;
             }
             let cause = ClientError::Argument("Failing batch since transaction was aborted".into());
-            ledger.fail(TransactionError::of_write(cause));
+            transaction.fail(TransactionError::of_write(cause));
             Ok(())
         })?;
         self.settle_batches(deadline).await?;
@@ -321,9 +325,9 @@ impl Producer {
         deadline: Instant,
     ) -> Result<(ProducerId, ProducerEpoch), ClientError> {
         let accumulator = &self.shared.accumulator;
-        let (requests, is_started, mut phase) = accumulator.ledger(|ledger| {
-            let requests = transactions.requests(ledger, deadline);
-            (requests, ledger.is_started, ledger.phase)
+        let (requests, is_started, mut phase) = accumulator.with_transaction(|transaction| {
+            let requests = transactions.requests(transaction, deadline);
+            (requests, transaction.is_started, transaction.phase)
         });
         if !is_started {
             return Ok(requests.identity);
@@ -345,16 +349,16 @@ impl Producer {
                 Err(error) => return Err(error),
             }
         }
-        accumulator.ledger(|ledger| ledger.phase = Phase::Bumping);
+        accumulator.with_transaction(|transaction| transaction.phase = Phase::Bumping);
         requests.init(millis(transactions.config.timeout)).await
     }
 
     /// Aborts a transaction that is open when the producer is closed, so that it does not hold up
     /// consumers until its timeout.
     pub(super) async fn abort_if_open(&self) {
-        let is_open = self.shared.accumulator.ledger(|ledger| {
-            let is_over = matches!(ledger.phase, Phase::Uninitialized | Phase::Ready);
-            !is_over && !ledger.is_in_doubt && ledger.check_not_fatal().is_ok()
+        let is_open = self.shared.accumulator.with_transaction(|transaction| {
+            let is_over = matches!(transaction.phase, Phase::Uninitialized | Phase::Ready);
+            !is_over && !transaction.is_in_doubt && transaction.check_not_fatal().is_ok()
         });
         if is_open && let Err(error) = self.abort_transaction().await {
             self.shared.cluster.config().warn(
@@ -379,7 +383,10 @@ impl Producer {
         if error.kind == TransactionErrorKind::Retriable {
             return error;
         }
-        let error = self.shared.accumulator.ledger(|ledger| ledger.fail(error));
+        let error = self
+            .shared
+            .accumulator
+            .with_transaction(|transaction| transaction.fail(error));
         self.shared.work.notify_one();
         error
     }
@@ -405,10 +412,10 @@ impl Producer {
 }
 
 /// Fails the transaction if an earlier call to send offsets was dropped before its end.
-fn check_offsets_sent(ledger: &mut Ledger) {
-    if ledger.is_sending_offsets {
+fn check_offsets_sent(transaction: &mut ProducerTransaction) {
+    if transaction.is_sending_offsets {
         let text = "Sending offsets to the transaction was interrupted.";
-        ledger.fail_write(&ClientError::Argument(text.into()));
+        transaction.fail_write(&ClientError::Argument(text.into()));
     }
 }
 

@@ -121,7 +121,7 @@ impl Plan {
         })
     }
 
-    /// Whether a consumer polls again, after `records` in all and `idle_ms` without any.
+    /// Whether the run continues: the record target is not reached, and the idle timeout has not passed.
     pub(crate) fn continues(&self, records: u64, idle_ms: u64) -> bool {
         records < self.records && i128::from(idle_ms) <= self.timeout_ms.into()
     }

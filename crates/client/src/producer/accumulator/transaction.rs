@@ -7,7 +7,7 @@ use crate::{
     ClientError,
     producer::{
         batch::Identity,
-        ledger::{Ledger, Phase},
+        transaction_state::{Phase, ProducerTransaction},
     },
 };
 
@@ -17,13 +17,16 @@ impl Accumulator {
         self.lock().is_transactional = true;
     }
 
-    pub(in crate::producer) fn ledger<T>(&self, access: impl FnOnce(&mut Ledger) -> T) -> T {
-        access(&mut self.lock().ledger)
+    pub(in crate::producer) fn with_transaction<T>(
+        &self,
+        access: impl FnOnce(&mut ProducerTransaction) -> T,
+    ) -> T {
+        access(&mut self.lock().transaction)
     }
 
     /// Fails the present transaction, if there is one.
     pub(in crate::producer) fn fail_transaction(&self, cause: &ClientError) {
-        self.lock().ledger.fail_write(cause);
+        self.lock().transaction.fail_write(cause);
     }
 
     /// Lets batches be sent to `partitions`, which the coordinator has added to the transaction.
@@ -41,11 +44,11 @@ impl Accumulator {
         let mut guard = self.lock();
         let state = &mut *guard;
         state.identity = Some(identity);
-        state.ledger = Ledger {
+        state.transaction = ProducerTransaction {
             phase: Phase::Ready,
-            is_version_2: state.ledger.is_version_2,
+            is_version_2: state.transaction.is_version_2,
             identity: Some(identity),
-            ..Ledger::default()
+            ..ProducerTransaction::default()
         };
         for partition in state.topics.values_mut().flat_map(|it| &mut it.partitions) {
             partition.is_in_transaction = false;

@@ -21,7 +21,7 @@ pub(super) enum Phase {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Ledger {
+pub(super) struct ProducerTransaction {
     pub(super) phase: Phase,
     /// Whether partitions join a transaction with their first write, and each transaction has its
     /// own epoch (KIP-890).
@@ -37,7 +37,7 @@ pub(super) struct Ledger {
     pub(super) failure: Option<TransactionError>,
 }
 
-impl Ledger {
+impl ProducerTransaction {
     /// Records `error` unless an earlier one is at least as severe. Returns the one that counts.
     pub(super) fn fail(&mut self, error: TransactionError) -> TransactionError {
         if error.kind == TransactionErrorKind::Fatal && self.check_not_fatal().is_ok() {
