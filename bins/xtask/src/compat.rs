@@ -7,11 +7,7 @@
 //! trait implementations. It does not compare the types of parameters, fields and return values.
 #![expect(clippy::print_stderr, reason = "a development tool")]
 
-use std::{
-    env, fs, io,
-    path::{Path, PathBuf},
-    process::{Command, ExitStatus, Stdio},
-};
+use std::{fmt::Display, fs, path::Path};
 
 use serde_json::Value;
 
@@ -22,52 +18,24 @@ mod tool;
 use rustdoc::{Builder, Docs};
 use tool::Tool;
 
+use crate::steps::{self, StepError, io_error};
+
+const USAGE: &str = "cargo xtask compat [--baseline COMMIT]";
+
 /// The latest release.
 const RELEASE: &str = "37bff71";
-
-/// Why the check has failed.
-#[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub enum CompatError {
-    /// The command line is invalid.
-    #[error("usage: cargo xtask compat [--baseline COMMIT]")]
-    Usage,
-    /// A file could not be accessed, or a program could not be started.
-    #[error("{}: {source}", path.display())]
-    Io {
-        /// The file or program.
-        path: PathBuf,
-        /// The error of the operating system.
-        source: io::Error,
-    },
-    /// A program has failed.
-    #[error("{command}: {status}")]
-    Command {
-        /// The command line.
-        command: String,
-        /// The exit status.
-        status: ExitStatus,
-    },
-    /// The output of rustdoc does not have the expected format.
-    #[error("unexpected rustdoc JSON: {0}")]
-    Format(String),
-    /// These crates are incompatible with the baseline, or no longer exist.
-    #[error("incompatible with the baseline: {}", .0.join(", "))]
-    Incompatible(Vec<String>),
-}
 
 /// Runs the check with the given arguments.
 ///
 /// # Errors
-/// [`CompatError::Incompatible`] when there are breaking changes.
-pub fn run(root: &Path, args: &[String]) -> Result<(), CompatError> {
+/// When there are breaking changes, or the check cannot be made.
+pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
     let commit = match args {
         [] => RELEASE,
         [option, commit] if option == "--baseline" => commit,
-        _ => return Err(CompatError::Usage),
+        _ => return Err(StepError::Usage(USAGE)),
     };
-    let target = env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
-    let work = root.join(target).join("compat");
+    let work = steps::target_dir(root).join("compat");
     let builder = Builder::new(root, &work);
     let baseline = builder.document_commit(commit)?;
     let current = builder.document_working_tree()?;
@@ -85,7 +53,10 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), CompatError> {
     if incompatible.is_empty() {
         Ok(())
     } else {
-        Err(CompatError::Incompatible(incompatible))
+        Err(StepError::Check(format!(
+            "incompatible with the baseline: {}",
+            incompatible.join(", ")
+        )))
     }
 }
 
@@ -94,7 +65,7 @@ fn is_compatible(
     name: &str,
     baseline: &Docs,
     current: &Docs,
-) -> Result<bool, CompatError> {
+) -> Result<bool, StepError> {
     if !current.contains(name) {
         eprintln!("{name}: removed");
         return Ok(false);
@@ -125,47 +96,19 @@ fn has_same_items(old: &Value, new: &Value) -> bool {
         && old_items.iter().all(is_same)
 }
 
-/// Cargo, without the caller's compiler flags: `-D warnings` must not apply to old or third-party code.
-fn cargo(root: &Path) -> Command {
-    let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    cargo
-        .current_dir(root)
-        .env_remove("RUSTFLAGS")
-        .env_remove("CARGO_ENCODED_RUSTFLAGS")
-        .env_remove("CARGO_ENCODED_RUSTDOCFLAGS")
-        .env("CARGO_INCREMENTAL", "0");
-    cargo
-}
-
 /// Cargo options for the fastest build. The manifests of Ottla and of the tool both optimize dependencies.
 const UNOPTIMIZED: [&str; 2] = [
     "--config=profile.dev.debug=false",
     "--config=profile.dev.package.\"*\".opt-level=0",
 ];
 
-/// Runs a command that must succeed, and returns its standard output.
-fn output(command: &mut Command) -> Result<String, CompatError> {
-    let output = command.stderr(Stdio::inherit()).output();
-    let output = output.map_err(io_error(Path::new(command.get_program())))?;
-    if output.status.success() {
-        Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
-    } else {
-        Err(CompatError::Command {
-            command: format!("{command:?}"),
-            status: output.status,
-        })
-    }
-}
-
-fn io_error(path: &Path) -> impl FnOnce(io::Error) -> CompatError {
-    move |source| CompatError::Io {
-        path: path.to_owned(),
-        source,
-    }
+/// The error for output of rustdoc that does not have the expected format.
+fn invalid_json(problem: impl Display) -> StepError {
+    StepError::Check(format!("unexpected rustdoc JSON: {problem}"))
 }
 
 /// Creates an empty directory, replacing an existing one.
-fn recreate_dir(path: &Path) -> Result<(), CompatError> {
+fn recreate_dir(path: &Path) -> Result<(), StepError> {
     if path.exists() {
         fs::remove_dir_all(path).map_err(io_error(path))?;
     }

@@ -36,10 +36,25 @@ pub enum StepError {
     Check(String),
 }
 
+/// Cargo's target directory for the workspace `root`.
+pub(crate) fn target_dir(root: &Path) -> PathBuf {
+    root.join(env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
+}
+
+fn cargo_program() -> PathBuf {
+    env::var_os("CARGO").map_or_else(|| "cargo".into(), PathBuf::from)
+}
+
+/// Cargo, with the caller's compiler flags.
+pub(crate) fn callers_cargo(directory: &Path) -> Command {
+    let mut cargo = Command::new(cargo_program());
+    cargo.current_dir(directory);
+    cargo
+}
+
 /// Cargo, without debug information and without the caller's compiler flags, which may not suit other code.
 pub(crate) fn cargo(directory: &Path) -> Command {
-    let program = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    cargo_at(Path::new(&program), directory)
+    cargo_at(&cargo_program(), directory)
 }
 
 /// Like [`cargo`], with the given executable.
@@ -49,6 +64,7 @@ pub(crate) fn cargo_at(program: &Path, directory: &Path) -> Command {
         .current_dir(directory)
         .env_remove("RUSTFLAGS")
         .env_remove("CARGO_ENCODED_RUSTFLAGS")
+        .env_remove("CARGO_ENCODED_RUSTDOCFLAGS")
         .env("CARGO_PROFILE_DEV_DEBUG", "false")
         .env("CARGO_INCREMENTAL", "0");
     cargo

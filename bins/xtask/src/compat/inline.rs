@@ -9,7 +9,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{CompatError, rustdoc::Docs};
+use super::{invalid_json, rustdoc::Docs};
+use crate::steps::StepError;
 
 #[cfg(test)]
 mod tests;
@@ -17,11 +18,7 @@ mod tests;
 /// The JSON of the crate `name`, with its re-exports of other crates in `docs` inlined.
 ///
 /// A crate of `baseline` that is re-exported whole becomes an empty module, since it has a check of its own.
-pub(super) fn with_reexports(
-    docs: &Docs,
-    name: &str,
-    baseline: &Docs,
-) -> Result<Value, CompatError> {
+pub(super) fn with_reexports(docs: &Docs, name: &str, baseline: &Docs) -> Result<Value, StepError> {
     let mut inliner = Inliner::new(docs.get(name)?.clone())?;
     // An inlined module can itself re-export from a third crate.
     loop {
@@ -55,7 +52,7 @@ struct Inliner {
 }
 
 impl Inliner {
-    fn new(json: Value) -> Result<Self, CompatError> {
+    fn new(json: Value) -> Result<Self, StepError> {
         let mut named = BTreeMap::new();
         for (id, summary) in table(&json, "paths")? {
             named.insert(identity(summary), parse_id(id)?);
@@ -69,7 +66,7 @@ impl Inliner {
         })
     }
 
-    fn unresolved_reexports(&self, docs: &Docs) -> Result<Vec<Reexport>, CompatError> {
+    fn unresolved_reexports(&self, docs: &Docs) -> Result<Vec<Reexport>, StepError> {
         let index = table(&self.json, "index")?;
         let public = index.values().filter(|item| item["visibility"] == "public");
         let reexports = public.filter_map(|item| {
@@ -95,14 +92,14 @@ impl Inliner {
         reexport: &Reexport,
         docs: &Docs,
         baseline: &Docs,
-    ) -> Result<(), CompatError> {
+    ) -> Result<(), StepError> {
         let Reexport { target, origin, .. } = reexport;
         if self.has_item(*target) {
             return Ok(());
         }
         let source = docs.get(origin)?;
         let wanted = &self.json["paths"][target.to_string()];
-        let not_found = || CompatError::Format(format!("{} is not in {origin}", identity(wanted)));
+        let not_found = || invalid_json(format!("{} is not in {origin}", identity(wanted)));
         let (id, _) = table(source, "paths")?
             .iter()
             .filter(|(id, _)| !source["index"][id].is_null())
@@ -183,15 +180,12 @@ fn map_ids(value: &mut Value, map: &mut impl FnMut(u64) -> u64) {
     }
 }
 
-fn table<'a>(
-    json: &'a Value,
-    name: &str,
-) -> Result<&'a serde_json::Map<String, Value>, CompatError> {
-    let missing = || CompatError::Format(format!("no `{name}`"));
+fn table<'a>(json: &'a Value, name: &str) -> Result<&'a serde_json::Map<String, Value>, StepError> {
+    let missing = || invalid_json(format!("no `{name}`"));
     json[name].as_object().ok_or_else(missing)
 }
 
-fn parse_id(id: &str) -> Result<u64, CompatError> {
+fn parse_id(id: &str) -> Result<u64, StepError> {
     id.parse()
-        .map_err(|error| CompatError::Format(format!("id {id}: {error}")))
+        .map_err(|error| invalid_json(format!("id {id}: {error}")))
 }

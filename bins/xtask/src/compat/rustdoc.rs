@@ -10,7 +10,8 @@ use std::{
 
 use serde_json::Value;
 
-use super::{CompatError, UNOPTIMIZED, cargo, io_error, output, recreate_dir};
+use super::{UNOPTIMIZED, invalid_json, recreate_dir};
+use crate::steps::{StepError, cargo, io_error, output};
 
 /// The flags that cargo-semver-checks uses when it runs rustdoc itself.
 const RUSTDOCFLAGS: &str = "-Z unstable-options --output-format=json --document-private-items \
@@ -20,7 +21,7 @@ const RUSTDOCFLAGS: &str = "-Z unstable-options --output-format=json --document-
 pub(super) struct Docs(BTreeMap<String, (PathBuf, OnceCell<Value>)>);
 
 impl Docs {
-    fn open(directory: &Path) -> Result<Self, CompatError> {
+    fn open(directory: &Path) -> Result<Self, StepError> {
         let mut crates = BTreeMap::new();
         for entry in fs::read_dir(directory).map_err(io_error(directory))? {
             let path = entry.map_err(io_error(directory))?.path();
@@ -31,7 +32,7 @@ impl Docs {
         }
         if crates.is_empty() {
             let problem = format!("no files in {}", directory.display());
-            return Err(CompatError::Format(problem));
+            return Err(invalid_json(problem));
         }
         Ok(Self(crates))
     }
@@ -45,15 +46,15 @@ impl Docs {
     }
 
     /// The JSON of a crate, parsed on first use.
-    pub(super) fn get(&self, name: &str) -> Result<&Value, CompatError> {
-        let missing = || CompatError::Format(format!("no file for {name}"));
+    pub(super) fn get(&self, name: &str) -> Result<&Value, StepError> {
+        let missing = || invalid_json(format!("no file for {name}"));
         let (path, parsed) = self.0.get(name).ok_or_else(missing)?;
         if let Some(json) = parsed.get() {
             return Ok(json);
         }
         let text = fs::read_to_string(path).map_err(io_error(path))?;
         let json = text.parse();
-        let json = json.map_err(|error| CompatError::Format(format!("{name}: {error}")))?;
+        let json = json.map_err(|error| invalid_json(format!("{name}: {error}")))?;
         Ok(parsed.get_or_init(|| json))
     }
 }
@@ -70,7 +71,7 @@ impl<'a> Builder<'a> {
         Self { root, work }
     }
 
-    pub(super) fn document_working_tree(&self) -> Result<Docs, CompatError> {
+    pub(super) fn document_working_tree(&self) -> Result<Docs, StepError> {
         eprintln!("documenting the working tree");
         let directory = self.work.join("current");
         recreate_dir(&directory)?;
@@ -79,7 +80,7 @@ impl<'a> Builder<'a> {
     }
 
     /// Documents a commit, unless the result is cached for this version of rustdoc.
-    pub(super) fn document_commit(&self, commit: &str) -> Result<Docs, CompatError> {
+    pub(super) fn document_commit(&self, commit: &str) -> Result<Docs, StepError> {
         let revision = format!("{commit}^{{commit}}");
         let hash = output(self.git().args(["rev-parse", "--verify", &revision]))?;
         let version = output(Command::new("rustdoc").current_dir(self.root).arg("-V"))?;
@@ -95,7 +96,7 @@ impl<'a> Builder<'a> {
         Docs::open(&directory)
     }
 
-    fn export(&self, hash: &str, source: &Path) -> Result<(), CompatError> {
+    fn export(&self, hash: &str, source: &Path) -> Result<(), StepError> {
         recreate_dir(source)?;
         let archive = source.join("source.tar");
         output(self.git().args(["archive", hash, "-o"]).arg(&archive))?;
@@ -105,7 +106,7 @@ impl<'a> Builder<'a> {
     }
 
     /// Documents the crates in `source/crates`. `directory` receives either all files or none.
-    fn document(&self, source: &Path, directory: &Path) -> Result<(), CompatError> {
+    fn document(&self, source: &Path, directory: &Path) -> Result<(), StepError> {
         self.switch_to(source)?;
         let written = self.target().join("doc");
         recreate_dir(&written)?;
@@ -129,7 +130,7 @@ impl<'a> Builder<'a> {
 
     /// Removes the workspace crates of another source tree from the target directory. Cargo identifies them by
     /// relative path and modification time, so it could take them for up to date.
-    fn switch_to(&self, source: &Path) -> Result<(), CompatError> {
+    fn switch_to(&self, source: &Path) -> Result<(), StepError> {
         let marker = self.work.join("last-source");
         let name = source.as_os_str().as_encoded_bytes();
         if marker.exists() && fs::read(&marker).map_err(io_error(&marker))? == name {

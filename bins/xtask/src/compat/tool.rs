@@ -8,7 +8,8 @@ use std::{
 
 use serde_json::Value;
 
-use super::{CompatError, UNOPTIMIZED, cargo, io_error, output};
+use super::UNOPTIMIZED;
+use crate::steps::{StepError, cargo, io_error, output};
 
 const NAME: &str = "cargo-semver-checks";
 
@@ -26,7 +27,7 @@ pub(super) struct Tool {
 
 impl Tool {
     /// Builds the pinned version in `work`, unless it is there.
-    pub(super) fn install(root: &Path, work: &Path) -> Result<Self, CompatError> {
+    pub(super) fn install(root: &Path, work: &Path) -> Result<Self, StepError> {
         let home = work.join(format!("{NAME}-{VERSION}"));
         let program = home.join("bin").join(NAME);
         if !program.exists() {
@@ -48,7 +49,7 @@ impl Tool {
         name: &str,
         baseline: &Value,
         current: &Value,
-    ) -> Result<bool, CompatError> {
+    ) -> Result<bool, StepError> {
         let mut command = Command::new(&self.program);
         command.args(["semver-checks", "--release-type=minor", "--package", name]);
         for (side, json) in [("baseline", baseline), ("current", current)] {
@@ -60,7 +61,7 @@ impl Tool {
         match status.code() {
             Some(0) => Ok(true),
             Some(INCOMPATIBLE) => Ok(false),
-            _ => Err(CompatError::Command {
+            _ => Err(StepError::Command {
                 command: format!("{command:?}"),
                 status,
             }),

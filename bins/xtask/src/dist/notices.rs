@@ -8,7 +8,7 @@ use std::{
 
 use serde_json::Value;
 
-use super::{DistError, cargo, io_error, output};
+use crate::steps::{self, StepError, cargo, io_error, output};
 
 const HEADER: &str = "\
 Ottla contains the Rust standard library (MIT OR Apache-2.0), and is built from the crates below.
@@ -29,28 +29,23 @@ const NAMES: [&str; 6] = [
 const DEPTH: usize = 3;
 
 /// The text of `THIRD-PARTY-NOTICES`.
-pub(super) fn collect(root: &Path) -> Result<String, DistError> {
+pub(super) fn collect(root: &Path) -> Result<String, StepError> {
     // Unlike the metadata, the tree has only the features that the binary enables.
     let tree = "tree --locked --package=ottla --edges=normal --prefix=none";
     let tree = output(cargo(root).args(tree.split(' ')))?;
-    let metadata = "metadata --locked --format-version=1 --filter-platform=host-tuple";
-    let metadata = output(cargo(root).args(metadata.split(' ')))?;
-    let metadata: Value =
-        serde_json::from_str(&metadata).map_err(|error| DistError::Format(error.to_string()))?;
-    render(&tree, &metadata)
+    let packages = steps::packages(root, &["--filter-platform=host-tuple"])?;
+    render(&tree, &packages)
 }
 
-fn render(tree: &str, metadata: &Value) -> Result<String, DistError> {
+fn render(tree: &str, packages: &[Value]) -> Result<String, StepError> {
     let used: BTreeSet<_> = tree.lines().filter_map(name_and_version).collect();
-    let packages = metadata["packages"]
-        .as_array()
-        .map_or(&[][..], Vec::as_slice);
     let mut list = String::new();
     // Many crates have the same text.
     let mut texts: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for (name, version) in used {
         let is_it = |it: &&Value| it["name"] == name && it["version"] == version;
-        let lacks = |what| DistError::Format(format!("{name} {version} has no {what}"));
+        let lacks =
+            |what| StepError::Check(format!("cargo metadata: {name} {version} has no {what}"));
         let package = packages.iter().find(is_it).ok_or_else(|| lacks("entry"))?;
         if package["source"].is_null() {
             continue;
@@ -82,7 +77,7 @@ fn name_and_version(line: &str) -> Option<(&str, &str)> {
     Some((words.next()?, words.next()?.strip_prefix('v')?))
 }
 
-fn licence_files(directory: &Path, depth: usize) -> Result<Vec<PathBuf>, DistError> {
+fn licence_files(directory: &Path, depth: usize) -> Result<Vec<PathBuf>, StepError> {
     let mut files = Vec::new();
     for entry in fs::read_dir(directory).map_err(io_error(directory))? {
         let entry = entry.map_err(io_error(directory))?;
@@ -116,17 +111,17 @@ mod tests {
             let manifest = home.path().join(name).join("Cargo.toml");
             json!({"name": name, "version": "1.0.0", "source": "registry", "license": "MIT", "manifest_path": manifest})
         };
-        let metadata = json!({"packages": [
-            {"name": "ottla", "version": "0.1.0", "source": null},
+        let packages = [
+            json!({"name": "ottla", "version": "0.1.0", "source": null}),
             package("a", "LICENSE-MIT", "shared text\n"),
             package("b", "bundled/COPYING", "shared text"),
             package("unused", "LICENSE", "unused text"),
-        ]});
-        let text = render("ottla v0.1.0 (/x)\na v1.0.0\nb v1.0.0 (*)", &metadata).unwrap();
+        ];
+        let text = render("ottla v0.1.0 (/x)\na v1.0.0\nb v1.0.0 (*)", &packages).unwrap();
         assert!(text.contains("a 1.0.0 (MIT)\nb 1.0.0 (MIT)\n"), "{text}");
         assert!(text.contains("=\na 1.0.0\nb 1.0.0\n="), "{text}");
         assert_eq!(text.matches("shared text").count(), 1);
         assert!(!text.contains("unused"));
-        assert!(render("missing v1.0.0", &metadata).is_err());
+        assert!(render("missing v1.0.0", &packages).is_err());
     }
 }

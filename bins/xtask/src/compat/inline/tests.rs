@@ -5,7 +5,10 @@ use std::{fs, path::Path};
 use tempfile::TempDir;
 
 use super::*;
-use crate::compat::{cargo, output, rustdoc::Builder};
+use crate::{
+    compat::rustdoc::Builder,
+    steps::{cargo, output},
+};
 
 const BOTTOM: &str = "pub struct Deep { pub depth: u8 }";
 
