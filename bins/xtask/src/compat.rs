@@ -5,17 +5,23 @@
 //!
 //! The tool finds missing items, changed parameter counts, new fields and variants of exhaustive types, and lost
 //! trait implementations. It does not compare the types of parameters, fields and return values.
+//!
+//! A public struct or enum that is new since the baseline must also be able to grow: see [`exhaustive`].
 #![expect(clippy::print_stderr, reason = "a development tool")]
 
 use std::{fmt::Display, fs, path::Path};
 
 use serde_json::Value;
 
+mod exhaustive;
 mod inline;
 mod rustdoc;
+#[cfg(test)]
+mod test_workspace;
 mod tool;
 
-use rustdoc::{Builder, Docs};
+use exhaustive::ExhaustiveTypes;
+use rustdoc::Builder;
 use tool::Tool;
 
 use crate::steps::{self, StepError, io_error};
@@ -23,7 +29,7 @@ use crate::steps::{self, StepError, io_error};
 const USAGE: &str = "cargo xtask compat [--baseline COMMIT]";
 
 /// The latest release.
-const RELEASE: &str = "37bff71";
+const RELEASE: &str = "af7c19b";
 
 /// Runs the check with the given arguments.
 ///
@@ -41,42 +47,42 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
     let current = builder.document_working_tree()?;
     let tool = Tool::install(root, &work)?;
 
-    for name in current.crates().filter(|name| !baseline.contains(name)) {
-        eprintln!("{name}: skipped, not in {commit}");
+    let mut problems = Vec::new();
+    for name in baseline.crates().filter(|name| !current.contains(name)) {
+        problems.push(format!("{name} was removed"));
     }
-    let mut incompatible = Vec::new();
-    for name in baseline.crates() {
-        if !is_compatible(&tool, name, &baseline, &current)? {
-            incompatible.push(name.to_owned());
+    let (mut released_types, mut current_types) =
+        (ExhaustiveTypes::default(), ExhaustiveTypes::default());
+    for name in current.crates() {
+        let new = inline::with_reexports(&current, name, &baseline)?;
+        current_types.add_crate(&new)?;
+        if !baseline.contains(name) {
+            eprintln!("{name}: new");
+            continue;
+        }
+        let old = inline::with_reexports(&baseline, name, &baseline)?;
+        released_types.add_crate(&old)?;
+        if has_same_items(&old, &new) {
+            eprintln!("{name}: unchanged");
+        } else if !tool.check(name, &old, &new)? {
+            problems.push(format!(
+                "{name} has breaking changes, which are listed above"
+            ));
         }
     }
-    if incompatible.is_empty() {
-        Ok(())
-    } else {
-        Err(StepError::Check(format!(
-            "incompatible with the baseline: {}",
-            incompatible.join(", ")
-        )))
+    for path in current_types.not_in(&released_types) {
+        problems.push(format!(
+            "{path} is new and exhaustive: add #[non_exhaustive], or make a field private"
+        ));
     }
-}
-
-fn is_compatible(
-    tool: &Tool,
-    name: &str,
-    baseline: &Docs,
-    current: &Docs,
-) -> Result<bool, StepError> {
-    if !current.contains(name) {
-        eprintln!("{name}: removed");
-        return Ok(false);
+    if !problems.is_empty() {
+        return Err(StepError::Check(format!(
+            "the check against {commit} has failed:\n{}",
+            problems.join("\n")
+        )));
     }
-    let api = |docs| inline::with_reexports(docs, name, baseline);
-    let (old, new) = (api(baseline)?, api(current)?);
-    if has_same_items(&old, &new) {
-        eprintln!("{name}: unchanged");
-        return Ok(true);
-    }
-    tool.check(name, &old, &new)
+    eprintln!("the public API is compatible with {commit}");
+    Ok(())
 }
 
 /// Whether two crates differ in nothing but comments and source positions.

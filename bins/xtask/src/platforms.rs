@@ -3,26 +3,13 @@
 //! Nothing is linked, so it needs only Rust's standard library for each target, and no C cross-compiler: the build
 //! scripts that compile C are replaced by Cargo's `links` overrides.
 
-use std::{
-    env,
-    path::{self, Path},
-};
+use std::path::{self, Path};
 
 use crate::steps::{self, StepError, io_error};
 
 const USAGE: &str = "cargo xtask platforms [--toolchain DIR] [TARGET]...";
 
 const TARGETS: [&str; 2] = ["aarch64-apple-darwin", "aarch64-unknown-linux-gnu"];
-
-/// The packages whose build scripts compile C or need its results, and the `cfg`s that those scripts would set.
-const C_PACKAGES: [(&str, &str); 3] = [
-    (
-        "aws-lc-sys",
-        r#"["universal", "aws_lc_has_native_private_seed"]"#,
-    ),
-    ("aws-lc-rs", "[]"),
-    ("zstd-sys", "[]"),
-];
 
 /// Checks the given targets, or the default ones. `--toolchain` names a directory with `bin/cargo` and `bin/rustc`.
 ///
@@ -51,8 +38,10 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
         targets.extend(TARGETS);
     }
 
-    let target_dir = env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
-    cargo.env("CARGO_TARGET_DIR", root.join(target_dir).join("platforms"));
+    cargo.env(
+        "CARGO_TARGET_DIR",
+        steps::target_dir(root).join("platforms"),
+    );
     // A target's library may be available only for a toolchain that is slightly older than the workspace's.
     cargo.args([
         "check",
@@ -65,12 +54,7 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
     let packages = steps::packages(root, &[])?;
     for target in targets {
         cargo.args(["--target", target]);
-        for (name, cfgs) in C_PACKAGES {
-            let package = packages.iter().find(|package| package["name"] == name);
-            if let Some(links) = package.and_then(|package| package["links"].as_str()) {
-                cargo.arg(format!("--config=target.{target}.{links}.rustc-cfg={cfgs}"));
-            }
-        }
+        cargo.args(steps::skip_c_builds(&packages, target));
     }
     steps::run(&mut cargo)
 }

@@ -105,6 +105,26 @@ pub(crate) fn packages(root: &Path, args: &[&str]) -> Result<Vec<Value>, StepErr
     }
 }
 
+/// The packages whose build scripts compile C or need its results, and the `cfg`s that those scripts would set.
+const C_PACKAGES: [(&str, &str); 3] = [
+    (
+        "aws-lc-sys",
+        r#"["universal", "aws_lc_has_native_private_seed"]"#,
+    ),
+    ("aws-lc-rs", "[]"),
+    ("zstd-sys", "[]"),
+];
+
+/// Cargo options that skip the C builds among `packages`, for a command that links nothing for `target`.
+pub(crate) fn skip_c_builds(packages: &[Value], target: &str) -> Vec<String> {
+    let option = |(name, cfgs): &(&str, &str)| {
+        let package = packages.iter().find(|package| package["name"] == *name)?;
+        let links = package["links"].as_str()?;
+        Some(format!("--config=target.{target}.{links}.rustc-cfg={cfgs}"))
+    };
+    C_PACKAGES.iter().filter_map(option).collect()
+}
+
 pub(crate) fn io_error(path: &Path) -> impl FnOnce(io::Error) -> StepError {
     move |source| StepError::Io {
         path: path.to_owned(),

@@ -11,7 +11,7 @@ use std::{
 use serde_json::Value;
 
 use super::{UNOPTIMIZED, invalid_json, recreate_dir};
-use crate::steps::{StepError, cargo, io_error, output};
+use crate::steps::{self, StepError, cargo, io_error, output};
 
 /// The flags that cargo-semver-checks uses when it runs rustdoc itself.
 const RUSTDOCFLAGS: &str = "-Z unstable-options --output-format=json --document-private-items \
@@ -82,7 +82,12 @@ impl<'a> Builder<'a> {
     /// Documents a commit, unless the result is cached for this version of rustdoc.
     pub(super) fn document_commit(&self, commit: &str) -> Result<Docs, StepError> {
         let revision = format!("{commit}^{{commit}}");
-        let hash = output(self.git().args(["rev-parse", "--verify", &revision]))?;
+        let hash = output(self.git().args(["rev-parse", "--verify", &revision]));
+        let hash = hash.map_err(|error| {
+            StepError::Check(format!(
+                "{commit} must be in the Git history; a shallow clone needs `git fetch --unshallow` ({error})"
+            ))
+        })?;
         let version = output(Command::new("rustdoc").current_dir(self.root).arg("-V"))?;
         let version = version.split(' ').nth(1).unwrap_or_default();
         let directory = self.work.join(format!("{hash}-{version}"));
@@ -113,6 +118,7 @@ impl<'a> Builder<'a> {
         let mut doc = self.cargo("doc", source);
         doc.args(["--no-deps", "--lib", "--all-features"])
             .args(UNOPTIMIZED)
+            .args(self.skip_c_builds(source)?)
             // The JSON output is unstable.
             .env("RUSTC_BOOTSTRAP", "1")
             .env("RUSTDOCFLAGS", RUSTDOCFLAGS);
@@ -126,6 +132,15 @@ impl<'a> Builder<'a> {
         }
         output(&mut doc)?;
         fs::rename(&written, directory).map_err(io_error(directory))
+    }
+
+    fn skip_c_builds(&self, source: &Path) -> Result<Vec<String>, StepError> {
+        let mut rustc = Command::new("rustc");
+        let host = output(rustc.current_dir(self.root).arg("--print=host-tuple"))?;
+        let manifest = format!("--manifest-path={}", source.join("Cargo.toml").display());
+        let args = [&manifest, "--all-features", "--filter-platform", &host];
+        let packages = steps::packages(self.root, &args)?;
+        Ok(steps::skip_c_builds(&packages, &host))
     }
 
     /// Removes the workspace crates of another source tree from the target directory. Cargo identifies them by

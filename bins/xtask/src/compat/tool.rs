@@ -1,7 +1,7 @@
 //! Installs and runs cargo-semver-checks.
 
 use std::{
-    fs,
+    env, fs,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -26,9 +26,13 @@ pub(super) struct Tool {
 }
 
 impl Tool {
-    /// Builds the pinned version in `work`, unless it is there.
+    /// Builds the pinned version in the user's cache, unless it is there. All clones share it, since the build takes minutes.
     pub(super) fn install(root: &Path, work: &Path) -> Result<Self, StepError> {
-        let home = work.join(format!("{NAME}-{VERSION}"));
+        let cache = env::var_os("OTTLA_COMPAT_CACHE").map(PathBuf::from);
+        let cache = cache.or_else(|| Some(env::home_dir()?.join(".cache/ottla-compat")));
+        let home = root
+            .join(cache.as_deref().unwrap_or(work))
+            .join(format!("{NAME}-{VERSION}"));
         let program = home.join("bin").join(NAME);
         if !program.exists() {
             eprintln!("installing {NAME} {VERSION} in {}", home.display());

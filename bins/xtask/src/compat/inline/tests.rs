@@ -1,14 +1,9 @@
 //! Inlines the real rustdoc JSON of a small workspace.
 
-use std::{fs, path::Path};
-
 use tempfile::TempDir;
 
 use super::*;
-use crate::{
-    compat::rustdoc::Builder,
-    steps::{cargo, output},
-};
+use crate::compat::test_workspace::document;
 
 const BOTTOM: &str = "pub struct Deep { pub depth: u8 }";
 
@@ -28,29 +23,6 @@ const TOP: &str = "
     pub use ottla_bottom as bottom;
     pub use std::time::Duration;
     pub type Old = ottla_middle::Renamed;";
-
-fn write_crate(root: &Path, name: &str, dependencies: &[&str], source: &str) {
-    let directory = root.join("crates").join(name);
-    fs::create_dir_all(directory.join("src")).unwrap();
-    let mut manifest =
-        format!("[package]\nname = 'ottla-{name}'\nedition = '2024'\n[dependencies]\n");
-    for dependency in dependencies {
-        manifest += &format!("ottla-{dependency}.path = '../{dependency}'\n");
-    }
-    fs::write(directory.join("Cargo.toml"), manifest).unwrap();
-    fs::write(directory.join("src/lib.rs"), source).unwrap();
-}
-
-fn document_workspace(root: &Path) -> Docs {
-    let manifest = "[workspace]\nresolver = '3'\nmembers = ['crates/*']\n";
-    fs::write(root.join("Cargo.toml"), manifest).unwrap();
-    write_crate(root, "bottom", &[], BOTTOM);
-    write_crate(root, "middle", &["bottom"], MIDDLE);
-    write_crate(root, "top", &["bottom", "middle"], TOP);
-    output(cargo(root).args(["generate-lockfile", "--quiet", "--offline"])).unwrap();
-    let work = root.join("target");
-    Builder::new(root, &work).document_working_tree().unwrap()
-}
 
 fn item<'a>(json: &'a Value, id: &Value) -> &'a Value {
     &json["index"][id.to_string()]
@@ -77,7 +49,10 @@ fn target<'a>(json: &'a Value, module: &'a Value, name: &str) -> &'a Value {
 #[test]
 fn reexported_items_are_copied_with_their_fields_methods_and_traits() {
     let root = TempDir::new().unwrap();
-    let docs = document_workspace(root.path());
+    let docs = document(
+        root.path(),
+        &[("bottom", BOTTOM), ("middle", MIDDLE), ("top", TOP)],
+    );
     let plain = docs.get("ottla_top").unwrap();
     assert!(target(plain, item(plain, &plain["root"]), "Moved").is_null());
 
