@@ -18,11 +18,19 @@ pub fn is_unprintable(character: char) -> bool {
 /// Displays a value on one line. [Unprintable](is_unprintable) characters are written as in Java and JSON, such as `\n`
 /// and `\u001B`. All others stay as they are.
 #[derive(Clone, Copy, Debug)]
-pub struct Escaped<T>(pub T);
+pub struct Escaped<T> {
+    value: T,
+}
+
+/// Wraps `value` in an [`Escaped`](struct@Escaped).
+#[expect(non_snake_case, reason = "a constructor that keeps the field private")]
+pub fn Escaped<T>(value: T) -> Escaped<T> {
+    Escaped { value }
+}
 
 impl<T: Display> Display for Escaped<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(Escaper(f), "{}", self.0)
+        write!(Escaper(f), "{}", self.value)
     }
 }
 
@@ -40,13 +48,21 @@ impl fmt::Write for Escaper<'_, '_> {
     }
 }
 
-/// Like [`Escaped`], between double quotes.
+/// Like [`Escaped`](struct@Escaped), between double quotes.
 #[derive(Clone, Copy, Debug)]
-pub struct Quoted<T>(pub T);
+pub struct Quoted<T> {
+    value: T,
+}
+
+/// Wraps `value` in a [`Quoted`](struct@Quoted).
+#[expect(non_snake_case, reason = "a constructor that keeps the field private")]
+pub fn Quoted<T>(value: T) -> Quoted<T> {
+    Quoted { value }
+}
 
 impl<T: Display> Display for Quoted<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "\"{}\"", Escaped(&self.0))
+        write!(f, "\"{}\"", Escaped(&self.value))
     }
 }
 
