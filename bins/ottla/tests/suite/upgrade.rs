@@ -1,6 +1,15 @@
 //! Log directories that earlier releases wrote. `tests/fixtures/releases/README.md` describes their contents.
 
-use std::{collections::BTreeMap, fs, path::Path, process::Command, thread};
+mod mirror;
+mod security;
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+    thread,
+};
 
 use ottla_protocol::{
     Request,
@@ -22,24 +31,32 @@ const JOURNAL: &str = "ottla.journal";
 const EARLIEST: i64 = -2;
 const LATEST: i64 = -1;
 
+fn fixtures() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/releases")
+}
+
 fn unpack(name: &str) -> TempDir {
-    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/releases");
     let data = TempDir::new().unwrap();
     let mut tar = Command::new("tar");
-    tar.arg("-xzf").arg(fixtures.join(format!("{name}.tar.gz")));
+    tar.arg("-xzf")
+        .arg(fixtures().join(format!("{name}.tar.gz")));
     assert!(tar.arg("-C").arg(data.path()).status().unwrap().success());
     data
 }
 
-/// Starts a server on which nothing expires, however old the directory is.
 fn start(data: TempDir) -> Server {
+    start_with(data, &[])
+}
+
+/// Starts a server on which nothing expires, however old the directory is.
+fn start_with(data: TempDir, more: &[&str]) -> Server {
     let settings = [
         "offsets.retention.minutes=2147483647",
         "producer.id.expiration.check.interval.ms=2147483647",
         "transaction.abort.timed.out.transaction.cleanup.interval.ms=2147483647",
         "transaction.remove.expired.transaction.cleanup.interval.ms=2147483647",
     ];
-    Server::start_with(data, &settings)
+    Server::start_with(data, &[&settings, more].concat())
 }
 
 /// Runs a tool that must succeed, and returns its standard output.
@@ -159,7 +176,8 @@ fn check_contents(server: &Server) {
 
     let topics = ["topics", "--bootstrap-server", server.address()];
     let listed = run(&[&topics[..], &["--list", "--exclude-internal"]].concat());
-    assert_eq!(listed, "orders\npayments\ntrimmed\n");
+    let listed = listed.lines().filter(|it| !mirror::TOPICS.contains(it));
+    assert_eq!(Vec::from_iter(listed), ["orders", "payments", "trimmed"]);
     let described = run(&[&topics[..], &["--describe", "--topic", "orders"]].concat());
     for expected in [
         "PartitionCount: 2",
@@ -208,6 +226,20 @@ fn check_after_restart(server: Server) {
     server.stop();
 }
 
+/// Checks an archive with security and a mirror, and again after the current release has written to it and stopped.
+fn check_secured(name: &str) {
+    let server = security::start(unpack(name));
+    check_contents(&server);
+    check_transactions(&server);
+    security::check(&server, name);
+    mirror::check_resumes(&server);
+
+    let server = security::start(server.stop());
+    check_contents(&server);
+    security::check(&server, name);
+    server.stop();
+}
+
 #[test]
 fn a_directory_of_06610d8_opens_after_a_clean_stop() {
     let server = start(unpack("06610d8-stopped"));
@@ -228,6 +260,16 @@ fn a_directory_of_37bff71_opens_after_a_clean_stop() {
     check_contents(&server);
     check_transactions(&server);
     check_after_restart(server);
+}
+
+#[test]
+fn logins_acls_quotas_and_a_mirror_of_af7c19b_work_after_a_clean_stop() {
+    check_secured("af7c19b-stopped");
+}
+
+#[test]
+fn logins_acls_quotas_and_a_mirror_of_af7c19b_work_after_a_crash() {
+    check_secured("af7c19b-killed");
 }
 
 #[test]
