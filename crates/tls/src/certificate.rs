@@ -4,7 +4,10 @@ mod alt_name;
 mod extensions;
 mod signature;
 
-use std::fmt;
+use std::{
+    fmt,
+    panic::{RefUnwindSafe, UnwindSafe},
+};
 
 use ottla_types::text::Quoted;
 use rustls::pki_types::{CertificateDer, SubjectPublicKeyInfoDer};
@@ -41,6 +44,10 @@ pub struct Certificate {
     not_before: i64,
     not_after: i64,
 }
+
+// The signature algorithms in `signed` are trait objects, which hides that they are immutable.
+impl UnwindSafe for Certificate {}
+impl RefUnwindSafe for Certificate {}
 
 impl Certificate {
     pub(crate) fn parse(der: &[u8]) -> Option<Self> {
