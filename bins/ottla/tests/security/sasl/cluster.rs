@@ -194,7 +194,7 @@ fn the_controller_sees_the_client_of_a_forwarded_request_and_refuses_its_envelop
             ),
         );
     }
-    // Whichever node is the active controller, two of the three forward. A node that has answered has the ACL itself.
+    // Whichever node is the active controller, two of the three forward.
     for (id, node) in nodes.iter().enumerate() {
         let mut peer = log_in_plain(node.address(), "admin", "crayon");
         let acl = m::create_acls_request::AclCreation {
@@ -215,6 +215,18 @@ fn the_controller_sees_the_client_of_a_forwarded_request_and_refuses_its_envelop
             peer.call(3, &request).unwrap()["results"][0]["errorCode"],
             0
         );
+        // A node that forwards learns of the ACL a moment after its answer.
+        let filter = m::DescribeAclsRequest {
+            resource_type_filter: 2,
+            resource_name_filter: Some(format!("own-{id}").into()),
+            pattern_type_filter: 3,
+            principal_filter: None,
+            host_filter: None,
+            operation: 1,
+            permission_type: 1,
+            ..Default::default()
+        };
+        while peer.call(3, &filter).unwrap()["resources"][0].is_null() {}
         let mut peer = log_in_plain(node.address(), "alice", "chalk");
         for (name, code) in [(format!("own-{id}"), 0), ("other".to_owned(), 29)] {
             assert_eq!(
@@ -293,11 +305,12 @@ fn an_unknown_name_has_one_salt_on_all_brokers_and_after_a_restart() {
         let challenge = peer.token(format!("n,,n={user},r=x").as_bytes()).unwrap().1;
         challenge.split_once(",s=").unwrap().1.to_owned()
     };
-    // The key is in the registration of broker 0. Each node has that once it has answered a later change.
+    // The key is in the registration of broker 0. Each node has that once it lists a later topic.
     for (id, node) in nodes.iter().enumerate() {
         let created =
             log_in_plain(node.address(), "admin", "crayon").call(7, &creation(format!("t{id}")));
         assert_eq!(created.unwrap()["topics"][0]["errorCode"], 0);
+        while !admin(node, "topics --list").contains(&format!("t{id}")) {}
     }
     let [a, b, c] = nodes.each_ref().map(|node| salt(node, "nobody"));
     assert!(a == b && b == c, "{a} {b} {c}");
