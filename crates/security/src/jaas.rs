@@ -167,8 +167,9 @@ fn module(class: Token, tokens: &mut Tokens<'_>, expand: Expand<'_>) -> Result<M
             Escaped(&flag)
         ));
     }
-    let Token::Text(class) = class else {
-        return Err("Login module not specified in JAAS config".to_owned());
+    let class = match class {
+        Token::Text(class) if !class.is_empty() => class,
+        _ => return Err("Login module not specified in JAAS config".to_owned()),
     };
     let options = options(tokens, expand)?;
     Ok(Module { class, options })

@@ -190,3 +190,9 @@ fn system_properties_select_the_jaas_file_and_restrict_its_modules() {
     assert!(error(&[(disallowed, module)]).unwrap().contains(disallowed));
     assert_eq!(error(&[(allowed, module), (disallowed, module)]), None);
 }
+
+#[test]
+fn a_login_module_needs_a_name() {
+    let error = parse_setting("\"\" required;").unwrap_err();
+    assert_eq!(error.reason, "Login module not specified in JAAS config");
+}
