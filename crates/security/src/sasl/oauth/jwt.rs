@@ -18,7 +18,7 @@ pub(super) struct Jwt<'t> {
 }
 
 /// The result of validating a token.
-pub(super) struct Valid {
+pub(super) struct ValidatedToken {
     pub(super) subject: String,
     pub(super) expires: WallMs,
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ottla_types::WallMs;
 use serde_json::Value;
 
-use super::{client::module, jwt::Valid, message, signed, unsecured};
+use super::{client::module, jwt::ValidatedToken, message, signed, unsecured};
 use crate::{
     Authentication, Identity, Principal,
     config_error::ConfigError,
@@ -80,7 +80,7 @@ impl Verifier {
     ) -> Result<(Step, Option<Rejection>), Rejection> {
         let (authorization_id, token) = message::decode(message)
             .ok_or_else(|| Rejection::private("the OAUTHBEARER message is malformed"))?;
-        let Valid { subject, expires } = match self.validate(token, now) {
+        let ValidatedToken { subject, expires } = match self.validate(token, now) {
             Ok(valid) => valid,
             Err((cause, status)) => {
                 let challenge = Step::challenge(status.clone().into_bytes());
@@ -101,7 +101,7 @@ impl Verifier {
     }
 
     /// The error is the cause for the log, and the status for the client.
-    fn validate(&self, token: &str, now: WallMs) -> Result<Valid, (String, String)> {
+    fn validate(&self, token: &str, now: WallMs) -> Result<ValidatedToken, (String, String)> {
         let invalid = |cause| (cause, INVALID_TOKEN.to_owned());
         match &self.0 {
             Validator::Signed(validator) => validator.validate(token, now).map_err(invalid),

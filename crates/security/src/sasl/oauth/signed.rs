@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ottla_types::WallMs;
 
 use super::{
-    jwt::{Jwt, Valid},
+    jwt::{Jwt, ValidatedToken},
     keys::Keys,
 };
 use crate::{
@@ -61,7 +61,7 @@ impl Validator {
     }
 
     /// Validates a token. The error says what is wrong with it.
-    pub(super) fn validate(&self, token: &str, now: WallMs) -> Result<Valid, String> {
+    pub(super) fn validate(&self, token: &str, now: WallMs) -> Result<ValidatedToken, String> {
         let jwt = Jwt::parse(token)?;
         if jwt.header.contains_key("crit") {
             return Err("it has critical header parameters".to_owned());
@@ -91,7 +91,7 @@ impl Validator {
             return Err("it has a blank scope".to_owned());
         }
         let subject = jwt.subject(&self.subject_claim)?.trim().to_owned();
-        Ok(Valid { subject, expires })
+        Ok(ValidatedToken { subject, expires })
     }
 }
 

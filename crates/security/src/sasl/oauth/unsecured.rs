@@ -3,7 +3,7 @@
 use ottla_types::WallMs;
 use serde_json::{Map, Value};
 
-use super::jwt::{self, Jwt, Valid};
+use super::jwt::{self, Jwt, ValidatedToken};
 use crate::{
     Secret,
     config_error::ConfigError,
@@ -41,7 +41,11 @@ impl Validator {
     }
 
     /// Validates a token, and tells whether it has the required scope. The error says what is wrong with it.
-    pub(super) fn validate(&self, token: &str, now: WallMs) -> Result<(Valid, bool), String> {
+    pub(super) fn validate(
+        &self,
+        token: &str,
+        now: WallMs,
+    ) -> Result<(ValidatedToken, bool), String> {
         let jwt = Jwt::parse(token)?;
         if jwt.header_text("alg") != Some("none") || !jwt.signature.is_empty() {
             return Err("it is signed, and this listener takes only unsigned tokens".to_owned());
@@ -55,7 +59,7 @@ impl Validator {
         let scope = jwt.texts(&self.scope_claim);
         let is_granted = |required: &String| scope.iter().any(|it| it.trim() == required);
         let has_scope = self.required_scope.iter().all(is_granted);
-        Ok((Valid { subject, expires }, has_scope))
+        Ok((ValidatedToken { subject, expires }, has_scope))
     }
 }
 
