@@ -6,7 +6,7 @@
 //! The tool finds missing items, changed parameter counts, new fields and variants of exhaustive types, and lost
 //! trait implementations. It does not compare the types of parameters, fields and return values.
 //!
-//! A public struct or enum that is new since the baseline must also be able to grow: see [`exhaustive`].
+//! A public struct or enum that is new since the baseline must also be able to grow: see `compat/exhaustive.rs`.
 #![expect(clippy::print_stderr, reason = "a development tool")]
 
 use std::{fmt::Display, fs, path::Path};
