@@ -183,6 +183,21 @@ fn log_in_plain(address: &str, user: &str, password: &str) -> Peer {
     peer
 }
 
+/// Waits until the node has an ACL for `topic`. A node that forwards learns of it a moment after its answer.
+fn wait_for_acl(peer: &mut Peer, topic: String) {
+    let filter = m::DescribeAclsRequest {
+        resource_type_filter: 2,
+        resource_name_filter: Some(topic.into()),
+        pattern_type_filter: 3,
+        principal_filter: None,
+        host_filter: None,
+        operation: 1,
+        permission_type: 1,
+        ..Default::default()
+    };
+    while peer.call(3, &filter).unwrap()["resources"][0].is_null() {}
+}
+
 #[test]
 fn the_controller_sees_the_client_of_a_forwarded_request_and_refuses_its_envelope() {
     let (nodes, controllers) = start_three();
@@ -215,18 +230,7 @@ fn the_controller_sees_the_client_of_a_forwarded_request_and_refuses_its_envelop
             peer.call(3, &request).unwrap()["results"][0]["errorCode"],
             0
         );
-        // A node that forwards learns of the ACL a moment after its answer.
-        let filter = m::DescribeAclsRequest {
-            resource_type_filter: 2,
-            resource_name_filter: Some(format!("own-{id}").into()),
-            pattern_type_filter: 3,
-            principal_filter: None,
-            host_filter: None,
-            operation: 1,
-            permission_type: 1,
-            ..Default::default()
-        };
-        while peer.call(3, &filter).unwrap()["resources"][0].is_null() {}
+        wait_for_acl(&mut peer, format!("own-{id}"));
         let mut peer = log_in_plain(node.address(), "alice", "chalk");
         for (name, code) in [(format!("own-{id}"), 0), ("other".to_owned(), 29)] {
             assert_eq!(
