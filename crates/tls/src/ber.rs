@@ -7,7 +7,7 @@ use x509_parser::asn1_rs::{Any, Class, FromBer, Tag};
 /// The deepest nesting of an octet string that is written in parts.
 const MAX_DEPTH: u32 = 8;
 
-/// One value, of definite or indefinite length.
+/// An ASN.1 value, of definite or indefinite length.
 #[derive(Clone, Debug)]
 pub(crate) struct Value<'a> {
     pub(crate) any: Any<'a>,

@@ -191,7 +191,7 @@ impl ScramCredentials {
         })
     }
 
-    /// One credential of `mechanism` for each iteration count and form of salt. Its cost does not grow with the users.
+    /// A sample credential of `mechanism` for each iteration count and form of salt. The call does not scan the users.
     pub fn examples(&self, mechanism: i8) -> impl Iterator<Item = &ScramCredential> {
         let kinds = self
             .kinds

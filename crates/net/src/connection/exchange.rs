@@ -17,9 +17,9 @@ const SENT_AT_ONCE: usize = 4 * 1024 * 1024;
 
 /// The state of a connection after [`Connection::exchange`].
 pub(super) enum Exchange {
-    /// It waits for the peer, for the buffer pool, or for a parked request.
+    /// The connection waits for the peer, for the buffer pool, or for a parked request.
     Waiting,
-    /// It has more to do, but other connections of the same worker come first.
+    /// The connection has more to do, but others of the same worker come first.
     TurnOver,
     /// All answers were sent, and no further request will come.
     Complete,

@@ -1,7 +1,8 @@
 //! The salt and iteration count that a name without a credential gets.
 //!
-//! They imitate a stored credential, so that the first answer does not tell whether a user exists. Both are derived from
-//! the name and the cluster's [key](Accounts::decoy_key), so all brokers give the same answer, also after a restart.
+//! The made-up values imitate a stored credential, so that the first answer does not tell whether a user exists. Both
+//! are derived from the name and the cluster's [key](Accounts::decoy_key), so all brokers give the same answer, also
+//! after a restart.
 
 use std::{collections::BTreeSet, io, sync::OnceLock};
 
