@@ -81,8 +81,11 @@ pub struct Raft {
     /// Whether the quorum is known to have a log, although the local one may be empty.
     expects_log: bool,
     detection: Detection,
-    /// The epoch whose leader the caller has found silent, until a leader is known again.
+    /// The epoch whose leader the caller has found silent, or that this node has ended by removing itself from the
+    /// voters, until a leader is known again.
     suspected_epoch: Option<LeaderEpoch>,
+    /// The latest epoch whose leader has told this node of its resignation.
+    ended_epoch: Option<LeaderEpoch>,
     /// The rejections that this node has had as a candidate since it last knew a leader.
     split_votes: u32,
 }
@@ -120,6 +123,7 @@ impl Raft {
             expects_log: false,
             detection: Detection::default(),
             suspected_epoch: None,
+            ended_epoch: None,
             split_votes: 0,
         };
         raft.begin();

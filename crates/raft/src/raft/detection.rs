@@ -24,7 +24,7 @@ const SPLIT_VOTE_WAIT: Duration = Duration::from_millis(100);
 pub enum Detection {
     /// Only the timeouts of [`Timing`](crate::Timing), as in Apache Kafka.
     Timeouts,
-    /// Also a failed request to the leader.
+    /// Also a failed request to the leader. A leader that removes itself from the voters looks for its successor at once.
     #[default]
     FailedRequests,
     /// As `FailedRequests`. Also, a rejected pre-vote and a split vote are repeated soon, and not after the election
@@ -101,6 +101,24 @@ impl Raft {
                 self.split_votes = self.split_votes.saturating_add(1);
             }
             Role::Unattached(_) | Role::Leader(_) | Role::Follower(_) | Role::Resigned(_) => {}
+        }
+    }
+
+    /// The end of the wait for a leader that this node begins to follow. A voter returns to a leader that has resigned
+    /// when its pre-vote came before the others knew of that, and so it stands again soon.
+    pub(super) fn first_fetch_deadline(&mut self) -> Mono {
+        if self.detection == Detection::Quick && self.has_leader_resigned() {
+            self.now + self.jitter.up_to_twice(ASK_AGAIN)
+        } else {
+            self.fetch_deadline()
+        }
+    }
+
+    /// This leader has removed itself from the voters. No successor will announce itself to it, so it asks the voters.
+    /// Otherwise its broker could send no heartbeat for an election timeout, and might be taken for silent.
+    pub(super) fn search_successor(&mut self) {
+        if self.detection != Detection::Timeouts {
+            self.suspected_epoch = Some(self.election.epoch);
         }
     }
 

@@ -95,13 +95,15 @@ impl Raft {
     }
 
     fn on_fetched(&mut self, id: RequestId, from: Destination, fetch: &FetchResponse) {
-        let deadline = self.fetch_deadline();
+        let (deadline, still_leads) = (self.fetch_deadline(), !self.has_leader_resigned());
         let Role::Follower(follower) = &mut self.role else {
             self.peers.back_off(self.now, from, &self.timing);
             return;
         };
-        follower.deadline = deadline;
-        follower.has_fetched = true;
+        if still_leads {
+            follower.deadline = deadline;
+            follower.has_fetched = true;
+        }
         if let Some(snapshot) = fetch.snapshot {
             self.start_download(from, snapshot);
         } else if let Some(leader) = fetch.diverging {
@@ -194,7 +196,7 @@ impl Raft {
     }
 
     fn on_snapshot_part(&mut self, id: RequestId, from: Destination, part: &FetchSnapshotResponse) {
-        let deadline = self.fetch_deadline();
+        let (deadline, still_leads) = (self.fetch_deadline(), !self.has_leader_resigned());
         let Role::Follower(follower) = &mut self.role else {
             return;
         };
@@ -213,7 +215,9 @@ impl Raft {
             self.peers.back_off(self.now, from, &self.timing);
             return;
         }
-        follower.deadline = deadline;
+        if still_leads {
+            follower.deadline = deadline;
+        }
         download.size = part.size;
         download.storing = Some(id);
         follower.work = Work::Downloading(download);

@@ -273,6 +273,7 @@ impl Raft {
             .changed_at()
             .is_some_and(|offset| offset < high_watermark);
         if is_committed && !self.is_voter() {
+            self.search_successor();
             self.resign();
         }
     }

@@ -46,6 +46,7 @@ impl Raft {
                 let to_tell: Vec<_> = resigned.to_tell.iter().copied().collect();
                 let preferred = resigned.preferred.clone();
                 self.tell_end(&to_tell, &preferred);
+                self.ask_all_for_leader(&to_tell);
             }
         }
     }
@@ -63,15 +64,21 @@ impl Raft {
         voters.find(|known| known.id == voter).copied()
     }
 
-    /// Sends a fetch to one voter after the other, until an answer names the leader. An observer that suspects a
-    /// leader asks all at once, so that it does not wait for the silent one.
-    fn look_for_leader(&mut self) {
-        let voters = self.other_voters();
+    /// An observer that has given up a leader asks all voters but `skipped` at once, so that it waits for no silent one.
+    fn ask_all_for_leader(&mut self, skipped: &[BrokerId]) {
         if self.suspected_epoch.is_some() && !self.is_voter() {
-            for voter in &voters {
-                self.fetch(Destination::Node(voter.id));
+            for voter in self.other_voters() {
+                if !skipped.contains(&voter.id) {
+                    self.fetch(Destination::Node(voter.id));
+                }
             }
         }
+    }
+
+    /// Sends a fetch to one voter after the other, until an answer names the leader.
+    fn look_for_leader(&mut self) {
+        self.ask_all_for_leader(&[]);
+        let voters = self.other_voters();
         if !self.peers.is_idle() {
             return;
         }

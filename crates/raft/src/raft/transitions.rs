@@ -171,9 +171,10 @@ impl Raft {
 
     pub(super) fn follow(&mut self, leader: BrokerId) {
         self.end_suspicion();
+        let deadline = self.first_fetch_deadline();
         self.switch(Role::Follower(Follower {
             leader,
-            deadline: self.fetch_deadline(),
+            deadline,
             has_fetched: false,
             leader_high_watermark: Offset::NONE,
             work: Work::Nothing,

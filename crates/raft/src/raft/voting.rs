@@ -142,6 +142,7 @@ impl Raft {
     ) {
         let heard = self.hear_leader(request.epoch, request.leader, None);
         if heard.is_ok() {
+            self.ended_epoch = Some(request.epoch);
             let deadline = self.succession_deadline(&request.preferred);
             if let Role::Follower(follower) = &mut self.role {
                 follower.deadline = follower.deadline.min(deadline);
@@ -150,6 +151,12 @@ impl Raft {
         }
         let outcome = self.outcome_of(heard);
         self.respond(token, Response::EndQuorumEpoch(outcome));
+    }
+
+    /// Whether the leader of the current epoch is known to have resigned. Its responses may still arrive after that,
+    /// since they use another connection than its EndQuorumEpoch request.
+    pub(super) fn has_leader_resigned(&self) -> bool {
+        self.ended_epoch == Some(self.election.epoch)
     }
 
     fn hear_leader(

@@ -94,3 +94,59 @@ fn with_timeouts_alone_a_failed_request_starts_no_pre_vote() {
         assert_eq!(node.raft.is_follower(), follows, "{detection:?}");
     }
 }
+
+impl Node {
+    /// Receives the EndQuorumEpoch request of node 2, with these successors.
+    fn hear_resignation(&mut self, preferred: [i32; 2]) {
+        self.ask(Request::EndQuorumEpoch(EndQuorumEpochRequest {
+            leader: BrokerId(2),
+            epoch: LeaderEpoch(EPOCH),
+            preferred: preferred.map(key).to_vec(),
+        }));
+    }
+}
+
+#[test]
+fn a_fetch_response_that_arrives_after_the_resignation_delays_no_election() {
+    let mut node = Node::follower();
+    node.hear_resignation([3, 1]);
+    node.answer_fetch(node.empty_answer());
+    assert_eq!(node.ask_vote(pre_vote(EPOCH, 3, 3, 10)), GRANTED);
+    node.pass(Duration::from_millis(500));
+    assert_eq!(node.raft.role_name(), "prospective");
+}
+
+#[test]
+fn a_successor_that_is_rejected_stands_again_soon() {
+    let mut node = Node::follower();
+    node.raft.set_detection(Detection::Quick);
+    node.hear_resignation([1, 3]);
+    let to_leader = node.orders.clone();
+    node.reject_vote(3);
+    node.orders = to_leader;
+    node.reject_vote(2);
+    assert!(node.raft.is_follower());
+    node.pass(Duration::from_millis(200));
+    assert_eq!(node.raft.role_name(), "prospective");
+}
+
+#[test]
+fn a_leader_that_removed_itself_finds_its_successor_at_once() {
+    let mut node = Node::leader();
+    let (end, epoch) = (Offset(12), LeaderEpoch(6));
+    node.give(Input::Appended { end, epoch });
+    let (offset, voters) = (Offset(11), vec![key(2), key(3)]);
+    node.give(Input::VotersAppended { offset, voters });
+    node.ask_fetch(2, 12, 6);
+    node.ask_fetch(3, 12, 6);
+
+    // Node 2 does not answer, and node 3 knows no successor at first.
+    let (id, _) = node.sent_to(3).expect("the resignation");
+    let response = Response::EndQuorumEpoch(node.raft.outcome(ErrorCode::NONE));
+    node.give(Input::Response { id, response });
+    node.name_leader(3, ErrorCode::NOT_LEADER_OR_FOLLOWER, 1, 6);
+    assert!(node.raft.is_resigning());
+    node.pass(Duration::from_millis(100));
+    node.name_leader(3, ErrorCode::FENCED_LEADER_EPOCH, 3, 7);
+    assert_eq!(node.raft.leader(), Some(BrokerId(3)));
+}
