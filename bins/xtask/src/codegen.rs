@@ -8,7 +8,7 @@ use std::{
 
 use crate::{
     matrix,
-    schema::{self, Field, Message, SchemaError, Struct, Type, Versions},
+    schema::{Field, Message, SchemaError, Struct, Type, Versions},
 };
 
 /// Why the code was not generated.
@@ -51,7 +51,9 @@ macro_rules! emitln {
 mod decode;
 mod encode;
 mod error_codes;
+mod index;
 mod json;
+pub(crate) mod releases;
 
 const HEAD: &str =
     "// Written by `cargo xtask codegen` from crates/protocol/schema; do not edit.\n";
@@ -63,16 +65,11 @@ const HEAD: &str =
 pub fn write(root: &Path) -> Result<usize, CodegenError> {
     let files = generate(root)?;
     let directory = root.join("crates/protocol/src/generated");
-    fs::create_dir_all(&directory).map_err(|source| CodegenError::Io {
-        path: directory.clone(),
-        source,
-    })?;
     for (name, text) in &files {
         let path = directory.join(name);
-        fs::write(&path, text).map_err(|source| CodegenError::Io {
-            path: path.clone(),
-            source,
-        })?;
+        let folder = path.parent().unwrap_or(&directory);
+        let written = fs::create_dir_all(folder).and_then(|()| fs::write(&path, text));
+        written.map_err(|source| CodegenError::Io { path, source })?;
     }
     let path = matrix::path(root);
     let table = matrix::generate(root)?;
@@ -80,135 +77,22 @@ pub fn write(root: &Path) -> Result<usize, CodegenError> {
     Ok(files.len() + 1)
 }
 
-/// Generates all files. Returns their contents by name.
+/// Generates all files. Returns their contents by their paths in the generated module.
 ///
 /// # Errors
 /// When a schema cannot be read.
 pub fn generate(root: &Path) -> Result<BTreeMap<String, String>, CodegenError> {
-    let families = read_schemas(&root.join("crates/protocol/schema"))?;
-    let mut files = BTreeMap::new();
-    files.insert("families.rs".to_owned(), record_families(&families));
-    let mut messages: Vec<Message> = families.into_values().flatten().collect();
-    messages.sort_by(|a, b| a.name.cmp(&b.name));
-    let mut index = String::from(HEAD);
-    index.push_str("\npub(crate) mod api_keys;\npub(crate) mod families;\n#[cfg(feature = \"json\")]\nmod json;\n");
-    for message in &messages {
-        emitln!(index, "pub mod {};", snake(&message.name));
-    }
-    index.push('\n');
-    for message in &messages {
-        emitln!(index, "pub use {}::{};", snake(&message.name), message.name);
-    }
-    index.push_str("\n/// Applies a macro to the names of all messages.\nmacro_rules! each_message {\n    ($apply:ident) => {\n        $apply! {\n");
-    for message in &messages {
-        emitln!(index, "            {}", message.name);
-    }
-    index.push_str("        }\n    };\n}\npub(crate) use each_message;\n");
-    files.insert("mod.rs".to_owned(), index);
-    files.insert("api_keys.rs".to_owned(), api_keys(&messages));
-    files.insert("json.rs".to_owned(), json::json(&messages));
-    for message in &messages {
-        files.insert(format!("{}.rs", snake(&message.name)), module(message));
+    let releases = releases::read(root)?;
+    let mut files = index::files(&releases);
+    for release in &releases {
+        let (folder, messages) = (release.folder(), release.messages());
+        files.insert(format!("{folder}json.rs"), json::json(&messages));
+        for message in messages {
+            let name = format!("{folder}{}.rs", snake(&message.name));
+            files.insert(name, module(message, release));
+        }
     }
     Ok(files)
-}
-
-/// The messages by family. The directory of a schema file is its family.
-pub(crate) fn read_schemas(
-    directory: &Path,
-) -> Result<BTreeMap<String, Vec<Message>>, CodegenError> {
-    let io = |path: &Path| {
-        let path = path.to_owned();
-        move |source| CodegenError::Io { path, source }
-    };
-    let mut paths = Vec::new();
-    for family in fs::read_dir(directory).map_err(io(directory))? {
-        let family = family.map_err(io(directory))?.path();
-        for file in fs::read_dir(&family).map_err(io(&family))? {
-            paths.push(file.map_err(io(&family))?.path());
-        }
-    }
-    paths.sort();
-    let mut families: BTreeMap<String, Vec<Message>> = BTreeMap::new();
-    for path in paths {
-        let text = fs::read_to_string(&path).map_err(io(&path))?;
-        let message = schema::parse(&text).map_err(|source| CodegenError::Schema {
-            path: path.clone(),
-            source,
-        })?;
-        if !message.versions.is_empty() {
-            let family = path.parent().and_then(Path::file_name).unwrap_or_default();
-            families
-                .entry(family.to_string_lossy().into_owned())
-                .or_default()
-                .push(message);
-        }
-    }
-    Ok(families)
-}
-
-/// For each family of persisted records, a module with its messages, and a macro that applies another macro to their
-/// names.
-fn record_families(families: &BTreeMap<String, Vec<Message>>) -> String {
-    let mut out = String::from(HEAD);
-    for family in ["group", "metadata", "share", "transaction"] {
-        let messages = families.get(family).map_or(&[][..], Vec::as_slice);
-        emitln!(out, "\npub mod {family} {{");
-        for message in messages {
-            let (name, module) = (&message.name, snake(&message.name));
-            emitln!(
-                out,
-                "    pub use crate::generated::{module}::{{self, {name}}};"
-            );
-        }
-        emitln!(out, "}}\n\nmacro_rules! {family}_records {{");
-        emitln!(
-            out,
-            "    ($apply:ident $($key:ident $value:ident $what:literal)?) => {{\n        $apply! {{\n            $($key $value $what:)?"
-        );
-        for message in messages {
-            let name = &message.name;
-            match message.kind.as_str() {
-                "coordinator-key" => {
-                    let stem = name.strip_suffix("Key").unwrap_or(name);
-                    emitln!(out, "            {stem} {stem}Key {stem}Value");
-                }
-                "coordinator-value" => {}
-                _ => emitln!(out, "            {name}"),
-            }
-        }
-        emitln!(
-            out,
-            "        }}\n    }};\n}}\npub(crate) use {family}_records;"
-        );
-    }
-    out
-}
-
-fn api_keys(messages: &[Message]) -> String {
-    let mut rows: Vec<(i16, String)> = messages
-        .iter()
-        .filter(|message| message.kind == "request")
-        .filter_map(|message| {
-            let name = message.name.strip_suffix("Request")?;
-            let flexible = if message.flexible.is_empty() {
-                i16::MAX
-            } else {
-                message.flexible.first
-            };
-            let row = format!(
-                "    {} = {}, \"{name}\", {}..={}, {flexible};\n",
-                snake(name).to_uppercase(),
-                message.key?,
-                message.versions.first,
-                message.versions.last,
-            );
-            Some((message.key?, row))
-        })
-        .collect();
-    rows.sort();
-    let rows: String = rows.into_iter().map(|(_, row)| row).collect();
-    format!("{HEAD}\ncrate::api_key::api_keys! {{\n{rows}}}\n")
 }
 
 struct Gen<'m> {
@@ -216,7 +100,7 @@ struct Gen<'m> {
     out: String,
 }
 
-fn module(message: &Message) -> String {
+fn module(message: &Message, release: &releases::Release) -> String {
     let mut generator = Gen {
         message,
         out: String::from(HEAD),
@@ -224,7 +108,8 @@ fn module(message: &Message) -> String {
     generator
         .out
         .push_str("\n#[allow(unused_imports, reason = \"one list for all messages\")]\n");
-    generator.out.push_str("use super::super::prelude::*;\n");
+    let root = "super::".repeat(2 + usize::from(release.module.is_some()));
+    emitln!(generator.out, "use {root}prelude::*;");
     for (index, item) in message.structs.iter().enumerate() {
         generator.structure(item, index == 0);
     }

@@ -25,10 +25,18 @@ fn generated_code_is_fresh() {
         );
     }
     assert_eq!(
-        fs::read_dir(directory).unwrap().count(),
+        count_files(&directory),
         files.len(),
         "there are files without a schema"
     );
+}
+
+fn count_files(path: &Path) -> usize {
+    if path.is_file() {
+        return 1;
+    }
+    let entries = fs::read_dir(path).unwrap();
+    entries.map(|it| count_files(&it.unwrap().path())).sum()
 }
 
 #[test]
@@ -43,7 +51,13 @@ fn the_table_of_apis_is_fresh() {
 #[test]
 #[ignore = "needs Apache Kafka's schemas, which `interop/reference.py schemas` downloads"]
 fn schemas_agree_with_the_reference_field_by_field() {
-    let families = fs::read_dir(root().join("target/kafka-schemas"));
+    compare_release("4.3", &["schema"]);
+    compare_release("4.4", &["schema-4.4", "schema"]);
+}
+
+/// Compares each schema of a Kafka release with the file in the first of `own_folders` that has one.
+fn compare_release(release: &str, own_folders: &[&str]) {
+    let families = fs::read_dir(root().join("target/kafka-schemas").join(release));
     let mut compared = 0;
     for folder in families.expect("`interop/reference.py schemas` creates this folder") {
         let folder = folder.unwrap().path();
@@ -53,7 +67,12 @@ fn schemas_agree_with_the_reference_field_by_field() {
             let expected: Value =
                 serde_json::from_str(&fs::read_to_string(&path).unwrap()).unwrap();
             let name = expected["name"].as_str().unwrap();
-            let own = root().join(format!("crates/protocol/schema/{ours}/{name}.schema"));
+            if name == "AbortedTxn" {
+                continue; // An entry of a transaction index, which `ottla-storage` reads itself.
+            }
+            let own = |it| root().join(format!("crates/protocol/{it}/{ours}/{name}.schema"));
+            let own = own_folders.iter().map(own).find(|it| it.exists());
+            let own = own.unwrap_or_else(|| panic!("{name} of {release} has no schema"));
             let message = schema::parse(&fs::read_to_string(own).unwrap()).unwrap();
             compare(&message, &expected);
             compared += 1;

@@ -4,7 +4,7 @@ use std::{fmt, ops::RangeInclusive};
 
 /// The number of an API, such as 3 for Metadata. A request and its response belong to one API.
 ///
-/// Numbers that Kafka 4.3 does not use are valid values too; [`versions`](Self::versions) is `None`
+/// Numbers that Kafka does not use are valid values too; [`versions`](Self::versions) is `None`
 /// for them.
 ///
 /// ```
@@ -19,26 +19,43 @@ pub struct ApiKey(pub i16);
 
 pub(crate) struct Entry {
     pub(crate) name: &'static str,
-    pub(crate) versions: RangeInclusive<i16>,
+    pub(crate) latest_versions: RangeInclusive<i16>,
     pub(crate) flexible_from: i16,
+    /// The versions in Kafka 4.3, if that has the API.
+    pub(crate) versions: Option<RangeInclusive<i16>>,
 }
 
 macro_rules! api_keys {
-    ($($constant:ident = $key:literal, $name:literal, $versions:expr, $flexible:literal;)*) => {
+    (
+        $($constant:ident = $key:literal, $name:literal, $latest:expr, $flexible:literal, $versions:expr;)*
+        @later
+        $($new:ident = $new_key:literal, $new_name:literal, $new_versions:expr, $new_flexible:literal;)*
+    ) => {
         use crate::{ApiKey, api_key::Entry};
 
         impl ApiKey {
             $(pub const $constant: Self = Self($key);)*
+            $(pub const $new: Self = Self($new_key);)*
 
-            /// Every API, by number.
+            /// Every API of Kafka 4.3, by number.
             pub const ALL: &'static [Self] = &[$(Self::$constant),*];
+
+            /// Every API of the latest Kafka release that this crate knows, by number.
+            pub const KNOWN: &'static [Self] = &[$(Self::$constant,)* $(Self::$new),*];
 
             pub(crate) fn entry(self) -> Option<Entry> {
                 match self.0 {
                     $($key => Some(Entry {
                         name: $name,
-                        versions: $versions,
+                        latest_versions: $latest,
                         flexible_from: $flexible,
+                        versions: Some($versions),
+                    }),)*
+                    $($new_key => Some(Entry {
+                        name: $new_name,
+                        latest_versions: $new_versions,
+                        flexible_from: $new_flexible,
+                        versions: None,
                     }),)*
                     _ => None,
                 }
@@ -50,16 +67,31 @@ macro_rules! api_keys {
 pub(crate) use api_keys;
 
 impl ApiKey {
-    /// Kafka's name of the API, or `Unknown` if Kafka 4.3 has no API of this number.
+    /// Kafka's name of the API, or `Unknown` if it is not among the [known](Self::KNOWN) ones.
     #[must_use]
     pub fn name(self) -> &'static str {
         self.entry().map_or("Unknown", |entry| entry.name)
     }
 
-    /// The versions of the API's request and response in Kafka 4.3; `None` for an unknown API.
+    /// The versions of the API's request and response in Kafka 4.3; `None` if that lacks the API. These
+    /// are the versions of the types directly in [`messages`](crate::messages), and no later release changes them.
     #[must_use]
     pub fn versions(self) -> Option<RangeInclusive<i16>> {
-        self.entry().map(|entry| entry.versions)
+        self.entry()?.versions
+    }
+
+    /// The versions of the API in the latest Kafka release that this crate knows; `None` for an unknown API. Those
+    /// above [`versions`](Self::versions) need the types of a module such as [`v4_4`](crate::messages::v4_4).
+    ///
+    /// ```
+    /// use ottla_protocol::ApiKey;
+    ///
+    /// assert_eq!(ApiKey::DELETE_GROUPS.versions(), Some(0..=2));
+    /// assert_eq!(ApiKey::DELETE_GROUPS.latest_versions(), Some(0..=3));
+    /// ```
+    #[must_use]
+    pub fn latest_versions(self) -> Option<RangeInclusive<i16>> {
+        self.entry().map(|entry| entry.latest_versions)
     }
 
     /// The highest version that Kafka 4.3 and `theirs` have in common, where `theirs` are the versions

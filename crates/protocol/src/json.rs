@@ -20,7 +20,7 @@
 use ottla_wire::{DecodeError, EncodeError, Reader, Writer};
 use serde_json::Value;
 
-use crate::{generated::each_message, messages::*};
+use crate::{generated::each_message, messages::*, recode::is_message};
 
 mod family;
 pub(crate) mod object;
@@ -98,7 +98,7 @@ pub trait Json: Sized {
 }
 
 macro_rules! json_by_name {
-    ($($message:ident)*) => {
+    ($($name:literal $($path:ident)::+,)*) => {
         /// Decodes `bytes` as the message with the name `message`, such as `FetchRequest`, at
         /// `version`, and returns its JSON form. `bytes` is the message without a header.
         ///
@@ -107,11 +107,10 @@ macro_rules! json_by_name {
         pub fn to_json(message: &str, version: i16, bytes: &[u8]) -> Result<Value, JsonError> {
             let mut reader = Reader::trusted(bytes);
             let value = match message {
-                $(stringify!($message) => {
-                    check_version(version, $message::MIN_VERSION, $message::MAX_VERSION)?;
-                    $message::decode(&mut reader, version)?.to_json(version)
+                $($name if ($($path)::+::MIN_VERSION..=$($path)::+::MAX_VERSION).contains(&version) => {
+                    $($path)::+::decode(&mut reader, version)?.to_json(version)
                 })*
-                _ => return Err(JsonError::UnknownMessage),
+                _ => return Err(unknown(message)),
             };
             match reader.remaining() {
                 0 => Ok(value),
@@ -129,11 +128,10 @@ macro_rules! json_by_name {
         pub fn from_json(message: &str, version: i16, value: &Value) -> Result<Vec<u8>, JsonError> {
             let mut writer = Writer::new();
             match message {
-                $(stringify!($message) => {
-                    check_version(version, $message::MIN_VERSION, $message::MAX_VERSION)?;
-                    $message::from_json(value, version)?.encode(&mut writer, version)?;
+                $($name if ($($path)::+::MIN_VERSION..=$($path)::+::MAX_VERSION).contains(&version) => {
+                    $($path)::+::from_json(value, version)?.encode(&mut writer, version)?;
                 })*
-                _ => return Err(JsonError::UnknownMessage),
+                _ => return Err(unknown(message)),
             }
             Ok(writer.into_vec())
         }
@@ -142,10 +140,11 @@ macro_rules! json_by_name {
 
 each_message! { json_by_name }
 
-fn check_version(version: i16, first: i16, last: i16) -> Result<(), JsonError> {
-    if (first..=last).contains(&version) {
-        Ok(())
+/// The error for a name and a version that no type has.
+fn unknown(message: &str) -> JsonError {
+    if is_message(message) {
+        JsonError::UnknownVersion
     } else {
-        Err(JsonError::UnknownVersion)
+        JsonError::UnknownMessage
     }
 }

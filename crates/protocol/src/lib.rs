@@ -132,6 +132,10 @@
 //! does not support: compare them with [`ApiKey::versions`] before you decode the body. To refuse a
 //! request with bytes after its last field, call [`Reader::finish`] afterwards.
 //!
+//! The types directly in [`messages`] are those of Kafka 4.3, and [`ApiKey::versions`] has their versions.
+//! They never change. The messages that Kafka 4.4 has added or changed are other types, in
+//! [`messages::v4_4`]; each has all versions of its message. See [`ApiKey::latest_versions`].
+//!
 //! A field that the version does not have is left out if the protocol allows that. Otherwise encoding
 //! fails with an [`EncodeError`] that names the field.
 //!
@@ -148,9 +152,9 @@
 //!   also the tagged fields that this crate does not know.
 //!
 //! This crate opens no connections, and does not know what a message does.
-//! The code of the messages is generated from `schema/` by `cargo xtask codegen`.
+//! The code of the messages is generated from `schema/` and `schema-4.4/` by `cargo xtask codegen`.
 //!
-//! Spec: the message definitions of Apache Kafka 4.3; KIP-482 (flexible versions).
+//! Spec: the message definitions of Apache Kafka 4.3 and 4.4; KIP-482 (flexible versions).
 
 mod api_key;
 mod compat;

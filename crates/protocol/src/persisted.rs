@@ -12,6 +12,8 @@
 
 use ottla_wire::{DecodeError, EncodeError, Reader, Writer};
 
+mod later;
+
 /// Why a stored record cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -209,6 +211,7 @@ macro_rules! coordinator_family {
 
 /// Records of the metadata log (`__cluster_metadata`).
 pub mod metadata {
+    pub use super::later::LaterMetadataRecord;
     use super::*;
     pub use crate::generated::families::metadata::*;
     crate::generated::families::metadata_records! { metadata_family }

@@ -26,7 +26,7 @@ pub enum RecodeError {
 }
 
 macro_rules! recode_by_name {
-    ($($message:ident)*) => {
+    ($($name:literal $($path:ident)::+,)*) => {
         /// Decodes `bytes` as the message with the name `message`, such as `FetchRequest`, at
         /// `version`, and encodes the value again. `bytes` is the message without a header.
         ///
@@ -35,12 +35,9 @@ macro_rules! recode_by_name {
         #[inline] // Compiled only in the programs that call it.
         pub fn recode(message: &str, version: i16, bytes: &[u8]) -> Result<Vec<u8>, RecodeError> {
             match message {
-                $(stringify!($message) => {
-                    if !($message::MIN_VERSION..=$message::MAX_VERSION).contains(&version) {
-                        return Err(RecodeError::UnknownVersion);
-                    }
+                $($name if ($($path)::+::MIN_VERSION..=$($path)::+::MAX_VERSION).contains(&version) => {
                     let mut reader = Reader::new(bytes);
-                    let value = $message::decode(&mut reader, version)?;
+                    let value = $($path)::+::decode(&mut reader, version)?;
                     if reader.remaining() > 0 {
                         return Err(RecodeError::Trailing(reader.remaining()));
                     }
@@ -48,8 +45,14 @@ macro_rules! recode_by_name {
                     value.into_owned().encode(&mut writer, version)?;
                     Ok(writer.into_vec())
                 })*
+                _ if is_message(message) => Err(RecodeError::UnknownVersion),
                 _ => Err(RecodeError::UnknownMessage),
             }
+        }
+
+        /// Whether any Kafka release has a message with this name.
+        pub(crate) fn is_message(name: &str) -> bool {
+            [$($name),*].contains(&name)
         }
     };
 }

@@ -254,6 +254,9 @@ error_codes! {
     STREAMS_INVALID_TOPOLOGY_EPOCH = 131 StreamsInvalidTopologyEpochException;
     STREAMS_TOPOLOGY_FENCED = 132 StreamsTopologyFencedException;
     SHARE_SESSION_LIMIT_REACHED = 133 ShareSessionLimitReachedException retriable;
+    GROUP_DELETION_FAILED = 134 GroupDeletionFailedException;
+    STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED = 135 StreamsTopologyDescriptionUpdateFailedException;
+    CONTROLLER_ID_NOT_REGISTERED = 136 ControllerIdNotRegisteredException;
 }
 
 #[cfg(test)]

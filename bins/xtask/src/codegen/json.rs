@@ -4,7 +4,7 @@ use super::{Gen, HEAD, ident, snake};
 use crate::schema::{Message, Versions};
 
 /// A row for each field: its name in Rust and in JSON, its versions, and whether it is tagged.
-pub(super) fn json(messages: &[Message]) -> String {
+pub(super) fn json(messages: &[&Message]) -> String {
     let mut out = String::from(HEAD);
     out.push_str("\nuse super::*;\n\ncrate::json::structs! {\n");
     for message in messages {

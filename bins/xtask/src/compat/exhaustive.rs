@@ -3,6 +3,9 @@
 //! A type is exhaustive if it lacks `#[non_exhaustive]`, and is an enum or a struct without private fields. Released
 //! types have to stay so, and new ones must not be. A type counts as released if any of its public paths is, so it can
 //! move to another module or crate, or be renamed, as long as a re-export or an alias keeps the old path.
+//!
+//! The messages of a later Kafka release are exempt. They are built with `..Default::default()`, which
+//! `#[non_exhaustive]` forbids, and they never change: the next release gets types of its own.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +15,10 @@ use super::{
     invalid_json,
     paths::{definition, fields, is_public, item, list, public_paths},
 };
-use crate::steps::StepError;
+use crate::{
+    codegen::releases::{LATER, module_of},
+    steps::StepError,
+};
 
 #[cfg(test)]
 mod tests;
@@ -45,8 +51,14 @@ impl ExhaustiveTypes {
         let new = self.0.values().filter(is_new);
         new.filter_map(BTreeSet::first)
             .map(String::as_str)
+            .filter(|path| !is_message_of_later_release(path))
             .collect()
     }
+}
+
+fn is_message_of_later_release(path: &str) -> bool {
+    let module = |release| format!("ottla_protocol::messages::{}::", module_of(release));
+    LATER.iter().any(|it| path.starts_with(&module(it)))
 }
 
 fn is_exhaustive(json: &Value, it: &Value) -> Result<bool, StepError> {

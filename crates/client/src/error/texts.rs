@@ -274,6 +274,13 @@ pub(super) const fn of(code: ErrorCode) -> &'static str {
         ErrorCode::STREAMS_INVALID_TOPOLOGY_EPOCH => "The supplied topology epoch is invalid.",
         ErrorCode::STREAMS_TOPOLOGY_FENCED => "The supplied topology epoch is outdated.",
         ErrorCode::SHARE_SESSION_LIMIT_REACHED => "The limit of share sessions has been reached.",
+        ErrorCode::GROUP_DELETION_FAILED => {
+            "DeleteGroups could not complete; see the error message on the per-group result for details."
+        }
+        ErrorCode::STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED => {
+            "The broker could not process the topology description update; see the error message for details."
+        }
+        ErrorCode::CONTROLLER_ID_NOT_REGISTERED => "The given controller ID was not registered.",
         _ => "The server answered with an error that this client has no words for.",
     }
 }

@@ -1,0 +1,97 @@
+// Written by `cargo xtask codegen` from crates/protocol/schema; do not edit.
+
+#[allow(unused_imports, reason = "one list for all messages")]
+use super::super::super::prelude::*;
+
+/// Asks for state, topology and members of streams groups.
+#[derive(Clone, Debug, PartialEq)]
+pub struct StreamsGroupDescribeRequest<'a> {
+    pub group_ids: Vec<Cow<'a, str>>,
+    pub include_authorized_operations: bool,
+    pub include_topology_description: bool,
+    /// Tagged fields that are not in the schema. Leave them empty in values that you build.
+    pub unknown_tags: UnknownTags<'a>,
+}
+
+impl Default for StreamsGroupDescribeRequest<'_> {
+    fn default() -> Self {
+        Self {
+            group_ids: Vec::new(),
+            include_authorized_operations: false,
+            include_topology_description: false,
+            unknown_tags: UnknownTags::default(),
+        }
+    }
+}
+
+impl<'a> StreamsGroupDescribeRequest<'a> {
+    /// The API of this message.
+    pub const API_KEY: ApiKey = ApiKey(89);
+    /// The oldest version.
+    pub const MIN_VERSION: i16 = 0;
+    /// The newest version.
+    pub const MAX_VERSION: i16 = 1;
+    /// The first flexible version, with compact lengths and tagged fields; the largest `i16` if there is none.
+    pub const FLEXIBLE_FROM: i16 = 0;
+
+    /// Decodes a value that was encoded at `version` from the front of `r`.
+    ///
+    /// # Errors
+    /// If the bytes are incomplete or malformed.
+    pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let form = Form::of(version >= 0);
+        let mut value = Self::default();
+        value.group_ids = r.strings(form)?;
+        value.include_authorized_operations = r.bool()?;
+        if version >= 1 {
+            value.include_topology_description = r.bool()?;
+        }
+        if form == Form::Compact {
+            let mut section = TagSection::begin(r)?;
+            while let Some(tag) = section.next(r)? {
+                match tag {
+                    tag => section.unknown(r, tag)?,
+                }
+            }
+            value.unknown_tags = section.finish();
+        }
+        Ok(value)
+    }
+
+    /// Appends the encoding at `version` to `w`.
+    ///
+    /// # Errors
+    /// If a field is set that `version` cannot express.
+    pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let form = Form::of(version >= 0);
+        w.strings(form, &self.group_ids)?;
+        w.bool(self.include_authorized_operations);
+        if version >= 1 { w.bool(self.include_topology_description); } else if self.include_topology_description {
+            return Err(not_in_version("includeTopologyDescription", version));
+        }
+        if form == Form::Compact {
+            self.unknown_tags.encode(w);
+        }
+        Ok(())
+    }
+
+    /// The same value, copied so that it borrows nothing.
+    #[must_use]
+    #[inline]
+    pub fn into_owned(self) -> StreamsGroupDescribeRequest<'static> {
+        StreamsGroupDescribeRequest {
+            group_ids: self.group_ids.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),
+            include_authorized_operations: self.include_authorized_operations,
+            include_topology_description: self.include_topology_description,
+            unknown_tags: self.unknown_tags.into_owned(),
+        }
+    }
+}
+
+impl Request for StreamsGroupDescribeRequest<'_> {
+    const API_KEY: ApiKey = StreamsGroupDescribeRequest::API_KEY;
+
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        StreamsGroupDescribeRequest::encode(self, w, version)
+    }
+}

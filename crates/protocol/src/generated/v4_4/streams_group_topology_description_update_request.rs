@@ -1,0 +1,387 @@
+// Written by `cargo xtask codegen` from crates/protocol/schema; do not edit.
+
+#[allow(unused_imports, reason = "one list for all messages")]
+use super::super::super::prelude::*;
+
+/// Stores the processors and state stores of a streams group's topology, for tools that display them.
+#[derive(Clone, Debug, PartialEq)]
+pub struct StreamsGroupTopologyDescriptionUpdateRequest<'a> {
+    pub group_id: Cow<'a, str>,
+    pub member_id: Cow<'a, str>,
+    pub topology_epoch: i32,
+    pub topology_description: TopologyDescription<'a>,
+    /// Tagged fields that are not in the schema. Leave them empty in values that you build.
+    pub unknown_tags: UnknownTags<'a>,
+}
+
+impl Default for StreamsGroupTopologyDescriptionUpdateRequest<'_> {
+    fn default() -> Self {
+        Self {
+            group_id: Cow::Borrowed(""),
+            member_id: Cow::Borrowed(""),
+            topology_epoch: 0,
+            topology_description: TopologyDescription::default(),
+            unknown_tags: UnknownTags::default(),
+        }
+    }
+}
+
+impl<'a> StreamsGroupTopologyDescriptionUpdateRequest<'a> {
+    /// The API of this message.
+    pub const API_KEY: ApiKey = ApiKey(93);
+    /// The oldest version.
+    pub const MIN_VERSION: i16 = 0;
+    /// The newest version.
+    pub const MAX_VERSION: i16 = 0;
+    /// The first flexible version, with compact lengths and tagged fields; the largest `i16` if there is none.
+    pub const FLEXIBLE_FROM: i16 = 0;
+
+    /// Decodes a value that was encoded at `version` from the front of `r`.
+    ///
+    /// # Errors
+    /// If the bytes are incomplete or malformed.
+    pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let form = Form::of(version >= 0);
+        let mut value = Self::default();
+        value.group_id = r.string_as(form)?;
+        value.member_id = r.string_as(form)?;
+        value.topology_epoch = r.i32()?;
+        value.topology_description = TopologyDescription::decode(r, version)?;
+        if form == Form::Compact {
+            let mut section = TagSection::begin(r)?;
+            while let Some(tag) = section.next(r)? {
+                match tag {
+                    tag => section.unknown(r, tag)?,
+                }
+            }
+            value.unknown_tags = section.finish();
+        }
+        Ok(value)
+    }
+
+    /// Appends the encoding at `version` to `w`.
+    ///
+    /// # Errors
+    /// If a field is set that `version` cannot express.
+    pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let form = Form::of(version >= 0);
+        w.string_as(form, &self.group_id)?;
+        w.string_as(form, &self.member_id)?;
+        w.i32(self.topology_epoch);
+        self.topology_description.encode(w, version)?;
+        if form == Form::Compact {
+            self.unknown_tags.encode(w);
+        }
+        Ok(())
+    }
+
+    /// The same value, copied so that it borrows nothing.
+    #[must_use]
+    #[inline]
+    pub fn into_owned(self) -> StreamsGroupTopologyDescriptionUpdateRequest<'static> {
+        StreamsGroupTopologyDescriptionUpdateRequest {
+            group_id: Cow::Owned(self.group_id.into_owned()),
+            member_id: Cow::Owned(self.member_id.into_owned()),
+            topology_epoch: self.topology_epoch,
+            topology_description: self.topology_description.into_owned(),
+            unknown_tags: self.unknown_tags.into_owned(),
+        }
+    }
+}
+
+impl Request for StreamsGroupTopologyDescriptionUpdateRequest<'_> {
+    const API_KEY: ApiKey = StreamsGroupTopologyDescriptionUpdateRequest::API_KEY;
+
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        StreamsGroupTopologyDescriptionUpdateRequest::encode(self, w, version)
+    }
+}
+
+/// A struct within [`StreamsGroupTopologyDescriptionUpdateRequest`].
+#[derive(Clone, Debug, PartialEq)]
+pub struct TopologyDescription<'a> {
+    pub subtopologies: Vec<TopologyDescriptionSubtopology<'a>>,
+    pub global_stores: Vec<TopologyDescriptionGlobalStore<'a>>,
+    /// Tagged fields that are not in the schema. Leave them empty in values that you build.
+    pub unknown_tags: UnknownTags<'a>,
+}
+
+impl Default for TopologyDescription<'_> {
+    fn default() -> Self {
+        Self {
+            subtopologies: Vec::new(),
+            global_stores: Vec::new(),
+            unknown_tags: UnknownTags::default(),
+        }
+    }
+}
+
+impl<'a> TopologyDescription<'a> {
+    /// Decodes a value that was encoded at `version` from the front of `r`.
+    ///
+    /// # Errors
+    /// If the bytes are incomplete or malformed.
+    pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let form = Form::of(version >= 0);
+        let mut value = Self::default();
+        value.subtopologies = r.array(form, version, TopologyDescriptionSubtopology::decode)?;
+        value.global_stores = r.array(form, version, TopologyDescriptionGlobalStore::decode)?;
+        if form == Form::Compact {
+            let mut section = TagSection::begin(r)?;
+            while let Some(tag) = section.next(r)? {
+                match tag {
+                    tag => section.unknown(r, tag)?,
+                }
+            }
+            value.unknown_tags = section.finish();
+        }
+        Ok(value)
+    }
+
+    /// Appends the encoding at `version` to `w`.
+    ///
+    /// # Errors
+    /// If a field is set that `version` cannot express.
+    pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let form = Form::of(version >= 0);
+        w.array(form, &self.subtopologies, version, TopologyDescriptionSubtopology::encode)?;
+        w.array(form, &self.global_stores, version, TopologyDescriptionGlobalStore::encode)?;
+        if form == Form::Compact {
+            self.unknown_tags.encode(w);
+        }
+        Ok(())
+    }
+
+    /// The same value, copied so that it borrows nothing.
+    #[must_use]
+    #[inline]
+    pub fn into_owned(self) -> TopologyDescription<'static> {
+        TopologyDescription {
+            subtopologies: self.subtopologies.into_iter().map(TopologyDescriptionSubtopology::into_owned).collect(),
+            global_stores: self.global_stores.into_iter().map(TopologyDescriptionGlobalStore::into_owned).collect(),
+            unknown_tags: self.unknown_tags.into_owned(),
+        }
+    }
+}
+
+/// A struct within [`StreamsGroupTopologyDescriptionUpdateRequest`].
+#[derive(Clone, Debug, PartialEq)]
+pub struct TopologyDescriptionSubtopology<'a> {
+    pub subtopology_id: Cow<'a, str>,
+    pub nodes: Vec<TopologyDescriptionNode<'a>>,
+    /// Tagged fields that are not in the schema. Leave them empty in values that you build.
+    pub unknown_tags: UnknownTags<'a>,
+}
+
+impl Default for TopologyDescriptionSubtopology<'_> {
+    fn default() -> Self {
+        Self {
+            subtopology_id: Cow::Borrowed(""),
+            nodes: Vec::new(),
+            unknown_tags: UnknownTags::default(),
+        }
+    }
+}
+
+impl<'a> TopologyDescriptionSubtopology<'a> {
+    /// Decodes a value that was encoded at `version` from the front of `r`.
+    ///
+    /// # Errors
+    /// If the bytes are incomplete or malformed.
+    pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let form = Form::of(version >= 0);
+        let mut value = Self::default();
+        value.subtopology_id = r.string_as(form)?;
+        value.nodes = r.array(form, version, TopologyDescriptionNode::decode)?;
+        if form == Form::Compact {
+            let mut section = TagSection::begin(r)?;
+            while let Some(tag) = section.next(r)? {
+                match tag {
+                    tag => section.unknown(r, tag)?,
+                }
+            }
+            value.unknown_tags = section.finish();
+        }
+        Ok(value)
+    }
+
+    /// Appends the encoding at `version` to `w`.
+    ///
+    /// # Errors
+    /// If a field is set that `version` cannot express.
+    pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let form = Form::of(version >= 0);
+        w.string_as(form, &self.subtopology_id)?;
+        w.array(form, &self.nodes, version, TopologyDescriptionNode::encode)?;
+        if form == Form::Compact {
+            self.unknown_tags.encode(w);
+        }
+        Ok(())
+    }
+
+    /// The same value, copied so that it borrows nothing.
+    #[must_use]
+    #[inline]
+    pub fn into_owned(self) -> TopologyDescriptionSubtopology<'static> {
+        TopologyDescriptionSubtopology {
+            subtopology_id: Cow::Owned(self.subtopology_id.into_owned()),
+            nodes: self.nodes.into_iter().map(TopologyDescriptionNode::into_owned).collect(),
+            unknown_tags: self.unknown_tags.into_owned(),
+        }
+    }
+}
+
+/// A struct within [`StreamsGroupTopologyDescriptionUpdateRequest`].
+#[derive(Clone, Debug, PartialEq)]
+pub struct TopologyDescriptionNode<'a> {
+    pub name: Cow<'a, str>,
+    /// 1 for a source, 2 for a processor, 3 for a sink.
+    pub node_type: i8,
+    pub source_topics: Vec<Cow<'a, str>>,
+    pub sink_topic: Option<Cow<'a, str>>,
+    pub stores: Vec<Cow<'a, str>>,
+    pub successors: Vec<Cow<'a, str>>,
+    /// Tagged fields that are not in the schema. Leave them empty in values that you build.
+    pub unknown_tags: UnknownTags<'a>,
+}
+
+impl Default for TopologyDescriptionNode<'_> {
+    fn default() -> Self {
+        Self {
+            name: Cow::Borrowed(""),
+            node_type: 0,
+            source_topics: Vec::new(),
+            sink_topic: None,
+            stores: Vec::new(),
+            successors: Vec::new(),
+            unknown_tags: UnknownTags::default(),
+        }
+    }
+}
+
+impl<'a> TopologyDescriptionNode<'a> {
+    /// Decodes a value that was encoded at `version` from the front of `r`.
+    ///
+    /// # Errors
+    /// If the bytes are incomplete or malformed.
+    pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let form = Form::of(version >= 0);
+        let mut value = Self::default();
+        value.name = r.string_as(form)?;
+        value.node_type = r.i8()?;
+        value.source_topics = r.strings(form)?;
+        value.sink_topic = r.nullable_string_as(form)?;
+        value.stores = r.strings(form)?;
+        value.successors = r.strings(form)?;
+        if form == Form::Compact {
+            let mut section = TagSection::begin(r)?;
+            while let Some(tag) = section.next(r)? {
+                match tag {
+                    tag => section.unknown(r, tag)?,
+                }
+            }
+            value.unknown_tags = section.finish();
+        }
+        Ok(value)
+    }
+
+    /// Appends the encoding at `version` to `w`.
+    ///
+    /// # Errors
+    /// If a field is set that `version` cannot express.
+    pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let form = Form::of(version >= 0);
+        w.string_as(form, &self.name)?;
+        w.i8(self.node_type);
+        w.strings(form, &self.source_topics)?;
+        match &self.sink_topic { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } }
+        w.strings(form, &self.stores)?;
+        w.strings(form, &self.successors)?;
+        if form == Form::Compact {
+            self.unknown_tags.encode(w);
+        }
+        Ok(())
+    }
+
+    /// The same value, copied so that it borrows nothing.
+    #[must_use]
+    #[inline]
+    pub fn into_owned(self) -> TopologyDescriptionNode<'static> {
+        TopologyDescriptionNode {
+            name: Cow::Owned(self.name.into_owned()),
+            node_type: self.node_type,
+            source_topics: self.source_topics.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),
+            sink_topic: self.sink_topic.map(|value| Cow::Owned(value.into_owned())),
+            stores: self.stores.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),
+            successors: self.successors.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),
+            unknown_tags: self.unknown_tags.into_owned(),
+        }
+    }
+}
+
+/// A struct within [`StreamsGroupTopologyDescriptionUpdateRequest`].
+#[derive(Clone, Debug, PartialEq)]
+pub struct TopologyDescriptionGlobalStore<'a> {
+    pub source: TopologyDescriptionNode<'a>,
+    pub processor: TopologyDescriptionNode<'a>,
+    /// Tagged fields that are not in the schema. Leave them empty in values that you build.
+    pub unknown_tags: UnknownTags<'a>,
+}
+
+impl Default for TopologyDescriptionGlobalStore<'_> {
+    fn default() -> Self {
+        Self {
+            source: TopologyDescriptionNode::default(),
+            processor: TopologyDescriptionNode::default(),
+            unknown_tags: UnknownTags::default(),
+        }
+    }
+}
+
+impl<'a> TopologyDescriptionGlobalStore<'a> {
+    /// Decodes a value that was encoded at `version` from the front of `r`.
+    ///
+    /// # Errors
+    /// If the bytes are incomplete or malformed.
+    pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let form = Form::of(version >= 0);
+        let mut value = Self::default();
+        value.source = TopologyDescriptionNode::decode(r, version)?;
+        value.processor = TopologyDescriptionNode::decode(r, version)?;
+        if form == Form::Compact {
+            let mut section = TagSection::begin(r)?;
+            while let Some(tag) = section.next(r)? {
+                match tag {
+                    tag => section.unknown(r, tag)?,
+                }
+            }
+            value.unknown_tags = section.finish();
+        }
+        Ok(value)
+    }
+
+    /// Appends the encoding at `version` to `w`.
+    ///
+    /// # Errors
+    /// If a field is set that `version` cannot express.
+    pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let form = Form::of(version >= 0);
+        self.source.encode(w, version)?;
+        self.processor.encode(w, version)?;
+        if form == Form::Compact {
+            self.unknown_tags.encode(w);
+        }
+        Ok(())
+    }
+
+    /// The same value, copied so that it borrows nothing.
+    #[must_use]
+    #[inline]
+    pub fn into_owned(self) -> TopologyDescriptionGlobalStore<'static> {
+        TopologyDescriptionGlobalStore {
+            source: self.source.into_owned(),
+            processor: self.processor.into_owned(),
+            unknown_tags: self.unknown_tags.into_owned(),
+        }
+    }
+}

@@ -1,0 +1,104 @@
+// Written by `cargo xtask codegen` from crates/protocol/schema; do not edit.
+
+#[allow(unused_imports, reason = "one list for all messages")]
+use super::super::super::prelude::*;
+
+/// Answer to `StreamsGroupTopologyDescriptionUpdate`: the result.
+#[derive(Clone, Debug, PartialEq)]
+pub struct StreamsGroupTopologyDescriptionUpdateResponse<'a> {
+    /// How long the client is throttled because of a quota.
+    pub throttle_time_ms: i32,
+    /// 0 for success.
+    pub error_code: ErrorCode,
+    /// Explanation of the error for people.
+    pub error_message: Option<Cow<'a, str>>,
+    /// Tagged fields that are not in the schema. Leave them empty in values that you build.
+    pub unknown_tags: UnknownTags<'a>,
+}
+
+impl Default for StreamsGroupTopologyDescriptionUpdateResponse<'_> {
+    fn default() -> Self {
+        Self {
+            throttle_time_ms: 0,
+            error_code: ErrorCode::NONE,
+            error_message: None,
+            unknown_tags: UnknownTags::default(),
+        }
+    }
+}
+
+impl<'a> StreamsGroupTopologyDescriptionUpdateResponse<'a> {
+    /// The API of this message.
+    pub const API_KEY: ApiKey = ApiKey(93);
+    /// The oldest version.
+    pub const MIN_VERSION: i16 = 0;
+    /// The newest version.
+    pub const MAX_VERSION: i16 = 0;
+    /// The first flexible version, with compact lengths and tagged fields; the largest `i16` if there is none.
+    pub const FLEXIBLE_FROM: i16 = 0;
+
+    /// Decodes a value that was encoded at `version` from the front of `r`.
+    ///
+    /// # Errors
+    /// If the bytes are incomplete or malformed.
+    pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let form = Form::of(version >= 0);
+        let mut value = Self::default();
+        value.throttle_time_ms = r.i32()?;
+        value.error_code = ErrorCode(r.i16()?);
+        value.error_message = r.nullable_string_as(form)?;
+        if form == Form::Compact {
+            let mut section = TagSection::begin(r)?;
+            while let Some(tag) = section.next(r)? {
+                match tag {
+                    tag => section.unknown(r, tag)?,
+                }
+            }
+            value.unknown_tags = section.finish();
+        }
+        Ok(value)
+    }
+
+    /// Appends the encoding at `version` to `w`.
+    ///
+    /// # Errors
+    /// If a field is set that `version` cannot express.
+    pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let form = Form::of(version >= 0);
+        w.i32(self.throttle_time_ms);
+        w.i16(self.error_code.0);
+        match &self.error_message { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } }
+        if form == Form::Compact {
+            self.unknown_tags.encode(w);
+        }
+        Ok(())
+    }
+
+    /// The same value, copied so that it borrows nothing.
+    #[must_use]
+    #[inline]
+    pub fn into_owned(self) -> StreamsGroupTopologyDescriptionUpdateResponse<'static> {
+        StreamsGroupTopologyDescriptionUpdateResponse {
+            throttle_time_ms: self.throttle_time_ms,
+            error_code: self.error_code,
+            error_message: self.error_message.map(|value| Cow::Owned(value.into_owned())),
+            unknown_tags: self.unknown_tags.into_owned(),
+        }
+    }
+}
+
+impl Response for StreamsGroupTopologyDescriptionUpdateResponse<'_> {
+    const API_KEY: ApiKey = StreamsGroupTopologyDescriptionUpdateResponse::API_KEY;
+
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        StreamsGroupTopologyDescriptionUpdateResponse::encode(self, w, version)
+    }
+
+    fn set_throttle_time_ms(&mut self, milliseconds: i32) {
+        self.throttle_time_ms = milliseconds;
+    }
+
+    fn for_each_error_code(&self, _: i16, visit: &mut impl FnMut(ErrorCode)) {
+        visit(self.error_code);
+    }
+}
