@@ -24,6 +24,7 @@ mod authorizer;
 mod codes;
 mod entry;
 mod index;
+mod range;
 #[cfg(test)]
 mod tests;
 
@@ -31,3 +32,4 @@ pub use authorizer::{Action, Authorizer, Client, Decision};
 pub use codes::{AclOperation, PatternType, Permission, ResourceType};
 pub use entry::{Acl, AclFilter, CLUSTER_NAME};
 pub use index::AclIndex;
+pub use range::AddressRange;

@@ -27,7 +27,7 @@ pub struct Acl {
     pub pattern_type: PatternType,
     /// The principal as `Type:name`. `User:*` matches all.
     pub principal: String,
-    /// The numeric client address as Java prints it, or `*`. Any other text matches no client.
+    /// The numeric client address as Java prints it, a [range](super::AddressRange), or `*`. Any other text matches no client.
     pub host: String,
     /// The operation.
     pub operation: AclOperation,

@@ -8,7 +8,7 @@ use std::{fmt, net::IpAddr, sync::Arc};
 use ottla_types::shared_map::SharedMap;
 
 use super::{
-    Acl, Client, PatternType, ResourceType,
+    Acl, AddressRange, Client, PatternType, ResourceType,
     authorizer::JavaAddress,
     entry::{ANY_PRINCIPAL, WILDCARD, covers},
 };
@@ -40,10 +40,14 @@ pub(super) struct Pattern {
     pub(super) pattern_type: PatternType,
     /// By [`hash`] of the principal. Principals with the same hash share their lists.
     by_principal: SharedMap<u64, SharedMap<Host, Vec<Arc<Acl>>>>,
+    /// Whether the pattern has ever had an ACL with an address range. Otherwise no check looks for one.
+    has_ranges: bool,
 }
 
+/// Ranges are ordered before all other hosts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Host {
+    Range(AddressRange),
     Any,
     Address(IpAddr),
     /// A text that matches no client, such as a host name.
@@ -54,6 +58,9 @@ impl Host {
     fn parse(text: &str) -> Self {
         if text == WILDCARD {
             return Self::Any;
+        }
+        if text.contains('/') {
+            return AddressRange::parse(text).map_or(Self::Other, Self::Range);
         }
         // Apache Kafka compares texts, so other spellings of an address do not match.
         let address = text.parse().ok();
@@ -77,6 +84,7 @@ impl AclIndex {
                 name: acl.resource_name.as_str().into(),
                 pattern_type: acl.pattern_type,
                 by_principal: SharedMap::default(),
+                has_ranges: false,
             });
             node.patterns.len() - 1
         });
@@ -241,12 +249,22 @@ impl Pattern {
             let Some(by_host) = self.by_principal.get(&hash) else {
                 continue;
             };
+            let mut find_in = |acls: &'a Vec<Arc<Acl>>| {
+                let mut acls = acls.iter().map(|acl| &**acl);
+                acls.find(|acl| acl.principal == principal && test(acl))
+            };
             for host in [Host::Any, Host::Address(client.host)] {
-                let acls = by_host.get(&host).map_or(&[][..], Vec::as_slice);
-                if let Some(acl) = acls
-                    .iter()
-                    .find(|acl| acl.principal == principal && test(acl))
-                {
+                if let Some(acl) = by_host.get(&host).and_then(&mut find_in) {
+                    return Some(acl);
+                }
+            }
+            if self.has_ranges {
+                let ranges = by_host.iter().map_while(|(host, acls)| match host {
+                    Host::Range(range) => Some((range, acls)),
+                    Host::Any | Host::Address(_) | Host::Other => None,
+                });
+                let mut own = ranges.filter(|(range, _)| range.contains(client.host));
+                if let Some(acl) = own.find_map(|(_, acls)| find_in(acls)) {
                     return Some(acl);
                 }
             }
@@ -264,6 +282,7 @@ impl Pattern {
 
     fn insert(&mut self, acl: Acl) {
         let (principal, host) = (hash(&acl.principal), Host::parse(&acl.host));
+        self.has_ranges |= matches!(host, Host::Range(_));
         let mut by_host = self.by_principal.remove(&principal).unwrap_or_default();
         let mut acls = by_host.remove(&host).unwrap_or_default();
         acls.push(Arc::new(acl));

@@ -78,12 +78,30 @@ fn super_users_pass_a_deny_and_the_default_needs_an_untouched_resource() {
 }
 
 #[test]
-fn hosts_are_numeric_addresses_as_java_prints_them() {
+fn a_denied_range_overrides_every_allowed_host() {
+    let acls = [
+        "allow User:alice * t",
+        "allow User:alice 10.1.2.3 t",
+        "allow User:alice 10.0.0.0/8 t",
+        "deny User:alice 10.0.0.0/16 t",
+        "deny User:* 10.1.0.0/16 t",
+    ];
+    let acls = acls.map(|text| acl(Op::READ, text));
+    let may = |host: [u8; 4]| alice_may(&Authorizer::default(), &acls, host.into(), Op::READ, "t");
+    let hosts = [[10, 0, 0, 1], [10, 1, 2, 3], [10, 2, 0, 0]];
+    assert_eq!(hosts.map(may), [false, false, true]);
+}
+
+#[test]
+fn hosts_are_ranges_or_numeric_addresses_as_java_prints_them() {
     for (host, client, is_allowed) in [
         ("127.0.0.1", "127.0.0.1", true),
         ("127.0.0.1", "::ffff:127.0.0.1", true),
         ("localhost", "127.0.0.1", false),
-        ("127.0.0.0/8", "127.0.0.1", false),
+        ("127.0.0.0/8", "127.0.0.1", true),
+        ("127.0.0.0/8", "128.0.0.0", false),
+        ("127.0.0.0/33", "127.0.0.1", false),
+        ("::/64", "::1", true),
         ("0:0:0:0:0:0:0:1", "::1", true),
         ("::1", "::1", false),
     ] {

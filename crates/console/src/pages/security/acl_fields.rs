@@ -244,9 +244,11 @@ fn host(text: &str) -> Result<String> {
     match text.parse::<IpAddr>().map(|it| it.to_canonical()) {
         Ok(IpAddr::V4(address)) => Ok(address.to_string()),
         Ok(IpAddr::V6(address)) => Ok(address.segments().map(|it| format!("{it:x}")).join(":")),
-        Err(_) if text == "*" => Ok(text.to_owned()),
+        Err(_) if text == "*" || ottla_security::acl::AddressRange::parse(text).is_ok() => {
+            Ok(text.to_owned())
+        }
         Err(_) => Err(Error::invalid(format!(
-            "The host {text} would match no client. Use an IP address, or *."
+            "The host {text} would match no client. Use an IP address, a range such as 10.0.0.0/8, or *."
         ))),
     }
 }

@@ -168,7 +168,7 @@ impl Edit<'_> {
         let remaining = all.clone().filter(|it| !self.removed.contains(it));
         remaining.for_each(|it| after.insert(it.clone()));
         let hosts: BTreeSet<IpAddr> = all
-            .filter_map(|it| it.host.parse().ok())
+            .filter_map(|it| it.host.split('/').next()?.parse().ok())
             .chain([OTHER_HOST])
             .collect();
         let allows = |acls, host| {
