@@ -464,7 +464,7 @@ fn open_node(
     if is_new {
         info!(
             "Formatting the log directories with metadata.version {}.",
-            MetadataVersion::LATEST
+            MetadataVersion::DEFAULT
         );
     }
     let directories = Directories::new(

@@ -1,7 +1,7 @@
 //! The first records of a metadata log.
 //!
-//! `kafka-storage format` writes them to `bootstrap.checkpoint`, and the first active controller appends them
-//! to the empty log. Not responsible for batches and files.
+//! `kafka-storage format` writes them to `bootstrap.checkpoint`, or since Kafka 4.4 to the snapshot at offset 0. The
+//! first active controller appends them to the empty log. Not responsible for batches and files.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ pub enum BootstrapFault {
     #[error("no bootstrap record sets metadata.version")]
     NoMetadataVersion,
     /// The metadata version is older than what Apache Kafka 4 runs, or newer.
-    #[error("metadata.version {0} is not between 7 and 30")]
+    #[error("metadata.version {0} is not between {min} and {max}", min = MetadataVersion::MINIMUM.0, max = MetadataVersion::LATEST.0)]
     UnsupportedMetadataVersion(i16),
     /// A feature that does not exist.
     #[error("unsupported feature: {0}")]
@@ -87,7 +87,7 @@ impl Bootstrap {
         self.records.push(record);
     }
 
-    /// Reads the data records of a `bootstrap.checkpoint`.
+    /// Reads the data records of a `bootstrap.checkpoint`, or of the snapshot at offset 0.
     ///
     /// # Errors
     /// When none of them sets a metadata version that can be run.
@@ -188,8 +188,8 @@ mod tests {
     }
 
     #[test]
-    fn the_latest_release_begins_as_apache_formats_it() {
-        let bootstrap = Bootstrap::for_version(MetadataVersion::LATEST);
+    fn the_default_release_begins_as_apache_formats_it() {
+        let bootstrap = Bootstrap::for_version(MetadataVersion::DEFAULT);
         let expected = [
             ("metadata.version", 30),
             ("eligible.leader.replicas.version", 1),

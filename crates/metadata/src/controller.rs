@@ -71,7 +71,9 @@ pub use heartbeat::{BrokerHeartbeat, HeartbeatReply, LostContact};
 pub use isr::{AlterPartitions, AlteredPartition, IsrMember, IsrOutcome, IsrProposal};
 pub use producer_ids::{AllocateProducerIds, PRODUCER_ID_BLOCK_LEN, ProducerIdBlock};
 pub use reassign::{ListReassignments, ReassignPartitions, Reassignment};
-pub use registration::{RegisterBroker, RegisterController, UnregisterBroker};
+pub use registration::{
+    RegisterBroker, RegisterController, UnregisterBroker, UnregisterController,
+};
 pub use topic_name::check_topic_name;
 pub use update_features::{FeatureUpdate, FeatureUpdateKind, UpdateFeatures};
 

@@ -97,4 +97,7 @@ pub enum ReplayFault {
     /// A metadata transaction ends that never began.
     #[error("a metadata transaction ends that never began")]
     NoTransaction,
+    /// Removal of a controller that is not registered.
+    #[error("controller {0} is not registered")]
+    UnknownController(BrokerId),
 }

@@ -132,6 +132,6 @@ mod tests {
     fn a_node_announces_every_feature() {
         let supported = supported_features();
         assert_eq!(supported.len(), 7);
-        assert_eq!(supported["metadata.version"], LevelRange::new(7, 30));
+        assert_eq!(supported["metadata.version"], LevelRange::new(7, 33));
     }
 }

@@ -27,7 +27,7 @@ mod topics;
 
 use std::sync::Arc;
 
-use ottla_protocol::metadata::MetadataRecord;
+use ottla_protocol::metadata::{LaterMetadataRecord, MetadataRecord};
 
 pub use changes::{TopicChanges, config_changes, topic_changes};
 pub(crate) use client_quotas::quota_record;
@@ -152,7 +152,7 @@ impl Image {
         self.position = at;
     }
 
-    /// Applies one record.
+    /// Applies one record, which may be a [wrapped](LaterMetadataRecord::wrap) one.
     ///
     /// # Errors
     /// When the record contradicts the image, which then keeps its state and only moves on.
@@ -244,11 +244,17 @@ impl Image {
             R::RemoveDelegationTokenRecord(r) => {
                 Arc::make_mut(&mut self.delegation_tokens).remove(r);
             }
+            R::NoOpRecord(_) => {
+                if let Some((LaterMetadataRecord::UnregisterControllerRecord(r), _)) =
+                    LaterMetadataRecord::wrapped_in(record)
+                {
+                    Arc::make_mut(&mut self.cluster).unregister_controller(&r)?;
+                }
+            }
             // The first three are handled before; the migration from ZooKeeper is over.
             R::BeginTransactionRecord(_)
             | R::EndTransactionRecord(_)
             | R::AbortTransactionRecord(_)
-            | R::NoOpRecord(_)
             | R::ZkMigrationStateRecord(_) => {}
         }
         Ok(())

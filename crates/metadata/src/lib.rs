@@ -14,7 +14,7 @@
 //! use ottla_metadata::{Bootstrap, Image, MetadataVersion, Position};
 //!
 //! let mut image = Image::default();
-//! let bootstrap = Bootstrap::for_version(MetadataVersion::LATEST);
+//! let bootstrap = Bootstrap::for_version(MetadataVersion::DEFAULT);
 //! for written in bootstrap.records() {
 //!     image.apply(Position::NONE, &written.record).unwrap();
 //! }
@@ -47,8 +47,8 @@ pub use controller::{
     IsrOutcome, IsrProposal, ListReassignments, LostContact, MAX_RECORDS_PER_DECISION,
     ManualAssignment, Moment, MorePartitions, NewTopic, PRODUCER_ID_BLOCK_LEN, ProducerIdBlock,
     ReassignPartitions, Reassignment, RegisterBroker, RegisterController, SilentBroker, Tick,
-    TopicOutcome, TopicSelector, UNREACHABLE_DIRECTORY, UnregisterBroker, UpdateFeatures,
-    WITHDRAWN_DIRECTORY, check_topic_name, quota_entity, withdrawal_floor,
+    TopicOutcome, TopicSelector, UNREACHABLE_DIRECTORY, UnregisterBroker, UnregisterController,
+    UpdateFeatures, WITHDRAWN_DIRECTORY, check_topic_name, quota_entity, withdrawal_floor,
 };
 pub use fault::ReplayFault;
 pub use features::{

@@ -12,7 +12,7 @@ use std::{fmt, str::FromStr};
 pub struct MetadataVersion(pub i16);
 
 /// One row per level from 1: name, and whether the records of the log changed with it.
-const LEVELS: [(&str, bool); 31] = [
+const LEVELS: [(&str, bool); 34] = [
     ("3.0-IV1", true),
     ("3.1-IV0", false),
     ("3.2-IV0", true),
@@ -43,7 +43,10 @@ const LEVELS: [(&str, bool); 31] = [
     ("4.2-IV0", false),
     ("4.2-IV1", false),
     ("4.3-IV0", true),
-    ("4.4-IV0", true),
+    ("4.4-IV0", false),
+    ("4.4-IV1", true),
+    ("4.4-IV2", true),
+    ("4.5-IV0", false),
 ];
 
 impl MetadataVersion {
@@ -51,10 +54,13 @@ impl MetadataVersion {
     pub const FEATURE: &'static str = "metadata.version";
     /// The oldest level that Apache Kafka 4 runs, 3.3-IV3.
     pub const MINIMUM: Self = Self(7);
-    /// The newest level of Apache Kafka 4.3, 4.3-IV0.
-    pub const LATEST: Self = Self(30);
+    /// The newest level of Apache Kafka 4.4, 4.4-IV2.
+    pub const LATEST: Self = Self(33);
+    /// The level of a new cluster unless the operator chooses one, 4.3-IV0. Apache Kafka 4.3 and all releases of Ottla
+    /// can run it.
+    pub const DEFAULT: Self = Self(30);
 
-    /// Every level that Apache Kafka 4.3 can name, oldest first; it runs those up to `LATEST`.
+    /// Every level that Apache Kafka 4.4 can name, oldest first; it runs those up to `LATEST`.
     pub fn known() -> impl DoubleEndedIterator<Item = Self> {
         (Self::MINIMUM.0..=Self::LATEST.0.saturating_add(1)).map(Self)
     }
@@ -100,6 +106,18 @@ impl MetadataVersion {
     #[must_use]
     pub fn has_cordoned_directories(self) -> bool {
         self.0 >= 30
+    }
+
+    /// Address ranges as the hosts of new ACLs.
+    #[must_use]
+    pub fn has_acl_address_ranges(self) -> bool {
+        self.0 >= 32
+    }
+
+    /// UnregisterController records.
+    #[must_use]
+    pub fn has_controller_unregistration(self) -> bool {
+        self.0 >= 33
     }
 
     /// SCRAM credentials in the log.
@@ -198,7 +216,9 @@ mod tests {
         assert!("3.2-IV0".parse::<MetadataVersion>().is_err());
         assert!("5.0".parse::<MetadataVersion>().is_err());
         assert!("".parse::<MetadataVersion>().is_err());
-        assert_eq!(MetadataVersion::LATEST.to_string(), "4.3-IV0");
+        assert_eq!("4.4".parse(), Ok(MetadataVersion::LATEST));
+        assert_eq!(MetadataVersion::LATEST.to_string(), "4.4-IV2");
+        assert_eq!(MetadataVersion::DEFAULT.to_string(), "4.3-IV0");
     }
 
     #[test]
@@ -206,6 +226,8 @@ mod tests {
         assert!(!MetadataVersion(29).records_differ(MetadataVersion(24)));
         assert!(MetadataVersion(30).records_differ(MetadataVersion(29)));
         assert!(!MetadataVersion(30).records_differ(MetadataVersion(30)));
+        assert!(!MetadataVersion(31).records_differ(MetadataVersion(30)));
+        assert!(MetadataVersion(33).records_differ(MetadataVersion(32)));
         assert!(MetadataVersion(22).records_differ(MetadataVersion(23)));
     }
 }

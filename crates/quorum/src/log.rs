@@ -266,7 +266,7 @@ impl MetadataLog {
             note_control(&mut self.voters, *kind, value, Offset::NONE)?;
         }
         if *id == SnapshotId::BOOTSTRAP {
-            return Ok(image); // It has voters only.
+            return Ok(image); // Its data records are bootstrap records, not state.
         }
         let at = Position {
             offset: id.end_offset.plus(-1),
@@ -459,7 +459,7 @@ impl MetadataLog {
             .base_offset(self.log.log_end_offset())
             .leader_epoch(epoch);
         for written in records {
-            let value = written.record.encode(written.version)?;
+            let value = written.encode()?;
             builder.append(&RecordDraft {
                 timestamp: now.wall.0,
                 key: None,
@@ -548,7 +548,7 @@ impl MetadataLog {
         }
         let mut records = Vec::new();
         for written in image.snapshot_records() {
-            records.push(written.record.encode(written.version)?);
+            records.push(written.encode()?);
         }
         let mut sets = self.voters.iter().rev();
         let controls = match sets.find(|voters| voters.offset < id.end_offset) {
@@ -662,7 +662,7 @@ fn note_control(
 
 fn apply(image: &mut Image, at: Position, bytes: &[u8]) -> Result<(), MetadataLogError> {
     let offset = at.offset.0;
-    let (record, _) = MetadataRecord::decode(bytes)
+    let (record, _) = MetadataRecord::decode_any(bytes)
         .map_err(|source| MetadataLogError::Record { offset, source })?;
     // The records that follow a newer metadata version may be unreadable, or have another meaning.
     if let MetadataRecord::FeatureLevelRecord(feature) = &record

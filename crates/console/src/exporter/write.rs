@@ -18,7 +18,7 @@ use super::{
 };
 
 /// The last level of `metadata.version` of each Kafka release.
-const RELEASES: [(i16, &str); 11] = [
+const RELEASES: [(i16, &str); 12] = [
     (7, "v3.3"),
     (8, "v3.4"),
     (11, "v3.5"),
@@ -30,6 +30,7 @@ const RELEASES: [(i16, &str); 11] = [
     (27, "v4.1"),
     (29, "v4.2"),
     (30, "v4.3"),
+    (33, "v4.4"),
 ];
 
 pub(super) fn all(scrape: &mut Scrape, snapshot: &Snapshot, history: &History) {

@@ -5,11 +5,11 @@
 use std::collections::BTreeSet;
 
 use ottla_protocol::metadata::{MetadataRecord, RemoveAccessControlEntryRecord};
-use ottla_security::acl::{Acl, AclFilter};
+use ottla_security::acl::{Acl, AclFilter, AddressRange};
 use ottla_types::ErrorCode;
 
 use super::{Command, Controller, Draft, MAX_RECORDS_PER_DECISION};
-use crate::{Refusal, VersionedRecord, image::acl_record};
+use crate::{MetadataVersion, Refusal, VersionedRecord, image::acl_record};
 
 /// Most ACLs in the reply to one [`DeleteAcls`], counted once for each filter that matches.
 const MAX_MATCHES: usize = 10 * MAX_RECORDS_PER_DECISION;
@@ -32,8 +32,10 @@ impl Command for CreateAcls {
 
     fn decide(self, controller: &mut Controller, draft: &mut Draft) -> Self::Reply {
         let (stored, mut new) = (controller.image.acls(), BTreeSet::new());
+        let version = controller.image.features().metadata_version();
         let create = |acl| {
             Acl::validate(acl).map_err(invalid)?;
+            check_host(&acl.host, version)?;
             if !stored.index().contains(acl) && new.insert(acl) {
                 draft.push(acl_record(controller.entropy.uuid(), acl));
             }
@@ -44,6 +46,21 @@ impl Command for CreateAcls {
             Ok(()) => outcomes,
             Err(refusal) => vec![Err(refusal); outcomes.len()],
         }
+    }
+}
+
+fn check_host(host: &str, version: MetadataVersion) -> Result<(), Refusal> {
+    if host.is_empty() {
+        Err(invalid("Host pattern cannot be null or empty"))
+    } else if !host.contains('/') {
+        Ok(())
+    } else if !version.has_acl_address_ranges() {
+        // A node of an older release would store the ACL, and never apply it.
+        let message = "CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher.";
+        Err(Refusal::new(ErrorCode::UNSUPPORTED_VERSION, message))
+    } else {
+        let refuse = |reason| invalid(format!("Invalid CIDR notation '{host}': {reason}"));
+        AddressRange::parse(host).map(drop).map_err(refuse)
     }
 }
 

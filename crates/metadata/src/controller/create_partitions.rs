@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use ottla_types::{BrokerId, ErrorCode, PartitionIndex, Saturate};
 
-use super::{Command, Controller, Draft, MAX_RECORDS_PER_DECISION, create_topics::EXCESSIVE_BATCH};
+use super::{Command, Controller, Draft, MAX_RECORDS_PER_DECISION};
 use crate::{Partition, Refusal};
 
 /// Adds partitions to topics. Reply: the outcome per topic.
@@ -33,6 +33,12 @@ impl Command for CreatePartitions {
     type Reply = Vec<(String, Result<(), Refusal>)>;
 
     fn decide(self, controller: &mut Controller, draft: &mut Draft) -> Self::Reply {
+        if controller.count_additional(&self.topics) > MAX_RECORDS_PER_DECISION {
+            let message = "Excessively large number of additional partitions per request.";
+            let refusal = Refusal::new(ErrorCode::POLICY_VIOLATION, message);
+            let names = self.topics.into_iter().map(|topic| topic.name);
+            return names.map(|name| (name, Err(refusal.clone()))).collect();
+        }
         let mut times: BTreeMap<&str, usize> = BTreeMap::new();
         for topic in &self.topics {
             *times.entry(&topic.name).or_default() += 1;
@@ -49,13 +55,6 @@ impl Command for CreatePartitions {
             let outcome = controller.add_partitions(topic, draft);
             outcomes.push((topic.name.clone(), outcome));
         }
-        if draft.is_excessive() {
-            draft.records.clear();
-            let refusal = Refusal::new(ErrorCode::POLICY_VIOLATION, EXCESSIVE_BATCH);
-            outcomes
-                .iter_mut()
-                .for_each(|(_, outcome)| *outcome = Err(refusal.clone()));
-        }
         if self.validate_only {
             draft.records.clear();
         }
@@ -64,6 +63,15 @@ impl Command for CreatePartitions {
 }
 
 impl Controller {
+    /// The number of partitions that a request would add to existing topics.
+    fn count_additional(&self, requests: &[MorePartitions]) -> usize {
+        let additional = requests.iter().filter_map(|request| {
+            let current = self.image.topics().by_name(&request.name)?.partitions.len();
+            usize::try_from(request.count).ok()?.checked_sub(current)
+        });
+        additional.fold(0, usize::saturating_add)
+    }
+
     fn add_partitions(
         &mut self,
         request: &MorePartitions,
@@ -117,9 +125,6 @@ impl Controller {
             return invalid(format!(
                 "The topic {name} currently has {current} partition(s); {count} would not be an increase."
             ));
-        }
-        if additional > MAX_RECORDS_PER_DECISION {
-            return Err(Refusal::new(ErrorCode::POLICY_VIOLATION, EXCESSIVE_BATCH));
         }
         match &request.assignments {
             Some(assignments) if assignments.len() != additional => {

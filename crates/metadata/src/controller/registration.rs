@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_protocol::metadata::{MetadataRecord, UnregisterBrokerRecord};
+use ottla_protocol::{messages::v4_4::UnregisterControllerRecord, metadata::LaterMetadataRecord};
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Uuid};
 
 use super::{Command, Controller, Draft, elections::BrokerChange};
@@ -144,6 +145,56 @@ impl Command for RegisterController {
             features: self.features,
         };
         draft.push(registered.to_record());
+        Ok(())
+    }
+}
+
+/// Removes the registration of a controller, which would otherwise hold back the upgrade of features. The voters do
+/// not change, and a controller that still runs registers again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct UnregisterController(BrokerId);
+
+impl UnregisterController {
+    /// The command for the controller with this node id.
+    #[must_use]
+    pub const fn new(controller: BrokerId) -> Self {
+        Self(controller)
+    }
+}
+
+impl Command for UnregisterController {
+    type Reply = Result<(), Refusal>;
+
+    fn decide(self, controller: &mut Controller, draft: &mut Draft) -> Self::Reply {
+        let (Self(id), image) = (self, &controller.image);
+        if id == controller.config.node_id() {
+            let message = "Controller cannot unregister itself while it is active.";
+            return Err(Refusal::new(ErrorCode::INVALID_REQUEST, message));
+        }
+        if !image
+            .features()
+            .metadata_version()
+            .has_controller_unregistration()
+        {
+            let message =
+                "The current MetadataVersion is too old to support controller unregistration.";
+            return Err(Refusal::new(ErrorCode::UNSUPPORTED_VERSION, message));
+        }
+        if image.cluster().controller(id).is_none() {
+            let message = format!("Controller ID {id} is not currently registered.");
+            return Err(Refusal::new(
+                ErrorCode::CONTROLLER_ID_NOT_REGISTERED,
+                message,
+            ));
+        }
+        let record = LaterMetadataRecord::UnregisterControllerRecord(UnregisterControllerRecord {
+            controller_id: id.0,
+            ..UnregisterControllerRecord::default()
+        });
+        let wrapped = record
+            .wrap(0)
+            .map_err(|error| Refusal::new(ErrorCode::UNKNOWN_SERVER_ERROR, error.to_string()))?;
+        draft.push(VersionedRecord::new(wrapped, 0));
         Ok(())
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use ottla_protocol::messages::v4_4::UnregisterControllerRecord;
 use ottla_protocol::metadata::{
     BrokerRegistrationChangeRecord, MetadataRecord, RegisterBrokerRecord, RegisterControllerRecord,
     UnregisterBrokerRecord, register_broker_record, register_controller_record,
@@ -336,6 +337,15 @@ impl Cluster {
     pub(super) fn register_controller(&mut self, record: &RegisterControllerRecord<'_>) {
         let controller = RegisteredController::from_record(record);
         self.controllers.insert(controller.id, controller);
+    }
+
+    pub(super) fn unregister_controller(
+        &mut self,
+        record: &UnregisterControllerRecord<'_>,
+    ) -> Result<(), ReplayFault> {
+        let id = BrokerId(record.controller_id);
+        let removed = self.controllers.remove(&id);
+        removed.map(drop).ok_or(ReplayFault::UnknownController(id))
     }
 
     pub(super) fn write_snapshot(&self, version: MetadataVersion, out: &mut Vec<VersionedRecord>) {

@@ -1,10 +1,15 @@
 //! Features that are enabled in a running cluster.
 
 use ottla_metadata::{
-    ConfigChange, ConfigKind, ConfigOperation, ConfigResource, ELR_VERSION, FeatureUpdate,
-    FeatureUpdateKind, IncrementalAlterConfigs, UpdateFeatures,
+    ConfigChange, ConfigKind, ConfigOperation, ConfigResource, CreateAcls, ELR_VERSION,
+    FeatureUpdate, FeatureUpdateKind, IncrementalAlterConfigs, RegisterController,
+    UnregisterController, UpdateFeatures, VersionedRecord, supported_features,
 };
-use ottla_types::BrokerId;
+use ottla_security::{
+    Principal,
+    acl::{AclOperation, Action, ResourceType},
+};
+use ottla_types::{BrokerId, ErrorCode, Uuid};
 
 use crate::support::World;
 
@@ -40,5 +45,77 @@ fn enabling_elr_leaves_one_minimum_for_the_cluster() {
             ["", "1"].map(|broker| configs.value(ConfigKind::BROKER, broker, MIN_ISR)),
             expected
         );
+    }
+}
+
+#[test]
+fn a_controller_is_unregistered_only_from_the_version_that_has_the_record() {
+    for (version, expected) in [
+        ("4.4-IV1", ErrorCode::UNSUPPORTED_VERSION),
+        ("4.4-IV2", ErrorCode::NONE),
+    ] {
+        let mut world = World::new(version.parse().unwrap(), &[]);
+        let registered = world.decide(RegisterController {
+            controller: BrokerId(7),
+            incarnation_id: Uuid([7; 16]),
+            listeners: Vec::new(),
+            features: supported_features(),
+        });
+        registered.reply.unwrap();
+        let decision = world.decide(UnregisterController::new(BrokerId(7)));
+        assert_eq!(
+            decision.reply.err().map_or(ErrorCode::NONE, |it| it.code),
+            expected
+        );
+        let is_gone = world.image().cluster().controller(BrokerId(7)).is_none();
+        assert_eq!(is_gone, expected.is_none());
+        assert_eq!(&world.replayed(), world.image());
+        if is_gone {
+            let stored = decision.records[0].encode().unwrap();
+            assert_eq!(stored, [1, 29, 0, 0, 0, 0, 7, 0]);
+            assert_eq!(
+                VersionedRecord::decode(&stored).unwrap(),
+                decision.records[0]
+            );
+            let again = world.decide(UnregisterController::new(BrokerId(7))).reply;
+            assert_eq!(
+                again.unwrap_err().code,
+                ErrorCode::CONTROLLER_ID_NOT_REGISTERED
+            );
+        }
+    }
+}
+
+#[test]
+fn an_address_range_is_stored_only_if_all_nodes_apply_it() {
+    use ErrorCode as E;
+    for (version, expected) in [
+        (
+            "4.4-IV0",
+            [
+                E::NONE,
+                E::INVALID_REQUEST,
+                E::UNSUPPORTED_VERSION,
+                E::UNSUPPORTED_VERSION,
+            ],
+        ),
+        (
+            "4.4-IV1",
+            [E::NONE, E::INVALID_REQUEST, E::NONE, E::INVALID_REQUEST],
+        ),
+    ] {
+        let mut world = World::new(version.parse().unwrap(), &[]);
+        let read = Action::new(AclOperation::READ, ResourceType::TOPIC, "t");
+        let acls = ["10.0.0.1", "", "10.0.0.0/8", "10.0.0.0/33"].map(|host| {
+            let mut acl = read.allowing(&Principal::user("alice"));
+            acl.host = host.to_owned();
+            acl
+        });
+        let outcomes = world
+            .decide(CreateAcls::new(acls.to_vec()))
+            .reply
+            .into_iter();
+        let codes = outcomes.map(|outcome| outcome.err().map_or(E::NONE, |it| it.code));
+        assert_eq!(Vec::from_iter(codes), expected, "{version}");
     }
 }

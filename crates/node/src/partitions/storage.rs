@@ -30,7 +30,7 @@ use ottla_storage::{
     },
     fs::FileSystem,
     journal,
-    snapshot::{self, BOOTSTRAP_FILE, SnapshotError},
+    snapshot::{self, BOOTSTRAP_FILE, SnapshotError, SnapshotId},
 };
 use ottla_types::{Uuid, WallMs};
 use tracing::{error, warn};
@@ -96,7 +96,7 @@ pub enum FormatError {
     /// A `meta.properties` without a node id, since it was not written completely.
     #[error("Error: node ID not found in {}", .0.display())]
     NoNodeId(PathBuf),
-    /// `bootstrap.checkpoint` cannot be used.
+    /// `bootstrap.checkpoint`, or the snapshot at offset 0, cannot be used.
     #[error("{}: {source}", path.display())]
     Bootstrap {
         /// The file.
@@ -104,7 +104,7 @@ pub enum FormatError {
         /// The error.
         source: SnapshotError,
     },
-    /// The records of `bootstrap.checkpoint` are invalid.
+    /// The bootstrap records are invalid.
     #[error("{}: {reason}", path.display())]
     BootstrapRecords {
         /// The file.
@@ -401,13 +401,13 @@ fn write_first_files(
 ) -> Result<(), FormatError> {
     let path = directory.join(BOOTSTRAP_FILE);
     let mut records = Vec::new();
-    for written in Bootstrap::for_version(MetadataVersion::LATEST).records() {
-        let bytes = written.record.encode(written.version).map_err(|error| {
-            FormatError::BootstrapRecords {
+    for written in Bootstrap::for_version(MetadataVersion::DEFAULT).records() {
+        let bytes = written
+            .encode()
+            .map_err(|error| FormatError::BootstrapRecords {
                 path: path.clone(),
                 reason: error.to_string(),
-            }
-        })?;
+            })?;
         records.push(bytes);
     }
     let failed = |source| FormatError::Bootstrap {
@@ -463,31 +463,46 @@ fn first_voters(config: &BrokerConfig, directory_id: Uuid) -> VotersRecord<'stat
     }
 }
 
+/// The bootstrap records of a metadata log directory. As in Apache Kafka 4.4, whose `format` puts them into the
+/// snapshot at offset 0, those of that snapshot come before those of `bootstrap.checkpoint`.
 fn read_bootstrap(fs: &dyn FileSystem, directory: &Path) -> Result<Bootstrap, FormatError> {
-    let path = directory.join(BOOTSTRAP_FILE);
-    let failed = |source| FormatError::Bootstrap {
-        path: path.clone(),
-        source,
-    };
-    let bytes = match fs.read(&path) {
-        Ok(bytes) => bytes,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-            return Ok(Bootstrap::for_version(MetadataVersion::LATEST));
+    let first_snapshot = directory
+        .join(METADATA_LOG)
+        .join(SnapshotId::BOOTSTRAP.file_name());
+    let in_snapshot = read_records(fs, &first_snapshot)?.filter(|it| !it.is_empty());
+    let (path, records) = match in_snapshot {
+        Some(records) => (first_snapshot, records),
+        None => {
+            let path = directory.join(BOOTSTRAP_FILE);
+            let Some(records) = read_records(fs, &path)? else {
+                return Ok(Bootstrap::for_version(MetadataVersion::DEFAULT));
+            };
+            (path, records)
         }
-        Err(error) => return Err(failed(error.into())),
     };
-    let content = snapshot::decode(&bytes).map_err(failed)?;
     let refused = |reason: String| FormatError::BootstrapRecords {
         path: path.clone(),
         reason,
     };
-    let mut records = Vec::new();
-    for record in &content.records {
-        let (record, version) = ottla_protocol::metadata::MetadataRecord::decode(record)
-            .map_err(|error| refused(error.to_string()))?;
-        records.push(VersionedRecord::new(record.into_owned(), version));
-    }
+    let records: Result<_, _> = records
+        .iter()
+        .map(|it| VersionedRecord::decode(it))
+        .collect();
+    let records = records.map_err(|error| refused(error.to_string()))?;
     Bootstrap::from_records(records).map_err(|error| refused(error.to_string()))
+}
+
+/// The data records of a snapshot file; `None` if there is no such file.
+fn read_records(fs: &dyn FileSystem, path: &Path) -> Result<Option<Vec<Vec<u8>>>, FormatError> {
+    let failed = |source| FormatError::Bootstrap {
+        path: path.to_owned(),
+        source,
+    };
+    match fs.read(path) {
+        Ok(bytes) => Ok(Some(snapshot::decode(&bytes).map_err(failed)?.records)),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(failed(error.into())),
+    }
 }
 
 /// A cluster id that does not reveal the state of `ids`. Every client sees it, while the directory ids from the same

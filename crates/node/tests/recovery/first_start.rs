@@ -2,8 +2,12 @@
 
 use std::{path::Path, sync::Arc};
 
+use ottla_metadata::{Bootstrap, MetadataVersion};
 use ottla_node::{FormatError, OpenedStorage, open_storage};
-use ottla_storage::fs::{FileSystem, MemoryFileSystem};
+use ottla_storage::{
+    fs::{FileSystem, MemoryFileSystem},
+    snapshot::{self, Snapshot, SnapshotId},
+};
 use ottla_testkit::config;
 use ottla_types::WallMs;
 
@@ -69,5 +73,39 @@ fn a_separate_metadata_directory_stays_locked() {
             .expect_err("a lock")
             .to_string()
             .contains("Failed to acquire lock")
+    );
+}
+
+/// Apache Kafka 4.4 formats a directory in this way, but without `bootstrap.checkpoint`.
+#[test]
+fn bootstrap_records_in_the_first_snapshot_take_precedence() {
+    let _capture = capture();
+    let disk = MemoryFileSystem::new();
+    let default = open(&disk, &[]).expect("a start").bootstrap;
+    assert_eq!(default.metadata_version(), MetadataVersion::DEFAULT);
+    assert_eq!(open(&disk, &[]).expect("a start").bootstrap, default);
+
+    let write = |records| {
+        let content = Snapshot {
+            last_contained_timestamp: WallMs(0),
+            controls: Vec::new(),
+            records,
+        };
+        let id = SnapshotId::BOOTSTRAP;
+        let bytes = snapshot::encode(id, WallMs(0), &content).expect("a snapshot");
+        let log = Path::new("/data/__cluster_metadata-0");
+        disk.create_dir_all(log).expect("a directory");
+        snapshot::write(&disk, log, id, &bytes).expect("a file");
+    };
+    let formatted = Bootstrap::for_version(MetadataVersion::LATEST);
+    let records = formatted.records().iter();
+    write(records.map(|it| it.encode().expect("a record")).collect());
+    assert_eq!(open(&disk, &[]).expect("a start").bootstrap, formatted);
+
+    write(vec![vec![1, 99, 0]]);
+    let refused = open(&disk, &[]).map(drop);
+    assert!(
+        matches!(refused, Err(FormatError::BootstrapRecords { .. })),
+        "{refused:?}"
     );
 }

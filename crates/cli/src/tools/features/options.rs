@@ -110,7 +110,7 @@ const DISABLE: &[Argument] = &[
 
 const MAPPED_RELEASE: Argument = option(
     "--release-version",
-    "The release version to use for the corresponding feature mapping. The minimum is 3.3-IV3; the default is 4.3-IV0",
+    "The release version to use for the corresponding feature mapping. The minimum is 3.3-IV3; the default is 4.4-IV2",
 );
 
 const DEPENDENT_FEATURE: Argument = list(

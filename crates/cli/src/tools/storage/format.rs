@@ -173,7 +173,7 @@ fn metadata_version(
             "Use --release-version instead of --feature metadata.version=X to avoid ambiguity.",
         )),
         (Some(version), None) => Ok(version),
-        (None, None) => Ok(MetadataVersion::LATEST),
+        (None, None) => Ok(MetadataVersion::DEFAULT),
         (None, Some(level)) => {
             let version = MetadataVersion(level);
             if !MetadataVersion::known().any(|known| known == version) {

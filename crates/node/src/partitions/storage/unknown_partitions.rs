@@ -108,7 +108,7 @@ fn first_image(bootstrap: &Bootstrap) -> Image {
     let mut image = Image::default();
     for written in bootstrap.records() {
         if let Err(fault) = image.apply(Position::NONE, &written.record) {
-            tracing::warn!("A record of bootstrap.checkpoint is invalid: {fault}");
+            tracing::warn!("A bootstrap record is invalid: {fault}");
         }
     }
     image

@@ -27,7 +27,7 @@ pub(super) fn bootstrap(
     topics: &BTreeMap<Arc<str>, AdoptedTopic>,
     last_producer: Option<ProducerId>,
 ) -> Bootstrap {
-    let mut bootstrap = Bootstrap::for_version(MetadataVersion::LATEST);
+    let mut bootstrap = Bootstrap::for_version(MetadataVersion::DEFAULT);
     let version = bootstrap.metadata_version();
     let mut push = |record| bootstrap.push(VersionedRecord::new(record, 0));
     push(MetadataRecord::ProducerIdsRecord(ProducerIdsRecord {
