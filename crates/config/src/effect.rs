@@ -80,6 +80,12 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
             "group.coordinator.threads",
             "group.coordinator.background.threads",
             "share.coordinator.threads",
+            "group.consumer.assignor.offload.enable",
+            "group.share.assignor.offload.enable",
+            "group.streams.assignor.offload.enable",
+            "consumer.assignor.offload.enable",
+            "share.assignor.offload.enable",
+            "streams.assignor.offload.enable",
         ],
         "coordinators have no thread pools of their own",
     ),
@@ -122,6 +128,7 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
             "metric.reporters",
             "kafka.metrics.*",
             "group.share.persister.class.name",
+            "group.streams.topology.description.plugin.class",
         ],
         "Java plugins are not loaded",
     ),
@@ -151,6 +158,8 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
     ),
     (
         &[
+            "remote.copy.lag.*",
+            "log.remote.copy.lag.*",
             "remote.fetch.*",
             "remote.list.*",
             "remote.log.*",
@@ -181,6 +190,13 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
             "internal.metadata.delete.delay.millis",
         ],
         "it exists for Apache Kafka's tests, and the metadata log uses fixed limits",
+    ),
+    (
+        &[
+            "group.streams.num.warmup.replicas",
+            "streams.num.warmup.replicas",
+        ],
+        "no warm-up tasks are assigned, as in Apache Kafka 4.4",
     ),
     (
         &["group.share.assignors"],

@@ -36,6 +36,8 @@ pub struct TopicConfig {
     pub retention_ms: i64,
     /// `retention.bytes`; -1 without limit
     pub retention_bytes: i64,
+    /// `max.decompressed.message.bytes`
+    pub max_decompressed_message_bytes: i32,
     /// `max.message.bytes`
     pub max_message_bytes: i32,
     /// `cleanup.policy`
@@ -105,6 +107,7 @@ impl TopicConfig {
             index_interval_bytes: values.get("index.interval.bytes"),
             retention_ms: values.get("retention.ms"),
             retention_bytes: values.get("retention.bytes"),
+            max_decompressed_message_bytes: values.get("max.decompressed.message.bytes"),
             max_message_bytes: values.get("max.message.bytes"),
             cleanup: CleanupPolicy::of(values),
             compression: CompressionPolicy::of(values),

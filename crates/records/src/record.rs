@@ -231,6 +231,8 @@ fn check_header_count(declared: i32, bytes_left: u64) -> Result<u32, RecordFault
 /// The parts of a record that validation needs.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Skimmed {
+    /// Size of the record, without its length field.
+    pub(crate) length: u64,
     pub(crate) timestamp_delta: i64,
     pub(crate) offset_delta: i32,
     pub(crate) has_key: bool,
@@ -259,6 +261,7 @@ pub(crate) fn skim_record<I: Input>(input: &mut I) -> Result<Skimmed, RecordFaul
     match input.position().cmp(&end) {
         std::cmp::Ordering::Less => Err(RecordFault::Remainder),
         std::cmp::Ordering::Equal => Ok(Skimmed {
+            length,
             timestamp_delta,
             offset_delta,
             has_key,

@@ -180,6 +180,21 @@ pub fn validate_produce_batch<'a>(
     now: WallMs,
     decompressor: &mut Decompressor,
 ) -> Result<ValidatedBatch<'a>, Refusal> {
+    validate_with_record_limit(bytes, rules, u64::MAX, now, decompressor)
+}
+
+/// Like [`validate_produce_batch`], but no record of a compressed batch may have more than `max_record_bytes` after
+/// decompression. That is the topic's `max.decompressed.message.bytes`.
+///
+/// # Errors
+/// As [`validate_produce_batch`].
+pub fn validate_with_record_limit<'a>(
+    bytes: &'a [u8],
+    rules: &Rules,
+    max_record_bytes: u64,
+    now: WallMs,
+    decompressor: &mut Decompressor,
+) -> Result<ValidatedBatch<'a>, Refusal> {
     let batch = the_only_batch(bytes)?;
     let sent = check_envelope(&batch, rules)?;
     let target = match rules.compression {
@@ -189,12 +204,12 @@ pub fn validate_produce_batch<'a>(
     check_header(&batch)?;
     let mut walk = Walk::new(&batch, rules, now, sent);
     if sent == Compression::None {
-        walk.run(&mut Cursor::new(batch.payload()))?;
+        walk.run(&mut Cursor::new(batch.payload()), u64::MAX)?;
     } else {
         let mut stream = decompressor
             .stream(sent, Framing::Standard, batch.payload())
             .map_err(BatchError::Compression)?;
-        walk.run(&mut stream)?;
+        walk.run(&mut stream, max_record_bytes)?;
     }
     let max_timestamp = walk.finish()?;
     let validated = if target == sent {
@@ -317,9 +332,13 @@ impl<'r> Walk<'r> {
         }
     }
 
-    fn run(&mut self, input: &mut impl Input) -> Result<(), Refusal> {
+    fn run(&mut self, input: &mut impl Input, limit: u64) -> Result<(), Refusal> {
         for index in 0..self.count {
             let record = skim_record(input).map_err(|fault| self.place(fault, index))?;
+            if record.length > limit {
+                let size = record.length;
+                return Err(Refusal::RecordTooLarge { size, limit });
+            }
             self.check(index, &record);
         }
         if !input.at_end().map_err(|fault| fault.at(self.count))? {

@@ -278,6 +278,7 @@ fn groups(values: &Values) -> Result<(), ConfigError> {
         return Err(ConfigError::NoClassicProtocol);
     }
     assignors(values, "group.consumer.assignors", &["uniform", "range"])?;
+    assignors(values, "group.streams.assignors", &["sticky"])?;
     let share = assignors(values, "group.share.assignors", &["simple"])?;
     if share != 1 {
         return Err(ConfigError::ShareAssignors { count: share });
@@ -314,17 +315,27 @@ fn groups(values: &Values) -> Result<(), ConfigError> {
             });
         }
     }
-    let standby = [
-        "group.streams.num.standby.replicas",
-        "group.streams.max.standby.replicas",
-    ];
-    if read(&standby[0]) > read(&standby[1]) {
-        let [smaller, larger] = standby;
-        return Err(ConfigError::NotSmaller {
-            smaller,
-            larger,
-            or_equal: true,
-        });
+    for [smaller, larger] in [
+        [
+            "group.streams.num.standby.replicas",
+            "group.streams.max.standby.replicas",
+        ],
+        [
+            "group.streams.num.warmup.replicas",
+            "group.streams.max.warmup.replicas",
+        ],
+        [
+            "group.streams.min.task.offset.interval.ms",
+            "group.streams.task.offset.interval.ms",
+        ],
+    ] {
+        if read(&smaller) > read(&larger) {
+            return Err(ConfigError::NotSmaller {
+                smaller,
+                larger,
+                or_equal: true,
+            });
+        }
     }
     Ok(())
 }
@@ -337,6 +348,11 @@ fn assignors(values: &Values, key: &str, names: &[&str]) -> Result<usize, Config
             Some("UniformAssignor") => "uniform",
             Some("RangeAssignor") => "range",
             Some("SimpleAssignor") => "simple",
+            _ if class
+                == "org.apache.kafka.coordinator.group.streams.assignor.StickyTaskAssignor" =>
+            {
+                "sticky"
+            }
             _ => class,
         };
         names.contains(&name)

@@ -455,3 +455,23 @@ fn a_request_whose_records_are_synced_early_is_answered_at_once() {
     assert!(matches!(reply(true), Reply::Ready(_)));
     assert!(matches!(reply(false), Reply::Parked(_)));
 }
+
+#[test]
+fn only_a_compressed_record_is_limited_by_its_decompressed_size() {
+    let mut node = node_with(&[("max.decompressed.message.bytes", "1000")]);
+    // A record without a key has 7 bytes beside a value of this size.
+    for (compression, size, expected) in [
+        (Compression::Gzip, 993, OK),
+        (Compression::Gzip, 994, ErrorCode::INVALID_RECORD),
+        (Compression::None, 994, OK),
+    ] {
+        let mut builder = BatchBuilder::new().compression(compression);
+        builder.append(&RecordDraft {
+            timestamp: node.now().wall.0,
+            value: Some(&vec![0; size]),
+            ..RecordDraft::default()
+        });
+        let answer = node.produce("orders", 0, builder.build().expect("a batch"));
+        assert_eq!(answer.error_code, expected, "{compression:?} {size}");
+    }
+}

@@ -76,6 +76,14 @@ pub enum Refusal {
     /// The records cannot be compressed with the topic's codec.
     #[error("the record batch cannot be compressed again")]
     Rebuild,
+    /// A record of a compressed batch is larger than `max.decompressed.message.bytes`.
+    #[error("Invalid record size: {size} exceeds the configured maximum record size of {limit}.")]
+    RecordTooLarge {
+        /// Size of the record after decompression, in bytes.
+        size: u64,
+        /// The limit.
+        limit: u64,
+    },
 }
 
 impl Refusal {
@@ -90,6 +98,7 @@ impl Refusal {
             | Self::OffsetRange(_)
             | Self::Count { .. }
             | Self::Control
+            | Self::RecordTooLarge { .. }
             | Self::Sequence(_) => ErrorCode::INVALID_RECORD,
             Self::Structure(BatchError::Compression(CompressionError::Limit(_))) => {
                 ErrorCode::MESSAGE_TOO_LARGE

@@ -107,6 +107,28 @@ rows! {
         "Standby tasks per stateful task of a streams group.";
     Int "group.streams.max.standby.replicas" = "2", AtLeast(0), Medium ReadOnly,
         "Upper limit for the group setting `streams.num.standby.replicas`.";
+    List "group.streams.assignors" = "sticky", SomeItems, Medium ReadOnly,
+        "Task assignors of streams groups. Only `sticky` exists.";
+    List "group.streams.rack.aware.assignment.tags" = "", Items, Low ReadOnly,
+        "Keys of the client tags that each member of a streams group should have. A member that lacks one is told so.";
+    Int "group.streams.task.offset.interval.ms" = "60000", AtLeast(1), Medium ReadOnly hidden,
+        "Interval at which members of a streams group report the offsets of their tasks' states.";
+    Int "group.streams.min.task.offset.interval.ms" = "15000", AtLeast(1), Medium ReadOnly hidden,
+        "Lower limit for the group setting `streams.task.offset.interval.ms`.";
+    Long "group.streams.acceptable.recovery.lag" = "10000", AtLeast(0), Medium ReadOnly hidden,
+        "Lag of a task's state up to which members of a streams group count it as caught up.";
+    Int "group.streams.num.warmup.replicas" = "2", AtLeast(0), Medium ReadOnly hidden,
+        "Maximum number of warm-up tasks in a streams group.";
+    Int "group.streams.max.warmup.replicas" = "20", AtLeast(0), Medium ReadOnly hidden,
+        "Upper limit for the group setting `streams.num.warmup.replicas`.";
+    Class "group.streams.topology.description.plugin.class" = null, Unchecked, Medium ReadOnly,
+        "Plugin that stores the descriptions of topologies.";
+    Boolean "group.consumer.assignor.offload.enable" = "true", Unchecked, Medium ClusterWide hidden,
+        "Whether a background thread may compute the assignments of consumer groups.";
+    Boolean "group.share.assignor.offload.enable" = "true", Unchecked, Medium ClusterWide hidden,
+        "Whether a background thread may compute the assignments of share groups.";
+    Boolean "group.streams.assignor.offload.enable" = "true", Unchecked, Medium ClusterWide hidden,
+        "Whether a background thread may compute the assignments of streams groups.";
     Int "group.streams.initial.rebalance.delay.ms" = "3000", AtLeast(0), Medium ReadOnly,
         "How long a new streams group waits for more members.";
     Int "group.streams.assignment.interval.ms" = "1000", AtLeast(0), Medium ClusterWide,

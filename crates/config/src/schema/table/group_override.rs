@@ -33,6 +33,22 @@ rows! {
         "Heartbeat interval for members of the streams group.";
     Int "streams.num.standby.replicas" = "0", AtLeast(0), Medium ClusterWide ["group.streams.num.standby.replicas"],
         "Standby tasks per stateful task of the streams group.";
+    String "streams.assignor.name" = null, OneOf(&["sticky"]), Medium ClusterWide,
+        "Task assignor of the streams group. Only `sticky` exists.";
+    List "streams.rack.aware.assignment.tags" = "", Items, Low ClusterWide ["group.streams.rack.aware.assignment.tags"],
+        "Keys of the client tags that each member of the streams group should have.";
+    Int "streams.task.offset.interval.ms" = "60000", AtLeast(1), Medium ClusterWide hidden ["group.streams.task.offset.interval.ms"],
+        "Interval at which members of the streams group report the offsets of their tasks' states.";
+    Long "streams.acceptable.recovery.lag" = "10000", AtLeast(0), Medium ClusterWide hidden ["group.streams.acceptable.recovery.lag"],
+        "Lag of a task's state up to which members of the streams group count it as caught up.";
+    Int "streams.num.warmup.replicas" = "2", AtLeast(0), Medium ClusterWide hidden ["group.streams.num.warmup.replicas"],
+        "Maximum number of warm-up tasks in the streams group.";
+    Boolean "consumer.assignor.offload.enable" = "true", Unchecked, Medium ClusterWide hidden ["group.consumer.assignor.offload.enable"],
+        "Whether a background thread may compute the assignments of the consumer group.";
+    Boolean "share.assignor.offload.enable" = "true", Unchecked, Medium ClusterWide hidden ["group.share.assignor.offload.enable"],
+        "Whether a background thread may compute the assignments of the share group.";
+    Boolean "streams.assignor.offload.enable" = "true", Unchecked, Medium ClusterWide hidden ["group.streams.assignor.offload.enable"],
+        "Whether a background thread may compute the assignments of the streams group.";
     Int "streams.initial.rebalance.delay.ms" = "3000", AtLeast(0), Medium ClusterWide ["group.streams.initial.rebalance.delay.ms"],
         "How long a new streams group waits for more members.";
     Int "streams.assignment.interval.ms" = "1000", AtLeast(0), Medium ClusterWide ["group.streams.assignment.interval.ms"],

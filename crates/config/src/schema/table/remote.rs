@@ -47,6 +47,10 @@ rows! {
         "Remote reads that may queue before fetches are refused.";
     Long "log.local.retention.ms" = "-2", AtLeast(-2), Medium ClusterWide,
         "How long a tiered topic keeps records on local disk; -2 means as long as `log.retention.ms` says.";
+    Long "log.remote.copy.lag.ms" = "0", AtLeast(-1), Medium ClusterWide,
+        "Minimum age of a segment before it is uploaded to remote storage.";
+    Long "log.remote.copy.lag.bytes" = "-1", AtLeast(-1), Medium ClusterWide,
+        "Bytes of newer records that must follow a segment before it is uploaded to remote storage.";
     Long "log.local.retention.bytes" = "-2", AtLeast(-2), Medium ClusterWide,
         "How many bytes per partition a tiered topic keeps on local disk; -2 means `log.retention.bytes`.";
     Long "remote.log.manager.copy.max.bytes.per.second" = "9223372036854775807", AtLeast(1), Medium ClusterWide,

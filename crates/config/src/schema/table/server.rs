@@ -5,6 +5,8 @@ use super::rows;
 rows! {
     Int "broker.id" = "-1", Unchecked, High ReadOnly,
         "Former name of `node.id`; when both are given they must be equal.";
+    Int "max.decompressed.message.bytes" = "2147483639", Between(1, 2_147_483_639), Medium ClusterWide,
+        "Maximum size of one record in a compressed batch, after decompression.";
     Int "message.max.bytes" = "1048588", AtLeast(0), High ClusterWide,
         "Largest record batch accepted, measured after compression.";
     Int "num.io.threads" = "8", AtLeast(1), High ClusterWide,

@@ -19,6 +19,8 @@ rows! {
         "Size of a partition above which old segments are deleted; -1 for no limit.";
     Long "retention.ms" = "604800000", AtLeast(-1), Medium ClusterWide ["log.retention.ms", "log.retention.minutes", "log.retention.hours"],
         "How long segments are kept; -1 for no limit.";
+    Int "max.decompressed.message.bytes" = "2147483639", Between(1, 2_147_483_639), Medium ClusterWide ["max.decompressed.message.bytes"],
+        "Maximum size of one record in a compressed batch, after decompression.";
     Int "max.message.bytes" = "1048588", AtLeast(0), Medium ClusterWide ["message.max.bytes"],
         "Largest record batch accepted, measured after compression.";
     Int "index.interval.bytes" = "4096", AtLeast(0), Medium ClusterWide ["log.index.interval.bytes"],
@@ -63,6 +65,10 @@ rows! {
         "Whether old segments move to remote storage. Ottla has none: its controller refuses `true`, and its brokers keep the replicas of such a topic offline.";
     Long "local.retention.ms" = "-2", AtLeast(-2), Medium ClusterWide ["log.local.retention.ms"],
         "How long records stay on local disk when tiered; -2 means `retention.ms`.";
+    Long "remote.copy.lag.ms" = "0", AtLeast(-1), Medium ClusterWide ["log.remote.copy.lag.ms"],
+        "Minimum age of a segment before it is uploaded to remote storage.";
+    Long "remote.copy.lag.bytes" = "-1", AtLeast(-1), Medium ClusterWide ["log.remote.copy.lag.bytes"],
+        "Bytes of newer records that must follow a segment before it is uploaded to remote storage.";
     Long "local.retention.bytes" = "-2", AtLeast(-2), Medium ClusterWide ["log.local.retention.bytes"],
         "How many bytes per partition stay on local disk when tiered; -2 means `retention.bytes`.";
     Boolean "remote.log.copy.disable" = "false", Unchecked, Medium ClusterWide,

@@ -7,7 +7,7 @@ use ottla_config::{CompressionPolicy, TopicConfig};
 use ottla_records::{
     BatchBuilder, Compression, Decompressor, RecordDraft, TimestampType,
     control::EndTxnMarker,
-    validate::{Rules, TargetCompression, ValidatedBatch, validate_produce_batch},
+    validate::{Rules, TargetCompression, ValidatedBatch, validate_with_record_limit},
 };
 use ottla_storage::{AppendError, Appended, Verification};
 use ottla_transactions::{Producer, TransactionVersion};
@@ -147,8 +147,14 @@ impl Partition {
         records: &'a [u8],
         decompressor: &mut Decompressor,
     ) -> Result<ValidatedBatch<'a>, ProduceRefusal> {
-        let rules = rules(&self.config.load(), produce_version);
-        validate_produce_batch(records, &rules, now.wall, decompressor)
+        let (rules, record_limit) = {
+            let config = self.config.load();
+            (
+                rules(&config, produce_version),
+                config.max_decompressed_message_bytes.saturate(),
+            )
+        };
+        validate_with_record_limit(records, &rules, record_limit, now.wall, decompressor)
             .map_err(|refusal| ProduceRefusal::of_batch(&refusal, self))
             .inspect_err(|refusal| {
                 if refusal.code == ErrorCode::MESSAGE_TOO_LARGE {
