@@ -16,7 +16,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{epochs::JOIN, refusals::Refusal};
+use crate::{
+    epochs::{JOIN, LEAVE_STATIC},
+    refusals::Refusal,
+};
 
 /// The current assignment of a member. Each item comes with the epoch at which the member got it.
 #[derive(Clone, Debug, PartialEq)]
@@ -50,6 +53,26 @@ impl<T: Clone + Ord> CurrentAssignment<T> {
 
     pub(crate) fn is_stable_at(&self, epoch: i32) -> bool {
         self.state == MemberState::Stable && self.epoch == epoch
+    }
+
+    /// The assignment that is kept for a static member while it is away.
+    pub(crate) fn suspended(&self) -> Self {
+        Self {
+            epoch: LEAVE_STATIC,
+            previous_epoch: self.previous_epoch,
+            state: MemberState::Stable,
+            assigned: self.assigned.keys().map(|item| (item.clone(), 0)).collect(),
+            pending_revocation: BTreeMap::new(),
+        }
+    }
+
+    /// The first assignment of the member that takes the place of this static member.
+    pub(crate) fn for_successor(&self) -> Self {
+        Self {
+            epoch: JOIN,
+            previous_epoch: JOIN,
+            ..self.clone()
+        }
     }
 
     /// Checks the epoch in a heartbeat. `owned` is what the member reports to have, if it does.

@@ -3,7 +3,7 @@
 //! Spec: KIP-848 and KIP-1071 (member epochs), KIP-1251 (an older epoch is enough for partitions that the member
 //! had then).
 
-use std::sync::Arc;
+use std::{iter::repeat, sync::Arc};
 
 use ottla_protocol::messages::{
     OffsetCommitRequest, OffsetDeleteRequest, OffsetDeleteResponse, TxnOffsetCommitRequest,
@@ -22,6 +22,9 @@ use crate::{
     refusals::{commit_refused, txn_commit_refused},
     request::GroupReply,
 };
+
+/// First version of TxnOffsetCommit that has the errors of groups with member epochs.
+const FIRST_TRANSACTIONAL_WITH_MEMBER_EPOCH: i16 = 6;
 
 /// The member that commits offsets, as its request names it.
 pub(crate) struct Committer<'a> {
@@ -110,6 +113,7 @@ impl Coordinator {
         &mut self,
         incoming: IncomingCall<'_>,
         request: &TxnOffsetCommitRequest<'static>,
+        topic_ids: &[TopicId],
     ) {
         let IncomingCall { now, call } = incoming;
         let committer = Committer {
@@ -120,10 +124,16 @@ impl Coordinator {
             generation: request.generation_id,
             kind: CommitKind::Transactional,
         };
-        let missing = ErrorCode::ILLEGAL_GENERATION;
-        let partitions = request.topics.iter().flat_map(|topic| {
+        let missing = if call.api_version >= FIRST_TRANSACTIONAL_WITH_MEMBER_EPOCH {
+            ErrorCode::GROUP_ID_NOT_FOUND
+        } else {
+            ErrorCode::ILLEGAL_GENERATION
+        };
+        let ids = topic_ids.iter().copied().chain(repeat(TopicId::ZERO));
+        let topics = request.topics.iter().zip(ids);
+        let partitions = topics.clone().flat_map(|(topic, id)| {
             let indexes = topic.partitions.iter().map(|p| p.partition_index);
-            indexes.map(|index| (&*topic.name, TopicId::ZERO, index))
+            indexes.map(move |index| (&*topic.name, id, index))
         });
         if let Err(code) = self.check_commit(&committer, missing, partitions) {
             let reply = GroupReply::TxnOffsetCommit(txn_commit_refused(request, code));
@@ -131,11 +141,11 @@ impl Coordinator {
         }
         let mut reply = txn_commit_refused(request, ErrorCode::NONE);
         let mut accepted = Vec::new();
-        for (topic, answer) in request.topics.iter().zip(&mut reply.topics) {
+        for ((topic, topic_id), answer) in topics.zip(&mut reply.topics) {
             for (partition, answer) in topic.partitions.iter().zip(&mut answer.partitions) {
                 let requested = RequestedOffset {
                     topic: &topic.name,
-                    topic_id: TopicId::ZERO,
+                    topic_id,
                     partition: partition.partition_index,
                     offset: partition.committed_offset,
                     leader_epoch: partition.committed_leader_epoch,
@@ -468,8 +478,9 @@ impl Committer<'_> {
             return Ok(());
         }
         let member = member?;
-        let has_epochs = is_plain && !member.is_classic;
-        if has_epochs && self.api_version < FIRST_WITH_MEMBER_EPOCH {
+        let has_epochs = !member.is_classic
+            && (is_plain || self.api_version >= FIRST_TRANSACTIONAL_WITH_MEMBER_EPOCH);
+        if has_epochs && is_plain && self.api_version < FIRST_WITH_MEMBER_EPOCH {
             Err(ErrorCode::UNSUPPORTED_VERSION)
         } else if epoch == member.number || epoch < member.number && had_partitions() {
             Ok(())

@@ -21,7 +21,7 @@ use crate::{
     member_ids::MemberIds,
     offsets::Offsets,
     refusals::{heartbeat, join_refused, sync_refused},
-    request::{Call, GroupReply, GroupRequest},
+    request::{Call, CallDetails, GroupReply, GroupRequest},
     share::{self, FinalEpochs, GroupDeletion, ShareGroups},
     streams::{self, StreamsGroups},
     timers::{TimerKey, Timers},
@@ -165,7 +165,7 @@ impl Coordinator {
 
     /// Handles a request. [`poll_output`](Self::poll_output) returns the answer, now or later.
     pub fn handle(&mut self, now: Now, call: Call<'_>, request: &GroupRequest) {
-        self.handle_filtered(now, call, request, None);
+        self.handle_with(now, call, request, CallDetails::default());
     }
 
     /// Like [`handle`](Self::handle), for a client that may describe only the topics that `filter` allows. A member
@@ -177,6 +177,21 @@ impl Coordinator {
         request: &GroupRequest,
         filter: Option<&TopicFilter>,
     ) {
+        let details = CallDetails {
+            filter,
+            ..CallDetails::default()
+        };
+        self.handle_with(now, call, request, details);
+    }
+
+    /// Like [`handle`](Self::handle), with further facts about the request.
+    pub fn handle_with(
+        &mut self,
+        now: Now,
+        call: Call<'_>,
+        request: &GroupRequest,
+        details: CallDetails<'_>,
+    ) {
         if let Some(reply) = self.refusal(&call, request) {
             return self.journal.reply(call.token, reply);
         }
@@ -187,7 +202,9 @@ impl Coordinator {
             GroupRequest::Heartbeat(request) => self.heartbeat(incoming, request),
             GroupRequest::LeaveGroup(request) => self.leave(incoming, request),
             GroupRequest::OffsetCommit(request) => self.commit(incoming, request),
-            GroupRequest::TxnOffsetCommit(request) => self.commit_in_transaction(incoming, request),
+            GroupRequest::TxnOffsetCommit(request) => {
+                self.commit_in_transaction(incoming, request, details.topic_ids);
+            }
             GroupRequest::OffsetFetch {
                 group,
                 require_stable,
@@ -197,7 +214,7 @@ impl Coordinator {
             GroupRequest::DescribeGroups(request) => self.describe(incoming, request),
             GroupRequest::DeleteGroups(request) => self.delete(incoming, request),
             GroupRequest::ConsumerGroupHeartbeat(request) => {
-                self.consumer_heartbeat(incoming, request, filter);
+                self.consumer_heartbeat(incoming, request, details.filter);
             }
             GroupRequest::ConsumerGroupDescribe(request) => {
                 self.describe_consumer_groups(incoming, request);
@@ -216,7 +233,7 @@ impl Coordinator {
                 self.delete_share_offsets(incoming, request);
             }
             GroupRequest::StreamsGroupHeartbeat(request) => {
-                self.streams_heartbeat(incoming, request);
+                self.streams_heartbeat(incoming, request, details.rack_aware_tags);
             }
             GroupRequest::StreamsGroupDescribe(request) => {
                 self.describe_streams_groups(incoming, request);

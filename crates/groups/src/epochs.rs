@@ -87,3 +87,6 @@ const FIRST_EPOCH: i32 = 1;
 pub(crate) const JOIN: i32 = 0;
 /// Member epoch of a heartbeat that asks to leave.
 pub(crate) const LEAVE: i32 = -1;
+
+/// Member epoch of a static member that has left for a while, and of its last heartbeat.
+pub(crate) const LEAVE_STATIC: i32 = -2;

@@ -85,6 +85,6 @@ pub use consumer::{RegexJob, RegexMatches, TopicFilter};
 pub use coordinator::Coordinator;
 pub use journal::{Output, Transaction, WriteId};
 pub use record::{KeyValue, OFFSETS_TOPIC, RecordFault};
-pub use request::{Call, GroupReply, GroupRequest};
+pub use request::{Call, CallDetails, GroupReply, GroupRequest};
 pub use share::{ShareCallId, ShareStateCall, ShareStateRequest, ShareStateResult};
 pub use topics::{Topic, Topics};

@@ -31,11 +31,13 @@ mod internal_topics;
 mod reconcile;
 mod respond;
 mod state;
+mod static_members;
 mod sticky;
+mod task_offsets;
 mod tasks;
 mod topology;
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_types::Now;
 
@@ -54,6 +56,7 @@ pub(crate) use form::check_form;
 pub(crate) use heartbeat::heartbeat_refused;
 use internal_topics::Creation;
 pub(crate) use state::State;
+use task_offsets::TaskOffsets;
 use topology::Topology;
 
 pub(crate) type StreamsGroup = RecordedGroup<State>;
@@ -68,6 +71,8 @@ pub(crate) struct Progress {
     shutdown_by: Option<Arc<str>>,
     /// Number of the last change of the tasks at an endpoint.
     endpoint_epoch: Option<i32>,
+    /// The last report of each member on the states of its tasks.
+    task_offsets: BTreeMap<Arc<str>, TaskOffsets>,
 }
 
 /// The configuration of a topology, and what it was made from.

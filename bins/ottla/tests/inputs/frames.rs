@@ -98,8 +98,8 @@ fn api_versions() -> Vec<Line> {
         Line::one(
             "ApiVersions of a later version",
             API,
-            5,
-            raw_request(API, 5, &[0; 3]),
+            6,
+            raw_request(API, 6, &[0; 3]),
         ),
     ]
 }

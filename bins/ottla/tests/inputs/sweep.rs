@@ -75,7 +75,7 @@ fn random(api: ApiKey, version: i16, _: &[u8]) -> Vec<Vec<u8>> {
 
 /// One version too early, one too late, and the ends of what a version can be.
 fn unknown_versions(api: ApiKey) -> Line {
-    let versions = api.versions().expect("a known API");
+    let versions = api.latest_versions().expect("a known API");
     let unknown = [
         i16::MIN,
         -1,

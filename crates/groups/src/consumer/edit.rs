@@ -4,7 +4,10 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_types::{Now, TopicId};
 
-use super::{Change, ConsumerGroup, State, change::ConsumerChange, state::MemberMetadata};
+use super::{
+    Change, ConsumerGroup, State, change::ConsumerChange, state::MemberMetadata,
+    target::chosen_assignor,
+};
 use crate::{
     config::{ConsumerGroupConfig, ConsumerGroupSettings},
     epochs::GroupEpoch,
@@ -34,13 +37,15 @@ impl Edit<'_> {
         self.group.timeline.change(change);
     }
 
-    /// Stores what a member says about itself, and raises the group epoch if its subscription calls for a new
-    /// assignment. Returns whether the subscription has changed.
+    /// Stores what a member says about itself, and raises the group epoch if its subscription or its assignor calls for
+    /// a new assignment. Returns whether the subscription has changed.
     pub(super) fn update_metadata(&mut self, id: &Arc<str>, metadata: MemberMetadata) -> bool {
         let member = self.state().members.get(id);
         let is_new = member.is_none();
         let former = member.map(|m| Arc::clone(&m.metadata)).unwrap_or_default();
         let metadata = Arc::new(metadata);
+        let former_assignor = (former.assignor != metadata.assignor)
+            .then(|| chosen_assignor(self.config, self.state()));
         if is_new || former != metadata {
             self.put(Change::Member(Arc::clone(id), Some(Arc::clone(&metadata))));
         }
@@ -54,7 +59,11 @@ impl Edit<'_> {
             .regex
             .as_ref()
             .map(|regex| self.state().regexes.contains_key(regex));
-        self.raise_epoch(has_new_topics || has_new_regex && matched != Some(false));
+        let has_new_assignor =
+            former_assignor.is_some_and(|it| it != chosen_assignor(self.config, self.state()));
+        self.raise_epoch(
+            has_new_topics || has_new_assignor || has_new_regex && matched != Some(false),
+        );
         has_new_topics || has_new_regex
     }
 

@@ -19,16 +19,13 @@ use super::{
 use crate::{
     config::ConsumerGroupConfig,
     coordinator::{Coordinator, GroupKind, IncomingCall},
-    epochs::{JOIN, LEAVE},
+    epochs::{JOIN, LEAVE, LEAVE_STATIC},
     journal::{Continuation, Output},
     partition_set::{TopicIdPartition, by_topic, of_topic},
     recorded::Conversion,
     refusals::Refusal,
     request::{Call, GroupReply},
 };
-
-/// Member epoch of a static member that leaves for a while.
-pub(super) const LEAVE_STATIC: i32 = -2;
 
 /// A heartbeat that is being handled.
 struct Heartbeat<'a> {
@@ -305,11 +302,7 @@ impl Edit<'_> {
         self.put(Change::Member(Arc::clone(id), Some(member.metadata)));
         let target = member.target.unwrap_or_default();
         self.put(Change::Target(Arc::clone(id), Some(target)));
-        let current = CurrentAssignment {
-            epoch: JOIN,
-            previous_epoch: JOIN,
-            ..(*member.current).clone()
-        };
+        let current = member.current.for_successor();
         self.put(Change::Current(Arc::clone(id), Some(Arc::new(current))));
     }
 

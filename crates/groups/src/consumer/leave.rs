@@ -5,15 +5,10 @@ use std::sync::Arc;
 use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use ottla_types::{ErrorCode, Now};
 
-use super::{
-    Change, State,
-    edit::Edit,
-    heartbeat::LEAVE_STATIC,
-    state::{AssignedPartitions, CurrentAssignment},
-};
+use super::{Change, State, edit::Edit};
 use crate::{
-    assignment::MemberState,
     coordinator::{Coordinator, IncomingCall},
+    epochs::LEAVE_STATIC,
     journal::Continuation,
     recorded::{Conversion, GroupState},
     refusals::Refusal,
@@ -104,19 +99,8 @@ impl Edit<'_> {
         let Some(member) = self.state().members.get(id) else {
             return;
         };
-        let current = &member.current;
-        let suspended = CurrentAssignment {
-            epoch: LEAVE_STATIC,
-            previous_epoch: current.previous_epoch,
-            state: MemberState::Stable,
-            assigned: current
-                .assigned
-                .keys()
-                .map(|partition| (*partition, 0))
-                .collect(),
-            pending_revocation: AssignedPartitions::new(),
-        };
-        if suspended != **current {
+        let suspended = member.current.suspended();
+        if suspended != *member.current {
             self.put(Change::Current(Arc::clone(id), Some(Arc::new(suspended))));
         }
     }

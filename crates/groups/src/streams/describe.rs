@@ -15,6 +15,7 @@ use super::{
     State,
     configure::Configuration,
     state::Member,
+    task_offsets,
     tasks::{AssignedTask, Role, by_subtopology},
     topology::{InternalTopic, Topology},
 };
@@ -35,7 +36,11 @@ impl Coordinator {
     ) {
         let groups = request.group_ids.iter().map(|id| {
             let described = match self.streams_groups.committed(id) {
-                Some(group) => group.describe(&self.topics),
+                Some(state) => {
+                    let mut described = state.describe(&self.topics);
+                    self.add_task_offsets(id, &mut described);
+                    described
+                }
                 None if id.is_empty() => described_refused(ErrorCode::INVALID_GROUP_ID),
                 None => DescribedGroup {
                     error_message: Some(self.why_missing(id, "streams").into()),
@@ -53,6 +58,19 @@ impl Coordinator {
         };
         let reply = GroupReply::StreamsGroupDescribe(reply);
         self.journal.reply(incoming.call.token, reply);
+    }
+
+    fn add_task_offsets(&self, id: &str, described: &mut DescribedGroup<'static>) {
+        let reports = self
+            .streams_groups
+            .get(id)
+            .map(|it| &it.progress.task_offsets);
+        for member in &mut described.members {
+            if let Some(report) = reports.and_then(|all| all.get(&*member.member_id)) {
+                member.task_offsets = task_offsets::describe(&report.reached);
+                member.task_end_offsets = task_offsets::describe(&report.ends);
+            }
+        }
     }
 }
 

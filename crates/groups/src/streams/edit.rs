@@ -21,8 +21,9 @@ use crate::{
     topics::Topics,
 };
 
-/// Name of the only setting of the assignor in the records of epochs.
+/// Names of the assignor's settings in the records of epochs.
 const STANDBY_REPLICAS: &str = "num.standby.replicas";
+const RACK_AWARE_TAGS: &str = "rack.aware.assignment.tags";
 
 /// A group that is being changed, and what the decisions depend on.
 ///
@@ -67,24 +68,34 @@ impl Edit<'_> {
         Some((topology, configuration))
     }
 
-    /// Stores what a member says about itself. Returns whether that is new.
+    /// Stores what a member says about itself. Returns whether that calls for a new assignment.
     pub(super) fn update_metadata(&mut self, id: &Arc<str>, metadata: MemberMetadata) -> bool {
         let member = self.state().members.get(id);
         let is_new = member.is_none_or(|member| *member.metadata != metadata);
+        let is_due =
+            member.is_none_or(|it| is_new && metadata.needs_assignment_after(&it.metadata));
         if is_new {
             self.put(Change::Member(Arc::clone(id), Some(Arc::new(metadata))));
         }
-        is_new
+        is_due
     }
 
     pub(super) fn remove_member(&mut self, id: &Arc<str>) {
         self.group.remove_member(id);
-        self.raise_epoch(true);
+        self.group.progress.task_offsets.remove(id);
+        let tags = self.state().epoch.configs.get(RACK_AWARE_TAGS).cloned();
+        self.raise_epoch(true, tags.unwrap_or_default());
     }
 
     /// Raises the group epoch if `is_due`, or if topics or settings have changed on which the assignment
-    /// depends.
-    pub(super) fn raise_epoch(&mut self, is_due: bool) {
+    /// depends. The keys in `rack_aware_tags` are separated by commas.
+    pub(super) fn raise_epoch(&mut self, is_due: bool, rack_aware_tags: String) {
+        let standbys = self.settings.standby_replicas.to_string();
+        let configs = [
+            (STANDBY_REPLICAS, standbys),
+            (RACK_AWARE_TAGS, rack_aware_tags),
+        ];
+        let configs = configs.into_iter().filter(|(_, value)| !value.is_empty());
         let configuration = self.configuration();
         let former = &self.state().epoch;
         let next = StreamsEpoch {
@@ -93,10 +104,9 @@ impl Edit<'_> {
                 metadata_hash: configuration.as_ref().map_or(0, |(_, c)| c.metadata_hash),
             },
             validated_topology: configuration.map_or(-1, |(t, c)| c.validated_epoch(&t)),
-            configs: BTreeMap::from([(
-                STANDBY_REPLICAS.to_owned(),
-                self.settings.standby_replicas.to_string(),
-            )]),
+            configs: configs
+                .map(|(name, value)| (name.to_owned(), value))
+                .collect(),
         };
         let has_changed = next.group.metadata_hash != former.group.metadata_hash
             || next.validated_topology != former.validated_topology
@@ -152,7 +162,9 @@ impl Edit<'_> {
         }
         let nothing = BTreeSet::new();
         let members = &self.state().members;
-        let workers = members.values().map(|member| Worker {
+        let reports = &self.group.progress.task_offsets;
+        let workers = members.iter().map(|(id, member)| Worker {
+            state_offsets: reports.get(id).map(|it| &it.reached),
             process_id: &member.metadata.process_id,
             previous: member.target.as_deref().unwrap_or(&nothing),
         });

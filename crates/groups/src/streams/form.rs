@@ -7,7 +7,7 @@ use ottla_protocol::messages::{
 use ottla_types::ErrorCode;
 
 use crate::{
-    epochs::{JOIN, LEAVE},
+    epochs::{JOIN, LEAVE_STATIC},
     record::OFFSETS_TOPIC,
     refusals::Refusal,
 };
@@ -80,25 +80,19 @@ fn find_fault(request: &StreamsGroupHeartbeatRequest<'static>) -> Option<&'stati
         parts.any(|part| !part.source_topic_regex.is_empty())
     });
     let faults = [
-        (
-            request.instance_id.is_some(),
-            "static members are not supported",
-        ),
-        (
-            request.task_offsets.is_some() || request.task_end_offsets.is_some(),
-            "TaskOffsets and TaskEndOffsets are not supported",
-        ),
-        (
-            request
-                .warmup_tasks
-                .as_ref()
-                .is_some_and(|tasks| !tasks.is_empty()),
-            "WarmupTasks are not supported",
-        ),
         (has_regex, "SourceTopicRegex is not supported"),
         (request.group_id.is_empty(), "GroupId is empty"),
         (request.member_id.is_empty(), "MemberId is empty"),
-        (epoch < LEAVE, "MemberEpoch is below -1"),
+        (
+            request.instance_id.as_deref() == Some(""),
+            "InstanceId is empty",
+        ),
+        (request.rack_id.as_deref() == Some(""), "RackId is empty"),
+        (epoch < LEAVE_STATIC, "MemberEpoch is below -2"),
+        (
+            epoch == LEAVE_STATIC && request.instance_id.is_none(),
+            "a member that leaves with MemberEpoch -2 must have an InstanceId",
+        ),
         (
             epoch == JOIN && request.rebalance_timeout_ms == -1,
             "a member that joins must have a RebalanceTimeoutMs",

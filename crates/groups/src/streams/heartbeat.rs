@@ -1,6 +1,6 @@
 //! StreamsGroupHeartbeat: members join, take part and leave.
 //!
-//! Spec: KIP-1071; StreamsGroupHeartbeat v0.
+//! Spec: KIP-1071; StreamsGroupHeartbeat v0 and v1.
 
 use std::{borrow::Cow, collections::BTreeSet, sync::Arc};
 
@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     coordinator::{Coordinator, GroupKind, IncomingCall},
-    epochs::{JOIN, LEAVE},
+    epochs::{JOIN, LEAVE_STATIC},
     journal::Continuation,
     refusals::Refusal,
     request::{Call, GroupReply},
@@ -34,6 +34,8 @@ pub(super) struct Heartbeat<'a> {
     pub(super) member_id: Arc<str>,
     /// The tasks that the member reports; `None` if they have not changed since its last report.
     pub(super) owned: Option<BTreeSet<AssignedTask>>,
+    /// The keys of the tags that each member of the group should have.
+    pub(super) rack_aware_tags: &'a [String],
 }
 
 impl Coordinator {
@@ -41,11 +43,12 @@ impl Coordinator {
         &mut self,
         incoming: IncomingCall<'_>,
         request: &StreamsGroupHeartbeatRequest<'static>,
+        rack_aware_tags: &[String],
     ) {
-        let outcome = if request.member_epoch == LEAVE {
+        let outcome = if request.member_epoch < JOIN {
             self.leave_streams_group(incoming, request)
         } else {
-            self.keep_streams_member(incoming, request)
+            self.keep_streams_member(incoming, request, rack_aware_tags)
         };
         if let Err(refusal) = outcome {
             self.streams_groups.discard(&request.group_id);
@@ -58,6 +61,7 @@ impl Coordinator {
         &mut self,
         incoming: IncomingCall<'_>,
         request: &StreamsGroupHeartbeatRequest<'static>,
+        rack_aware_tags: &[String],
     ) -> Result<(), Refusal> {
         let IncomingCall { now, call } = incoming;
         self.require_topics()?;
@@ -67,7 +71,7 @@ impl Coordinator {
         let Some(mut edit) = self.edit_streams_group(now, id) else {
             return Err(Refusal::group_not_found("streams", id));
         };
-        let heartbeat = Heartbeat::new(call, request);
+        let heartbeat = Heartbeat::new(call, request, rack_aware_tags);
         edit.admit(&heartbeat, max_size)?;
         // Other members may be about to join an empty group: they get their tasks together.
         let delay = edit.settings.initial_rebalance_delay;
@@ -117,19 +121,31 @@ impl Coordinator {
         let id = &*request.group_id;
         let group = self.streams_groups.latest(id);
         let group = group.ok_or_else(|| Refusal::group_not_found("streams", id))?;
+        group.static_member(request)?;
         let member = group.members.get_key_value(&*request.member_id);
         let Some(member) = member.map(|(member, _)| Arc::clone(member)) else {
             return Err(Refusal::unknown_member(&request.member_id));
         };
         let response = StreamsGroupHeartbeatResponse {
             member_id: request.member_id.clone(),
-            member_epoch: LEAVE,
+            member_epoch: request.member_epoch,
             status: Some(Vec::new()),
             ..StreamsGroupHeartbeatResponse::default()
         };
         let reply = GroupReply::StreamsGroupHeartbeat(response);
         let then = Continuation::Reply(incoming.call.token, reply);
-        self.remove_streams_member(incoming.now, id, &member, then);
+        let Some(mut edit) = self.edit_streams_group(incoming.now, id) else {
+            return Err(Refusal::group_not_found("streams", id));
+        };
+        if request.shutdown_application {
+            edit.group.progress.shutdown_by = Some(Arc::clone(&member));
+        }
+        if request.member_epoch == LEAVE_STATIC {
+            edit.suspend(&member);
+            self.append_streams_changes(incoming.now, id, None, then);
+        } else {
+            self.remove_streams_member(incoming.now, id, &member, then);
+        }
         Ok(())
     }
 
@@ -174,15 +190,19 @@ impl Edit<'_> {
     fn admit(&mut self, heartbeat: &Heartbeat<'_>, max_size: usize) -> Result<(), Refusal> {
         let request = heartbeat.request;
         let epoch = request.member_epoch;
-        let members = &self.state().members;
-        // As in Apache Kafka, a member that joins again counts once more.
-        if epoch == JOIN && members.len() >= max_size {
-            return Err(Refusal::group_is_full(members.len()));
+        if let Some(holder) = self.state().static_member(request)?
+            && epoch == JOIN
+        {
+            self.replace(&holder, &heartbeat.member_id);
         }
+        let members = &self.state().members;
         match members.get(&heartbeat.member_id) {
             Some(member) => {
                 let owned = heartbeat.owned.as_ref();
                 member.current.check_epoch(epoch, owned)?;
+            }
+            None if epoch == JOIN && members.len() >= max_size => {
+                return Err(Refusal::group_is_full(members.len()));
             }
             None if epoch == JOIN => {}
             None => return Err(Refusal::unknown_member(&heartbeat.member_id)),
@@ -230,18 +250,27 @@ impl Edit<'_> {
             let topology = Arc::new(Topology::from_request(topology));
             self.put(Change::Own(TopologyChange(Some(topology))));
         }
-        self.raise_epoch(has_changed);
+        let request = heartbeat.request;
+        if request.task_offsets.is_some() || request.task_end_offsets.is_some() {
+            let reports = &mut self.group.progress.task_offsets;
+            reports.entry(Arc::clone(id)).or_default().update(request);
+        }
+        self.raise_epoch(has_changed, heartbeat.rack_aware_tags.join(","));
         self.update_target();
         self.reconcile(id, heartbeat.owned.as_ref());
         if heartbeat.request.shutdown_application {
             self.group.progress.shutdown_by = Some(Arc::clone(id));
         }
-        self.respond(heartbeat, &former.current)
+        self.respond(heartbeat, &former)
     }
 }
 
 impl<'a> Heartbeat<'a> {
-    fn new(call: Call<'a>, request: &'a StreamsGroupHeartbeatRequest<'static>) -> Self {
+    fn new(
+        call: Call<'a>,
+        request: &'a StreamsGroupHeartbeatRequest<'static>,
+        rack_aware_tags: &'a [String],
+    ) -> Self {
         let lists = [
             (Role::Active, &request.active_tasks),
             (Role::Standby, &request.standby_tasks),
@@ -260,6 +289,7 @@ impl<'a> Heartbeat<'a> {
             call,
             request,
             member_id: request.member_id.as_ref().into(),
+            rack_aware_tags,
             owned: owned.map(|lists| lists.into_iter().flatten().collect()),
         }
     }
@@ -279,7 +309,7 @@ impl<'a> Heartbeat<'a> {
         });
         let topology = request.topology.as_ref();
         MemberMetadata {
-            instance_id: None,
+            instance_id: text(&request.instance_id).or_else(|| former.instance_id.clone()),
             rack_id: text(&request.rack_id).or_else(|| former.rack_id.clone()),
             client_id: call.client_id.to_owned(),
             client_host: call.client_host.to_owned(),
@@ -289,7 +319,13 @@ impl<'a> Heartbeat<'a> {
             },
             topology_epoch: topology.map_or(former.topology_epoch, |topology| topology.epoch),
             process_id: text(&request.process_id).unwrap_or_else(|| former.process_id.clone()),
-            endpoint: endpoint.or_else(|| former.endpoint.clone()),
+            // A static member that returns without an endpoint no longer has one.
+            endpoint: endpoint.or_else(|| {
+                former
+                    .endpoint
+                    .clone()
+                    .filter(|_| request.member_epoch != JOIN)
+            }),
             tags: tags.unwrap_or_else(|| former.tags.clone()),
         }
     }

@@ -31,6 +31,8 @@ enum StatusCode {
     MissingInternalTopics = 3,
     ShutdownApplication = 4,
     AssignmentDelayed = 5,
+    /// From version 1 on.
+    MissingClientTags = 6,
 }
 
 /// Topics that the text of a status names at most.
@@ -42,16 +44,17 @@ impl Edit<'_> {
     pub(super) fn respond(
         &mut self,
         heartbeat: &Heartbeat<'_>,
-        former: &CurrentAssignment,
+        former: &Member,
     ) -> StreamsGroupHeartbeatResponse<'static> {
         let member = self.state().members.get(&heartbeat.member_id);
         let member = member.cloned().unwrap_or_default();
         let current = &member.current;
         let is_joining = heartbeat.request.member_epoch == JOIN;
-        let has_changed = !current.assigned.keys().eq(former.assigned.keys());
+        let has_changed = !current.assigned.keys().eq(former.current.assigned.keys());
+        let has_moved = member.metadata.endpoint != former.metadata.endpoint;
         let is_told = is_joining || has_changed || heartbeat.has_missed_tasks(current);
         let epoch = &mut self.group.progress.endpoint_epoch;
-        if is_told && member.metadata.endpoint.is_some() {
+        if is_told && member.metadata.endpoint.is_some() || has_moved {
             *epoch = Some(epoch.map_or(0, |epoch| epoch.saturating_add(1)));
         }
         let endpoint_epoch = epoch.unwrap_or(0);
@@ -77,12 +80,12 @@ impl Edit<'_> {
             partitions_by_user_endpoint: (is_joining || has_old_endpoints)
                 .then(|| self.endpoints())
                 .filter(|endpoints| !endpoints.is_empty()),
-            status: Some(self.statuses(&member)),
+            status: Some(self.statuses(heartbeat, &member)),
             ..StreamsGroupHeartbeatResponse::default()
         }
     }
 
-    fn statuses(&mut self, member: &Member) -> Vec<Status<'static>> {
+    fn statuses(&mut self, heartbeat: &Heartbeat<'_>, member: &Member) -> Vec<Status<'static>> {
         let mut statuses = Vec::new();
         let mut tell = |code: StatusCode, detail: String| {
             statuses.push(Status {
@@ -132,6 +135,14 @@ impl Edit<'_> {
         if let Some(member) = &self.group.progress.shutdown_by {
             let detail = format!("member {member} has asked the whole application to shut down");
             tell(StatusCode::ShutdownApplication, detail);
+        }
+        let required = heartbeat.rack_aware_tags.iter();
+        let missing = required.filter(|key| !member.metadata.tags.contains_key(*key));
+        let missing: Vec<_> = missing.map(String::as_str).collect();
+        if heartbeat.call.api_version >= 1 && !missing.is_empty() {
+            let keys = missing.join(", ");
+            let detail = format!("client tags are missing: {keys}; set client.tag.KEY for each");
+            tell(StatusCode::MissingClientTags, detail);
         }
         statuses
     }

@@ -1,7 +1,7 @@
 //! The assignor of streams groups, `sticky`: which member does what with which task.
 //!
-//! Members keep active tasks up to their share, then those that had a copy take over. Standby copies go to
-//! other processes than the active task, since the members of a process share its disk.
+//! Members keep active tasks up to their share, then those that had a standby copy take over, and then those
+//! with the newest state left on their disk. Standby copies go to other processes than the active task, since the members of a process share its disk.
 //!
 //! A1  every task is active at one member
 //! A2  a process has one copy of a task at most, active ones included; with too few processes there are fewer
@@ -11,9 +11,15 @@
 //! Apache Kafka's assignor follows the same rules, but where several members are equally good its choice
 //! depends on the order of Java's hash maps and heaps.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
-use super::tasks::{AssignedTask, Role, TaskId};
+use super::{
+    task_offsets::Offsets,
+    tasks::{AssignedTask, Role, TaskId},
+};
 
 /// A member, as the assignor sees it.
 #[derive(Clone, Copy, Debug)]
@@ -21,6 +27,8 @@ pub(super) struct Worker<'a> {
     pub(super) process_id: &'a str,
     /// Its tasks in the previous assignment.
     pub(super) previous: &'a BTreeSet<AssignedTask>,
+    /// The tasks of which it has reported a state on its disk.
+    pub(super) state_offsets: Option<&'a Offsets>,
 }
 
 /// The tasks to assign.
@@ -49,6 +57,8 @@ struct Assignment<'a> {
     processes: Vec<Process<'a>>,
     /// Members that had the task, by their indexes.
     previous: BTreeMap<(Role, &'a TaskId), Vec<usize>>,
+    /// Members that have reported a state of the task, with its offset.
+    states: BTreeMap<&'a TaskId, Vec<(Reverse<i64>, usize)>>,
     /// Active tasks that are not shared out yet, and the members among which they are.
     open_tasks: usize,
     open_members: usize,
@@ -101,6 +111,7 @@ impl<'a> Assignment<'a> {
         let mut processes: Vec<Process<'a>> = Vec::new();
         processes.resize_with(indexes.len(), Process::default);
         let mut previous: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        let mut states: BTreeMap<_, Vec<_>> = BTreeMap::new();
         let mut process_of = Vec::new();
         for (at, worker) in workers.iter().enumerate() {
             let process = indexes[worker.process_id];
@@ -109,12 +120,17 @@ impl<'a> Assignment<'a> {
             for AssignedTask { role, task } in worker.previous {
                 previous.entry((*role, task)).or_default().push(at);
             }
+            for (task, offset) in worker.state_offsets.into_iter().flatten() {
+                states.entry(task).or_default().push((Reverse(*offset), at));
+            }
         }
+        states.values_mut().for_each(|members| members.sort());
         Self {
             assigned: vec![BTreeSet::new(); workers.len()],
             process_of,
             processes,
             previous,
+            states,
             open_tasks: work.tasks.len(),
             open_members: workers.len(),
         }
@@ -135,6 +151,12 @@ impl<'a> Assignment<'a> {
                 member.is_none()
             });
         }
+        tasks.retain(|task| {
+            let member = self.with_state(task).find(|member| self.has_room(*member));
+            member
+                .inspect(|member| self.give_share(*member, task))
+                .is_none()
+        });
         tasks.sort();
         for task in tasks {
             if let Some(member) = self.least_loaded(|_| true) {
@@ -146,14 +168,15 @@ impl<'a> Assignment<'a> {
     fn assign_standbys(&mut self, work: &'a Work) {
         let stateful = work.tasks.iter().filter(|(_, is_stateful)| **is_stateful);
         let mut tasks: Vec<_> = stateful.map(|(task, _)| task).collect();
-        tasks.sort_by_key(|task| std::cmp::Reverse((task.partition, &task.subtopology)));
+        tasks.sort_by_key(|task| Reverse((task.partition, &task.subtopology)));
         let copies = work.tasks.len() + tasks.len() * work.standby_count;
         let share = copies.div_ceil(self.assigned.len());
         let mut open = Vec::new();
         for task in tasks {
             for copy in 0..work.standby_count {
                 let former = self.holders(Role::Active, task).into_iter();
-                let mut former = former.chain(self.holders(Role::Standby, task));
+                let former = former.chain(self.holders(Role::Standby, task));
+                let mut former = former.chain(self.with_state(task));
                 let member = former.find(|&member| {
                     let process = &self.processes[self.process_of[member]];
                     let has_room = process.tasks.len() < share * process.members.len();
@@ -183,6 +206,12 @@ impl<'a> Assignment<'a> {
         let mut former = former.cloned().unwrap_or_default();
         former.sort_by_key(|member| self.load_of(*member));
         former
+    }
+
+    /// The members that have reported a state of a task, the newest state first.
+    fn with_state(&self, task: &TaskId) -> std::vec::IntoIter<usize> {
+        let states = self.states.get(task).into_iter().flatten();
+        Vec::from_iter(states.map(|(_, member)| *member)).into_iter()
     }
 
     fn load_of(&self, member: usize) -> (Load, usize) {

@@ -16,7 +16,7 @@ pub(crate) enum Role {
     Active,
     /// Keeps a copy of the task's state, to take over quickly.
     Standby,
-    /// Fetches the state to become active. Apache Kafka 4.3 never assigns this.
+    /// Fetches the state to become active. Apache Kafka 4.4 never assigns this.
     Warmup,
 }
 

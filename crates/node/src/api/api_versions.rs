@@ -1,4 +1,4 @@
-//! ApiVersions (key 18), versions 0-4: the APIs and features that a listener supports.
+//! ApiVersions (key 18), versions 0-5: the APIs and features that a listener supports.
 //!
 //! KIPs: 35, 511 (client name and version), 584 (features), 896. A request of an unknown
 //! version gets a response of version 0 with `UNSUPPORTED_VERSION` and the supported versions of ApiVersions,
@@ -9,7 +9,7 @@ use std::borrow::Cow;
 use ottla_metadata::KRAFT_VERSION;
 use ottla_protocol::{
     ApiKey,
-    messages::{
+    messages::v4_4::{
         ApiVersionsRequest, ApiVersionsResponse,
         api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey},
     },
@@ -24,12 +24,9 @@ use crate::{
 pub(crate) fn handle(call: &mut Call<'_>, request: ApiVersionsRequest<'_>) -> Reply {
     let shares = call.node.coordinators().shares.settings();
     shares.newest_connection.note(call.connection.id);
-    if call.version() >= 3
-        && !(is_valid_software(&request.client_software_name)
-            && is_valid_software(&request.client_software_version))
-    {
+    if let Err(error_code) = check(call, &request) {
         let response = ApiVersionsResponse {
-            error_code: ErrorCode::INVALID_REQUEST,
+            error_code,
             ..ApiVersionsResponse::default()
         };
         return call.respond(response);
@@ -75,10 +72,30 @@ pub(crate) fn handle(call: &mut Call<'_>, request: ApiVersionsRequest<'_>) -> Re
     call.respond(response)
 }
 
+/// Checks the client's name, and that it has reached the broker that it expects at this address.
+fn check(call: &Call<'_>, request: &ApiVersionsRequest<'_>) -> Result<(), ErrorCode> {
+    let is_named = call.version() < 3
+        || is_valid_software(&request.client_software_name)
+            && is_valid_software(&request.client_software_version);
+    if !is_named || request.cluster_id.is_some() != (request.node_id != -1) {
+        return Err(ErrorCode::INVALID_REQUEST);
+    }
+    let own = (
+        call.node.cluster_id(),
+        call.node.static_config().identity.node_id.0,
+    );
+    match request.cluster_id.as_deref() {
+        Some(cluster) if (cluster, request.node_id) != own && !call.is_controller_listener() => {
+            Err(ErrorCode::REBOOTSTRAP_REQUIRED)
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Answers a request of an unknown version, with a response of version 0.
 pub(crate) fn refuse_version(mut call: Call<'_>) -> Reply {
     call.context.version = 0;
-    let versions = ApiKey::API_VERSIONS.versions().unwrap_or(0..=0);
+    let versions = ApiKey::API_VERSIONS.latest_versions().unwrap_or(0..=0);
     call.respond(ApiVersionsResponse {
         error_code: ErrorCode::UNSUPPORTED_VERSION,
         api_keys: vec![ApiVersion {

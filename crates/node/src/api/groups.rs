@@ -10,18 +10,17 @@ use std::{borrow::Cow, collections::BTreeSet, sync::Arc};
 
 use ottla_groups::{GroupReply, GroupRequest};
 use ottla_protocol::messages::{
-    DeleteGroupsRequest, DeleteGroupsResponse, DescribeGroupsRequest, DescribeGroupsResponse,
-    HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest, ListGroupsResponse,
-    SyncGroupRequest,
+    DeleteGroupsRequest, DescribeGroupsRequest, DescribeGroupsResponse, HeartbeatRequest,
+    JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest, ListGroupsResponse, SyncGroupRequest,
+    v4_4,
 };
-use ottla_storage::Verification;
 use ottla_types::ErrorCode;
 
 use crate::{
     admission::{Admitted, Resource},
     coordinators::{
         PartitionCoordinator, PendingCall,
-        groups::{ClientRequest, GroupAnswer, GroupCall, Groups},
+        groups::{ClientRequest, GroupAnswer, GroupCall, Groups, RequestDetails},
     },
     node::Node,
     request::{Call, Reply, answer_when_complete},
@@ -95,7 +94,7 @@ pub(crate) fn once_each<'t, 'a>(
     groups.iter().filter(move |group| known.insert(&***group))
 }
 
-pub(crate) fn delete(call: &mut Call<'_>, request: DeleteGroupsRequest<'_>) -> Reply {
+pub(crate) fn delete(call: &mut Call<'_>, request: v4_4::DeleteGroupsRequest<'_>) -> Reply {
     let requests = once_each(&request.groups_names)
         .map(|group| {
             let part = DeleteGroupsRequest {
@@ -114,7 +113,14 @@ pub(crate) fn list(call: &mut Call<'_>, request: ListGroupsRequest<'_>) -> Reply
     let coordinators = call.node.coordinators().groups.all();
     let calls = coordinators
         .iter()
-        .map(|coordinator| call_coordinator(call, coordinator, request.clone(), Verification::Off))
+        .map(|coordinator| {
+            call_coordinator(
+                call,
+                coordinator,
+                request.clone(),
+                RequestDetails::default(),
+            )
+        })
         .collect();
     answer_when_complete(call, calls, |call, answers| {
         respond_listed(call, replies_of(answers))
@@ -144,7 +150,9 @@ pub(crate) fn ask(
         .into_iter()
         .map(
             |(group, request)| match group.and_then(|group| coordinator_of(call.node, &group)) {
-                Ok(coordinator) => call_coordinator(call, &coordinator, request, Verification::Off),
+                Ok(coordinator) => {
+                    call_coordinator(call, &coordinator, request, RequestDetails::default())
+                }
                 Err(code) => {
                     let refused = request.refused(call.version(), code);
                     PendingCall::Answered(GroupAnswer::Reply(Box::new(refused)))
@@ -168,19 +176,19 @@ pub(crate) fn coordinator_of(
     coordinator.ok_or(ErrorCode::NOT_COORDINATOR)
 }
 
-/// Passes a request to a coordinator. `verification` is for offsets that are committed in a transaction.
+/// Passes a request to a coordinator.
 pub(crate) fn call_coordinator(
     call: &mut Call<'_>,
     coordinator: &Arc<PartitionCoordinator<Groups>>,
     request: GroupRequest,
-    verification: Verification,
+    details: RequestDetails,
 ) -> PendingCall<Groups> {
     let request = GroupCall::Request(Box::new(ClientRequest {
         api_version: call.version(),
         client_id: call.client_id.to_owned(),
         client_host: format!("/{}", call.connection.peer.ip()),
         request,
-        verification,
+        details,
         rights: call.topic_rights(),
     }));
     let coordinators = &call.node.coordinators().groups;
@@ -207,8 +215,8 @@ fn respond_single(call: &Call<'_>, reply: GroupReply) -> Reply {
         GroupReply::DeleteGroups(response) => call.respond(response),
         GroupReply::ConsumerGroupHeartbeat(response) => call.respond(response),
         GroupReply::ShareGroupHeartbeat(response) => call.respond(response),
-        GroupReply::StreamsGroupHeartbeat(response) => call.respond(response),
         GroupReply::TxnOffsetCommit(_)
+        | GroupReply::StreamsGroupHeartbeat(_)
         | GroupReply::OffsetFetch(_)
         | GroupReply::OffsetDelete(_)
         | GroupReply::ConsumerGroupDescribe(_)
@@ -238,10 +246,17 @@ fn respond_described(call: &Call<'_>, replies: Vec<GroupReply>, operations: bool
 }
 
 fn respond_deleted(call: &mut Call<'_>, replies: Vec<GroupReply>) -> Reply {
-    let mut response = DeleteGroupsResponse::default();
+    use v4_4::delete_groups_response::DeletableGroupResult;
+    let mut response = v4_4::DeleteGroupsResponse::default();
     for reply in replies {
         if let GroupReply::DeleteGroups(part) = reply {
-            response.results.extend(part.results);
+            response
+                .results
+                .extend(part.results.into_iter().map(|it| DeletableGroupResult {
+                    group_id: it.group_id,
+                    error_code: it.error_code,
+                    ..DeletableGroupResult::default()
+                }));
         }
     }
     call.respond(response)

@@ -9,7 +9,8 @@ use std::{borrow::Cow, collections::BTreeMap};
 
 use ottla_metadata::{
     AllocateProducerIds, AssignReplicasToDirs, BrokerHeartbeat, DirectoryAssignment, Endpoint,
-    LevelRange, RegisterBroker, RegisterController, UnregisterBroker,
+    LevelRange, Refusal, RegisterBroker, RegisterController, UnregisterBroker,
+    UnregisterController,
 };
 use ottla_protocol::messages::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse, AssignReplicasToDirsRequest,
@@ -17,6 +18,7 @@ use ottla_protocol::messages::{
     BrokerRegistrationRequest, BrokerRegistrationResponse, ControllerRegistrationRequest,
     ControllerRegistrationResponse, UnregisterBrokerRequest, UnregisterBrokerResponse,
     assign_replicas_to_dirs_response::{DirectoryData, PartitionData, TopicData},
+    v4_4::{UnregisterControllerRequest, UnregisterControllerResponse},
 };
 use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Offset, PartitionIndex};
@@ -96,6 +98,33 @@ pub(crate) fn refuse_unregister_broker(call: &Call<'_>, _: &UnregisterBrokerRequ
         error_code: REFUSED,
         error_message: Some(Cow::Borrowed(CLUSTER_REFUSED)),
         ..UnregisterBrokerResponse::default()
+    })
+}
+
+pub(crate) fn unregister_controller(
+    call: &mut Call<'_>,
+    request: Admitted<UnregisterControllerRequest<'_>>,
+) -> Reply {
+    let command = UnregisterController::new(BrokerId(request.controller_id));
+    let request = request.map(UnregisterControllerRequest::into_owned);
+    call.decide(request, command, |_, outcome| {
+        let refusal = outcome.map_err(Refusal::bare).flatten().err();
+        UnregisterControllerResponse {
+            error_code: refusal.as_ref().map_or(ErrorCode::NONE, |it| it.code),
+            error_message: refusal.map_or(Some("".into()), |it| it.message.map(Cow::Owned)),
+            ..UnregisterControllerResponse::default()
+        }
+    })
+}
+
+pub(crate) fn refuse_unregister_controller(
+    call: &Call<'_>,
+    _: &UnregisterControllerRequest<'_>,
+) -> Reply {
+    call.respond(UnregisterControllerResponse {
+        error_code: REFUSED,
+        error_message: Some(Cow::Borrowed(CLUSTER_REFUSED)),
+        ..UnregisterControllerResponse::default()
     })
 }
 

@@ -81,7 +81,7 @@ pub(crate) const MALFORMED: &str = "This most likely occurs because of a request
 /// `Admitted` request, and the function after `or` answers clients that lack the right.
 macro_rules! apis {
     ($($key:ident $versions:expr, $on:ident, { $($kind:ident: $operation:ident),* }, $quota:ident
-        $(, $request:ident => $handler:path $(, or $refuse:path)?)?;)*) => {
+        $(, $($request:ident)::+ => $handler:path $(, or $refuse:path)?)?;)*) => {
         static APIS: &[Api] = &[$(Api {
             key: ApiKey::$key,
             versions: $versions,
@@ -94,7 +94,7 @@ macro_rules! apis {
         /// connection is closed, as in Apache Kafka.
         pub(crate) fn dispatch(call: &mut Call<'_>, body: &mut Reader<'_>) -> Reply {
             match call.context.api.key {
-                $($(ApiKey::$key => match messages::$request::decode(body, call.version()) {
+                $($(ApiKey::$key => match messages::$($request)::+::decode(body, call.version()) {
                     Ok(request) => call_handler!(call, request, $handler $(, $refuse)?),
                     Err(fault) => {
                         let key = call.context.api.key;
@@ -142,7 +142,7 @@ apis! {
     LIST_GROUPS 0..=5, Brokers, { groups: Describe, or_cluster: Describe }, Request,
         ListGroupsRequest => groups::list;
     SASL_HANDSHAKE 0..=1, All, {}, Request, SaslHandshakeRequest => sasl::handshake;
-    API_VERSIONS 0..=4, All, {}, Request, ApiVersionsRequest => api_versions::handle;
+    API_VERSIONS 0..=5, All, {}, Request, v4_4::ApiVersionsRequest => api_versions::handle;
     CREATE_TOPICS 2..=7, All, { topics: Create, or_cluster: Create }, ControllerMutation,
         CreateTopicsRequest => create_topics::handle;
     DELETE_TOPICS 1..=6, All, { topics: Delete, cluster: Delete }, ControllerMutation,
@@ -160,8 +160,8 @@ apis! {
     END_TXN 0..=5, Brokers, { transactional_ids: Write }, Request, EndTxnRequest => end_txn::handle;
     WRITE_TXN_MARKERS 1..=2, Brokers, { cluster: Alter, or_cluster: ClusterAction }, Request,
         WriteTxnMarkersRequest => write_txn_markers::handle, or write_txn_markers::refuse;
-    TXN_OFFSET_COMMIT 0..=5, Brokers, { transactional_ids: Write, groups: Read, topics: Read }, Request,
-        TxnOffsetCommitRequest => txn_offset_commit::handle;
+    TXN_OFFSET_COMMIT 0..=6, Brokers, { transactional_ids: Write, groups: Read, topics: Read }, Request,
+        v4_4::TxnOffsetCommitRequest => txn_offset_commit::handle;
     DESCRIBE_ACLS 1..=3, All, { cluster: Describe }, Request,
         DescribeAclsRequest => acls::describe, or acls::refuse_describe;
     CREATE_ACLS 1..=3, All, { cluster: Alter }, Request,
@@ -186,7 +186,7 @@ apis! {
     EXPIRE_DELEGATION_TOKEN 1..=2, All, {}, Request, ExpireDelegationTokenRequest => delegation_tokens::expire;
     DESCRIBE_DELEGATION_TOKEN 1..=3, All, {}, Request,
         DescribeDelegationTokenRequest => delegation_tokens::describe;
-    DELETE_GROUPS 0..=2, Brokers, { groups: Delete }, Request, DeleteGroupsRequest => groups::delete;
+    DELETE_GROUPS 0..=3, Brokers, { groups: Delete }, Request, v4_4::DeleteGroupsRequest => groups::delete;
     ELECT_LEADERS 0..=2, All, { cluster: Alter }, Request,
         ElectLeadersRequest => elect_leaders::handle, or elect_leaders::refuse;
     INCREMENTAL_ALTER_CONFIGS 0..=1, All,
@@ -246,10 +246,13 @@ apis! {
         DeleteShareGroupStateRequest => share_state::delete, or share_state::refuse_delete;
     READ_SHARE_GROUP_STATE_SUMMARY 0..=1, Brokers, { cluster: ClusterAction }, Request,
         ReadShareGroupStateSummaryRequest => share_state::summarize, or share_state::refuse_summarize;
-    STREAMS_GROUP_HEARTBEAT 0..=0, Brokers, { groups: Read, topics: Describe }, Request,
+    STREAMS_GROUP_HEARTBEAT 0..=1, Brokers, { groups: Read, topics: Describe }, Request,
+        // Version 1 has the fields of version 0.
         StreamsGroupHeartbeatRequest => streams_groups::heartbeat;
-    STREAMS_GROUP_DESCRIBE 0..=0, Brokers, { groups: Describe, topics: Describe }, Request,
-        StreamsGroupDescribeRequest => streams_groups::describe;
+    STREAMS_GROUP_DESCRIBE 0..=1, Brokers, { groups: Describe, topics: Describe }, Request,
+        v4_4::StreamsGroupDescribeRequest => streams_groups::describe;
+    STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE 0..=0, Brokers, { groups: Read }, Request,
+        v4_4::StreamsGroupTopologyDescriptionUpdateRequest => streams_groups::update_description;
     LIST_CONFIG_RESOURCES 0..=1, Brokers, { cluster: DescribeConfigs }, Request,
         ListConfigResourcesRequest => list_config_resources::handle, or list_config_resources::refuse;
     DESCRIBE_TOPIC_PARTITIONS 0..=0, Brokers, { topics: Describe }, Request,
@@ -283,6 +286,9 @@ apis! {
         UpdateFeaturesRequest => update_features::handle, or update_features::refuse;
     UNREGISTER_BROKER 0..=0, All, { cluster: Alter }, Request,
         UnregisterBrokerRequest => members::unregister_broker, or members::refuse_unregister_broker;
+    UNREGISTER_CONTROLLER 0..=0, All, { cluster: Alter }, Request,
+        v4_4::UnregisterControllerRequest => members::unregister_controller,
+        or members::refuse_unregister_controller;
     ADD_RAFT_VOTER 0..=1, All, { cluster: Alter }, Request,
         AddRaftVoterRequest => voters::add, or voters::refuse_add;
     REMOVE_RAFT_VOTER 0..=0, All, { cluster: Alter }, Request,

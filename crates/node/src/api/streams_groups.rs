@@ -1,23 +1,39 @@
-//! Groups of Kafka Streams: StreamsGroupHeartbeat (key 88), version 0, and StreamsGroupDescribe (key 89), version 0.
+//! Groups of Kafka Streams: StreamsGroupHeartbeat (key 88) and StreamsGroupDescribe (key 89), versions 0-1, and
+//! StreamsGroupTopologyDescriptionUpdate (key 93), version 0.
+//!
+//! The coordinator's replies have the fields of version 0. The others are added here. Descriptions of topologies are
+//! not stored, as in Apache Kafka without a plugin for them.
 //!
 //! KIPs: 1071.
 
+use ottla_config::{ConfigMap, describe_group};
 use ottla_groups::{GroupReply, GroupRequest};
 use ottla_metadata::check_topic_name;
-use ottla_protocol::messages::{
-    StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, StreamsGroupHeartbeatRequest,
+use ottla_protocol::{
+    DecodeError, Reader, Response, Writer,
+    messages::{
+        StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, StreamsGroupHeartbeatRequest,
+        v4_4,
+    },
 };
 use ottla_types::ErrorCode;
 
 use crate::{
     admission::Resource,
     api::{
-        groups::ask_one,
+        groups::{call_coordinator, coordinator_of, replies_of},
         newer_groups::{Protocol, admit_member, describe_groups},
     },
-    request::{Call, Reply},
+    coordinators::groups::RequestDetails,
+    request::{Call, Reply, answer_when_complete},
     topics::is_internal_topic,
 };
+
+/// The only assignor.
+const ASSIGNOR: &str = "sticky";
+
+/// The status of a topology description that was requested, but is not stored.
+const NOT_STORED: i8 = 1;
 
 pub(crate) fn heartbeat(call: &mut Call<'_>, request: StreamsGroupHeartbeatRequest<'_>) -> Reply {
     let parts = request.topology.iter().flat_map(|it| &it.subtopologies);
@@ -40,12 +56,138 @@ pub(crate) fn heartbeat(call: &mut Call<'_>, request: StreamsGroupHeartbeatReque
         }
         group => group,
     };
+    let settings = MemberSettings::of(call, &request.group_id);
     let request = GroupRequest::StreamsGroupHeartbeat(request.into_owned());
-    ask_one(call, group, request)
+    let coordinator = match group.and_then(|group| coordinator_of(call.node, &group)) {
+        Ok(coordinator) => coordinator,
+        Err(code) => return settings.respond(call, Some(request.refused(call.version(), code))),
+    };
+    let details = RequestDetails {
+        rack_aware_tags: settings.rack_aware_tags.clone(),
+        ..RequestDetails::default()
+    };
+    let pending = call_coordinator(call, &coordinator, request, details);
+    answer_when_complete(call, vec![pending], move |call, answers| {
+        settings.respond(call, replies_of(answers).into_iter().next())
+    })
+}
+
+/// The settings of a group that are read for each heartbeat.
+struct MemberSettings {
+    task_offset_interval_ms: i32,
+    acceptable_recovery_lag: i64,
+    rack_aware_tags: Vec<String>,
+}
+
+impl MemberSettings {
+    fn of(call: &Call<'_>, group: &str) -> Self {
+        let (image, node, none) = (call.node.image(), call.node.config(), ConfigMap::new());
+        let overrides = image.configs().group(group).map_or(&none, |it| &**it);
+        let text = |name: &str| {
+            let described = describe_group(&node, overrides, Some(&[name]));
+            let value = described.into_iter().next().and_then(|it| it.value);
+            value.unwrap_or_default()
+        };
+        let tags = text("streams.rack.aware.assignment.tags");
+        let tags = tags.split(',').map(str::trim).filter(|it| !it.is_empty());
+        Self {
+            task_offset_interval_ms: text("streams.task.offset.interval.ms")
+                .parse()
+                .unwrap_or_default(),
+            acceptable_recovery_lag: text("streams.acceptable.recovery.lag")
+                .parse()
+                .unwrap_or_default(),
+            rack_aware_tags: tags.map(str::to_owned).collect(),
+        }
+    }
+
+    fn respond(&self, call: &Call<'_>, reply: Option<GroupReply>) -> Reply {
+        let Some(GroupReply::StreamsGroupHeartbeat(reply)) = reply else {
+            return Reply::Close;
+        };
+        respond_as(call, &reply, |body| {
+            let mut response = v4_4::StreamsGroupHeartbeatResponse::decode(body, 0)?.into_owned();
+            if response.error_code.is_none() && response.member_epoch >= 0 {
+                response.task_offset_interval_ms = self.task_offset_interval_ms;
+                response.acceptable_recovery_lag = self.acceptable_recovery_lag;
+            }
+            Ok(response)
+        })
+    }
+}
+
+/// Answers with a coordinator's reply as the type that has all versions. `complete` decodes the reply's bytes at
+/// version 0, which both types share, and sets the newer fields.
+fn respond_as<R: Response>(
+    call: &Call<'_>,
+    reply: &impl Response,
+    complete: impl FnOnce(&mut Reader<'_>) -> Result<R, DecodeError>,
+) -> Reply {
+    let mut bytes = Writer::new();
+    let encoded = reply
+        .encode(&mut bytes, 0)
+        .map_err(|error| error.to_string());
+    let bytes = bytes.into_vec();
+    let decode = |()| complete(&mut Reader::trusted(&bytes)).map_err(|error| error.to_string());
+    match encoded.and_then(decode) {
+        Ok(response) => call.respond(response),
+        Err(error) => {
+            call.connection.closing(format_args!(
+                "the response to its request cannot be written: {error}"
+            ));
+            Reply::Close
+        }
+    }
+}
+
+pub(crate) fn update_description(
+    call: &mut Call<'_>,
+    request: v4_4::StreamsGroupTopologyDescriptionUpdateRequest<'_>,
+) -> Reply {
+    let (error_code, message) = match admit_member(call, Protocol::Streams, &request.group_id, []) {
+        Ok(_) => (
+            ErrorCode::UNSUPPORTED_VERSION,
+            Some("The broker has no streams group topology description plugin configured.".into()),
+        ),
+        Err(code) => (code, None),
+    };
+    call.respond(v4_4::StreamsGroupTopologyDescriptionUpdateResponse {
+        error_code,
+        error_message: message,
+        ..Default::default()
+    })
+}
+
+pub(crate) fn describe(
+    call: &mut Call<'_>,
+    request: v4_4::StreamsGroupDescribeRequest<'_>,
+) -> Reply {
+    let wants_description = request.include_topology_description;
+    let request = StreamsGroupDescribeRequest {
+        group_ids: request.group_ids,
+        include_authorized_operations: request.include_authorized_operations,
+        unknown_tags: request.unknown_tags,
+    };
+    describe_and(call, &request, move |call, reply| {
+        respond_as(call, &reply, |body| {
+            let mut response = v4_4::StreamsGroupDescribeResponse::decode(body, 0)?.into_owned();
+            for group in response
+                .groups
+                .iter_mut()
+                .filter(|it| it.error_code.is_none())
+            {
+                group.assignor_name = Some(ASSIGNOR.into());
+                if wants_description {
+                    group.topology_description_status = NOT_STORED;
+                }
+            }
+            Ok(response)
+        })
+    })
 }
 
 describe_groups! {
-    Streams: StreamsGroupDescribeRequest => StreamsGroupDescribeResponse, StreamsGroupDescribe, |group| {
+    fn describe_and, Streams: StreamsGroupDescribeRequest => StreamsGroupDescribeResponse, StreamsGroupDescribe, |group| {
         let parts = group.topology.iter().flat_map(|it| &it.subtopologies);
         parts.flatten().flat_map(|part| {
             let changelogs = part.state_changelog_topics.iter();

@@ -1,15 +1,21 @@
-//! TxnOffsetCommit (key 28), versions 0-5: commits offsets of a group as part of a transaction.
+//! TxnOffsetCommit (key 28), versions 0-6: commits offsets of a group as part of a transaction.
 //!
 //! KIPs: 98, 447 (checks the member), 890 (verified transactions). Topics and partitions that do not exist are refused
 //! here, so the coordinator gets only existing ones. From version 5 on, the offsets are added to the transaction;
-//! before, the producer has done so.
+//! before, the producer has done so. From version 6 on, topics are named by their ids.
 
 use std::{sync::Arc, time::Duration};
 
 use ottla_groups::{GroupReply, GroupRequest};
 use ottla_protocol::messages::{
-    TxnOffsetCommitRequest, TxnOffsetCommitResponse,
-    txn_offset_commit_response::{TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic},
+    self, txn_offset_commit_request as named,
+    v4_4::{
+        TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+        txn_offset_commit_request::TxnOffsetCommitRequestTopic,
+        txn_offset_commit_response::{
+            TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
+        },
+    },
 };
 use ottla_storage::{UnverifiedBatch, Verification, VerificationGuard};
 use ottla_transactions::Producer;
@@ -18,13 +24,18 @@ use ottla_types::{ErrorCode, PartitionIndex, ProducerEpoch, ProducerId, Saturate
 use crate::{
     admission::TopicKey,
     api::groups::{call_coordinator, coordinator_of, replies_of},
-    coordinators::{PartitionCoordinator, groups::Groups},
+    coordinators::{
+        PartitionCoordinator,
+        groups::{Groups, RequestDetails},
+    },
     messages::Question,
     request::{Call, Reply, answer_when_complete},
 };
 
 /// First version whose offsets are added to the transaction.
 const ADDS_OFFSETS: i16 = 5;
+/// First version with topic ids instead of names.
+const BY_ID: i16 = 6;
 /// First version that knows `TRANSACTION_ABORTABLE`.
 const KNOWS_ABORTABLE: i16 = 4;
 
@@ -40,7 +51,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: TxnOffsetCommitRequest<'_>) -
     };
     let refused = take_refused(call, &mut request);
     if request.topics.is_empty() {
-        return respond(call, None, refused);
+        return respond(call, Vec::new(), refused);
     }
     let coordinator = match coordinator_of(call.node, &group) {
         Ok(coordinator) => coordinator,
@@ -49,7 +60,8 @@ pub(crate) fn handle(call: &mut Call<'_>, request: TxnOffsetCommitRequest<'_>) -
     verify_and_commit(call, request, coordinator, refused, None)
 }
 
-/// Removes the partitions that do not exist or that the client may not read. Returns their errors.
+/// Removes the partitions that do not exist or that the client may not read. Returns their errors. Each
+/// remaining topic gets both its name and its id.
 fn take_refused(
     call: &Call<'_>,
     request: &mut TxnOffsetCommitRequest<'static>,
@@ -57,14 +69,25 @@ fn take_refused(
     let image = call.node.image();
     let mut refused = Vec::new();
     for topic in &mut request.topics {
-        let access = call.access().topic(TopicKey::Name(&topic.name));
-        let found = image.topics().by_name(&topic.name);
+        let found = if call.version() >= BY_ID {
+            image.topics().by_id(topic.topic_id)
+        } else {
+            image.topics().by_name(&topic.name)
+        };
+        if let Some(found) = found {
+            (topic.name, topic.topic_id) = (found.name.to_string().into(), found.id);
+        }
+        let access = if found.is_none() && call.version() >= BY_ID {
+            Err(ErrorCode::UNKNOWN_TOPIC_ID)
+        } else {
+            call.access().topic(TopicKey::Name(&topic.name)).map(drop)
+        };
         let check = |index: i32| match access {
             Err(code) => code,
-            Ok(_) if found.is_some_and(|it| it.partition(PartitionIndex(index)).is_some()) => {
+            Ok(()) if found.is_some_and(|it| it.partition(PartitionIndex(index)).is_some()) => {
                 ErrorCode::NONE
             }
-            Ok(_) => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
+            Ok(()) => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
         };
         let mut partitions = Vec::new();
         topic.partitions.retain(|partition| {
@@ -75,15 +98,23 @@ fn take_refused(
             code.is_none()
         });
         if !partitions.is_empty() {
-            refused.push(TxnOffsetCommitResponseTopic {
-                name: topic.name.clone(),
-                partitions,
-                ..TxnOffsetCommitResponseTopic::default()
-            });
+            refused.push(results(topic, partitions));
         }
     }
     request.topics.retain(|topic| !topic.partitions.is_empty());
     refused
+}
+
+fn results(
+    topic: &TxnOffsetCommitRequestTopic<'static>,
+    partitions: Vec<TxnOffsetCommitResponsePartition<'static>>,
+) -> TxnOffsetCommitResponseTopic<'static> {
+    TxnOffsetCommitResponseTopic {
+        name: topic.name.clone(),
+        topic_id: topic.topic_id,
+        partitions,
+        ..TxnOffsetCommitResponseTopic::default()
+    }
 }
 
 fn result(
@@ -165,12 +196,62 @@ fn commit(
     verification: Verification,
     refused: Vec<TxnOffsetCommitResponseTopic<'static>>,
 ) -> Reply {
-    let request = GroupRequest::TxnOffsetCommit(request);
-    let pending = call_coordinator(call, coordinator, request, verification);
+    let details = RequestDetails {
+        verification,
+        topic_ids: request.topics.iter().map(|topic| topic.topic_id).collect(),
+        ..RequestDetails::default()
+    };
+    let topics = request.topics.iter();
+    let mut topics: Vec<_> = topics.map(|topic| results(topic, Vec::new())).collect();
+    let request = GroupRequest::TxnOffsetCommit(by_name(request));
+    let pending = call_coordinator(call, coordinator, request, details);
     answer_when_complete(call, vec![pending], |call, answers| {
-        let reply = replies_of(answers).into_iter().next();
-        respond(call, reply, refused)
+        let Some(GroupReply::TxnOffsetCommit(reply)) = replies_of(answers).into_iter().next()
+        else {
+            return Reply::Close;
+        };
+        // The reply has the topics of the request, in their order.
+        for (topic, answered) in topics.iter_mut().zip(reply.topics) {
+            let partitions = answered.partitions.iter();
+            topic
+                .partitions
+                .extend(partitions.map(|it| result(it.partition_index, it.error_code)));
+        }
+        respond(call, topics, refused)
     })
+}
+
+/// The request in the form that the coordinator takes, which has no topic ids.
+fn by_name(request: TxnOffsetCommitRequest<'static>) -> messages::TxnOffsetCommitRequest<'static> {
+    let topics = request.topics.into_iter().map(|topic| {
+        let partitions =
+            topic
+                .partitions
+                .into_iter()
+                .map(|it| named::TxnOffsetCommitRequestPartition {
+                    partition_index: it.partition_index,
+                    committed_offset: it.committed_offset,
+                    committed_leader_epoch: it.committed_leader_epoch,
+                    committed_metadata: it.committed_metadata,
+                    unknown_tags: it.unknown_tags,
+                });
+        named::TxnOffsetCommitRequestTopic {
+            name: topic.name,
+            partitions: partitions.collect(),
+            unknown_tags: topic.unknown_tags,
+        }
+    });
+    messages::TxnOffsetCommitRequest {
+        transactional_id: request.transactional_id,
+        group_id: request.group_id,
+        producer_id: request.producer_id,
+        producer_epoch: request.producer_epoch,
+        generation_id: request.generation_id_or_member_epoch,
+        member_id: request.member_id,
+        group_instance_id: request.group_instance_id,
+        topics: topics.collect(),
+        unknown_tags: request.unknown_tags,
+    }
 }
 
 fn refuse(
@@ -179,22 +260,27 @@ fn refuse(
     code: ErrorCode,
     refused: Vec<TxnOffsetCommitResponseTopic<'static>>,
 ) -> Reply {
-    let request = GroupRequest::TxnOffsetCommit(request.clone());
-    respond(call, Some(request.refused(call.version(), code)), refused)
+    let topics = request.topics.iter().map(|topic| {
+        let partitions = topic.partitions.iter();
+        results(
+            topic,
+            partitions
+                .map(|it| result(it.partition_index, code))
+                .collect(),
+        )
+    });
+    respond(call, topics.collect(), refused)
 }
 
-/// Answers with the coordinator's reply and the refused partitions, with one entry for each topic.
+/// Answers with the results of the admitted and of the refused partitions, with one entry for each topic.
 fn respond(
     call: &Call<'_>,
-    reply: Option<GroupReply>,
+    mut topics: Vec<TxnOffsetCommitResponseTopic<'static>>,
     refused: Vec<TxnOffsetCommitResponseTopic<'static>>,
 ) -> Reply {
-    let mut topics = match reply {
-        Some(GroupReply::TxnOffsetCommit(response)) => response.topics,
-        _ => Vec::new(),
-    };
     for topic in refused {
-        match topics.iter_mut().find(|known| known.name == topic.name) {
+        let mut known = topics.iter_mut();
+        match known.find(|it| (&it.name, it.topic_id) == (&topic.name, topic.topic_id)) {
             Some(known) => known.partitions.extend(topic.partitions),
             None => topics.push(topic),
         }

@@ -68,9 +68,29 @@ pub(crate) struct ClientRequest {
     /// Kafka writes it with a slash in front.
     pub(crate) client_host: String,
     pub(crate) request: GroupRequest,
+    pub(crate) details: RequestDetails,
+    pub(crate) rights: TopicRights,
+}
+
+/// The facts about a request that only some APIs have.
+#[derive(Clone, Debug)]
+pub(crate) struct RequestDetails {
     /// For offsets that are committed in a transaction: the proof that it is open.
     pub(crate) verification: Verification,
-    pub(crate) rights: TopicRights,
+    /// For these offsets too: the id of each topic in the request.
+    pub(crate) topic_ids: Vec<ottla_types::TopicId>,
+    /// For the heartbeat of a streams group: its `streams.rack.aware.assignment.tags`.
+    pub(crate) rack_aware_tags: Vec<String>,
+}
+
+impl Default for RequestDetails {
+    fn default() -> Self {
+        Self {
+            verification: Verification::Off,
+            topic_ids: Vec::new(),
+            rack_aware_tags: Vec::new(),
+        }
+    }
 }
 
 /// The rights of a client on topics.
@@ -305,10 +325,14 @@ impl Machine for Groups {
                 self.coordinator
                     .default_settings_changed(self.settings.defaults());
                 let filter = client.rights.filter();
+                let mut details = ottla_groups::CallDetails::default();
+                details.filter = filter.as_ref();
+                details.topic_ids = &client.details.topic_ids;
+                details.rack_aware_tags = &client.details.rack_aware_tags;
                 self.coordinator
-                    .handle_filtered(now, call, &client.request, filter.as_ref());
+                    .handle_with(now, call, &client.request, details);
                 while let Some(output) = self.coordinator.poll_output() {
-                    self.take(output, client.verification, &client.rights);
+                    self.take(output, client.details.verification, &client.rights);
                 }
             }
             GroupCall::Marker(marker) if self.is_active => {

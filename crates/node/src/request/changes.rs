@@ -235,6 +235,12 @@ impl Audited for m::UnregisterBrokerRequest<'_> {
     }
 }
 
+impl Audited for m::v4_4::UnregisterControllerRequest<'_> {
+    fn changes(&self, _: &Image) -> Vec<String> {
+        vec![format!("unregister controller {}", self.controller_id)]
+    }
+}
+
 impl Audited for m::AddRaftVoterRequest<'_> {
     fn changes(&self, _: &Image) -> Vec<String> {
         vec![format!("add voter {}", self.voter_id)]

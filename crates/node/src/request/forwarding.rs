@@ -27,18 +27,18 @@ pub(crate) trait Forwardable:
 }
 
 macro_rules! forwardable {
-    ($($request:ident => $response:ident,)*) => {
-        $(impl Forwardable for messages::$request<'static> {
-            type Response = messages::$response<'static>;
+    ($($($request:ident)::+ => $($response:ident)::+,)*) => {
+        $(impl Forwardable for messages::$($request)::+<'static> {
+            type Response = messages::$($response)::+<'static>;
 
             fn decode_response(body: &mut Reader<'_>, version: i16) -> Result<Self::Response, DecodeError> {
-                messages::$response::decode(body, version).map(messages::$response::into_owned)
+                messages::$($response)::+::decode(body, version).map(|it| it.into_owned())
             }
         })*
 
         /// Whether an Envelope may contain requests of this API. Only Apache Kafka's brokers forward the last one.
         pub(crate) fn is_forwardable(key: ApiKey) -> bool {
-            [$(messages::$request::API_KEY,)* ApiKey::ALLOCATE_PRODUCER_IDS]
+            [$(messages::$($request)::+::API_KEY,)* ApiKey::ALLOCATE_PRODUCER_IDS]
                 .contains(&key)
         }
     };
@@ -64,6 +64,7 @@ forwardable! {
     RemoveRaftVoterRequest => RemoveRaftVoterResponse,
     RenewDelegationTokenRequest => RenewDelegationTokenResponse,
     UnregisterBrokerRequest => UnregisterBrokerResponse,
+    v4_4::UnregisterControllerRequest => v4_4::UnregisterControllerResponse,
     UpdateFeaturesRequest => UpdateFeaturesResponse,
 }
 

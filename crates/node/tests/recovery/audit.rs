@@ -24,7 +24,7 @@ const READING: &str = "Fetch ListOffsets Metadata OffsetFetch FindCoordinator De
     DescribeDelegationToken ListPartitionReassignments DescribeClientQuotas DescribeUserScramCredentials DescribeQuorum \
     DescribeCluster DescribeProducers DescribeTransactions ListTransactions ConsumerGroupDescribe ShareGroupDescribe \
     DescribeShareGroupOffsets StreamsGroupDescribe ListConfigResources DescribeTopicPartitions FetchSnapshot \
-    ReadShareGroupState ReadShareGroupStateSummary";
+    ReadShareGroupState ReadShareGroupStateSummary StreamsGroupTopologyDescriptionUpdate";
 
 /// A struct of a message with some fields set.
 macro_rules! with {
@@ -596,6 +596,11 @@ fn cluster(audit: &mut Audit) {
         0,
         &with!(UnregisterBrokerRequest { broker_id: 7 }),
         &["unregister broker 7"],
+    );
+    audit.check(
+        0,
+        &with!(v4_4::UnregisterControllerRequest { controller_id: 7 }),
+        &["unregister controller 7"],
     );
     audit.check(
         0,

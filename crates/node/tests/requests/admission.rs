@@ -18,10 +18,12 @@ use std::{
 };
 
 use ottla_node::{Admission, Answered, ConnectionFacts, Operation, QuotaClass, Resource};
-use ottla_protocol::{ApiKey, Request, messages as m};
+use ottla_protocol::{ApiKey, Request};
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_testkit::{Answer, TestNode, batch, config, fetch_request, produce_request};
 use ottla_types::{ErrorCode, Uuid};
+
+use crate::latest as m;
 
 /// Once it is enabled, denies all operations that are not in its list.
 #[derive(Debug, Default)]
@@ -381,7 +383,7 @@ fn transactions(node: &mut TestNode) -> BTreeSet<(ApiKey, i16)> {
             let partitions = topics.flat_map(|topic| &topic.partitions);
             partitions.map(|partition| partition.error_code).collect()
         }, [31, 31];
-        TxnOffsetCommitRequest 0..=5, with!(TxnOffsetCommitRequest {
+        TxnOffsetCommitRequest 0..=6, with!(TxnOffsetCommitRequest {
             transactional_id: "x".into(),
             group_id: "g".into(),
             topics: both(|name| with!(txn_offset_commit_request::TxnOffsetCommitRequestTopic {
@@ -460,7 +462,7 @@ fn cluster(node: &mut TestNode) -> BTreeSet<(ApiKey, i16)> {
         timeout_ms: 1000,
     });
     refused! { node, tried;
-        ApiVersionsRequest 0..=4, with!(ApiVersionsRequest {
+        ApiVersionsRequest 0..=5, with!(ApiVersionsRequest {
             client_software_name: "a".into(),
             client_software_version: "1".into(),
         }) => ApiVersionsResponse, |r| vec![r.error_code], [0];
@@ -501,6 +503,8 @@ fn cluster(node: &mut TestNode) -> BTreeSet<(ApiKey, i16)> {
             => UpdateFeaturesResponse, |r| vec![r.error_code], [31];
         UnregisterBrokerRequest 0..=0, with!(UnregisterBrokerRequest { broker_id: 1 })
             => UnregisterBrokerResponse, |r| vec![r.error_code], [31];
+        UnregisterControllerRequest 0..=0, with!(UnregisterControllerRequest { controller_id: 2 })
+            => UnregisterControllerResponse, |r| vec![r.error_code], [31];
         AddRaftVoterRequest 0..=1, with!(AddRaftVoterRequest { cluster_id: None })
             => AddRaftVoterResponse, |r| vec![r.error_code], [31];
         RemoveRaftVoterRequest 0..=0, with!(RemoveRaftVoterRequest { cluster_id: None })

@@ -2,9 +2,12 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use ottla_protocol::{ApiKey, messages as m};
+use ottla_protocol::ApiKey;
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_testkit::{Answer, TestNode, config};
+use ottla_types::ErrorCode;
+
+use crate::latest as m;
 
 fn node() -> TestNode {
     let disk = Arc::new(MemoryFileSystem::new());
@@ -90,6 +93,8 @@ fn every_api_answers_at_every_version() {
         DescribeQuorumRequest {} => DescribeQuorumResponse;
         UpdateFeaturesRequest { timeout_ms: 1000 } => UpdateFeaturesResponse;
         UnregisterBrokerRequest { broker_id: 77 } => UnregisterBrokerResponse;
+        UnregisterControllerRequest { controller_id: 77 } => UnregisterControllerResponse;
+        StreamsGroupTopologyDescriptionUpdateRequest {} => StreamsGroupTopologyDescriptionUpdateResponse;
         AddRaftVoterRequest { timeout_ms: 1000 } => AddRaftVoterResponse;
         RemoveRaftVoterRequest {} => RemoveRaftVoterResponse;
         DescribeProducersRequest {} => DescribeProducersResponse;
@@ -179,5 +184,31 @@ fn invalid_requests_close_the_connection() {
     ] {
         let token = node.put_frame(frame);
         assert_eq!(node.answer(token), Some(Answer::Closed), "{frame:?}");
+    }
+}
+
+#[test]
+fn a_client_that_expects_another_broker_is_told_to_bootstrap_again() {
+    let mut node = node();
+    let own = node.node().cluster_id().to_owned();
+    for (cluster, node_id, expected) in [
+        (None, -1, ErrorCode::NONE),
+        (Some(&*own), 1, ErrorCode::NONE),
+        (Some(&*own), 2, ErrorCode::REBOOTSTRAP_REQUIRED),
+        (Some("other"), 1, ErrorCode::REBOOTSTRAP_REQUIRED),
+        (Some(&*own), -1, ErrorCode::INVALID_REQUEST),
+        (None, 1, ErrorCode::INVALID_REQUEST),
+    ] {
+        let request = m::ApiVersionsRequest {
+            client_software_name: "test".into(),
+            client_software_version: "1".into(),
+            cluster_id: cluster.map(Into::into),
+            node_id,
+            ..m::ApiVersionsRequest::default()
+        };
+        let response = node.ask(5, &request);
+        let response = response.read(m::ApiVersionsResponse::decode);
+        assert_eq!(response.error_code, expected, "{request:?}");
+        assert_eq!(response.api_keys.is_empty(), !expected.is_none());
     }
 }

@@ -10,11 +10,15 @@ use ottla_protocol::{
         EndTxnRequest, EndTxnResponse, FetchResponse, FindCoordinatorRequest,
         InitProducerIdRequest, InitProducerIdResponse, ListTransactionsRequest,
         ListTransactionsResponse, OffsetFetchRequest, OffsetFetchResponse, ProduceResponse,
-        TxnOffsetCommitRequest, TxnOffsetCommitResponse, WriteTxnMarkersRequest,
-        WriteTxnMarkersResponse,
+        WriteTxnMarkersRequest, WriteTxnMarkersResponse,
         add_partitions_to_txn_request::AddPartitionsToTxnTopic,
         offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics},
-        txn_offset_commit_request::{TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic},
+        v4_4::{
+            TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+            txn_offset_commit_request::{
+                TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
+            },
+        },
         write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic},
     },
 };
@@ -234,14 +238,15 @@ fn commit_offset(
     producer: Sequence,
     committed_offset: i64,
 ) -> ErrorCode {
+    let topic_id = node.node().image().topics().id_of(TOPIC);
     let request = TxnOffsetCommitRequest {
         transactional_id: ID.into(),
         group_id: "g".into(),
         producer_id: producer.id,
         producer_epoch: producer.epoch,
-        generation_id: -1,
         topics: vec![TxnOffsetCommitRequestTopic {
             name: TOPIC.into(),
+            topic_id: topic_id.expect("the topic"),
             partitions: vec![TxnOffsetCommitRequestPartition {
                 committed_offset,
                 ..TxnOffsetCommitRequestPartition::default()
@@ -306,7 +311,7 @@ fn offsets_are_committed_with_their_transaction() {
     assert_eq!(offset(&mut node), (5, unstable));
     assert_eq!(end(&mut node, &mut producer, false), OK);
     assert_eq!(offset(&mut node), (5, OK));
-    assert_eq!(commit_offset(&mut node, 5, producer, 7), OK);
+    assert_eq!(commit_offset(&mut node, 6, producer, 7), OK);
     assert_eq!(end(&mut node, &mut producer, true), OK);
     assert_eq!(offset(&mut node), (7, OK));
     drop(node);

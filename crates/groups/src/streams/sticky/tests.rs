@@ -104,6 +104,7 @@ fn assignments_are_as_good_as_those_of_apache_kafka() {
         let workers = members.iter().map(|(process_id, previous)| Worker {
             process_id,
             previous,
+            state_offsets: None,
         });
         let workers: Vec<_> = workers.collect();
         let assigned = assign(&work, &workers);
@@ -145,10 +146,40 @@ fn a_member_with_a_copy_takes_over() {
     let worker = |process_id, previous| Worker {
         process_id,
         previous,
+        state_offsets: None,
     };
     let assigned = assign(&work, &[worker("p", &none), worker("q", &copy)]);
     let expected: BTreeSet<_> = tasks(Role::Active, "1.1")
         .chain(tasks(Role::Standby, "1.0"))
         .collect();
     assert_eq!(assigned[1], expected);
+}
+
+#[test]
+fn a_task_without_an_owner_goes_to_the_member_with_its_newest_state() {
+    let task = TaskId {
+        subtopology: "0".into(),
+        partition: 0,
+    };
+    let work = Work {
+        tasks: BTreeMap::from([(task.clone(), true)]),
+        standby_count: 1,
+    };
+    let nothing = BTreeSet::new();
+    let reports =
+        [None, Some(5), Some(9)].map(|it| Offsets::from_iter(it.map(|at| (task.clone(), at))));
+    let workers = ["a", "b", "c"]
+        .into_iter()
+        .zip(&reports)
+        .map(|(process_id, report)| Worker {
+            process_id,
+            previous: &nothing,
+            state_offsets: Some(report),
+        });
+    let assigned = assign(&work, &Vec::from_iter(workers));
+    let roles = assigned.iter().map(|tasks| tasks.first().map(|it| it.role));
+    assert_eq!(
+        Vec::from_iter(roles),
+        [None, Some(Role::Standby), Some(Role::Active)]
+    );
 }

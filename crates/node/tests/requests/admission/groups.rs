@@ -101,7 +101,7 @@ pub(crate) fn groups(node: &mut TestNode, id: Uuid) -> BTreeSet<(ApiKey, i16)> {
             assert!(r.groups.is_empty());
             vec![r.error_code]
         }, [0];
-        DeleteGroupsRequest 0..=2, with!(DeleteGroupsRequest { groups_names: vec!["g".into()] })
+        DeleteGroupsRequest 0..=3, with!(DeleteGroupsRequest { groups_names: vec!["g".into()] })
             => DeleteGroupsResponse, |r| {
                 r.results.iter().map(|group| group.error_code).collect()
             }, [30];
@@ -133,11 +133,14 @@ pub(crate) fn newer_groups(node: &mut TestNode) -> BTreeSet<(ApiKey, i16)> {
         }) => ShareGroupDescribeResponse, |r| {
             r.groups.iter().map(|group| group.error_code).collect()
         }, [30];
-        StreamsGroupHeartbeatRequest 0..=0, with!(StreamsGroupHeartbeatRequest {
+        StreamsGroupHeartbeatRequest 0..=1, with!(StreamsGroupHeartbeatRequest {
             group_id: "new".into(),
             member_id: "m".into(),
         }) => StreamsGroupHeartbeatResponse, |r| vec![r.error_code], [30];
-        StreamsGroupDescribeRequest 0..=0, with!(StreamsGroupDescribeRequest {
+        StreamsGroupTopologyDescriptionUpdateRequest 0..=0, with!(StreamsGroupTopologyDescriptionUpdateRequest {
+            group_id: "g".into(),
+        }) => StreamsGroupTopologyDescriptionUpdateResponse, |r| vec![r.error_code], [30];
+        StreamsGroupDescribeRequest 0..=1, with!(StreamsGroupDescribeRequest {
             group_ids: vec!["g".into()],
         }) => StreamsGroupDescribeResponse, |r| {
             r.groups.iter().map(|group| group.error_code).collect()
