@@ -1,6 +1,7 @@
 //! The parts that several tools have in common.
 
 pub(crate) mod admin_tool;
+pub(crate) mod api_versions;
 pub(crate) mod connect;
 pub(crate) mod console;
 pub(crate) mod diagnosis;

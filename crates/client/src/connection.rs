@@ -6,6 +6,7 @@ mod login;
 mod tasks;
 mod throttle;
 mod transport;
+mod versions;
 
 use std::{
     collections::BTreeMap,
@@ -264,7 +265,7 @@ impl Connection {
     pub fn version_of(&self, api: ApiKey) -> Result<i16, ClientError> {
         self.versions
             .get(&api.0)
-            .and_then(|theirs| api.highest_common_version(theirs.min..=theirs.max))
+            .and_then(|theirs| versions::highest_common(api, theirs.min..=theirs.max))
             .ok_or(ClientError::UnsupportedApi(api))
     }
 

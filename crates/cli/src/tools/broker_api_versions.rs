@@ -1,11 +1,9 @@
 //! `kafka-broker-api-versions`: lists the API versions that brokers support.
 
-use std::{ffi::OsString, sync::Arc};
+use std::ffi::OsString;
 
-use ottla_client::{Admin, BrokerNode, ClientError, Cluster, Connection, Connector};
+use ottla_client::{Admin, ClientError, Cluster, Connector};
 use ottla_config::Properties;
-use ottla_protocol::ApiKey;
-use serde_json::{Value, json};
 
 use crate::{
     args::{
@@ -14,12 +12,12 @@ use crate::{
     },
     io::{Io, lossy},
     java::exception::Exception,
-    print::{
-        output::{self, Format},
-        report,
-    },
+    print::{output::Format, report},
     properties::{self, Number, Typed},
-    shared::runtime,
+    shared::{
+        api_versions::{self, Reached, node},
+        runtime,
+    },
 };
 
 const USAGE: Usage = Usage {
@@ -41,23 +39,6 @@ const OPTIONS: &[Opt] = &[
     OUTPUT,
     HELP,
     VERSION,
-];
-
-/// APIs that only controllers offer; the others of the protocol are listed for every broker.
-const CONTROLLER_ONLY: [ApiKey; 13] = [
-    ApiKey(52),
-    ApiKey(53),
-    ApiKey(54),
-    ApiKey(56),
-    ApiKey(58),
-    ApiKey(59),
-    ApiKey(62),
-    ApiKey(63),
-    ApiKey(67),
-    ApiKey(70),
-    ApiKey(73),
-    ApiKey(82),
-    ApiKey(93),
 ];
 
 pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
@@ -124,65 +105,14 @@ async fn print(parsed: &Parsed, io: &Io) -> Result<(), Exception> {
         ClientError::Disconnected | ClientError::Timeout(_) => unreachable(),
         error => error.into(),
     })?;
-    if format == Format::Json {
-        output::json(&io.out, &brokers.iter().map(document).collect());
-        return Ok(());
-    }
-    let mut text = String::new();
-    for (broker, connection) in brokers {
-        match connection {
-            Ok(connection) => describe(&mut text, &broker, &connection),
-            Err(error) => text.push_str(&format!(
-                "{} -> ERROR: {}\n",
-                name(&broker),
-                Exception::from(error)
-            )),
-        }
-    }
-    io.out.text(text);
+    api_versions::print(&brokers, format, &io.out);
     Ok(())
-}
-
-/// A broker with the connection to it.
-type Reached = (BrokerNode, Result<Arc<Connection>, ClientError>);
-
-fn document((broker, connection): &Reached) -> Value {
-    let apis = connection.as_ref().ok().map(|connection| {
-        let apis = connection.versions().map(|range| {
-            json!({
-                "apiKey": range.api.0,
-                "name": ApiKey::ALL.contains(&range.api).then(|| range.api.name()),
-                "minVersion": range.min,
-                "maxVersion": range.max,
-                "usableVersion": connection.version_of(range.api).ok(),
-            })
-        });
-        apis.collect::<Value>()
-    });
-    json!({
-        "id": broker.id,
-        "host": broker.host,
-        "port": broker.port,
-        "rack": broker.rack,
-        "apis": apis,
-        "error": connection.as_ref().err().map(ToString::to_string),
-    })
-}
-
-fn node(host: &str, port: i32, id: i32, rack: Option<&str>) -> String {
-    let rack = rack.unwrap_or("null");
-    format!("{host}:{port} (id: {id} rack: {rack} isFenced: false)")
 }
 
 async fn connect_to_all(config: Connector) -> Result<Vec<Reached>, ClientError> {
     let admin = Admin::new(config);
     reach_any(admin.cluster()).await?;
-    let mut reached = Vec::new();
-    for broker in admin.brokers().await? {
-        let connection = admin.cluster().node(broker.id).await;
-        reached.push((broker, connection));
-    }
-    Ok(reached)
+    Ok(api_versions::connect(&admin, admin.brokers().await?).await)
 }
 
 /// Tries each address once. Without an answer the tool fails at once, without retries.
@@ -196,52 +126,4 @@ async fn reach_any(cluster: &Cluster) -> Result<(), ClientError> {
         }
     }
     Err(last)
-}
-
-fn name(broker: &BrokerNode) -> String {
-    node(&broker.host, broker.port, broker.id, broker.rack.as_deref())
-}
-
-fn describe(text: &mut String, broker: &BrokerNode, connection: &Connection) {
-    let mut lines: Vec<String> = Vec::new();
-    let mut known: Vec<ApiKey> = ApiKey::ALL.to_vec();
-    known.sort_unstable();
-    for api in known {
-        let told = connection.versions().find(|range| range.api == api);
-        let Some(range) = told else {
-            if !CONTROLLER_ONLY.contains(&api) {
-                lines.push(format!("\t{}({}): UNSUPPORTED", api.name(), api.0));
-            }
-            continue;
-        };
-        let usable = match connection.version_of(api) {
-            Ok(version) => format!("usable: {version}"),
-            Err(_) => "unusable: node too new".to_owned(),
-        };
-        let versions = span(range.min, range.max);
-        lines.push(format!(
-            "\t{}({}): {versions} [{usable}]",
-            api.name(),
-            api.0
-        ));
-    }
-    for range in connection.versions() {
-        if !ApiKey::ALL.contains(&range.api) {
-            let versions = span(range.min, range.max);
-            lines.push(format!("\tUNKNOWN({}): {versions}", range.api.0));
-        }
-    }
-    text.push_str(&format!(
-        "{} -> (\n{}\n)\n",
-        name(broker),
-        lines.join(",\n")
-    ));
-}
-
-fn span(min: i16, max: i16) -> String {
-    if min == max {
-        min.to_string()
-    } else {
-        format!("{min} to {max}")
-    }
 }

@@ -1,4 +1,4 @@
-//! `kafka-cluster`: prints the cluster id, lists the nodes, and unregisters brokers.
+//! `kafka-cluster`: prints the cluster id, lists the nodes and their API versions, and unregisters nodes.
 
 use std::ffi::OsString;
 
@@ -16,7 +16,7 @@ use crate::{
         output::{self, Format},
         pretty_table::printable,
     },
-    shared::{admin_tool, connect, runtime, tool_error::ToolError},
+    shared::{admin_tool, api_versions, connect, runtime, tool_error::ToolError},
 };
 
 const BOOTSTRAP: Group = Group::exclusive().required();
@@ -45,6 +45,10 @@ const ID: Argument = option("--id", "The ID of the broker to unregister.")
     .short("-i")
     .of(Type::Integer)
     .required();
+const CONTROLLER_ID: Argument = option("--id", "The ID of the controller to unregister.")
+    .short("-i")
+    .of(Type::Integer)
+    .required();
 const FENCED: Argument = flag(
     "--include-fenced-brokers",
     "Whether to include fenced brokers when listing broker endpoints",
@@ -65,9 +69,19 @@ const PROGRAM: Program = Program::new("kafka-cluster", "The Kafka cluster tool."
             &[SERVER, CONTROLLER, OLD_CONFIG, CONFIG, ID],
         ),
         Command::new(
+            "unregister-controller",
+            "Unregister a controller.",
+            &[SERVER, CONTROLLER, OLD_CONFIG, CONFIG, CONTROLLER_ID],
+        ),
+        Command::new(
             "list-endpoints",
             "List endpoints",
             &[SERVER, CONTROLLER, OLD_CONFIG, CONFIG, FENCED],
+        ),
+        Command::new(
+            "api-versions",
+            "Get information about the api versions of the brokers or controllers.",
+            &[SERVER, CONTROLLER, OLD_CONFIG, CONFIG],
         ),
     ]);
 
@@ -86,7 +100,7 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
 }
 
 async fn execute(matches: &Matches, io: &Io) -> Result<(), ToolError> {
-    let format = admin_tool::format(matches, &["cluster-id", "list-endpoints"])?;
+    let format = admin_tool::format(matches, &["cluster-id", "list-endpoints", "api-versions"])?;
     let notices = match format {
         Format::Text => &io.out,
         Format::Json => &io.err,
@@ -95,6 +109,12 @@ async fn execute(matches: &Matches, io: &Io) -> Result<(), ToolError> {
     let admin = connect::admin(admin_tool::bootstrap(matches)?, &properties, &io.err)?;
     match (matches.command, matches.integer("--id")) {
         ("unregister", Some(id)) => unregister(&admin, id, &io.out).await,
+        ("unregister-controller", Some(id)) => unregister_controller(&admin, id, &io.out).await,
+        ("api-versions", _) => {
+            let nodes = admin.describe_cluster(false).await?.nodes;
+            api_versions::print(&api_versions::connect(&admin, nodes).await, format, &io.out);
+            Ok(())
+        }
         ("cluster-id", _) => cluster_id(&admin, format, &io.out).await,
         _ => list_endpoints(&admin, matches.has(FENCED.name), format, &io.out).await,
     }
@@ -133,6 +153,16 @@ async fn unregister(admin: &Admin, id: i32, out: &Sink) -> Result<(), ToolError>
         }
         Err(error) => return Err(error.into()),
     }
+    Ok(())
+}
+
+async fn unregister_controller(admin: &Admin, id: i32, out: &Sink) -> Result<(), ToolError> {
+    let outcome = admin.unregister_controller(id).await;
+    if outcome.as_ref().is_err_and(is_unsupported) && !out.is_terminal() {
+        out.line("The target cluster does not support the controller unregistration API.");
+    }
+    outcome?;
+    out.line(format_args!("Controller {id} is no longer registered."));
     Ok(())
 }
 

@@ -23,6 +23,7 @@ use ottla_protocol::{
     messages::{
         DescribeClusterRequest, DescribeClusterResponse, UnregisterBrokerRequest,
         UnregisterBrokerResponse,
+        v4_4::{UnregisterControllerRequest, UnregisterControllerResponse},
     },
 };
 
@@ -97,6 +98,24 @@ impl Admin {
             self.cluster().config().error(LOGGER, text);
         }
         result
+    }
+
+    /// Removes the registration of a controller that has left the cluster for good. It needs `metadata.version` 4.4-IV2,
+    /// and does not change the voters.
+    ///
+    /// # Errors
+    /// [`ClientError::Api`] if no such controller is registered, or if it is the active one; otherwise as
+    /// [`Admin::brokers`].
+    pub async fn unregister_controller(&self, id: i32) -> Result<(), ClientError> {
+        let request = UnregisterControllerRequest {
+            controller_id: id,
+            ..UnregisterControllerRequest::default()
+        };
+        let result = self.ask_cluster("unregisterController", request, |reply| {
+            let response = reply.decode(UnregisterControllerResponse::decode)?;
+            ClientError::check(response.error_code, response.error_message.as_deref())
+        });
+        result.await
     }
 
     /// Sends `request` to any broker, or to the active controller, and again after each transient error.

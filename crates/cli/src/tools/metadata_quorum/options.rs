@@ -64,6 +64,10 @@ const REMOVE: &[Argument] = &[
     .short("-d")
     .required(),
     DRY_RUN,
+    flag(
+        "--unregister",
+        "If set, also unregister the controller after successfully removing it from the voter set.",
+    ),
 ];
 
 const DRY_RUN: Argument = flag(

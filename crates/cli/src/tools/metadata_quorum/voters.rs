@@ -2,7 +2,9 @@
 
 use std::{collections::BTreeMap, fs, io, path::Path};
 
-use ottla_client::{Admin, Uuid, admin::cluster::VoterEndpoint, host_and_port};
+use ottla_client::{
+    Admin, ClientError, ErrorCode, Uuid, admin::cluster::VoterEndpoint, host_and_port,
+};
 use ottla_config::Properties;
 use ottla_storage::directory::meta_properties::{META_PROPERTIES, MetaProperties};
 
@@ -42,15 +44,38 @@ pub(super) async fn remove(admin: &Admin, matches: &Matches, out: &Sink) -> Resu
     let text = matches.value("--controller-directory-id");
     let directory_id = uuid(text.unwrap_or_default())
         .map_err(|reason| format!("Failed to parse --controller-directory-id: {reason}"))?;
-    let verb = if matches.has("--dry-run") {
+    let (is_dry, unregisters) = (matches.has("--dry-run"), matches.has("--unregister"));
+    let failed = |step: &str, error: ClientError| -> ToolError {
+        format!(
+            "Failed to {step} {id}: {error}. To unregister the controller from the cluster, run \
+             `kafka-cluster.sh unregister-controller --id {id}`."
+        )
+        .into()
+    };
+    let verb = if is_dry {
         "DRY RUN of removing"
     } else {
-        admin.remove_voter(id, directory_id).await?;
+        let is_no_voter = [ErrorCode::UNSUPPORTED_VERSION, ErrorCode::VOTER_NOT_FOUND].map(Some);
+        match admin.remove_voter(id, directory_id).await {
+            Err(error) if unregisters && is_no_voter.contains(&error.code()) => {
+                return Err(failed("remove KRaft voter", error));
+            }
+            outcome => outcome?,
+        }
         "Removed"
     };
     out.line(format_args!(
         "{verb}  KRaft controller {id} with directory id {directory_id}"
     ));
+    if unregisters && is_dry {
+        out.line(format_args!(
+            "DRY RUN of unregistering KRaft controller {id}"
+        ));
+    } else if unregisters {
+        let outcome = admin.unregister_controller(id).await;
+        outcome.map_err(|error| failed("unregister controller", error))?;
+        out.line(format_args!("Unregistered KRaft controller {id}"));
+    }
     Ok(())
 }
 
