@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Gets reference data from Apache Kafka's jars, which it downloads on first use.
 
-  schemas   extracts Kafka's message schemas to target/kafka-schemas
+  schemas   extracts the message schemas of Kafka 4.3 and 4.4 to target/kafka-schemas
   security  records again how Kafka's classes treat names, JAAS texts, OAuth tokens and key stores
 """
 
@@ -13,7 +13,7 @@ import sys
 from pathlib import Path
 
 from lab import process, schemas
-from lab.apache import Apache, cache_folder
+from lab.apache import NEWEST, Apache, cache_folder
 
 ROOT = Path(__file__).resolve().parents[1]
 # Each recording, with the program in interop/recordings that prints it, and that program's arguments.
@@ -38,7 +38,8 @@ def main() -> None:
     what = parser.parse_args().what
     apache = Apache(cache_folder())
     if what == "schemas":
-        print(schemas.extract(apache))
+        for release in (apache, Apache(apache.cache, NEWEST)):
+            print(schemas.extract(release))
     else:
         record_security(apache)
 

@@ -11,6 +11,8 @@ from . import process
 from .process import Failure, Skipped
 
 HERE = Path(__file__).resolve().parent.parent
+# The newest release that Ottla supports. Scenarios use the one in kafka/pom.xml, unless they name another.
+NEWEST = "4.4.0"
 
 TOOLS = {
     "kafka-broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
@@ -41,8 +43,10 @@ def cache_folder():
 class Apache:
     """One fetched Apache Kafka. Fetched at first use; Skipped when there is no JDK or no Maven."""
 
-    def __init__(self, cache):
+    def __init__(self, cache, release=None):
+        """With a release such as "4.4.0", only its server and tools are fetched, and there are no programs."""
         self.cache = cache
+        self.release = release
         self._classes = None
 
     def tool(self, name, *args):
@@ -71,14 +75,15 @@ class Apache:
         for tool in ("java", "javac", "mvn"):
             if shutil.which(tool) is None:
                 raise Skipped(f"no {tool} on the PATH")
-        pom = HERE / "kafka" / pom
-        version = xml.etree.ElementTree.parse(pom).findtext(".//{*}kafka.version")
+        pom = HERE / "kafka" / ("server.xml" if self.release else pom)
+        version = self.release or xml.etree.ElementTree.parse(pom).findtext(".//{*}kafka.version")
         home = self.cache / f"apache-kafka-{version}"
         stamp = home / "complete"
         if not stamp.exists() or stamp.read_bytes() != pom.read_bytes():
             libs = home / "libs"
             libs.mkdir(parents=True, exist_ok=True)
             argv = ["mvn", "-B", "-q", "-f", pom, "dependency:copy-dependencies", f"-DoutputDirectory={libs}"]
+            argv.append(f"-Dkafka.version={version}")
             try:
                 process.run(argv, timeout_s=600)
             except Failure as failure:

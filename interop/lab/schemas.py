@@ -26,16 +26,17 @@ COMMENT = re.compile(r'("(?:\\.|[^"\\])*")|//[^\n]*|/\*.*?\*/', re.DOTALL)
 
 
 def extract(apache: Apache) -> Path:
-    """Writes the schemas to `FOLDER` as plain JSON, without their comments. Returns that folder."""
+    """Writes the schemas as plain JSON, without their comments, to a folder such as `FOLDER`/4.3. Returns that folder."""
     libs = apache.fetch()
-    if FOLDER.exists():
-        shutil.rmtree(FOLDER)
+    folder = FOLDER / libs.parent.name.removeprefix("apache-kafka-").rsplit(".", 1)[0]
+    if folder.exists():
+        shutil.rmtree(folder)
     for family, name in JARS.items():
         (path,) = libs.glob(f"{name}-[0-9]*.jar")
-        (FOLDER / family).mkdir(parents=True)
+        (folder / family).mkdir(parents=True)
         with zipfile.ZipFile(path) as jar:
             for entry in jar.namelist():
                 if entry.endswith(".json"):
                     text = COMMENT.sub(r"\1", jar.read(entry).decode())
-                    (FOLDER / family / Path(entry).name).write_text(text, encoding="utf-8")
-    return FOLDER
+                    (folder / family / Path(entry).name).write_text(text, encoding="utf-8")
+    return folder

@@ -95,13 +95,13 @@ class Node:
 class ApacheNode(Node):
     name = "apache"
 
-    def __init__(self, apache, home, settings=()):
+    def __init__(self, apache, home, settings=(), format_options=()):
         super().__init__(home, settings)
-        self._apache = apache
+        self._apache, self._format_options = apache, format_options
 
     def format(self):
         cluster = base64.urlsafe_b64encode(b"\x01" + uuid.uuid4().bytes[1:]).decode().rstrip("=")
-        process.run(self._apache.tool("kafka-storage", "format", "-t", cluster, "-c", self.properties), 60)
+        process.run(self._apache.tool("kafka-storage", "format", "-t", cluster, "-c", self.properties, *self._format_options), 60)
 
     def argv(self):
         return self._apache.server(self.properties)

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Callable, Sequence
 from functools import partial
+from itertools import product
 from pathlib import Path
 
 from . import process, releases, servers
@@ -24,15 +26,16 @@ def run(apache: Apache, ottla: Path, work: Path, table: Table) -> None:
     with table.row("upgrade", f"from {RELEASE}, node by node") as shown:
         old = releases.binary(apache.cache, RELEASE)
         with Cluster(apache, old, work, MEMBERS, replicas=3, settings=["min.insync.replicas=2"]) as cluster:
-            shown.append(Upgrade(cluster, ottla, work).run())
+            shown.append(Upgrade(apache, cluster, ottla, work).run([partial(servers.OttlaNode, ottla)]))
 
 
 class Upgrade:
-    def __init__(self, cluster: Cluster, ottla: Path, work: Path) -> None:
+    def __init__(self, clients: Apache, cluster: Cluster, ottla: Path, work: Path) -> None:
         self._cluster, self._ottla = cluster, ottla
-        self._streams = Streams(cluster.apache, cluster.brokers, "source", PARTITIONS, work)
+        self._streams = Streams(clients, cluster.brokers, "source", PARTITIONS, work)
 
-    def run(self) -> str:
+    def run(self, rounds: Sequence[Callable[[Path], servers.Node]]) -> str:
+        """Replaces all nodes once for each round, which gives the new server for a node's folder."""
         for topic in ("source", *CLIENTS):
             self._tool("topics", "--create", "--topic", topic, "--partitions", str(PARTITIONS), "--replication-factor", "3")
         # The Java producer's defaults are acks=all and idempotence.
@@ -41,11 +44,12 @@ class Upgrade:
         signs = {producer: "acknowledged", **{notes: "committed" for notes in (member, *copiers)}}
         _wait_for_progress(signs)
         before = self._consume("source", 100, "--group", PAUSED)
-        for id, node in self._cluster.nodes.items():
+        for successor, id in product(rounds, list(self._cluster.nodes)):
+            node = self._cluster.nodes[id]
             self._wait_in_sync()
             node.stop()
             _wait_for_progress(signs)
-            self._cluster.nodes[id] = servers.OttlaNode(self._ottla, node.home)
+            self._cluster.nodes[id] = successor(node.home)
             self._cluster.nodes[id].start()
             _wait_for_progress(signs)
         self._wait_in_sync()

@@ -11,14 +11,14 @@ import uuid
 from functools import lru_cache
 from pathlib import Path
 
-SCHEMAS = Path(__file__).resolve().parents[2] / "target" / "kafka-schemas" / "api"
+SCHEMAS = Path(__file__).resolve().parents[2] / "target" / "kafka-schemas"
 NUMBERS = {"bool": ">?", "int8": ">b", "int16": ">h", "uint16": ">H", "int32": ">i", "uint32": ">I", "int64": ">q", "float64": ">d"}
 ZERO_ID = str(uuid.UUID(int=0))
 
 
 @lru_cache(None)
-def schema(name):
-    return json.loads((SCHEMAS / f"{name}.json").read_text())
+def schema(name, release="4.3"):
+    return json.loads((SCHEMAS / release / "api" / f"{name}.json").read_text())
 
 
 def within(versions, version):
@@ -31,8 +31,8 @@ def within(versions, version):
     return int(low) <= version <= int(high or low)
 
 
-def newest(api):
-    request = schema(api + "Request")
+def newest(api, release="4.3"):
+    request = schema(api + "Request", release)
     return int(request["validVersions"].split("-")[-1]) - bool(request.get("latestVersionUnstable"))
 
 
@@ -43,8 +43,8 @@ def key_of(field):
 class Message:
     """One message type at one version."""
 
-    def __init__(self, name, version):
-        self.schema, self.version = schema(name), version
+    def __init__(self, name, version, release="4.3"):
+        self.schema, self.version = schema(name, release), version
         self.flexible = within(self.schema.get("flexibleVersions"), version)
         self.shared = {s["name"]: s["fields"] for s in self.schema.get("commonStructs", [])}
 
@@ -174,10 +174,10 @@ class Closed(Exception):
 
 
 class Connection:
-    def __init__(self, address, client_id="judge", timeout=15):
+    def __init__(self, address, client_id="judge", timeout=15, release="4.3", source=None):
         host, port = address.rsplit(":", 1)
-        self.socket = socket.create_connection((host, int(port)), timeout)
-        self.client_id, self.correlation = client_id, 0
+        self.socket = socket.create_connection((host, int(port)), timeout, source and (source, 0))
+        self.client_id, self.correlation, self.release = client_id, 0, release
 
     def plain(self, user, password):
         self.call("SaslHandshake", {"mechanism": "PLAIN"})
@@ -187,9 +187,9 @@ class Connection:
         return self
 
     def call(self, api, body=None, version=None):
-        version = newest(api) if version is None else version
+        version = newest(api, self.release) if version is None else version
         self.send(api, body or {}, version)
-        answer = Message(api + "Response", version)
+        answer = Message(api + "Response", version, self.release)
         data = Reader(self.frame())
         data.take(4)
         if answer.flexible and api != "ApiVersions":
@@ -198,7 +198,7 @@ class Connection:
         return answer.get_struct(answer.schema["fields"], data)
 
     def send(self, api, body, version):
-        request = Message(api + "Request", version)
+        request = Message(api + "Request", version, self.release)
         self.correlation += 1
         name = self.client_id.encode()
         header = struct.pack(">hhih", request.schema["apiKey"], version, self.correlation, len(name)) + name

@@ -1,0 +1,1 @@
+"""Scenarios with other releases of Apache Kafka than the suite's own."""
