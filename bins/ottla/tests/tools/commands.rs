@@ -23,6 +23,7 @@ const CONNECTING: [&str; 37] = [
     "broker-api-versions --command-config empty",
     "client-metrics --list",
     "cluster cluster-id",
+    "cluster api-versions",
     "configs --describe --topic a",
     "console-consumer --topic a",
     "console-producer --topic a",

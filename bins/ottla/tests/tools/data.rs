@@ -52,6 +52,20 @@ fn column(out: &str, index: usize) -> &str {
 }
 
 #[test]
+fn the_perf_producer_writes_each_key_in_turn() {
+    let cluster = cluster();
+    let options = "--num-records 5 --record-size 1 --throughput -1 \
+                   --key-distribution range --record-key-range 3";
+    run(&cluster, "producer-perf-test", options);
+    let options = "--from-beginning --max-messages 5 \
+                   --formatter-property print.key=true --formatter-property print.value=false";
+    let out = run(&cluster, "console-consumer", options);
+    let mut keys: Vec<_> = out.lines().collect();
+    keys.sort_unstable();
+    assert_eq!(keys, ["0", "0", "1", "1", "2"]);
+}
+
+#[test]
 fn the_perf_tools_count_every_record_once() {
     let cluster = cluster();
     let options = "--num-records 4096 --record-size 256 --throughput -1 --warmup-records 96 \

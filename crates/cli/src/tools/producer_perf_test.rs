@@ -71,7 +71,8 @@ async fn send_all(
     let mut sending = Sending::new(producer, Arc::clone(results), settings.throttle, stopwatch);
     let mut transaction_start = None;
     for index in 0..settings.records {
-        let value = settings.payloads.next(index);
+        let value = settings.payloads.next(index, &mut settings.random);
+        let key = settings.keys.next(index, &mut settings.random);
         let millis = sending.pace().await?;
         if settings.transaction_ms.is_some() && transaction_start.is_none() {
             producer.begin_transaction().map_err(|error| error.cause)?;
@@ -83,6 +84,7 @@ async fn send_all(
         let record = ProduceRecord {
             topic: &settings.topic,
             timestamp: Some(stopwatch.epoch_ms(millis)),
+            key: key.as_deref().map(str::as_bytes),
             value: Some(value),
             ..ProduceRecord::default()
         };

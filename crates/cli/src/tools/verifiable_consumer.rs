@@ -110,8 +110,15 @@ async fn consume(
     if was_signalled {
         announce(&io.out, "shutdown_requested");
     }
+    let timeout_ms = matches.integer("--close-timeout").unwrap_or_default();
+    let timeout = std::time::Duration::from_millis(u64::try_from(timeout_ms).unwrap_or(0));
     tokio::select! {
-        () = member.close() => announce(&io.out, "shutdown_complete"),
+        closed = tokio::time::timeout(timeout, member.close()) => {
+            if closed.is_err() {
+                io.err.line(format_args!("The consumer has not closed within {timeout_ms} ms."));
+            }
+            announce(&io.out, "shutdown_complete");
+        }
         code = signals.next() => return Ok(code),
     }
     // Apache Kafka prints this event from a shutdown hook, so it also follows a regular end.

@@ -12,13 +12,21 @@ use crate::environment::Environment;
 pub(super) const MAX_NODES: u16 = 9;
 
 /// The sub-commands of `kafka-cluster.sh`.
-pub(crate) const KAFKA_COMMANDS: [&str; 3] = ["cluster-id", "list-endpoints", "unregister"];
+pub(crate) const KAFKA_COMMANDS: [&str; 5] = [
+    "cluster-id",
+    "list-endpoints",
+    "api-versions",
+    "unregister",
+    "unregister-controller",
+];
 
 const OF_APACHE: &str = "\
 Commands for any Kafka cluster, as in kafka-cluster.sh:
-  cluster-id      Print the cluster's id
-  list-endpoints  List its brokers or controllers
-  unregister      Unregister a broker";
+  cluster-id             Print the cluster's id
+  list-endpoints         List its brokers or controllers
+  api-versions           List the API versions of each of them
+  unregister             Unregister a broker
+  unregister-controller  Unregister a controller";
 
 /// Run a cluster on this machine, to try things out
 #[derive(Debug, Parser)]

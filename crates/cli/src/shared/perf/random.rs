@@ -1,4 +1,4 @@
-//! Java's random number generators with the seed 0, so that generated records equal those of Apache Kafka's tools.
+//! Java's random number generators, so that generated records equal those of Apache Kafka's tools.
 #![expect(
     clippy::cast_possible_truncation,
     reason = "the numbers are shifted or reduced into the smaller types first"
@@ -6,11 +6,15 @@
 
 const LETTERS: u32 = 26;
 
-/// The sequence of `SplittableRandom(0)`: SplitMix64, with a mixing function for 32 bits.
+/// The sequence of `SplittableRandom`, by default with the seed 0: SplitMix64, with a mixing function for 32 bits.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct SplitMix(u64);
 
 impl SplitMix {
+    pub(crate) const fn new(seed: i64) -> Self {
+        Self(seed.cast_unsigned())
+    }
+
     #[inline]
     const fn next(&mut self) -> u32 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);

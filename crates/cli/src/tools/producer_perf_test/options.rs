@@ -25,4 +25,7 @@ const ARGUMENTS: &[Argument] = &[
     option("--transaction-duration-ms", "The maximum duration of each transaction. The commitTransaction will be called after this time has elapsed. The value should be greater than 0. If the transactional id is specified via --command-property, --command-config or --transactional-id but --transaction-duration-ms is not specified, the default value will be 3000.").metavar("TRANSACTION-DURATION").of(Type::Long),
     option("--warmup-records", "The number of records to treat as warmup. These initial records will not be included in steady-state statistics. An additional summary line will be printed describing the steady-state statistics.").metavar("WARMUP-RECORDS").of(Type::Long).default("0"),
     option("--reporting-interval", "Interval in milliseconds at which to print progress info.").metavar("INTERVAL-MS").of(Type::Long).default("5000"),
+    option("--record-key-range", "The number of different keys, which are the integers from 0 on. Required if --key-distribution is 'range' or 'random'.").metavar("KEY-RANGE").of(Type::Integer),
+    option("--key-distribution", "How keys are chosen: 'none' for records without a key, 'range' for each key in turn, or 'random'.").metavar("KEY-DISTRIBUTION").choices(&["none", "range", "random"]).default("none"),
+    option("--random-seed", "Seed of the random keys and payloads. Runs with the same seed send the same records.").metavar("RANDOM-SEED").of(Type::Long).default("0"),
 ];

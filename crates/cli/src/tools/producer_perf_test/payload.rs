@@ -1,4 +1,4 @@
-//! The values of the records.
+//! The keys and values of the records.
 
 use std::{
     fs::File,
@@ -23,12 +23,12 @@ use crate::{
 /// The largest payload file.
 const MAX_FILE_BYTES: u64 = 256 << 20;
 
-/// A sequence of values. It is the same in each run.
+/// A sequence of values. It is the same in each run with the same seed.
 pub(super) enum Payloads {
     /// Random letters. The buffer has the size of a value.
-    Letters(SplitMix, Vec<u8>),
+    Letters(Vec<u8>),
     /// Random choices from a list that is not empty.
-    Choices(SplitMix, Vec<Box<[u8]>>),
+    Choices(Vec<Box<[u8]>>),
     /// The index of each record in decimal. The buffer has room for every `u64`.
     Monotonic([u8; 20]),
 }
@@ -37,7 +37,7 @@ impl Payloads {
     pub(super) fn of(matches: &Matches, out: &Sink) -> Result<Self, Exception> {
         if let Some(size) = matches.integer("--record-size") {
             check_record_size(size.saturate())?;
-            return Ok(Self::Letters(SplitMix::default(), vec![0; size.saturate()]));
+            return Ok(Self::Letters(vec![0; size.saturate()]));
         }
         let Some(file) = matches.value("--payload-file") else {
             return Ok(Self::Monotonic([0; 20]));
@@ -56,17 +56,17 @@ impl Payloads {
             let message = "No payload file, record size or payload-monotonic option provided.";
             return Err(Exception::illegal_argument(message));
         }
-        Ok(Self::Choices(SplitMix::default(), choices))
+        Ok(Self::Choices(choices))
     }
 
     /// The next value, for the record with the number `index`.
-    pub(super) fn next(&mut self, index: u64) -> &[u8] {
+    pub(super) fn next(&mut self, index: u64, random: &mut SplitMix) -> &[u8] {
         match self {
-            Self::Letters(random, buffer) => {
+            Self::Letters(buffer) => {
                 random.fill_with_letters(buffer);
                 buffer
             }
-            Self::Choices(random, choices) => {
+            Self::Choices(choices) => {
                 let chosen: usize = random.below(choices.len().saturate()).saturate();
                 choices.get(chosen).map_or(&[], |choice| choice)
             }
@@ -80,6 +80,36 @@ impl Payloads {
                 }
                 digits
             }
+        }
+    }
+}
+
+/// The keys of the records: decimal numbers below a bound, which is at least 1.
+#[derive(Clone, Copy)]
+pub(super) enum Keys {
+    None,
+    InTurn(u32),
+    Random(u32),
+}
+
+impl Keys {
+    pub(super) fn of(matches: &Matches) -> Self {
+        let bound = matches
+            .integer("--record-key-range")
+            .map(Saturate::saturate);
+        match (matches.value("--key-distribution"), bound) {
+            (Some("range"), Some(bound)) => Self::InTurn(bound),
+            (Some("random"), Some(bound)) => Self::Random(bound),
+            _ => Self::None,
+        }
+    }
+
+    /// The key of the record with the number `index`.
+    pub(super) fn next(self, index: u64, random: &mut SplitMix) -> Option<String> {
+        match self {
+            Self::None => None,
+            Self::InTurn(bound) => Some((index % u64::from(bound)).to_string()),
+            Self::Random(bound) => Some(random.below(bound).to_string()),
         }
     }
 }
@@ -130,7 +160,10 @@ mod tests {
     fn monotonic_payloads_are_decimal() {
         let mut payloads = Payloads::Monotonic([0; 20]);
         for index in [0, 9, 10, 1234, u64::MAX, 7] {
-            assert_eq!(payloads.next(index), index.to_string().as_bytes());
+            assert_eq!(
+                payloads.next(index, &mut SplitMix::default()),
+                index.to_string().as_bytes()
+            );
         }
     }
 }

@@ -5,13 +5,13 @@ use std::hash::{BuildHasher, RandomState};
 use ottla_config::Properties;
 use ottla_types::{Saturate, Uuid};
 
-use super::payload::Payloads;
+use super::payload::{Keys, Payloads};
 use crate::{
     args::argparse::Matches,
     io::{Io, Sink},
     java::exception::Exception,
     properties::{load_verbatim, producer::ProducerSettings, resolve},
-    shared::perf::throttle::Throttle,
+    shared::perf::{random::SplitMix, throttle::Throttle},
 };
 
 const DEFAULT_TRANSACTION_MS: i64 = 3000;
@@ -22,6 +22,9 @@ pub(super) struct Settings {
     /// The number of records before the steady state, if there is one.
     pub(super) warmup: Option<u64>,
     pub(super) payloads: Payloads,
+    pub(super) keys: Keys,
+    /// The generator of both values and keys.
+    pub(super) random: SplitMix,
     pub(super) throttle: Throttle,
     pub(super) interval_ms: u64,
     /// The duration of each transaction, if the producer is transactional.
@@ -60,6 +63,12 @@ pub(super) fn mistake(matches: &Matches) -> Option<String> {
         exclusive("--command-config", "--producer.config"),
         positive("--transaction-duration-ms"),
         positive("--reporting-interval"),
+        positive("--record-key-range"),
+        match (matches.value("--key-distribution") == Some("none"), matches.has("--record-key-range")) {
+            (false, false) => Some("--record-key-range is required when --key-distribution is 'range' or 'random'.".to_owned()),
+            (true, true) => Some("--key-distribution must be 'range' or 'random' when --record-key-range is specified.".to_owned()),
+            _ => None,
+        },
     ];
     mistakes.into_iter().flatten().next()
 }
@@ -76,6 +85,8 @@ impl Settings {
             records: number("--num-records"),
             warmup: Some(number("--warmup-records")).filter(|records| *records > 0),
             payloads,
+            keys: Keys::of(matches),
+            random: SplitMix::new(matches.long("--random-seed").unwrap_or_default()),
             throttle: Throttle {
                 rate: matches.double("--throughput").unwrap_or(-1.0),
             },

@@ -21,6 +21,7 @@ const ARGUMENTS: &[Argument] = &[
     flag("--enable-autocommit", "Enable offset auto-commit on consumer"),
     option("--reset-policy", "Set reset policy (must be either 'earliest', 'latest', or 'none')").metavar("RESET-POLICY").default("earliest"),
     option("--assignment-strategy", "Set assignment strategy (e.g. org.apache.kafka.clients.consumer.RoundRobinAssignor); only used if the group protocol is CLASSIC").metavar("ASSIGNMENT-STRATEGY").default("org.apache.kafka.clients.consumer.RangeAssignor"),
+    option("--close-timeout", "Time in milliseconds that the consumer may take to commit and leave its group").metavar("CLOSE-TIMEOUT-MS").of(Type::Integer).default("30000"),
     option("--consumer.config", "(DEPRECATED) Consumer config properties file. This option will be removed in a future version. Use --command-config instead").metavar("CONFIG-FILE"),
     option("--command-config", "Config properties file (config options shared with command line parameters will be overridden).").metavar("CONFIG-FILE"),
 ];
