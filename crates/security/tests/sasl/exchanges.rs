@@ -50,6 +50,38 @@ fn only_the_right_password_logs_in_and_none_is_shown() {
 }
 
 #[test]
+fn a_scram_client_may_repeat_its_own_nonce_and_add_nothing_else() {
+    use aws_lc_rs::{digest, hmac};
+    let world = World::with(&[]);
+    let server = Server::new("A", &listener(), &world.host()).unwrap();
+    let sign = |key: &[u8], text: &str| {
+        hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), text.as_bytes())
+    };
+    // In `form`, `%` stands for the nonce of the server's challenge.
+    let logs_in = |form: &str, password: &[u8]| {
+        let mut exchange = server.exchange(Mechanism::Scram(Hash::Sha256)).unwrap();
+        let mut send = |text: String| exchange.step(text.as_bytes(), world.now(), &*world);
+        let first = "n=a=3Db=2Cc,r=own";
+        let challenge = send(format!("n,,{first}")).unwrap().token.unwrap();
+        let challenge = String::from_utf8(challenge).unwrap();
+        let nonce = &challenge[2..challenge.find(',').unwrap()];
+        let last = format!("c=biws,r={}", form.replace('%', nonce));
+        let salted = Hash::Sha256.salted_password(password, b"salt", 4096);
+        let key = sign(&salted, "Client Key");
+        let stored = digest::digest(&digest::SHA256, key.as_ref());
+        let signature = sign(stored.as_ref(), &format!("{first},{challenge},{last}"));
+        let pairs = key.as_ref().iter().zip(signature.as_ref());
+        let proof = STANDARD.encode(Vec::from_iter(pairs.map(|(a, b)| a ^ b)));
+        send(format!("{last},p={proof}")).is_ok_and(|step| step.identity.is_some())
+    };
+    assert!(logs_in("%", b"pencil") && logs_in("own%", b"pencil"));
+    assert!(!logs_in("own%", b"pen"));
+    for form in ["x%", "ow%", "ownown%", "%own", "own", "ownown"] {
+        assert!(!logs_in(form, b"pencil"), "{form}");
+    }
+}
+
+#[test]
 fn an_unknown_scram_user_gets_a_stable_salt_of_its_own() {
     let world = World::with(&[]);
     let server = Server::new("A", &listener(), &world.host()).unwrap();

@@ -32,10 +32,21 @@ pub(crate) struct Challenged {
     user: String,
     is_token: bool,
     header: String,
+    /// The client's nonce, followed by the server's.
     nonce: String,
+    client_nonce_len: usize,
     salt: Vec<u8>,
     /// The first messages of both sides, as the proof covers them.
     messages: String,
+}
+
+impl Challenged {
+    /// Whether the nonce of a final message belongs to this exchange. librdkafka before 2.6.1 puts its own nonce in
+    /// front once more. The proof covers the server's nonce either way.
+    fn is_own_nonce(&self, nonce: &str) -> bool {
+        let prefix = nonce.strip_suffix(&self.nonce);
+        prefix.is_some_and(|it| it.is_empty() || it == &self.nonce[..self.client_nonce_len])
+    }
 }
 
 impl Verifier {
@@ -63,6 +74,7 @@ impl Verifier {
             messages: format!("{},{challenge}", first.bare),
             header: first.header.to_owned(),
             is_token: first.is_token,
+            client_nonce_len: first.nonce.len(),
             user: first.user,
             nonce,
             salt,
@@ -79,7 +91,7 @@ impl Verifier {
         accounts: &dyn Accounts,
     ) -> Result<Step, Rejection> {
         let last = ClientFinal::parse(message).ok_or_else(|| malformed("final"))?;
-        if last.nonce != state.nonce || last.header != state.header.as_bytes() {
+        if !state.is_own_nonce(last.nonce) || last.header != state.header.as_bytes() {
             return Err(Rejection::private(
                 "the final SCRAM message has another nonce or header than the first",
             ));
