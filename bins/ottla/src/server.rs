@@ -197,7 +197,8 @@ pub(crate) fn load(arguments: Arguments, environment: Environment) -> Result<Loa
     let (_, warnings) = sources
         .variable_settings()
         .map_err(|error| error.to_string())?;
-    let mut loaded = sources.load().map_err(|error| {
+    let host = ottla_login::System::from_environment();
+    let mut loaded = sources.load_with(&host).map_err(|error| {
         // The escapes of a variable may be the cause.
         let changed = warnings
             .iter()

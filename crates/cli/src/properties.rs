@@ -21,7 +21,7 @@ pub(crate) fn load(path: &str) -> Result<Properties, Exception> {
 
 /// Resolves the references to `config.providers`, and trims the values.
 pub(crate) fn resolve(properties: Properties) -> Result<Properties, Exception> {
-    Ok(properties.resolve(&variables())?)
+    Ok(properties.resolve_with(&variables(), &ottla_login::System::from_environment())?)
 }
 
 /// The environment variables of the process that are text. As in Java, `KAFKA_` variables count even if they are not.

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use ottla_security::sasl::Host;
+
 use crate::{
     error::ConfigError,
     node::broker::BrokerConfig,
@@ -29,7 +31,7 @@ pub struct Sources {
     /// interface.
     pub file: Option<Properties>,
     /// Names and values of environment variables. Only `CLUSTER_ID` and those that begin with `KAFKA_` have
-    /// an effect, and those that the environment provider is asked for. As in Apache Kafka's image, the value of a
+    /// an effect, and those that a provider of `config.providers` reads. As in Apache Kafka's image, the value of a
     /// `KAFKA_` variable has the syntax of a properties file.
     pub environment: Vec<(String, String)>,
     /// Keys and values of the command line, which take precedence over all others.
@@ -90,6 +92,18 @@ impl Sources {
     /// # Errors
     /// The first error, in Apache Kafka's order of checks and with its message.
     pub fn load(self) -> Result<Loaded, ConfigError> {
+        self.load_on(None)
+    }
+
+    /// Like [`Self::load`], and reads references to Kubernetes objects through `host`.
+    ///
+    /// # Errors
+    /// The errors of [`Self::load`], and [`ConfigError::Provider`] if an object cannot be read.
+    pub fn load_with(self, host: &dyn Host) -> Result<Loaded, ConfigError> {
+        self.load_on(Some(host))
+    }
+
+    fn load_on(self, host: Option<&dyn Host>) -> Result<Loaded, ConfigError> {
         let environment::Settings {
             keys,
             mut variables,
@@ -121,6 +135,7 @@ impl Sources {
             &mut given,
             &mut references,
             &self.environment,
+            host,
         )?);
         warnings.extend(paths::resolve(&mut given, &literal, file.is_latin_1));
         let names_dirs = given.contains_key("log.dirs") || given.contains_key("log.dir");
@@ -215,9 +230,12 @@ fn resolve_references(
     given: &mut ConfigMap,
     references: &mut ConfigMap,
     environment: &[(String, String)],
+    host: Option<&dyn Host>,
 ) -> Result<Vec<Warning>, ConfigError> {
-    let providers = Providers::new(given, environment)?;
-    let mut warnings = Vec::new();
+    let providers = Providers::new(given, environment, host)?;
+    let reason = "Ottla does not load Java plugins, and no value refers to this provider";
+    let unused = providers.unavailable_keys();
+    let mut warnings = Vec::from_iter(unused.map(|key| Warning::NoEffect { key, reason }));
     for (key, text) in given {
         if references.contains_key(key) {
             continue;

@@ -5,6 +5,8 @@ use std::{
     fmt::{self, Write as _},
 };
 
+use ottla_security::sasl::Host;
+
 use self::providers::Providers;
 use crate::{error::ConfigError, schema::value::is_invisible, terms::ConfigMap};
 
@@ -75,8 +77,28 @@ impl Properties {
     ///
     /// # Errors
     /// [`ConfigError::Provider`] if a provider or a reference is invalid.
-    pub fn resolve(mut self, environment: &[(String, String)]) -> Result<Self, ConfigError> {
-        let providers = Providers::new(&self.to_map(), environment)?;
+    pub fn resolve(self, environment: &[(String, String)]) -> Result<Self, ConfigError> {
+        self.resolve_on(environment, None)
+    }
+
+    /// Like [`Self::resolve`], and reads references to Kubernetes objects through `host`.
+    ///
+    /// # Errors
+    /// [`ConfigError::Provider`] if a provider or a reference is invalid, or an object cannot be read.
+    pub fn resolve_with(
+        self,
+        environment: &[(String, String)],
+        host: &dyn Host,
+    ) -> Result<Self, ConfigError> {
+        self.resolve_on(environment, Some(host))
+    }
+
+    fn resolve_on(
+        mut self,
+        environment: &[(String, String)],
+        host: Option<&dyn Host>,
+    ) -> Result<Self, ConfigError> {
+        let providers = Providers::new(&self.to_map(), environment, host)?;
         for Entry { key, value, .. } in &mut self.entries {
             if !self.references.contains_key(key)
                 && let Some(resolved) = providers.resolve(key, value)?

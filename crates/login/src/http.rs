@@ -1,4 +1,4 @@
-//! Requests to an OAuth provider.
+//! Requests to an OAuth provider, or to the API server of Kubernetes.
 
 use std::{io, time::Duration};
 
@@ -70,8 +70,12 @@ fn attempt(agent: &Agent, request: &HttpRequest) -> Result<Answer, ureq::Error> 
                 .send(form)
         }
         None => {
-            let get = agent.get(&request.url).header(accept.0, accept.1).config();
-            get.timeout_connect(connect_timeout)
+            let mut get = agent.get(&request.url).header(accept.0, accept.1);
+            if let Some(authorization) = &request.authorization {
+                get = get.header("Authorization", authorization.expose());
+            }
+            get.config()
+                .timeout_connect(connect_timeout)
                 .http_status_as_error(false)
                 .build()
                 .call()

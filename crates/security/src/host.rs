@@ -31,7 +31,7 @@ pub trait Host: fmt::Debug + Send + Sync {
     fn gssapi(&self) -> io::Result<Arc<dyn Gssapi>>;
 }
 
-/// A request to an OAuth provider.
+/// A request to an OAuth provider, or to another service that answers with JSON.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct HttpRequest {
@@ -39,6 +39,8 @@ pub struct HttpRequest {
     pub url: String,
     /// The `Authorization` header and the form of a POST request. `None` for a GET request.
     pub post: Option<(Secret, String)>,
+    /// The `Authorization` header of a GET request.
+    pub authorization: Option<Secret>,
     /// The `ssl.*` and `ottla.ssl.*` options of the login module, for `https`.
     pub ssl: BTreeMap<String, Secret>,
     /// The time limit for connecting.
@@ -58,6 +60,21 @@ const MAX_REASON_CHARS: usize = 500;
 const MIN_HIDDEN_BYTES: usize = 4;
 
 impl HttpRequest {
+    /// A GET request with one attempt, and 10 seconds each for the connection and the response.
+    #[must_use]
+    pub fn get(url: impl Into<String>) -> Self {
+        Self {
+            url: url.into(),
+            post: None,
+            authorization: None,
+            ssl: BTreeMap::new(),
+            connect_timeout: Duration::from_secs(10),
+            read_timeout: Duration::from_secs(10),
+            retry_backoff: Duration::ZERO,
+            retry_for: Duration::ZERO,
+        }
+    }
+
     /// The `error` and `error_description` in the body of a refusal (RFC 6749, 5.2), as one quoted line of bounded length.
     /// The request's credentials are hidden if the provider repeats them.
     #[must_use]
@@ -65,8 +82,10 @@ impl HttpRequest {
         let body: Value = serde_json::from_slice(body).ok()?;
         let parts = ["error", "error_description"].map(|name| body[name].as_str());
         let mut reason = Vec::from_iter(parts.into_iter().flatten()).join(": ");
-        if let Some((authorization, _)) = &self.post {
+        let of_post = self.post.as_ref().map(|(authorization, _)| authorization);
+        if let Some(authorization) = of_post.or(self.authorization.as_ref()) {
             let encoded = authorization.expose().trim_start_matches("Basic ");
+            let encoded = encoded.trim_start_matches("Bearer ");
             let decoded = STANDARD.decode(encoded).unwrap_or_default();
             let decoded = Secret::new(String::from_utf8_lossy(&decoded).into_owned());
             let secret = decoded.expose().split_once(':').map_or("", |(_, it)| it);
@@ -97,12 +116,7 @@ mod tests {
         let header = format!("Basic {}", STANDARD.encode("id:top%2Bsecret%2F1%3D"));
         let request = HttpRequest {
             post: Some((Secret::new(header), String::new())),
-            url: String::new(),
-            ssl: BTreeMap::new(),
-            connect_timeout: Duration::ZERO,
-            read_timeout: Duration::ZERO,
-            retry_backoff: Duration::ZERO,
-            retry_for: Duration::ZERO,
+            ..HttpRequest::get("")
         };
         let reason = request.refusal_reason(br#"{"error":"top+secret/1= is wrong"}"#);
         assert_eq!(reason.as_deref(), Some("\"[hidden] is wrong\""));

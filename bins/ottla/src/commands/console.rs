@@ -160,8 +160,12 @@ fn properties(arguments: &Arguments, environment: Environment) -> Result<Propert
     let Some(path) = &arguments.command_config else {
         return Ok(Properties::default());
     };
+    let (variables, host) = (
+        environment.into_variables(),
+        ottla_login::System::from_environment(),
+    );
     let properties =
-        Properties::decode(&read(path)?).and_then(|it| it.resolve(&environment.into_variables()));
+        Properties::decode(&read(path)?).and_then(|it| it.resolve_with(&variables, &host));
     properties.map_err(|error| format!("{}: {error}", path.display()))
 }
 

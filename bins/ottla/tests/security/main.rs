@@ -2,7 +2,9 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod audit;
+mod kubernetes;
 mod manual;
+mod mock;
 #[path = "../page/mod.rs"]
 mod page;
 mod quotas;

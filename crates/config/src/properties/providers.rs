@@ -1,6 +1,8 @@
-//! `config.providers`: replaces `${provider:path:key}` with a value from a file, a directory or the environment.
+//! `config.providers`: replaces `${provider:path:key}` with a value from a file, a directory, the environment or Kubernetes.
 //!
 //! Spec: KIP-421, KIP-632, KIP-887, KIP-993. Errors name the reference, never a provided value.
+
+mod kubernetes;
 
 use std::{
     collections::BTreeMap,
@@ -9,14 +11,17 @@ use std::{
     path::{Component, Path, PathBuf},
 };
 
-use ottla_security::jvm;
+use ottla_security::{jvm, sasl::Host};
+use ottla_types::text::Escaped;
 use regex::Regex;
 
+use self::kubernetes::{Kind, Kubernetes};
 use super::Properties;
 use crate::{error::ConfigError, schema::value::split_list, terms::ConfigMap};
 
 const PROVIDERS: &str = "config.providers";
 const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
+const STRIMZI_PACKAGE: &str = "io.strimzi.kafka.";
 
 /// The system property that lists the only provider classes which may be used.
 const ALLOWED_CLASSES: &str = "org.apache.kafka.automatic.config.providers";
@@ -28,6 +33,7 @@ const MAX_FILE_BYTES: u64 = 4 << 20;
 pub(crate) struct Providers<'a> {
     by_name: BTreeMap<String, Provider>,
     environment: &'a [(String, String)],
+    kubernetes: Kubernetes<'a>,
 }
 
 /// A provider with its `allowed.paths` (empty for all) or `allowlist.pattern`.
@@ -35,6 +41,10 @@ enum Provider {
     File(Vec<PathBuf>),
     Directory(Vec<PathBuf>),
     Environment(Option<Regex>),
+    /// Strimzi's provider, with its `separator`.
+    Kubernetes(Kind, String),
+    /// A Java plugin, by its class. Operators declare providers for all clusters, so only a reference to it is an error.
+    Unavailable(String),
     /// Apache Kafka starts with such a name, so only a reference to it is an error.
     WithoutClass,
 }
@@ -43,14 +53,17 @@ impl<'a> Providers<'a> {
     pub(crate) fn new(
         given: &ConfigMap,
         environment: &'a [(String, String)],
+        host: Option<&'a dyn Host>,
     ) -> Result<Self, ConfigError> {
         let mut by_name = BTreeMap::new();
         for name in names(given) {
             let prefix = format!("{PROVIDERS}.{name}");
             let setting = |key: &str| given.get(&format!("{prefix}.{key}")).map(|it| it.trim());
+            // A separator may consist of white space.
+            let separator = given.get(&format!("{prefix}.param.separator"));
             let provider = setting("class")
                 .map_or(Ok(()), |class| check_allowed(class, environment))
-                .and_then(|()| Provider::new(setting));
+                .and_then(|()| Provider::new(setting, separator.map(String::as_str)));
             by_name.insert(
                 name,
                 provider.map_err(|reason| ConfigError::Provider {
@@ -62,7 +75,15 @@ impl<'a> Providers<'a> {
         Ok(Self {
             by_name,
             environment,
+            kubernetes: Kubernetes::new(environment, host),
         })
+    }
+
+    /// The keys that name a class which is not built in.
+    pub(crate) fn unavailable_keys(&self) -> impl Iterator<Item = String> {
+        let all = self.by_name.iter();
+        all.filter(|(_, provider)| matches!(provider, Provider::Unavailable(_)))
+            .map(|(name, _)| format!("{PROVIDERS}.{name}.class"))
     }
 
     /// `text` with its references replaced; `None` if it has none. Replacements are not searched for references.
@@ -74,7 +95,7 @@ impl<'a> Providers<'a> {
         while let Some((before, name, target, after)) = next_reference(rest) {
             let reference = format!("${{{name}:{target}}}");
             let value = match self.by_name.get(name) {
-                Some(provider) => provider.get(target, self.environment),
+                Some(provider) => provider.get(target, self),
                 // A password may look like a reference.
                 None if is_secret(key) => Ok(reference.clone()),
                 None => Err(format!("{name} is not listed in {PROVIDERS}")),
@@ -108,7 +129,10 @@ fn check_allowed(class: &str, environment: &[(String, String)]) -> Result<(), St
 }
 
 impl Provider {
-    fn new<'a>(setting: impl Fn(&str) -> Option<&'a str>) -> Result<Self, String> {
+    fn new<'a>(
+        setting: impl Fn(&str) -> Option<&'a str>,
+        separator: Option<&str>,
+    ) -> Result<Self, String> {
         let Some(class) = setting("class") else {
             return Ok(Self::WithoutClass);
         };
@@ -123,18 +147,29 @@ impl Provider {
                 .transpose()
                 .map(Self::Environment)
                 .map_err(|error| format!("allowlist.pattern is invalid: {error}")),
-            _ => Err(format!(
-                "class {class} is not available. Use {PACKAGE}FileConfigProvider, DirectoryConfigProvider or \
-                 EnvVarConfigProvider"
-            )),
+            _ => Ok(
+                match class.strip_prefix(STRIMZI_PACKAGE).and_then(Kind::of_class) {
+                    Some(kind) => Self::Kubernetes(kind, separator.unwrap_or("\n").to_owned()),
+                    None => Self::Unavailable(class.to_owned()),
+                },
+            ),
         }
     }
 
     /// The value for `path:key` or `key`.
-    fn get(&self, target: &str, environment: &[(String, String)]) -> Result<String, String> {
+    fn get(&self, target: &str, all: &Providers<'_>) -> Result<String, String> {
         let (path, key) = target.split_once(':').unwrap_or(("", target));
         match self {
             Self::WithoutClass => Err("the class of the provider is not set".to_owned()),
+            Self::Unavailable(class) => Err(format!(
+                "class {} is not available, since Ottla does not load Java plugins. Use {PACKAGE}FileConfigProvider, \
+                 DirectoryConfigProvider or EnvVarConfigProvider, or {STRIMZI_PACKAGE}KubernetesSecretConfigProvider \
+                 or KubernetesConfigMapConfigProvider",
+                Escaped(class)
+            )),
+            Self::Kubernetes(kind, separator) => {
+                Ok(all.kubernetes.values(*kind, path, key)?.join(separator))
+            }
             Self::File(allowed) => {
                 let file = Properties::decode(&read(&permitted(allowed, path)?)?)
                     .map_err(|error| error.to_string())?;
@@ -155,7 +190,7 @@ impl Provider {
                 Err("the variable does not match allowlist.pattern".to_owned())
             }
             Self::Environment(_) => {
-                let variable = environment.iter().find(|(name, _)| name == key);
+                let variable = all.environment.iter().find(|(name, _)| name == key);
                 Ok(variable.ok_or("the variable is not set")?.1.clone())
             }
         }
@@ -177,8 +212,14 @@ pub(crate) fn is_secret(key: &str) -> bool {
 
 /// Whether `key` configures one of the providers of `given`.
 pub(crate) fn is_provider_key(given: &ConfigMap, key: &str) -> bool {
-    let settings = ["class", "param.allowed.paths", "param.allowlist.pattern"];
     names(given).iter().any(|name| {
+        let class = given.get(&format!("{PROVIDERS}.{name}.class"));
+        let settings: &[&str] = match class {
+            Some(class) if class.trim().starts_with(STRIMZI_PACKAGE) => {
+                &["class", "param.separator"]
+            }
+            _ => &["class", "param.allowed.paths", "param.allowlist.pattern"],
+        };
         key.strip_prefix(&format!("{PROVIDERS}.{name}."))
             .is_some_and(|rest| settings.contains(&rest))
     })
@@ -317,6 +358,18 @@ mod tests {
     }
 
     #[test]
+    fn a_java_provider_without_a_reference_gets_a_warning() {
+        let warnings = load("config.providers.e.class=com.example.Vault")
+            .unwrap()
+            .warnings;
+        let [warning] = &warnings[..] else {
+            panic!("{warnings:?}");
+        };
+        let expected = "config.providers.e.class has no effect: Ottla does not load Java plugins";
+        assert!(warning.to_string().starts_with(expected), "{warning}");
+    }
+
+    #[test]
     fn errors_name_the_cause_and_no_value() {
         for (setting, cause) in [
             ("broker.rack=${f:DIR/values:x}", "no such key"),
@@ -327,8 +380,8 @@ mod tests {
             ("broker.rack=${e:ZERO}", "not set"),
             ("broker.rack=${vault:a}", "not listed"),
             (
-                "config.providers.f.class=com.example.Vault",
-                "not available",
+                "config.providers.e.class=com.example.Vault\nssl.key.password=${e:a}",
+                "does not load Java plugins",
             ),
             ("num.partitions=${f:DIR/values:c}", "Not a number"),
             ("listeners=${f:DIR/values:c}", "[hidden]"),

@@ -45,7 +45,7 @@ impl Settings {
     }
 
     fn load(sources: Sources) -> Result<Self, ToolError> {
-        match sources.load() {
+        match sources.load_with(&ottla_login::System::from_environment()) {
             Ok(loaded) => Ok(Self {
                 config: loaded.config,
                 cluster_id: loaded.cluster_id,

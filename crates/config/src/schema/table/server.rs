@@ -22,7 +22,7 @@ rows! {
     Long "socket.connection.setup.timeout.max.ms" = "30000", Unchecked, Medium ReadOnly,
         "Upper limit to which `socket.connection.setup.timeout.ms` grows after failed attempts.";
     List "config.providers" = "", Items, Low ClusterWide,
-        "Names of the providers that resolve `${name:path:key}` at startup. Set `config.providers.NAME.class` to one of these classes in `org.apache.kafka.common.config.provider`: `FileConfigProvider` or `DirectoryConfigProvider` (restricted by `.param.allowed.paths`; files up to 4 MiB), or `EnvVarConfigProvider` (restricted by `.param.allowlist.pattern`). An unresolved reference stops the start.";
+        "Names of the providers that resolve `${name:path:key}` at startup. Set `config.providers.NAME.class` to one of these classes in `org.apache.kafka.common.config.provider`: `FileConfigProvider` or `DirectoryConfigProvider` (restricted by `.param.allowed.paths`; files up to 4 MiB), or `EnvVarConfigProvider` (restricted by `.param.allowlist.pattern`). Strimzi's providers for Kubernetes are built in too. An unresolved reference stops the start.";
     String "authorizer.class.name" = "", Unchecked, Low ReadOnly, lacks "another authorizer than org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "org.apache.kafka.metadata.authorizer.StandardAuthorizer enforces ACLs, with the keys super.users and \
          allow.everyone.if.no.acl.found. Empty allows every request; any other class stops the start.";

@@ -54,13 +54,12 @@ impl Endpoint {
                         .unwrap_or(Duration::from_secs(5)))
                 };
                 Ok(Self::Http(HttpRequest {
-                    url: url.to_owned(),
-                    post: None,
                     ssl: ssl.map(|(key, it)| (key.to_owned(), it.into())).collect(),
                     connect_timeout: timeout("sasl.login.connect.timeout.ms")?,
                     read_timeout: timeout("sasl.login.read.timeout.ms")?,
                     retry_backoff: millis(properties, &format!("{retry}.backoff.ms"), 100)?,
                     retry_for: millis(properties, &format!("{retry}.backoff.max.ms"), 10_000)?,
+                    ..HttpRequest::get(url)
                 }))
             }
             _ => Err(invalid("The URL must begin with http:, https: or file:")),
