@@ -2,10 +2,10 @@
 
 use std::{io, time::Duration};
 
-use ottla_security::sasl::HttpRequest;
+use ottla_security::{Secret, sasl::HttpRequest};
 use ottla_tls::{
     Settings, https_agent,
-    ureq::{self, Agent},
+    ureq::{self, Agent, RequestBuilder},
 };
 
 use crate::MAX_BYTES;
@@ -17,6 +17,7 @@ pub(crate) fn send(request: &HttpRequest, settings: &Settings) -> io::Result<Str
     #[expect(clippy::disallowed_methods, reason = "this crate is the clock of SASL")]
     let begun = std::time::Instant::now();
     let mut backoff = request.retry_backoff.max(Duration::from_millis(1));
+    let mut retries = request.retries;
     loop {
         let (error, reason) = match attempt(&agent, request) {
             Ok(Answer::Accepted(body)) => return Ok(body),
@@ -32,7 +33,11 @@ pub(crate) fn send(request: &HttpRequest, settings: &Settings) -> io::Result<Str
             }
             _ => false,
         };
-        if !may_pass || begun.elapsed().saturating_add(backoff) > request.retry_for {
+        let is_last = match retries {
+            Some(left) => left == 0,
+            None => begun.elapsed().saturating_add(backoff) > request.retry_for,
+        };
+        if !may_pass || is_last {
             return Err(match reason {
                 Some(reason) => io::Error::other(format!("{error}; the provider says {reason}")),
                 None => io::Error::other(error),
@@ -43,7 +48,10 @@ pub(crate) fn send(request: &HttpRequest, settings: &Settings) -> io::Result<Str
             reason = "a backoff has no condition to wait on"
         )]
         std::thread::sleep(backoff);
-        backoff = backoff.saturating_mul(2);
+        match &mut retries {
+            Some(left) => *left -= 1,
+            None => backoff = backoff.saturating_mul(2),
+        }
     }
 }
 
@@ -55,31 +63,18 @@ enum Answer {
 }
 
 fn attempt(agent: &Agent, request: &HttpRequest) -> Result<Answer, ureq::Error> {
-    let accept = ("Accept", "application/json");
-    let connect_timeout = Some(request.connect_timeout);
     let mut response = match &request.post {
         Some((authorization, form)) => {
-            let post = agent.post(&request.url).header(accept.0, accept.1);
-            let post = post.header("Authorization", authorization.expose());
-            let post = post
-                .content_type("application/x-www-form-urlencoded")
-                .config();
-            post.timeout_connect(connect_timeout)
-                .http_status_as_error(false)
-                .build()
+            let post = prepare(agent.post(&request.url), request, Some(authorization));
+            post.content_type("application/x-www-form-urlencoded")
                 .send(form)
         }
-        None => {
-            let mut get = agent.get(&request.url).header(accept.0, accept.1);
-            if let Some(authorization) = &request.authorization {
-                get = get.header("Authorization", authorization.expose());
-            }
-            get.config()
-                .timeout_connect(connect_timeout)
-                .http_status_as_error(false)
-                .build()
-                .call()
-        }
+        None => prepare(
+            agent.get(&request.url),
+            request,
+            request.authorization.as_ref(),
+        )
+        .call(),
     }?;
     let status = response.status();
     let body = response.body_mut().with_config().limit(MAX_BYTES);
@@ -93,4 +88,22 @@ fn attempt(agent: &Agent, request: &HttpRequest) -> Result<Answer, ureq::Error> 
         .ok()
         .and_then(|body| request.refusal_reason(&body));
     Ok(Answer::Refused(status.as_u16(), reason))
+}
+
+/// Adds the headers and the time limit that all methods share.
+fn prepare<B>(
+    mut builder: RequestBuilder<B>,
+    request: &HttpRequest,
+    authorization: Option<&Secret>,
+) -> RequestBuilder<B> {
+    if request.accepts_json {
+        builder = builder.header("Accept", "application/json");
+    }
+    if let Some(authorization) = authorization.filter(|it| !it.expose().is_empty()) {
+        builder = builder.header("Authorization", authorization.expose());
+    }
+    let config = builder
+        .config()
+        .timeout_connect(Some(request.connect_timeout));
+    config.http_status_as_error(false).build()
 }

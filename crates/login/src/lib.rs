@@ -69,6 +69,8 @@ pub struct System {
     security_file: SecurityFile,
     /// The reason why the options or the security file cannot be read.
     error: Option<ConfigError>,
+    /// Whether [`Host::variable`] reads the environment of the process.
+    has_environment: bool,
 }
 
 impl System {
@@ -82,11 +84,13 @@ impl System {
     /// `JAVA_TOOL_OPTIONS`. [`Self::check`] reports their errors.
     #[must_use]
     pub fn from_environment() -> Self {
-        Self::with_variables(&|name| {
+        let mut system = Self::with_variables(&|name| {
             let applies = name != "EXTRA_ARGS" || HAS_EXTRA_ARGS.load(Ordering::Relaxed);
             let value = std::env::var_os(name).filter(|_| applies)?;
             Some(value.to_string_lossy().into_owned())
-        })
+        });
+        system.has_environment = true;
+        system
     }
 
     fn with_variables(variable: &dyn Fn(&str) -> Option<String>) -> Self {
@@ -115,6 +119,19 @@ impl System {
         let in_use = std::env::var_os("KRB5_CONFIG").unwrap_or_else(|| "/etc/krb5.conf".into());
         self.system_property("java.security.krb5.conf")
             .filter(|wanted| in_use != **wanted)
+    }
+
+    /// The TLS settings of a request, unless the JVM options forbid it.
+    #[cfg(feature = "tls")]
+    fn http_settings(&self, request: &HttpRequest) -> io::Result<ottla_tls::Settings> {
+        let url: ottla_tls::ureq::http::Uri = request.url.parse().map_err(io::Error::other)?;
+        self.check_proxy(&url).map_err(io::Error::other)?;
+        let get = |key: &str| request.ssl.get(key).map(|it| it.expose());
+        let settings = match url.scheme_str() {
+            Some("http") => ottla_tls::Settings::from_properties(get),
+            _ => self.tls_settings(TlsRole::Provider, get),
+        };
+        settings.map_err(io::Error::other)
     }
 
     /// This system in the form that SASL clients and servers take.
@@ -152,6 +169,11 @@ impl Host for System {
             .or_else(|| builtin_property(name))
     }
 
+    fn variable(&self, name: &str) -> Option<String> {
+        let value = std::env::var_os(name).filter(|_| self.has_environment)?;
+        Some(value.to_string_lossy().into_owned())
+    }
+
     fn read_file(&self, path: &str) -> io::Result<String> {
         read_file(path)
     }
@@ -164,14 +186,13 @@ impl Host for System {
 
     #[cfg(feature = "tls")]
     fn http(&self, request: &HttpRequest) -> io::Result<String> {
-        let url: ottla_tls::ureq::http::Uri = request.url.parse().map_err(io::Error::other)?;
-        self.check_proxy(&url).map_err(io::Error::other)?;
-        let get = |key: &str| request.ssl.get(key).map(|it| it.expose());
-        let settings = match url.scheme_str() {
-            Some("http") => ottla_tls::Settings::from_properties(get),
-            _ => self.tls_settings(TlsRole::Provider, get),
-        };
-        http::send(request, &settings.map_err(io::Error::other)?)
+        http::send(request, &self.http_settings(request)?)
+    }
+
+    #[cfg(feature = "tls")]
+    fn check_request(&self, request: &HttpRequest) -> io::Result<()> {
+        let agent = ottla_tls::https_agent(&self.http_settings(request)?, request.read_timeout);
+        agent.map(drop).map_err(io::Error::other)
     }
 
     #[cfg(not(feature = "tls"))]

@@ -13,6 +13,11 @@ pub trait Host: fmt::Debug + Send + Sync {
     /// The value of a Java system property, such as `-Dname=value` in `KAFKA_OPTS`.
     fn system_property(&self, name: &str) -> Option<String>;
 
+    /// The value of an environment variable. By default, none is set.
+    fn variable(&self, _name: &str) -> Option<String> {
+        None
+    }
+
     /// The content of a small text file.
     fn read_file(&self, path: &str) -> io::Result<String>;
 
@@ -27,6 +32,11 @@ pub trait Host: fmt::Debug + Send + Sync {
         Ok(())
     }
 
+    /// Fails if `request` cannot succeed with its URL and TLS settings. Nothing is sent.
+    fn check_request(&self, _request: &HttpRequest) -> io::Result<()> {
+        self.check_http()
+    }
+
     /// The Kerberos library.
     fn gssapi(&self) -> io::Result<Arc<dyn Gssapi>>;
 }
@@ -37,7 +47,7 @@ pub trait Host: fmt::Debug + Send + Sync {
 pub struct HttpRequest {
     /// The `http` or `https` URL.
     pub url: String,
-    /// The `Authorization` header and the form of a POST request. `None` for a GET request.
+    /// The `Authorization` header and the form of a POST request. `None` for a GET request. An empty header is not sent.
     pub post: Option<(Secret, String)>,
     /// The `Authorization` header of a GET request.
     pub authorization: Option<Secret>,
@@ -51,6 +61,10 @@ pub struct HttpRequest {
     pub retry_backoff: Duration,
     /// The time after which no further attempt starts.
     pub retry_for: Duration,
+    /// A number of retries, each after [`Self::retry_backoff`]. It replaces the doubling and [`Self::retry_for`].
+    pub retries: Option<u32>,
+    /// Whether the header `Accept: application/json` is sent.
+    pub accepts_json: bool,
 }
 
 /// The most characters of a provider's reason that are shown.
@@ -72,6 +86,8 @@ impl HttpRequest {
             read_timeout: Duration::from_secs(10),
             retry_backoff: Duration::ZERO,
             retry_for: Duration::ZERO,
+            retries: None,
+            accepts_json: true,
         }
     }
 
@@ -100,6 +116,18 @@ impl HttpRequest {
                 }
             }
         }
+        // The only field of an introspection request is a client's token.
+        if let Some((_, form)) = self
+            .post
+            .as_ref()
+            .filter(|it| !it.1.starts_with("grant_type="))
+        {
+            for (_, token) in
+                form_urlencoded::parse(form.as_bytes()).filter(|it| it.1.len() >= MIN_HIDDEN_BYTES)
+            {
+                reason = reason.replace(&*token, "[hidden]");
+            }
+        }
         if let Some((end, _)) = reason.char_indices().nth(MAX_REASON_CHARS) {
             reason.replace_range(end.., "...");
         }
@@ -110,6 +138,16 @@ impl HttpRequest {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_token_of_an_introspection_request_is_hidden() {
+        let request = HttpRequest {
+            post: Some((Secret::default(), "token=abc%2Fd".to_owned())),
+            ..HttpRequest::get("")
+        };
+        let reason = request.refusal_reason(br#"{"error":"abc/d is unknown"}"#);
+        assert_eq!(reason.as_deref(), Some("\"[hidden] is unknown\""));
+    }
 
     #[test]
     fn a_secret_is_hidden_in_its_decoded_form_too() {

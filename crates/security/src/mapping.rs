@@ -190,7 +190,7 @@ impl Replacement {
 }
 
 /// Rewrites the escapes that have another meaning in Java: its classes are ASCII only, and `\Q` quotes up to `\E`.
-fn translate(pattern: &str) -> String {
+pub(crate) fn translate(pattern: &str) -> String {
     let mut translated = String::new();
     let mut rest = pattern;
     while let Some((before, after)) = rest.split_once('\\') {

@@ -3,6 +3,8 @@
 //! The operator would wrongly assume that the node is protected. Therefore a node does not start
 //! with such a setting, and refuses it as dynamic configuration.
 
+use ottla_security::sasl::STRIMZI_PRINCIPAL_BUILDER;
+
 use super::{authorization::STANDARD_AUTHORIZER, broker::BrokerConfig, sasl::is_sasl_key};
 use crate::{
     error::MissingProtection,
@@ -60,6 +62,9 @@ impl BrokerConfig {
     #[must_use]
     pub fn missing_protections(&self) -> Vec<MissingProtection> {
         let given = self.layers().fixed.iter();
+        let given = given.filter(|(name, text)| {
+            (base_name(name), text.trim()) != ("principal.builder.class", STRIMZI_PRINCIPAL_BUILDER)
+        });
         let missing = given.filter_map(|(name, text)| {
             let key = find(Scope::Broker, base_name(name))?;
             let protection = match name.strip_prefix("listener.name.") {
@@ -205,6 +210,7 @@ mod tests {
         for (key, value) in [
             ("authorizer.class.name", ""),
             ("authorizer.class.name", STANDARD_AUTHORIZER),
+            ("principal.builder.class", STRIMZI_PRINCIPAL_BUILDER),
             ("ssl.client.auth", "none"),
             ("ssl.keystore.location", "/x"),
             ("sasl.enabled.mechanisms", "PLAIN"),

@@ -168,12 +168,13 @@ pub(crate) fn split_list(text: &str) -> Vec<String> {
     text.split(',').map(|item| item.trim().to_owned()).collect()
 }
 
-/// Whether a class comes with Apache Kafka or Java. With any other class, a node refuses to start, as Apache
+/// Whether a class comes with Apache Kafka or Java, or is built in. With any other class, a node refuses to start, as Apache
 /// Kafka does if it does not find the class, rather than run without a plugin on which the operator relies.
 fn known_class(name: &str) -> bool {
     ["org.apache.kafka.", "kafka.", "java."]
         .iter()
         .any(|package| name.starts_with(package))
+        || name == ottla_security::sasl::STRIMZI_PRINCIPAL_BUILDER
 }
 
 /// Replaces the decimal digits of other scripts, which Java accepts in integers.

@@ -5,7 +5,10 @@ use std::{fmt, sync::Arc, time::Duration};
 use super::{
     gssapi,
     mechanism::Mechanism,
-    oauth::client::{Bearer, LOGIN_HANDLERS},
+    oauth::{
+        client::{Bearer, LOGIN_HANDLERS},
+        strimzi,
+    },
     plain,
     scram::{self, Hash},
     settings::{Properties, Scope, class, text},
@@ -188,6 +191,7 @@ pub(super) fn check_login_classes(
     ];
     class(properties, "sasl.login.class", &logins)?;
     let handlers = match mechanism {
+        Mechanism::OAuthBearer if strimzi::has_login_handler(properties) => return Ok(()),
         Mechanism::OAuthBearer => LOGIN_HANDLERS,
         _ => &[],
     };

@@ -8,6 +8,7 @@ mod keys;
 mod message;
 pub(super) mod server;
 mod signed;
+pub(super) mod strimzi;
 mod unsecured;
 
 /// The user name in the claim `claim` of a JSON Web Token. The token is not verified, so rely on the name only after a

@@ -1,6 +1,6 @@
 //! PLAIN (RFC 4616).
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, fmt::Display};
 
 use super::{
     mechanism::Mechanism,
@@ -36,34 +36,49 @@ impl Users {
         Ok(Self(users.collect()))
     }
 
-    /// Checks a client's message: authorization id, user and password, separated by NUL.
+    /// Checks a client's message against the passwords.
     pub(super) fn verify(&self, message: &[u8]) -> Result<Step, Rejection> {
-        let parts: Vec<&[u8]> = message.splitn(4, |byte| *byte == 0).collect();
-        let [authorization_id, user, password] = parts[..] else {
-            return Err(Rejection::public(format_args!(
-                "Invalid SASL/PLAIN response: expected 3 tokens, got {}",
-                parts.len()
-            )));
-        };
-        for (part, name) in [(user, "username"), (password, "password")] {
-            if part.is_empty() {
-                let message = format!("Authentication failed: {name} not specified");
-                return Err(Rejection::public(message));
+        verify(message, |name, password| {
+            // An unknown user takes the same time. The empty stand-in matches no password.
+            let none = Secret::default();
+            match self.0.get(name).unwrap_or(&none).matches(password) {
+                true => Ok(Principal::user(name)),
+                false => Err(refusal(format_args!(
+                    "wrong password or unknown user {}",
+                    quoted(name)
+                ))),
             }
-        }
-        let name = String::from_utf8_lossy(user);
-        // An unknown user takes the same time. The empty stand-in matches no password.
-        let none = Secret::default();
-        if !self.0.get(&*name).unwrap_or(&none).matches(password) {
-            let cause = format!("wrong password or unknown user {}", quoted(&name));
-            let message = "Authentication failed: Invalid username or password";
-            return Err(Rejection::private(cause).with_message(message));
-        }
-        if !authorization_id.is_empty() && authorization_id != user {
-            return Err(Rejection::other_authorization_id());
-        }
-        let authentication = Authentication::Sasl(Mechanism::Plain);
-        let identity = Identity::new(Principal::user(&name), authentication);
-        Ok(Step::success(Vec::new(), identity, None))
+        })
     }
+}
+
+/// The rejection of a user name and password. Only the log gets the cause.
+pub(super) fn refusal(cause: impl Display) -> Rejection {
+    Rejection::private(cause).with_message("Authentication failed: Invalid username or password")
+}
+
+/// Checks a client's message: authorization id, user and password, separated by NUL. `check` gets the last two.
+pub(super) fn verify(
+    message: &[u8],
+    check: impl FnOnce(&str, &[u8]) -> Result<Principal, Rejection>,
+) -> Result<Step, Rejection> {
+    let parts: Vec<&[u8]> = message.splitn(4, |byte| *byte == 0).collect();
+    let [authorization_id, user, password] = parts[..] else {
+        return Err(Rejection::public(format_args!(
+            "Invalid SASL/PLAIN response: expected 3 tokens, got {}",
+            parts.len()
+        )));
+    };
+    for (part, name) in [(user, "username"), (password, "password")] {
+        if part.is_empty() {
+            let message = format!("Authentication failed: {name} not specified");
+            return Err(Rejection::public(message));
+        }
+    }
+    let principal = check(&String::from_utf8_lossy(user), password)?;
+    if !authorization_id.is_empty() && authorization_id != user {
+        return Err(Rejection::other_authorization_id());
+    }
+    let identity = Identity::new(principal, Authentication::Sasl(Mechanism::Plain));
+    Ok(Step::success(Vec::new(), identity, None))
 }

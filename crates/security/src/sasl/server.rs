@@ -7,11 +7,12 @@ use ottla_types::WallMs;
 use super::{
     gssapi,
     mechanism::Mechanism,
-    oauth, plain, scram,
+    oauth::{self, strimzi},
+    plain, scram,
     settings::{PER_MECHANISM, Properties, Scope, class, list, millis, number, text},
     step::{Accounts, Rejection, Step},
 };
-use crate::{Secret, config_error::ConfigError, host::Host};
+use crate::{Secret, config_error::ConfigError, host::Host, jaas};
 
 const HANDLER_KEY: &str = "sasl.server.callback.handler.class";
 
@@ -33,6 +34,7 @@ struct Enabled {
 #[derive(Debug)]
 enum Verifier {
     Plain(plain::Users),
+    OAuthOverPlain(Box<strimzi::OverPlain>),
     Scram(scram::server::Verifier),
     OAuth(Box<oauth::server::Verifier>),
     Gssapi(gssapi::Acceptor),
@@ -57,12 +59,19 @@ impl Server {
                 .map_err(|it| scope.locate(it))?,
             warnings: Vec::new(),
         };
+        let has_builder =
+            text(&scope.properties, "principal.builder.class") == Some(strimzi::BUILDER);
         for name in list(names) {
             let mechanism = Mechanism::configured(&scope.full_key(key), name)?;
             if server.exchange(mechanism).is_none() {
                 let scope = Scope::new(broker, listener, Some(mechanism));
-                let enabled =
-                    Enabled::new(mechanism, &scope, host).map_err(|it| scope.locate(it))?;
+                let mut warnings = Vec::new();
+                let enabled = Enabled::new(mechanism, &scope, host, has_builder, &mut warnings)
+                    .map_err(|it| scope.locate(it))?;
+                let entry = scope.full_key(jaas::KEY);
+                server
+                    .warnings
+                    .extend(warnings.iter().map(|it| format!("{entry}: {it}")));
                 if matches!(&enabled.verifier, Verifier::OAuth(it) if it.is_unsecured()) {
                     server.warnings.push(format!(
                         "Listener {listener} accepts unsigned OAuth tokens: any client can log in as any user."
@@ -92,7 +101,8 @@ impl Server {
         self.enabled.iter().map(|enabled| enabled.mechanism)
     }
 
-    /// The claim of an OAuth token that has the user name. `None` if OAUTHBEARER is not enabled.
+    /// The claim of an OAuth token that has the user name. `None` if OAUTHBEARER is not enabled, and empty if the
+    /// name is not simply the value of one claim.
     #[must_use]
     pub fn token_user_claim(&self) -> Option<&str> {
         self.enabled.iter().find_map(|it| match &it.verifier {
@@ -139,12 +149,23 @@ fn request_max_bytes(properties: &Properties) -> Result<usize, ConfigError> {
 }
 
 impl Enabled {
-    fn new(mechanism: Mechanism, scope: &Scope, host: &Arc<dyn Host>) -> Result<Self, ConfigError> {
+    /// `has_builder` says whether the listener has Strimzi's principal builder.
+    fn new(
+        mechanism: Mechanism,
+        scope: &Scope,
+        host: &Arc<dyn Host>,
+        has_builder: bool,
+        warnings: &mut Vec<String>,
+    ) -> Result<Self, ConfigError> {
         let properties = &scope.properties;
         super::client::check_login_classes(mechanism, properties)?;
         let handler = |known: &[&str]| class(properties, HANDLER_KEY, known).map(drop);
         let modules = scope.modules(&**host)?;
         let verifier = match mechanism {
+            Mechanism::Plain if text(properties, HANDLER_KEY) == Some(strimzi::PLAIN_VALIDATOR) => {
+                let verifier = strimzi::OverPlain::new(&modules, has_builder, host, warnings)?;
+                Verifier::OAuthOverPlain(Box::new(verifier))
+            }
             Mechanism::Plain => {
                 handler(&["plain.internals.PlainServerCallbackHandler"])?;
                 Verifier::Plain(plain::Users::new(&modules)?)
@@ -155,8 +176,13 @@ impl Enabled {
                 Verifier::Scram(scram::server::Verifier { hash, token_key })
             }
             Mechanism::OAuthBearer => {
-                let verifier =
-                    oauth::server::Verifier::new(HANDLER_KEY, properties, &modules, host)?;
+                let verifier = oauth::server::Verifier::new(
+                    HANDLER_KEY,
+                    properties,
+                    &modules,
+                    host,
+                    warnings,
+                )?;
                 Verifier::OAuth(Box::new(verifier))
             }
             Mechanism::Gssapi => {
@@ -209,6 +235,7 @@ impl ServerExchange {
     /// Answers the client's next token. The exchange ends with an error, or with a step that has an identity.
     ///
     /// GSSAPI reads the keytab here. OAUTHBEARER may fetch the provider's keys, but in only one exchange at a time.
+    /// Strimzi's handlers may ask the provider in each exchange.
     pub fn step(
         &mut self,
         token: &[u8],
@@ -218,6 +245,7 @@ impl ServerExchange {
         let state = std::mem::replace(&mut self.state, State::Ended);
         let (state, step) = match (state, &self.enabled.verifier) {
             (State::New, Verifier::Plain(users)) => return users.verify(token),
+            (State::New, Verifier::OAuthOverPlain(verifier)) => return verifier.verify(token, now),
             (State::New, Verifier::Scram(verifier)) => {
                 let (challenged, step) = verifier.challenge(token, accounts)?;
                 (State::Scram(challenged), step)

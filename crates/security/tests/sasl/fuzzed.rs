@@ -3,7 +3,7 @@
 use ottla_security::{
     jaas::{parse_file, parse_setting},
     kerberos::NameRules,
-    sasl::{Client, Host as _, Server},
+    sasl::{Client, Host as _, Mechanism, Server},
 };
 
 use super::world::{World, listener, properties};
@@ -50,4 +50,43 @@ pub(crate) fn sasl(data: &[u8]) {
         .exchange("host");
     // No input can know the client's nonce.
     assert!(tokens().all(|token| exchange.step(token) != Ok(None)));
+}
+
+/// The input has a line each for `oauth.custom.claim.check`, `oauth.username.claim` and the introspected claims.
+pub(crate) fn claim_check(data: &[u8]) {
+    let text = String::from_utf8_lossy(data);
+    let lines = text.lines().chain(std::iter::repeat(""));
+    let names = [
+        "oauth.custom.claim.check",
+        "oauth.username.claim",
+        "http://provider",
+    ];
+    let world = World::with(&[]);
+    let texts = names
+        .into_iter()
+        .zip(lines)
+        .map(|(name, text)| (name.to_owned(), text.to_owned()));
+    world.0.lock().unwrap().texts.extend(texts);
+    let broker = properties(&[
+        ("sasl.enabled.mechanisms", "OAUTHBEARER"),
+        (
+            "oauthbearer.sasl.jaas.config",
+            "~.oauthbearer.OAuthBearerLoginModule required oauth.check.issuer=false \
+             oauth.introspection.endpoint.uri='http://provider';",
+        ),
+        (
+            "oauthbearer.sasl.server.callback.handler.class",
+            "io.strimzi.kafka.oauth.server.JaasServerOauthValidatorCallbackHandler",
+        ),
+    ]);
+    let Ok(server) = Server::new("A", &broker, &world.host()) else {
+        return;
+    };
+    let mut exchange = server.exchange(Mechanism::OAuthBearer).unwrap();
+    let step = exchange.step(b"n,,\x01auth=Bearer a\x01\x01", world.now(), &*world);
+    assert!(
+        step.unwrap()
+            .identity
+            .is_none_or(|it| !it.principal.name().is_empty())
+    );
 }

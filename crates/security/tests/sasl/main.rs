@@ -12,6 +12,8 @@ mod names;
 mod oauth;
 #[path = "../../../../fuzz/replay.rs"]
 mod replay;
+#[cfg(feature = "tls")]
+mod strimzi;
 mod world;
 
 use serde_json::Value;
@@ -27,6 +29,7 @@ fn recording(name: &str) -> Vec<Value> {
 
 #[test]
 fn the_fuzz_corpora_cause_no_panic() {
+    replay::replay("claim_check", fuzzed::claim_check);
     replay::replay("jaas", fuzzed::jaas);
     replay::replay("kerberos_rules", fuzzed::kerberos_rules);
     replay::replay("sasl", fuzzed::sasl);

@@ -44,22 +44,22 @@ fn token(header: &Value, changes: &Value, sign: impl Fn(&[u8]) -> Vec<u8>) -> St
     format!("{signed}.{}", encode(sign(signed.as_bytes())))
 }
 
-struct Curve(EcdsaKeyPair, &'static str);
+pub(crate) struct Curve(EcdsaKeyPair, &'static str);
 
 impl Curve {
-    fn new(id: &'static str) -> Self {
+    pub(crate) fn new(id: &'static str) -> Self {
         Self(
             EcdsaKeyPair::generate(&ECDSA_P256_SHA256_FIXED_SIGNING).unwrap(),
             id,
         )
     }
 
-    fn jwk(&self) -> Value {
+    pub(crate) fn jwk(&self) -> Value {
         let (x, y) = self.0.public_key().as_ref()[1..].split_at(32);
         json!({"kty": "EC", "kid": self.1, "crv": "P-256", "x": encode(x), "y": encode(y)})
     }
 
-    fn token(&self, changes: &Value) -> String {
+    pub(crate) fn token(&self, changes: &Value) -> String {
         let sign = |signed: &[u8]| {
             self.0
                 .sign(&SystemRandom::new(), signed)

@@ -25,7 +25,7 @@ pub(crate) struct World(pub(crate) Mutex<Outside>);
 
 #[derive(Debug, Default)]
 pub(crate) struct Outside {
-    /// System properties, files and HTTP responses, by name, path and URL.
+    /// System properties, files and HTTP responses, by name, path and URL. `$NAME` is a variable.
     pub(crate) texts: BTreeMap<String, String>,
     pub(crate) requests: Vec<HttpRequest>,
     pub(crate) elapsed_seconds: i64,
@@ -60,6 +60,10 @@ impl World {
 impl Host for World {
     fn system_property(&self, name: &str) -> Option<String> {
         self.0.lock().unwrap().texts.get(name).cloned()
+    }
+
+    fn variable(&self, name: &str) -> Option<String> {
+        self.system_property(&format!("${name}"))
     }
 
     fn read_file(&self, path: &str) -> io::Result<String> {

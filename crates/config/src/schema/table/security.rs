@@ -10,7 +10,7 @@ rows! {
     String "security.providers" = null, Unchecked, Low ReadOnly,
         "Java security provider classes.";
     Class "principal.builder.class" = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", Unchecked, Medium PerBroker, lacks "principals of a custom builder",
-        "Class that turns an authenticated peer into a principal.";
+        "Class that turns an authenticated peer into a principal. Apart from the default, only Strimzi's `io.strimzi.kafka.oauth.server.OAuthKafkaPrincipalBuilder` is built in, and it cannot be set dynamically.";
     String "ssl.client.auth" = "none", OneOf(&["required", "requested", "none"]), Medium PerBroker,
         "Whether clients must show a certificate: `required`, `requested` or `none`. SASL_SSL listeners need the listener prefix.";
     String "ssl.principal.mapping.rules" = "DEFAULT", Unchecked, Low ReadOnly,

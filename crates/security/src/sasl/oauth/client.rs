@@ -7,7 +7,7 @@ use ottla_types::WallMs;
 use serde_json::Value;
 use tracing::warn;
 
-use super::{endpoint::Endpoint, jwt::Jwt, message, unsecured};
+use super::{endpoint::Endpoint, jwt::Jwt, message, strimzi, unsecured};
 use crate::{
     Secret,
     config_error::ConfigError,
@@ -44,6 +44,7 @@ pub(crate) struct Bearer {
 #[derive(Debug)]
 enum Source {
     Unsecured(unsecured::Issuer),
+    Fixed(Secret),
     File(String),
     Provider(Box<Provider>),
 }
@@ -55,12 +56,19 @@ impl Bearer {
         host: &Arc<dyn Host>,
     ) -> Result<Self, ConfigError> {
         let module = module(modules)?;
-        let handler = class(
-            properties,
-            "sasl.login.callback.handler.class",
-            LOGIN_HANDLERS,
-        )?;
-        let (source, prefix) = if handler == Some(PROVIDER_LOGIN) {
+        let handler = || {
+            class(
+                properties,
+                "sasl.login.callback.handler.class",
+                LOGIN_HANDLERS,
+            )
+        };
+        let (source, prefix) = if strimzi::has_login_handler(properties) {
+            (
+                Source::of_strimzi(properties, module, host)?,
+                strimzi::EXTENSION_PREFIX,
+            )
+        } else if handler()? == Some(PROVIDER_LOGIN) {
             (
                 Source::of_provider(properties, module, &**host)?,
                 "extension_",
@@ -95,6 +103,7 @@ impl Bearer {
     pub(crate) fn message(&self) -> Result<Vec<u8>, LoginError> {
         let token = match &self.source {
             Source::Unsecured(issuer) => Ok(issuer.token(self.host.now())),
+            Source::Fixed(token) => Ok(token.clone()),
             Source::File(path) => read_token(path, &*self.host),
             Source::Provider(provider) => provider.token(&*self.host),
         };
@@ -104,6 +113,23 @@ impl Bearer {
 }
 
 impl Source {
+    fn of_strimzi(
+        properties: &Properties,
+        module: &Module,
+        host: &Arc<dyn Host>,
+    ) -> Result<Self, ConfigError> {
+        Ok(match strimzi::Login::new(module, host)? {
+            strimzi::Login::Token(token) => Self::Fixed(token),
+            strimzi::Login::File(path) => {
+                read_token(&path, &**host).map_err(|reason| ConfigError::new(jaas::KEY, reason))?;
+                Self::File(path)
+            }
+            strimzi::Login::Request(request) => {
+                Self::Provider(Box::new(Provider::with_request(*request, properties)?))
+            }
+        })
+    }
+
     fn of_provider(
         properties: &Properties,
         module: &Module,
@@ -149,7 +175,7 @@ impl Source {
     }
 }
 
-fn read_token(path: &str, host: &dyn Host) -> Result<Secret, String> {
+pub(super) fn read_token(path: &str, host: &dyn Host) -> Result<Secret, String> {
     let text = host.read_file(path).map(Secret::new);
     let text = text.map_err(|error| format!("{path} cannot be read: {error}"))?;
     let token = text.expose().trim_start_matches('\u{feff}').trim();
@@ -209,6 +235,10 @@ impl Provider {
             form += &format!("&scope={scope}");
         }
         request.post = Some((authorization.into(), form));
+        Self::with_request(request, properties)
+    }
+
+    fn with_request(request: HttpRequest, properties: &Properties) -> Result<Self, ConfigError> {
         let seconds = |key, default: u16| Ok(i64::from(number(properties, key, default)?) * 1000);
         Ok(Self {
             request,
@@ -289,6 +319,6 @@ impl Provider {
 }
 
 /// A text in `application/x-www-form-urlencoded`.
-fn form_encoded(text: &str) -> String {
+pub(super) fn form_encoded(text: &str) -> String {
     form_urlencoded::byte_serialize(text.as_bytes()).collect()
 }

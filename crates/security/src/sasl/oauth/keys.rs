@@ -29,7 +29,7 @@ const FILE_REFRESH: Duration = Duration::from_secs(1);
 
 /// A key that verifies signatures.
 #[derive(Debug)]
-struct Key {
+pub(super) struct Key {
     id: Option<String>,
     /// The algorithms that fit the key. A token cannot choose any other.
     algorithms: Vec<Algorithm>,
@@ -38,7 +38,7 @@ struct Key {
 
 impl Key {
     /// `None` for keys that are symmetric, meant for encryption, or of an unknown type.
-    fn parse(jwk: &Value) -> Option<Self> {
+    pub(super) fn parse(jwk: &Value) -> Option<Self> {
         use Algorithm::{ES256, ES384, EdDSA, PS256, PS384, PS512, RS256, RS384, RS512};
         let text = |name: &str| jwk.get(name)?.as_str();
         let part = |name: &str| text(name).map(|it| it.trim_end_matches('='));
@@ -65,6 +65,22 @@ impl Key {
             algorithms,
             key,
         })
+    }
+
+    /// Whether this key has signed the token, with an algorithm that fits the key.
+    pub(super) fn has_signed(&self, jwt: &Jwt<'_>) -> bool {
+        let named = jwt.header_text("alg").and_then(|it| it.parse().ok());
+        named
+            .filter(|it| self.algorithms.contains(it))
+            .is_some_and(|algorithm| {
+                let verified = jsonwebtoken::crypto::verify(
+                    jwt.signature,
+                    jwt.signed.as_bytes(),
+                    &self.key,
+                    algorithm,
+                );
+                matches!(verified, Ok(true))
+            })
     }
 }
 
@@ -167,12 +183,7 @@ impl Keys {
             let id = quoted(id.unwrap_or_default());
             return Err(format!("the provider has no {name} key with the id {id}"));
         }
-        let signed = jwt.signed.as_bytes();
-        let verifies = |key: &Key| {
-            let verified = jsonwebtoken::crypto::verify(jwt.signature, signed, &key.key, algorithm);
-            matches!(verified, Ok(true))
-        };
-        if fitting.any(verifies) {
+        if fitting.any(|key| key.has_signed(jwt)) {
             Ok(())
         } else {
             Err("its signature is wrong".to_owned())

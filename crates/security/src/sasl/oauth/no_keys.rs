@@ -21,3 +21,17 @@ impl Keys {
         match *self {}
     }
 }
+
+/// Has no values.
+#[derive(Debug)]
+pub(super) enum Key {}
+
+impl Key {
+    pub(super) const fn parse(_: &serde_json::Value) -> Option<Self> {
+        None
+    }
+
+    pub(super) const fn has_signed(&self, _: &Jwt<'_>) -> bool {
+        match *self {}
+    }
+}

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ottla_types::WallMs;
 use serde_json::Value;
 
-use super::{client::module, jwt::ValidatedToken, message, signed, unsecured};
+use super::{client::module, jwt::ValidatedToken, message, signed, strimzi, unsecured};
 use crate::{
     Authentication, Identity, Principal,
     config_error::ConfigError,
@@ -13,7 +13,7 @@ use crate::{
     jaas::Module,
     sasl::{
         mechanism::Mechanism,
-        settings::{Properties, class},
+        settings::{Properties, class, text},
         step::{Rejection, Step, quoted},
     },
 };
@@ -30,6 +30,7 @@ pub(crate) struct Verifier(Validator);
 #[derive(Debug)]
 enum Validator {
     Signed(Box<signed::Validator>),
+    Strimzi(Box<strimzi::Validator>),
     Unsecured(unsecured::Validator),
 }
 
@@ -40,8 +41,13 @@ impl Verifier {
         properties: &Properties,
         modules: &[Module],
         host: &Arc<dyn Host>,
+        warnings: &mut Vec<String>,
     ) -> Result<Self, ConfigError> {
         let module = module(modules)?;
+        if text(properties, handler_key) == Some(strimzi::VALIDATOR) {
+            let validator = strimzi::Validator::of_bearer(properties, module, host, warnings)?;
+            return Ok(Self(Validator::Strimzi(Box::new(validator))));
+        }
         Ok(Self(
             match class(properties, handler_key, &[SIGNED, UNSECURED])? {
                 Some(SIGNED) => {
@@ -67,6 +73,7 @@ impl Verifier {
     pub(crate) fn subject_claim(&self) -> &str {
         match &self.0 {
             Validator::Signed(it) => &it.subject_claim,
+            Validator::Strimzi(it) => it.subject_claim(),
             Validator::Unsecured(it) => &it.subject_claim,
         }
     }
@@ -80,6 +87,10 @@ impl Verifier {
     ) -> Result<(Step, Option<Rejection>), Rejection> {
         let (authorization_id, token) = message::decode(message)
             .ok_or_else(|| Rejection::private("the OAUTHBEARER message is malformed"))?;
+        let _turn = match &self.0 {
+            Validator::Strimzi(validator) => Some(validator.take_turn()?),
+            _ => None,
+        };
         let ValidatedToken { subject, expires } = match self.validate(token, now) {
             Ok(valid) => valid,
             Err((cause, status)) => {
@@ -105,6 +116,7 @@ impl Verifier {
         let invalid = |cause| (cause, INVALID_TOKEN.to_owned());
         match &self.0 {
             Validator::Signed(validator) => validator.validate(token, now).map_err(invalid),
+            Validator::Strimzi(validator) => validator.validate(token, now).map_err(invalid),
             Validator::Unsecured(validator) => match validator
                 .validate(token, now)
                 .map_err(invalid)?
