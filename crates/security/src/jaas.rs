@@ -233,7 +233,7 @@ pub(crate) fn find(
         Some(unknown) => Err(ConfigError::new(
             key,
             format!(
-                "Ottla cannot load the Java class {}",
+                "Ottla cannot load the Java class {}, since it does not load Java plugins",
                 Escaped(&unknown.class)
             ),
         )),

@@ -32,7 +32,12 @@ pub(crate) fn class<'k>(
     };
     let short = name.strip_prefix("org.apache.kafka.common.security.");
     let found = known.iter().copied().find(|it| Some(*it) == short);
-    let reason = || format!("Ottla cannot load the Java class {}", Escaped(name));
+    let reason = || {
+        format!(
+            "Ottla cannot load the Java class {}, since it does not load Java plugins",
+            Escaped(name)
+        )
+    };
     found
         .map(Some)
         .ok_or_else(|| ConfigError::new(key, reason()))
