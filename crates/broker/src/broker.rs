@@ -29,6 +29,7 @@ use crate::{
     listeners::{Servers, advertised},
     metrics::{NodeMetrics, TimedFileSystem},
     network::{
+        opa,
         sasl::Sasl,
         sockets::{bind, quota_limits},
         tls::Tls,
@@ -143,6 +144,7 @@ impl Broker {
         let clock = Clock::start();
         let fs = TimedFileSystem::wrap(fs, &metrics, clock);
         let tls = Arc::new(Tls::load(config, clock)?);
+        let policy_agent = opa::load(config, clock)?;
         if owns_process {
             descriptors::raise_limit();
             fs.open_files().limit_to(usize::MAX);
@@ -161,6 +163,9 @@ impl Broker {
             .collect();
         let loading_since = clock.mono();
         let (node, quorum) = open_node(&options, opened, fs, clock, &addresses)?;
+        if let Some(agent) = policy_agent {
+            node.set_policy_agent(agent);
+        }
         let disks = Arc::new(DiskThreads::new(&node));
         metrics.attach(&node, &disks.metrics, clock);
         admin.attach(&node);

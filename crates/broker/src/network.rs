@@ -2,6 +2,8 @@
 //! connections to other nodes.
 
 pub(crate) mod memory;
+#[cfg_attr(not(feature = "tls"), path = "network/no_opa.rs")]
+pub(crate) mod opa;
 pub(crate) mod peers;
 pub(crate) mod sasl;
 pub(crate) mod sockets;

@@ -412,6 +412,9 @@ pub enum Reason {
     /// An entry is not of the form `User:name`.
     #[error("expected a string in format principalType:principalName, such as User:admin")]
     NotAPrincipal,
+    /// A value that a built-in plugin cannot honour, with the explanation.
+    #[error("{0}")]
+    NotHonoured(String),
 }
 
 const fn unknown_key(scope: Scope) -> &'static str {

@@ -121,6 +121,16 @@ impl System {
             .filter(|wanted| in_use != **wanted)
     }
 
+    /// A client for many requests with the URL and TLS settings of `request`. Each fails after its `read_timeout`.
+    ///
+    /// # Errors
+    /// The URL or a store cannot be used, or the JVM options ask for a proxy or a restriction that Ottla does not have.
+    #[cfg(feature = "tls")]
+    pub fn http_agent(&self, request: &HttpRequest) -> io::Result<ottla_tls::ureq::Agent> {
+        ottla_tls::https_agent(&self.http_settings(request)?, request.read_timeout)
+            .map_err(io::Error::other)
+    }
+
     /// The TLS settings of a request, unless the JVM options forbid it.
     #[cfg(feature = "tls")]
     fn http_settings(&self, request: &HttpRequest) -> io::Result<ottla_tls::Settings> {
@@ -191,8 +201,7 @@ impl Host for System {
 
     #[cfg(feature = "tls")]
     fn check_request(&self, request: &HttpRequest) -> io::Result<()> {
-        let agent = ottla_tls::https_agent(&self.http_settings(request)?, request.read_timeout);
-        agent.map(drop).map_err(io::Error::other)
+        self.http_agent(request).map(drop)
     }
 
     #[cfg(not(feature = "tls"))]

@@ -2,14 +2,14 @@
 //!
 //! Every request passes `request::admit` before its body is decoded. [`Access`] then checks each resource that the
 //! request names against the rights that its API's row in the table of `api/mod.rs` declares. A right must be
-//! granted by the ACLs, if the node has an authorizer, and by the [`Admission`], if an embedding program has set
+//! granted by the ACLs or by OPA, if the node has an authorizer, and by the [`Admission`], if an embedding program has set
 //! one. A node with neither allows everything.
 //!
 //! A1  partitions, group coordinators and the controller can be used only with an [`Admitted`] value, which
 //!     only the checks of [`Access`] create: a handler without a check does not compile. Data of the metadata
 //!     image is not protected like this, so handlers filter it themselves; a test checks every API
 //! A2  a check of a right that the row does not declare fails, also on a node that allows everything
-//! A3  a check of a named resource neither allocates memory nor takes a lock, unless it is logged
+//! A3  a check of a named resource neither allocates memory nor takes a lock, unless it is logged or OPA decides it
 //! A4  until the ACLs are loaded, only super users are served, and only on `early.start.listeners`
 
 mod access;
@@ -24,7 +24,7 @@ use std::{fmt, time::Duration};
 
 use ottla_protocol::ApiKey;
 
-pub(crate) use access::{Access, Admitted, Rights, TopicKey};
+pub(crate) use access::{Access, Admitted, Header, Rights, TopicKey};
 pub use caller::Caller;
 pub use connection::ConnectionFacts;
 pub use quotas::QuotaUsage;

@@ -1,7 +1,9 @@
 //! [`NodeContext`]: the identity, configuration and metadata that all parts of a node read.
 
+mod agent;
+
 use std::sync::{
-    Arc,
+    Arc, OnceLock,
     atomic::{AtomicI32, AtomicI64, Ordering},
 };
 
@@ -13,6 +15,9 @@ use ottla_records::OutputLimit;
 use ottla_security::acl::Authorizer;
 use ottla_types::{BrokerEpoch, BrokerId, Offset, Saturate};
 
+pub(crate) use self::agent::Delegation;
+pub use self::agent::{PolicyAgent, PolicyQuery, PolicyVerdict};
+
 /// The state that all parts of a node share. Reading it takes no lock.
 #[derive(Debug)]
 pub(crate) struct NodeContext {
@@ -21,6 +26,7 @@ pub(crate) struct NodeContext {
     config: ArcSwap<BrokerConfig>,
     output_limit: OutputLimit,
     authorizer: Option<Authorizer>,
+    delegation: Option<Delegation>,
     image: Arc<ArcSwap<Image>>,
     broker_epoch: AtomicI64,
     active_controller: AtomicI32,
@@ -29,10 +35,18 @@ pub(crate) struct NodeContext {
 impl NodeContext {
     /// The context of a node that has no metadata and is not registered yet.
     pub(crate) fn new(config: BrokerConfig) -> Self {
+        let (authorizer, delegation) = match config.authorizer() {
+            Some(authorizer) if config.asks_opa() => {
+                let agent = OnceLock::new();
+                (None, Some(Delegation { authorizer, agent }))
+            }
+            authorizer => (authorizer, None),
+        };
         Self {
             node_id: config.identity.node_id,
             output_limit: OutputLimit(config.logs.decompressed_max_bytes.saturate()),
-            authorizer: config.authorizer(),
+            authorizer,
+            delegation,
             image: Arc::new(ArcSwap::from_pointee(Image::default())),
             active_controller: AtomicI32::new(BrokerId::NONE.0),
             broker_epoch: AtomicI64::new(-1),
@@ -53,6 +67,11 @@ impl NodeContext {
     /// The authorizer, unless ACLs are turned off.
     pub(crate) const fn authorizer(&self) -> Option<&Authorizer> {
         self.authorizer.as_ref()
+    }
+
+    /// Set if an agent decides in place of the ACLs.
+    pub(crate) const fn delegation(&self) -> Option<&Delegation> {
+        self.delegation.as_ref()
     }
 
     /// Whether ACLs apply but are not loaded yet. The first published image has all that were committed when this

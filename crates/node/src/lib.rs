@@ -39,6 +39,7 @@ mod topics;
 pub use admission::{
     Admission, Answered, Caller, ConnectionFacts, Operation, QuotaClass, Resource,
 };
+pub use context::{PolicyAgent, PolicyQuery, PolicyVerdict};
 pub use loggers::{LogLevel, Loggers};
 pub use messages::Message;
 pub use node::{ConfigCheck, Node};

@@ -16,6 +16,7 @@ use ottla_types::{Now, RequestToken};
 use self::login::{Login, Turn};
 use crate::{
     admission::{Caller, ConnectionFacts, Throttle},
+    context::PolicyAgent,
     node::Node,
 };
 
@@ -110,6 +111,14 @@ impl Session {
 }
 
 impl Node {
+    /// Connects a node to its agent, if `authorizer.class.name` is the OPA authorizer. Until then, that node denies
+    /// everything to all but its super users. Only the first call has an effect.
+    pub fn set_policy_agent(&self, agent: Arc<dyn PolicyAgent>) {
+        if let Some(delegation) = self.context().delegation() {
+            delegation.agent.get_or_init(|| agent);
+        }
+    }
+
     /// Checks the next frame of a connection against its SASL state. `None` if the frame may go to
     /// [`Self::handle_each_as`], together with the Produce requests that follow it.
     ///

@@ -5,6 +5,7 @@ mod audit;
 mod kubernetes;
 mod manual;
 mod mock;
+mod opa;
 #[path = "../page/mod.rs"]
 mod page;
 mod quotas;

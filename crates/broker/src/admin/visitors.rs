@@ -25,6 +25,9 @@ pub(super) fn check_remote(
     if is_blocked(&config.network, address) {
         return Err("max.connections.per.ip allows no Kafka connections from your address");
     }
+    if config.asks_opa() {
+        return Err("the OPA policy may allow more at the node's address than at yours");
+    }
     if config.authorizer().is_some()
         && evades_acls(node.image().acls().index().iter(), address, is_own)
     {

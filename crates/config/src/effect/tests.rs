@@ -30,6 +30,7 @@ const DERIVED: &[(&str, &str)] = &[
         "connection.failed.authentication.delay.ms",
         "settings.failure_delay",
     ),
+    ("opa.authorizer.metrics.enabled", ".asks_opa"),
     ("ottla.authentication.timeout.ms", "settings.timeout"),
     ("ottla.fast.failover.enable", "failover.is_enabled"),
     ("sasl.login.retry.backoff.ms", "{retry}.backoff.ms"),

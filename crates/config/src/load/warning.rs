@@ -243,7 +243,10 @@ impl Warning {
                 key: given_as(name),
                 reason,
             };
-            warnings.extend(no_effect(Scope::Broker, name).map(warning));
+            let is_idle = config.is_of_other_authorizer(name);
+            let idle = is_idle
+                .then_some("authorizer.class.name does not name the authorizer that reads it");
+            warnings.extend(no_effect(Scope::Broker, name).or(idle).map(warning));
         }
         if !has_secure_listener {
             let given = config.layers().fixed.keys().filter(is_secure);

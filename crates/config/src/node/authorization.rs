@@ -1,6 +1,7 @@
 //! The settings of the authorizer and of delegation tokens.
 
 use ottla_security::acl::Authorizer;
+use ottla_types::text::Escaped;
 
 use super::broker::BrokerConfig;
 use crate::{
@@ -9,20 +10,40 @@ use crate::{
     terms::Type,
 };
 
-/// The only value of `authorizer.class.name` that this version supports.
+/// The `authorizer.class.name` that enforces ACLs.
 pub(crate) const STANDARD_AUTHORIZER: &str =
     "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
+/// The `authorizer.class.name` that asks Open Policy Agent.
+pub(crate) const OPA_AUTHORIZER: &str = "org.openpolicyagent.kafka.OpaAuthorizer";
+
+/// The prefix of the keys of the OPA authorizer.
+const OPA_PREFIX: &str = "opa.authorizer.";
 
 impl BrokerConfig {
     /// The authorizer, if `authorizer.class.name` is set.
     ///
-    /// A broker does not start with another class than `StandardAuthorizer` (see [`Self::missing_protections`]). For
-    /// programs that skip that check, any class turns the ACLs on.
+    /// With the [OPA authorizer](Self::asks_opa), only its super users count. A broker does not start with an unknown
+    /// class (see [`Self::missing_protections`]). For programs that skip that check, such a class turns the ACLs on.
     #[must_use]
     pub fn authorizer(&self) -> Option<Authorizer> {
         let super_users = self.text("super.users").unwrap_or_default();
         self.has_authorizer()
             .then(|| Authorizer::new(&super_users, self.allows_without_acls() == Ok(true)))
+    }
+
+    /// Whether Open Policy Agent decides about requests, in place of the ACLs.
+    #[must_use]
+    pub fn asks_opa(&self) -> bool {
+        self.text("authorizer.class.name").as_deref() == Some(OPA_AUTHORIZER)
+    }
+
+    /// Whether a key belongs to the authorizer that this node does not use.
+    pub(crate) fn is_of_other_authorizer(&self, key: &str) -> bool {
+        match self.asks_opa() {
+            true => ["allow.everyone.if.no.acl.found", "early.start.listeners"].contains(&key),
+            false => key.starts_with(OPA_PREFIX) || key.starts_with("ottla.opa."),
+        }
     }
 
     /// Whether super users may use a listener before the ACLs are loaded (`early.start.listeners`).
@@ -59,7 +80,46 @@ impl BrokerConfig {
                 ));
             }
         }
-        Ok(())
+        if self.asks_opa() {
+            self.check_opa()
+        } else {
+            Ok(())
+        }
+    }
+
+    fn check_opa(&self) -> Result<(), ConfigError> {
+        const URL: &str = "opa.authorizer.url";
+        const METRICS: &str = "opa.authorizer.metrics.enabled";
+        let refuse = |key, value: &str, reason: &str| {
+            Err(ConfigError::invalid(
+                key,
+                value,
+                Reason::NotHonoured(reason.to_owned()),
+            ))
+        };
+        if let Some(key) = self.unknown_keys().find(|it| it.starts_with(OPA_PREFIX)) {
+            let reason = format!("The OPA authorizer has no setting {}", Escaped(key));
+            return refuse("authorizer.class.name", OPA_AUTHORIZER, &reason);
+        }
+        if self.value(METRICS) == Some(&Value::Boolean(true)) {
+            return refuse(
+                METRICS,
+                "true",
+                "Ottla does not have the metrics of the OPA plugin",
+            );
+        }
+        let has_trust_store = self.text("opa.authorizer.truststore.path").is_some();
+        match self.text(URL) {
+            Some(url) if url.starts_with("https://") => Ok(()),
+            Some(url) if has_trust_store => refuse(
+                URL,
+                &url,
+                "With opa.authorizer.truststore.path, it must begin with https://",
+            ),
+            Some(url) if url.starts_with("http://") => Ok(()),
+            Some(url) => refuse(URL, &url, "It must begin with http:// or https://"),
+            None => refuse(URL, "null", "The OPA authorizer needs the URL of a rule"),
+        }
     }
 
     fn has_authorizer(&self) -> bool {

@@ -5,7 +5,11 @@
 
 use ottla_security::sasl::STRIMZI_PRINCIPAL_BUILDER;
 
-use super::{authorization::STANDARD_AUTHORIZER, broker::BrokerConfig, sasl::is_sasl_key};
+use super::{
+    authorization::{OPA_AUTHORIZER, STANDARD_AUTHORIZER},
+    broker::BrokerConfig,
+    sasl::is_sasl_key,
+};
 use crate::{
     error::MissingProtection,
     schema::{
@@ -23,8 +27,9 @@ impl MissingProtection {
         let without = match base_name(key) {
             "authorizer.class.name" => {
                 return format!(
-                    "{key} asks for another authorizer than the built-in one, and Ottla does not load Java plugins. \
-                     Set it to {STANDARD_AUTHORIZER}, which enforces the ACLs in the cluster's metadata. Rules that \
+                    "{key} asks for another authorizer than the built-in ones, and Ottla does not load Java plugins. \
+                     Set it to {STANDARD_AUTHORIZER}, which enforces the ACLs in the cluster's metadata, or to \
+                     {OPA_AUTHORIZER}, which asks Open Policy Agent. Rules that \
                      are kept elsewhere, such as in ZooKeeper, must be created as ACLs with `ottla acls`. Without an \
                      authorizer, every client may do everything."
                 );
@@ -126,8 +131,9 @@ fn missing(
     protection: &'static str,
 ) -> Option<MissingProtection> {
     let asks = !text.trim().is_empty() && key.parse(text).ok()? != key.default_value();
-    let asks = asks && (key.name, text.trim()) != ("authorizer.class.name", STANDARD_AUTHORIZER);
-    asks.then(|| MissingProtection {
+    let is_built_in = key.name == "authorizer.class.name"
+        && [STANDARD_AUTHORIZER, OPA_AUTHORIZER].contains(&text.trim());
+    (asks && !is_built_in).then(|| MissingProtection {
         key: name.to_owned(),
         protection,
     })
@@ -220,6 +226,53 @@ mod tests {
         ] {
             assert_eq!(missing_with(key, value), [""; 0], "{key}");
         }
+    }
+
+    #[test]
+    fn the_settings_of_opa_are_checked_and_those_of_the_other_authorizer_get_a_warning() {
+        let load = |class: &str, settings: &str| {
+            let settings = format!("authorizer.class.name={class} {settings}");
+            let overrides = settings
+                .split(' ')
+                .map(|it| crate::parse_override(it).unwrap());
+            let sources = Sources {
+                overrides: overrides.collect(),
+                ..Sources::default()
+            };
+            sources.load()
+        };
+        let both = "opa.authorizer.url=http://opa allow.everyone.if.no.acl.found=true";
+        for (class, idle) in [
+            (OPA_AUTHORIZER, "allow.everyone"),
+            (STANDARD_AUTHORIZER, "opa.authorizer.url"),
+        ] {
+            let loaded = load(class, both).unwrap();
+            assert_eq!(loaded.config.missing_protections(), []);
+            assert!(
+                loaded
+                    .warnings
+                    .iter()
+                    .any(|it| it.to_string().starts_with(idle)),
+                "{:?}",
+                loaded.warnings
+            );
+        }
+        for setting in [
+            "opa.authorizer.url=opa:8181",
+            "opa.authorizer.metrics.enabled=true",
+            "opa.authorizer.alow.on.error=false",
+            "opa.authorizer.allow.on.error=maybe",
+            "opa.authorizer.truststore.path=/store",
+        ] {
+            let error = load(OPA_AUTHORIZER, &format!("{both} {setting}"))
+                .unwrap_err()
+                .to_string();
+            assert!(
+                error.contains(setting.split_once('=').unwrap().0),
+                "{error}"
+            );
+        }
+        assert!(load(OPA_AUTHORIZER, "super.users=User:a").is_err());
     }
 
     #[test]

@@ -8,6 +8,7 @@ mod log;
 mod metrics;
 mod network;
 mod ottla;
+mod plugins;
 mod quorum;
 mod remote;
 mod replication;
@@ -84,6 +85,7 @@ const BROKER: &[&[Key]] = &[
     quorum::KEYS,
     metrics::KEYS,
     security::KEYS,
+    plugins::OPA,
     ottla::KEYS,
 ];
 

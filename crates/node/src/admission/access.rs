@@ -1,20 +1,23 @@
 //! [`Access`]: the authorization checks for one request.
 
-use std::{fmt::Display, ops::Deref};
+use std::{fmt::Display, ops::Deref, sync::atomic::AtomicU64};
 
 use ottla_metadata::ConfigKind;
 use ottla_protocol::ApiKey;
 use ottla_security::{
     Principal,
-    acl::{AclOperation, Action, Client, ResourceType},
+    acl::{AclOperation, Action, Client, Decision, ResourceType},
 };
 use ottla_types::{ErrorCode, TopicId};
 
 use super::{
     Admission, Operation, Resource,
-    acls::{Check, Purpose, log_changes},
+    acls::{Check, Purpose, Rule, log_changes},
 };
-use crate::{admission::Caller, context::NodeContext};
+use crate::{
+    admission::Caller,
+    context::{Delegation, NodeContext, PolicyQuery, PolicyVerdict},
+};
 
 /// The operations for which requests of an API need a right, by type of resource.
 #[derive(Clone, Copy, Debug)]
@@ -87,6 +90,14 @@ pub(crate) enum TopicKey<'t> {
     Name(&'t str),
 }
 
+/// The fields of a request's header that only a [`PolicyAgent`](crate::PolicyAgent) is told.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Header<'a> {
+    pub(crate) version: i16,
+    pub(crate) correlation_id: i32,
+    pub(crate) client_id: &'a str,
+}
+
 /// Checks what the client may do with one request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Access<'a> {
@@ -97,6 +108,9 @@ pub(crate) struct Access<'a> {
     rights: &'static Rights,
     /// See [`Self::probing`] and [`Self::as_alternative`].
     purpose: Purpose,
+    header: Header<'a>,
+    /// See [`Self::with_limited_wait`].
+    waited_micros: Option<&'a AtomicU64>,
 }
 
 impl<'a> Access<'a> {
@@ -114,6 +128,20 @@ impl<'a> Access<'a> {
             api,
             rights,
             purpose: Purpose::Required,
+            header: Header::default(),
+            waited_micros: None,
+        }
+    }
+
+    pub(crate) const fn with_header(self, header: Header<'a>) -> Self {
+        Self { header, ..self }
+    }
+
+    /// The same checks for a caller that others wait for. All checks that share the counter have one time limit.
+    pub(crate) const fn with_limited_wait(self, waited_micros: &'a AtomicU64) -> Self {
+        Self {
+            waited_micros: Some(waited_micros),
+            ..self
         }
     }
 
@@ -148,7 +176,9 @@ impl<'a> Access<'a> {
 
     /// Whether any check can fail for lack of a right.
     pub(crate) const fn is_restricted(self) -> bool {
-        self.admission.is_some() || self.context.authorizer().is_some()
+        self.admission.is_some()
+            || self.context.authorizer().is_some()
+            || self.context.delegation().is_some()
     }
 
     /// Checks the right on a topic that the request names.
@@ -304,12 +334,13 @@ impl<'a> Access<'a> {
     /// configuration of a topic that it has created.
     pub(crate) fn allows(self, operation: Operation, resource: Resource<'_>) -> bool {
         self.admission_allows(operation, resource)
-            && self.acls_allow(resource.action(operation), resource == Resource::AnyTopic)
+            && self.authorizer_allows(resource.action(operation), resource == Resource::AnyTopic)
     }
 
     /// An [`Admission`] knows neither tokens nor users, so it is asked for the right that changes credentials.
     fn allows_for_tokens(self, action: Action<'_>) -> bool {
-        self.admission_allows(Operation::Alter, Resource::Cluster) && self.acls_allow(action, false)
+        self.admission_allows(Operation::Alter, Resource::Cluster)
+            && self.authorizer_allows(action, false)
     }
 
     fn admission_allows(self, operation: Operation, resource: Resource<'_>) -> bool {
@@ -318,17 +349,44 @@ impl<'a> Access<'a> {
     }
 
     #[inline]
-    fn acls_allow(self, action: Action<'_>, is_for_any: bool) -> bool {
-        self.context.authorizer().is_none_or(|authorizer| {
-            let check = Check {
-                client: self.acl_client(),
-                action,
-                is_for_any,
-                api: self.api,
-                purpose: self.purpose,
-            };
-            check.passes(authorizer, &self.context.image_cell().load())
-        })
+    fn authorizer_allows(self, action: Action<'_>, is_for_any: bool) -> bool {
+        let check = || Check {
+            client: self.acl_client(),
+            action,
+            is_for_any,
+            api: self.api,
+            purpose: self.purpose,
+        };
+        match (self.context.authorizer(), self.context.delegation()) {
+            (Some(authorizer), _) => check().passes(authorizer, &self.context.image_cell().load()),
+            (None, Some(delegation)) => self.agent_allows(delegation, check()),
+            (None, None) => true,
+        }
+    }
+
+    fn agent_allows(self, delegation: &Delegation, check: Check<'_>) -> bool {
+        if delegation.authorizer.is_super_user(check.client.principal) {
+            return check.log(Rule::Acls(Decision::SuperUser));
+        }
+        let facts = self.client.facts;
+        let query = PolicyQuery {
+            client: check.client,
+            action: check.action,
+            is_for_any: check.is_for_any,
+            logs_grant: self.purpose != Purpose::Probe,
+            logs_denial: self.purpose == Purpose::Required,
+            listener: &facts.listener,
+            connection: (facts.local, facts.peer, facts.id),
+            api: self.api,
+            version: self.header.version,
+            correlation_id: self.header.correlation_id,
+            client_id: self.header.client_id,
+            waited_micros: self.waited_micros,
+        };
+        let agent = delegation.agent.get();
+        check.log(Rule::Agent(
+            agent.map_or(PolicyVerdict::DeniedOnError, |it| it.decide(&query)),
+        ))
     }
 
     /// The operations that the client may use on a resource, as a bit field (KIP-430).

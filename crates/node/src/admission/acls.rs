@@ -11,7 +11,7 @@ use ottla_security::acl::{Action, Authorizer, Client, Decision, ResourceType};
 use ottla_types::text::Escaped;
 use tracing::{Level, debug, event_enabled, info, trace};
 
-use crate::context::has_metadata;
+use crate::context::{PolicyVerdict, has_metadata};
 
 /// Name of the audit logger.
 const AUDIT: &str = "kafka.authorizer.logger";
@@ -70,18 +70,52 @@ impl Check<'_> {
         } else {
             authorizer.decide(acls, self.client, action)
         };
-        let line = AuditLine(self, decision);
-        match (self.purpose, decision.is_allowed()) {
+        self.log(Rule::Acls(decision))
+    }
+
+    /// Writes the line of a decision, and returns whether the action is allowed.
+    pub(super) fn log(self, rule: Rule<'_>) -> bool {
+        let line = AuditLine(self, rule);
+        match (self.purpose, rule.is_allowed()) {
             (Purpose::Probe, _) | (Purpose::Alternative, false) => trace!(target: AUDIT, "{line}"),
             (_, true) => debug!(target: AUDIT, "{line}"),
             (Purpose::Required, false) => info!(target: AUDIT, "{line}"),
         }
-        decision.is_allowed()
+        rule.is_allowed()
+    }
+}
+
+/// The source of a decision.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Rule<'a> {
+    Acls(Decision<'a>),
+    Agent(PolicyVerdict),
+}
+
+impl Rule<'_> {
+    const fn is_allowed(self) -> bool {
+        match self {
+            Self::Acls(decision) => decision.is_allowed(),
+            Self::Agent(verdict) => matches!(
+                verdict,
+                PolicyVerdict::Allowed | PolicyVerdict::AllowedOnError
+            ),
+        }
+    }
+}
+
+impl fmt::Display for Rule<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Acls(decision) => decision.fmt(f),
+            Self::Agent(PolicyVerdict::Allowed | PolicyVerdict::Denied) => f.write_str("OpaPolicy"),
+            Self::Agent(_) => f.write_str("OpaError"),
+        }
     }
 }
 
 /// Apache Kafka's line, followed by the missing ACL if that is why the action is denied.
-struct AuditLine<'a>(Check<'a>, Decision<'a>);
+struct AuditLine<'a>(Check<'a>, Rule<'a>);
 
 impl fmt::Display for AuditLine<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -117,7 +151,7 @@ impl fmt::Display for AuditLine<'_> {
             Escaped(action.resource_name),
             api.name(),
         )?;
-        if decision == Decision::DefaultDeny {
+        if decision == Rule::Acls(Decision::DefaultDeny) {
             write!(
                 f,
                 ". This ACL would allow it: {}",

@@ -43,8 +43,8 @@ pub(crate) fn describe(call: &mut Call<'_>, request: Admitted<DescribeAclsReques
         return close(call);
     }
     if call.node.context().authorizer().is_none() {
-        let message = "No Authorizer is configured on the broker";
-        return not_described(call, Refusal::new(ErrorCode::SECURITY_DISABLED, message));
+        let refusal = no_acls(call, "No Authorizer is configured on the broker");
+        return not_described(call, refusal);
     }
     let image = call.node.image();
     let mut by_pattern: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -210,12 +210,18 @@ fn check_authorizer(call: &Call<'_>) -> Result<(), Refusal> {
     let node = call.node;
     let may_decide = node.static_config().identity.roles.controller;
     if may_decide && node.context().authorizer().is_none() {
-        return Err(Refusal::new(
-            ErrorCode::SECURITY_DISABLED,
-            "No Authorizer is configured.",
-        ));
+        return Err(no_acls(call, "No Authorizer is configured."));
     }
     Ok(())
+}
+
+/// The refusal of a node that uses no ACLs. `message` is Apache Kafka's for a node without an authorizer.
+fn no_acls(call: &Call<'_>, message: &'static str) -> Refusal {
+    let message = match call.node.context().delegation() {
+        Some(_) => "Open Policy Agent authorizes the requests of this cluster, which has no ACLs.",
+        None => message,
+    };
+    Refusal::new(ErrorCode::SECURITY_DISABLED, message)
 }
 
 fn is_unknown(acl: &AclCreation<'_>) -> bool {

@@ -212,12 +212,17 @@ impl<'a> ProduceRequests<'a> {
         }
     }
 
-    fn access(&self, origin: RequestOrigin<'_>) -> Access<'a> {
-        self.node.access(
-            self.connection,
-            origin.context.api.key,
-            &origin.context.api.rights,
-        )
+    fn access<'o>(&self, origin: RequestOrigin<'o>) -> Access<'o>
+    where
+        'a: 'o,
+    {
+        self.node
+            .access(
+                self.connection,
+                origin.context.api.key,
+                &origin.context.api.rights,
+            )
+            .with_header(origin.context.header(origin.client_id))
     }
 
     fn add_topic(

@@ -1,6 +1,9 @@
 //! [`Call`]: one request, and how its handler answers or parks it.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, atomic::AtomicU64},
+    time::Duration,
+};
 
 use ottla_protocol::{ApiKey, Response, encode_response};
 use ottla_types::{Mono, Now, RequestToken};
@@ -14,7 +17,7 @@ use super::{
     slow::{SLOW_REQUEST, log_slow, waits_by_design},
 };
 use crate::{
-    admission::{Access, Admitted, Answered, Caller, Operation, Resource},
+    admission::{Access, Admitted, Answered, Caller, Header, Operation, Resource},
     coordinators::groups::TopicRights,
     node::Node,
     partitions::Output,
@@ -34,6 +37,16 @@ pub(crate) struct RequestContext {
     /// Set if a broker has forwarded the request in an Envelope request.
     pub(crate) envelope: Option<EnvelopeHeader>,
     pub(crate) metering: Metering,
+}
+
+impl RequestContext {
+    pub(crate) const fn header(self, client_id: &str) -> Header<'_> {
+        Header {
+            version: self.version,
+            correlation_id: self.correlation_id,
+            client_id,
+        }
+    }
 }
 
 /// A request that is being handled.
@@ -64,7 +77,8 @@ impl Call<'_> {
     /// Checks what the client may do with this request.
     pub(crate) fn access(&self) -> Access<'_> {
         let api = self.context.api;
-        self.node.access(self.connection, api.key, &api.rights)
+        let access = self.node.access(self.connection, api.key, &api.rights);
+        access.with_header(self.context.header(self.client_id))
     }
 
     /// The client's rights on topics, for a coordinator that asks after this request was answered.
@@ -75,11 +89,15 @@ impl Call<'_> {
                 self.connection.facts.clone(),
                 self.connection.identity.clone(),
             );
-            let api = self.context.api;
+            let (request, api, client_id) =
+                (self.context, self.context.api, self.client_id.to_owned());
+            let waited_micros = AtomicU64::new(0);
             Arc::new(move |operation, topic: &str| {
                 let client = Caller::new(&facts, &identity);
                 let access =
-                    Access::new(&context, admission.as_deref(), client, api.key, &api.rights);
+                    Access::new(&context, admission.as_deref(), client, api.key, &api.rights)
+                        .with_header(request.header(&client_id))
+                        .with_limited_wait(&waited_micros);
                 match operation {
                     Operation::Create => access.creation(topic).is_ok(),
                     _ => access.probing().allows(operation, Resource::Topic(topic)),

@@ -83,7 +83,7 @@ impl Peer {
     }
 
     /// The response as JSON.
-    pub(super) fn call<R: Request>(&mut self, version: i16, request: &R) -> Option<Value> {
+    pub(crate) fn call<R: Request>(&mut self, version: i16, request: &R) -> Option<Value> {
         self.send(version, request);
         let frame = self.receive()?;
         // The header is the correlation id and, from its version 1, an empty list of tagged fields.

@@ -1,0 +1,1 @@
+"""The scenario opa: the OPA authorizer with the real Open Policy Agent."""
