@@ -415,6 +415,11 @@ pub enum Reason {
     /// A value that a built-in plugin cannot honour, with the explanation.
     #[error("{0}")]
     NotHonoured(String),
+    /// The class of a policy for topics or configurations.
+    #[error(
+        "Class {0} could not be found. Ottla does not load Java plugins. Use the ottla.topic.policy.* settings instead."
+    )]
+    PolicyNotFound(String),
 }
 
 const fn unknown_key(scope: Scope) -> &'static str {

@@ -64,6 +64,7 @@ pub use node::{
         Admin, Groups, Identity, Logs, MetadataLog, Network, Offsets, Quorum, Quotas, Replication,
         Roles, Shares, Topics, Transactions,
     },
+    topic_policy::{PolicyViolation, TopicPolicy},
 };
 pub use properties::Properties;
 pub use schema::{

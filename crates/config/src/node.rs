@@ -10,4 +10,5 @@ pub(crate) mod rules;
 pub(crate) mod sasl;
 pub(crate) mod sections;
 pub(crate) mod tls;
+pub(crate) mod topic_policy;
 pub(crate) mod values;

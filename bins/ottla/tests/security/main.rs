@@ -15,3 +15,4 @@ mod secrets;
 mod server;
 mod shell;
 mod tls;
+mod topic_policy;

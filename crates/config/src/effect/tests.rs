@@ -33,6 +33,14 @@ const DERIVED: &[(&str, &str)] = &[
     ("opa.authorizer.metrics.enabled", ".asks_opa"),
     ("ottla.authentication.timeout.ms", "settings.timeout"),
     ("ottla.fast.failover.enable", "failover.is_enabled"),
+    ("ottla.topic.policy.configs", "policy.check_config"),
+    ("ottla.topic.policy.exempt.pattern", "policy.check_name"),
+    ("ottla.topic.policy.name.pattern", "policy.check_name"),
+    ("ottla.topic.policy.partitions", "policy.check_partitions"),
+    (
+        "ottla.topic.policy.replication.factor",
+        "policy.check_replication_factor",
+    ),
     ("sasl.login.retry.backoff.ms", "{retry}.backoff.ms"),
     ("sasl.login.retry.backoff.max.ms", "{retry}.backoff.max.ms"),
     (

@@ -9,6 +9,7 @@ use super::{
         Admin, Groups, Identity, Logs, MetadataLog, Network, Offsets, Quorum, Quotas, Replication,
         Shares, Topics, Transactions,
     },
+    topic_policy::TopicPolicy,
     values::Values,
 };
 use crate::{
@@ -69,6 +70,7 @@ pub(crate) struct Layers {
     /// File, environment and command line, unknown keys included.
     pub(crate) fixed: Arc<ConfigMap>,
     fixed_values: Arc<Values>,
+    topic_policy: Arc<TopicPolicy>,
     /// Topic keys that govern deletion and whose dynamic broker default was skipped.
     pub(crate) unknown_defaults: Vec<&'static str>,
 }
@@ -81,6 +83,7 @@ impl BrokerConfig {
             shared: Arc::default(),
             fixed: Arc::new(fixed),
             fixed_values: Arc::clone(&values),
+            topic_policy: Arc::new(TopicPolicy::of(&values)?),
             unknown_defaults: Vec::new(),
         };
         Self::assemble(values, layers)
@@ -176,6 +179,12 @@ impl BrokerConfig {
         let names = self.layers.fixed.keys().map(String::as_str);
         let names = names.filter(|name| !is_provider_key(&self.layers.fixed, name));
         names.filter(|name| find(Scope::Broker, base_name(name)).is_none() || is_dynamic_only(name))
+    }
+
+    /// The rules of the `ottla.topic.policy.*` keys.
+    #[must_use]
+    pub fn topic_policy(&self) -> &TopicPolicy {
+        &self.layers.topic_policy
     }
 
     pub(crate) fn values(&self) -> &Values {

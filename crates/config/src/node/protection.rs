@@ -38,9 +38,11 @@ impl MissingProtection {
                 "principals are the names from certificates and logins, so ACLs for the builder's principals, including \
                  those that deny, may no longer match"
             }
-            "create.topic.policy.class.name" => "only ACLs limit which topics clients create",
+            "create.topic.policy.class.name" => {
+                "only ACLs and the ottla.topic.policy.* settings limit which topics clients create"
+            }
             "alter.config.policy.class.name" => {
-                "only ACLs limit which configurations clients change"
+                "only ACLs and ottla.topic.policy.configs limit which configurations clients change"
             }
             "client.quota.callback.class" => {
                 "only the quotas that are set with `ottla configs` apply"

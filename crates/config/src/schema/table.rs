@@ -86,6 +86,7 @@ const BROKER: &[&[Key]] = &[
     metrics::KEYS,
     security::KEYS,
     plugins::OPA,
+    plugins::TOPIC_POLICY,
     ottla::KEYS,
 ];
 

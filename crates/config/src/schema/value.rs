@@ -52,11 +52,11 @@ impl Value {
             Type::Class if known_class(trimmed) => Ok(Self::Text(trimmed.to_owned())),
             Type::Class => {
                 let class = trimmed.to_owned();
-                Err(ConfigError::invalid(
-                    key,
-                    text,
-                    Reason::ClassNotFound(class),
-                ))
+                let reason = match key.ends_with(".policy.class.name") {
+                    true => Reason::PolicyNotFound(class),
+                    false => Reason::ClassNotFound(class),
+                };
+                Err(ConfigError::invalid(key, text, reason))
             }
             Type::List => Ok(Self::List(split_list(trimmed))),
             Type::Password => Ok(Self::Secret(Secret(trimmed.to_owned()))),

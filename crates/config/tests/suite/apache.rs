@@ -198,7 +198,7 @@ fn configurations_are_accepted_and_refused_alike() {
         .load();
         let outcome = outcome.map_or_else(|error| error.to_string(), |_| "OK".to_owned());
         // Ottla adds why it cannot find a class.
-        if outcome.trim_end_matches(" Ottla does not load Java plugins.") != expected {
+        if outcome.split(" Ottla does not load Java plugins.").next() != Some(expected) {
             differences.push(format!("{line}\n    {outcome}"));
         }
     }

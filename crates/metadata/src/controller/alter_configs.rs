@@ -253,6 +253,13 @@ impl Controller {
         )?;
         self.check_exists(resource)?;
         let ConfigResource { kind, name } = resource;
+        if *kind == ConfigKind::TOPIC {
+            // Only changed keys count, so that a topic from before the policy can still be altered.
+            let policy = self.effective.topic_policy();
+            for (key, value) in changed.iter().filter_map(|key| next.get_key_value(*key)) {
+                policy.check_config(name, key, value)?;
+            }
+        }
         let mut records: Vec<VersionedRecord> = changed
             .iter()
             .map(|key| config_record(*kind, name, key, next.get(*key).map(String::as_str)))

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use ottla_config::PolicyViolation;
 use ottla_protocol::metadata::{MetadataRecord, TopicRecord};
 use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, PartitionIndex, Saturate, TopicId};
 
@@ -70,6 +71,12 @@ pub struct CreatedTopic {
     pub replication_factor: i16,
     /// Its configuration overrides.
     pub configs: ConfigMap,
+}
+
+impl From<PolicyViolation> for Refusal {
+    fn from(violation: PolicyViolation) -> Self {
+        Self::new(ErrorCode::POLICY_VIOLATION, violation.to_string())
+    }
 }
 
 impl Command for CreateTopics {
@@ -151,6 +158,7 @@ impl Controller {
         } else {
             self.assign_new_topic(topic)?
         };
+        self.check_policy(&topic.name, &partitions, &configs)?;
         let version = self.image.features().metadata_version();
         let id = self.entropy.uuid();
         let record = TopicRecord {
@@ -176,6 +184,22 @@ impl Controller {
             records.push(partition.to_record(id, PartitionIndex(index), version));
         }
         Ok((created, records))
+    }
+
+    fn check_policy(
+        &self,
+        name: &str,
+        partitions: &[Partition],
+        configs: &ConfigMap,
+    ) -> Result<(), PolicyViolation> {
+        let policy = self.effective.topic_policy();
+        let replicas = partitions.first().map_or(0, |it| it.replicas.len());
+        policy.check_name(name)?;
+        policy.check_partitions(name, partitions.len().saturate())?;
+        policy.check_replication_factor(name, replicas.saturate())?;
+        configs
+            .iter()
+            .try_for_each(|(key, value)| policy.check_config(name, key, value))
     }
 
     fn check_new_name(&self, name: &str) -> Result<(), Refusal> {

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use ottla_types::{BrokerId, ErrorCode, PartitionIndex};
+use ottla_types::{BrokerId, ErrorCode, PartitionIndex, Saturate};
 
 use super::{
     Command, Controller, Draft,
@@ -119,7 +119,10 @@ impl Controller {
                     partition.replicas.iter().filter(is_kept).count(),
                     target.len(),
                 );
-                if !allows_other_factor && from != to {
+                if allows_other_factor && from != to {
+                    let policy = self.effective.topic_policy();
+                    policy.check_replication_factor(name, to.saturate())?;
+                } else if from != to {
                     let message = format!("The replication factor is changed from {from} to {to}");
                     return Err(Refusal::new(ErrorCode::INVALID_REPLICATION_FACTOR, message));
                 }

@@ -86,9 +86,9 @@ rows! {
     Long "log.message.timestamp.after.max.ms" = "3600000", AtLeast(0), Medium ClusterWide,
         "How far a record's timestamp may be ahead of the broker's clock.";
     Class "create.topic.policy.class.name" = null, Unchecked, Low ReadOnly, lacks "a policy for new topics",
-        "Plugin that may refuse the creation of a topic.";
+        "Plugin that may refuse the creation of a topic. Use the `ottla.topic.policy.*` keys instead.";
     Class "alter.config.policy.class.name" = null, Unchecked, Low ReadOnly, lacks "a policy for changed configurations",
-        "Plugin that may refuse a change of configuration.";
+        "Plugin that may refuse a change of configuration. For topics, use `ottla.topic.policy.configs` instead.";
     Long "log.dir.failure.timeout.ms" = "30000", AtLeast(1), Low ReadOnly,
         "Time after which a broker stops if it cannot report a failed log directory to the controller.";
     Long "log.initial.task.delay.ms" = "30000", AtLeast(0), Low ReadOnly hidden,

@@ -1,4 +1,4 @@
-//! The keys of Java plugins that are built in.
+//! The keys of the built-in replacements for Java plugins.
 
 use super::rows;
 
@@ -23,4 +23,17 @@ rows! { OPA;
         "The format of that trust store: `PKCS12`, `JKS` or `PEM`.";
     Int "ottla.opa.timeout.ms" = "5000", AtLeast(1), Low ReadOnly hidden,
         "The time limit of a query to OPA.";
+}
+
+rows! { TOPIC_POLICY;
+    String "ottla.topic.policy.name.pattern" = null, NonEmpty, Low ReadOnly hidden,
+        "A regular expression that the whole name of a new topic must match. The active controller enforces the topic policy.";
+    String "ottla.topic.policy.partitions" = null, NonEmpty, Low ReadOnly hidden,
+        "The range of the number of partitions of a topic, such as `3..100` or `..100`.";
+    String "ottla.topic.policy.replication.factor" = null, NonEmpty, Low ReadOnly hidden,
+        "The range of the replication factor of a topic, such as `3..5` or `3..`.";
+    List "ottla.topic.policy.configs" = "", Items, Low ReadOnly hidden,
+        "Rules for the configurations that are set for a topic: `KEY=MIN..MAX`, or `KEY=` and the allowed values with vertical bars between them.";
+    String "ottla.topic.policy.exempt.pattern" = null, NonEmpty, Low ReadOnly hidden,
+        "A regular expression for the whole names of topics to which the topic policy does not apply. Internal topics are always exempt.";
 }
