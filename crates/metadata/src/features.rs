@@ -35,10 +35,12 @@ impl LevelRange {
 pub struct Feature {
     /// Its name.
     pub name: &'static str,
-    /// Its highest level in Apache Kafka 4.3; the lowest is 0.
+    /// Its highest level in Apache Kafka 4.4; the lowest is 0.
     pub max: i16,
     /// Level that new clusters get, and the metadata version from which they do.
     default_from: (i16, MetadataVersion),
+    /// The metadata version from which new clusters get `max` instead.
+    max_from: Option<MetadataVersion>,
     /// Metadata version that level 1 needs.
     pub needs: MetadataVersion,
 }
@@ -57,7 +59,10 @@ pub const FEATURES: [Feature; 6] = [
     },
     feature("group.version", 1, 22, 7),
     feature(ELR_VERSION, 1, 26, 23),
-    feature("share.version", 1, 28, 7),
+    Feature {
+        max_from: Some(MetadataVersion(31)),
+        ..feature("share.version", 2, 28, 7)
+    },
     feature("streams.version", 1, 29, 7),
 ];
 
@@ -66,6 +71,7 @@ const fn feature(name: &'static str, max: i16, default_from: i16, needs: i16) ->
         name,
         max,
         default_from: (1, MetadataVersion(default_from)),
+        max_from: None,
         needs: MetadataVersion(needs),
     }
 }
@@ -80,6 +86,9 @@ impl Feature {
     /// Level that a cluster formatted at `version` gets.
     #[must_use]
     pub fn default_level(&self, version: MetadataVersion) -> i16 {
+        if self.max_from.is_some_and(|from| version >= from) {
+            return self.max;
+        }
         let (level, from) = self.default_from;
         if version >= from { level } else { 0 }
     }
@@ -126,6 +135,13 @@ mod tests {
         assert_eq!(on("4.1"), "121100");
         assert_eq!(on("4.2-IV0"), "121110");
         assert_eq!(on("4.3"), "121111");
+    }
+
+    #[test]
+    fn dead_letters_are_on_from_kafka_4_4() {
+        let share = Feature::named("share.version").unwrap();
+        let levels = [27, 28, 30, 31, 33].map(|it| share.default_level(MetadataVersion(it)));
+        assert_eq!(levels, [0, 1, 1, 2, 2]);
     }
 
     #[test]
