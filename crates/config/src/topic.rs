@@ -86,6 +86,8 @@ pub struct TopicConfig {
     pub local_retention_ms: i64,
     /// `local.retention.bytes`; -2 for `retention.bytes`
     pub local_retention_bytes: i64,
+    /// `errors.deadletterqueue.group.enable`
+    pub accepts_dead_letters: bool,
 }
 
 impl TopicConfig {
@@ -138,6 +140,7 @@ impl TopicConfig {
             remote_delete_on_disable: values.get("remote.log.delete.on.disable"),
             local_retention_ms: values.get("local.retention.ms"),
             local_retention_bytes: values.get("local.retention.bytes"),
+            accepts_dead_letters: values.get("errors.deadletterqueue.group.enable"),
         }
     }
 }

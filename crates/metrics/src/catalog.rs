@@ -7,6 +7,7 @@ pub mod cluster;
 pub mod connections;
 pub mod controller;
 pub mod coordinators;
+pub mod dead_letters;
 pub mod disks;
 pub mod logs;
 pub mod mirror;
@@ -31,6 +32,7 @@ pub static SECTIONS: &[&Section] = &[
     &logs::SECTION,
     &disks::SECTION,
     &coordinators::SECTION,
+    &dead_letters::SECTION,
     &quotas::SECTION,
     &quorum::SECTION,
     &controller::SECTION,

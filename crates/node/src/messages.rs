@@ -10,8 +10,10 @@ use ottla_shares::{Request, StateWriteId};
 use ottla_transactions::{Markers, Producer};
 use ottla_types::{ErrorCode, LeaderEpoch, PartitionIndex, RequestToken, TopicId, TopicPartition};
 
+mod dead_letters;
 mod reply_collector;
 
+pub(crate) use dead_letters::{LetterBatch, LetterFault, LetterRoute};
 pub(crate) use reply_collector::{Receiver, ReplyCollector};
 
 /// A message to other brokers: pass it to [`Messenger`](crate::Messenger).
@@ -24,9 +26,24 @@ pub(crate) enum Content {
     Markers(MarkerOrder),
     ShareState(StateRequest),
     EndOffset(EndOffsetQuestion),
+    /// A share partition has dead letters to write.
+    LettersWaiting(ShareHandle),
+    /// The batch for a route, or the reason why there is none.
+    Letters(LetterRoute, Result<LetterBatch, LetterFault>),
 }
 
 impl Message {
+    pub(crate) const fn letters_waiting(sender: ShareHandle) -> Self {
+        Self(Content::LettersWaiting(sender))
+    }
+
+    pub(crate) const fn letters(
+        route: LetterRoute,
+        batch: Result<LetterBatch, LetterFault>,
+    ) -> Self {
+        Self(Content::Letters(route, batch))
+    }
+
     pub(crate) const fn end_offset(question: EndOffsetQuestion) -> Self {
         Self(Content::EndOffset(question))
     }

@@ -55,6 +55,8 @@ pub struct Snapshot {
     pub groups: GroupCounts,
     /// The transactions that it coordinates.
     pub transactions: TransactionMetrics,
+    /// The share groups with a dead-letter topic that it has served.
+    pub dead_letters: Vec<DeadLetterMetrics>,
     /// The clients with a `producer_byte_rate`.
     pub produce_quotas: Vec<QuotaUsage>,
     /// The clients with a `consumer_byte_rate`.
@@ -106,6 +108,26 @@ pub struct TransactionMetrics {
     pub failed_appends: u64,
 }
 
+/// The dead letters of one share group, for the partitions that this node leads.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DeadLetterMetrics {
+    /// The id of the group.
+    pub group: Arc<str>,
+    /// The letters that were written.
+    pub written: u64,
+    /// Those of them that lack the copy of key and value which the group asks for.
+    pub missing_copies: u64,
+    /// The Produce requests.
+    pub requests: u64,
+    /// The Produce requests that have failed.
+    pub failed_requests: u64,
+    /// The attempts that have failed, with or without a request.
+    pub failed_attempts: u64,
+    /// The records that wait for their letter.
+    pub waiting: u64,
+}
+
 impl Partition {
     /// Whether this is a partition of `__transaction_state`.
     #[must_use]
@@ -141,10 +163,25 @@ impl Node {
             errors: self.error_counts().totals(),
             groups,
             transactions: self.transaction_metrics(now),
+            dead_letters: self.dead_letter_metrics(),
             produce_quotas: quotas.produce.usage(now.mono),
             fetch_quotas: quotas.fetch.usage(now.mono),
             request_quotas: quotas.request_time.usage(now.mono),
         }
+    }
+
+    fn dead_letter_metrics(&self) -> Vec<DeadLetterMetrics> {
+        let groups = self.share_partitions().letter_totals().into_iter();
+        let metrics = groups.map(|(group, totals, waiting)| DeadLetterMetrics {
+            group,
+            written: totals.written,
+            missing_copies: totals.missing_copies,
+            requests: totals.requests,
+            failed_requests: totals.failed_requests,
+            failed_attempts: totals.failed_attempts,
+            waiting: waiting.saturate(),
+        });
+        metrics.collect()
     }
 
     fn topic_metrics(&self, now: Now, image: &Image) -> Vec<TopicMetrics> {

@@ -92,6 +92,8 @@ impl Node {
         self.context().image_cell().store(Arc::clone(&image));
         self.partitions()
             .follow_brokers(now, &old, &image, &changes, out);
+        self.share_partitions()
+            .follow_dead_letter_settings(now.mono, &old, &changed_configs, out);
         self.log_topic_changes(&old, &changes);
         self.partitions().review_changed(now.mono, &changes, out);
         if !changes.removed.is_empty() {

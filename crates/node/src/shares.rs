@@ -6,7 +6,10 @@
 //! Q1  a share partition serves one leader epoch; for a new one its state is read again
 //! Q2  a fetch registers with the share partition before it looks for records, so that it misses no change
 //! Q3  the lock of a share partition is never held while the log is read, since the disk may be slow
+//! Q4  a share partition that has outlived the sessions of its group compares its state with the stored one before it
+//!     continues, since an administrator may have changed that
 
+mod dead_letters;
 mod index;
 mod read_size;
 mod settings;
@@ -25,6 +28,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tracing::error;
 
 use self::{
+    dead_letters::{GroupLetters, Letters},
     index::ShareIndex,
     read_size::{ReadSize, Wanted},
 };
@@ -43,8 +47,10 @@ pub(crate) struct SharePartitions {
     partitions: Mutex<ShareIndex>,
     sessions: Mutex<ShareSessions>,
     acknowledgements: Mutex<Acknowledgements>,
-    /// The next check for lapsed locks of records.
-    lock_check: Alarm,
+    /// The next check for lapsed locks of records, and for dead letters to try again.
+    next_check: Alarm,
+    /// The groups with a dead-letter topic that this node has served.
+    letter_groups: Mutex<BTreeMap<Arc<str>, GroupLetters>>,
 }
 
 /// The acknowledgements whose outcome was not taken yet.
@@ -82,6 +88,7 @@ struct SharedState {
     /// Why the state cannot be read, or is out of date.
     fault: Option<ErrorCode>,
     settings: SharePartitionSettings,
+    letters: Letters,
     /// Fetches that wait for a change (Q2).
     waiting: Vec<RequestToken>,
 }
@@ -112,7 +119,8 @@ impl SharePartitions {
             partitions: Mutex::default(),
             sessions: Mutex::new(ShareSessions::new(max_sessions)),
             acknowledgements: Mutex::default(),
-            lock_check: Alarm::default(),
+            next_check: Alarm::default(),
+            letter_groups: Mutex::default(),
         }
     }
 
@@ -194,13 +202,14 @@ impl SharePartitions {
             }
         }
         if let Some(deadline) = machine.next_deadline() {
-            self.lock_check.set(deadline, out);
+            self.next_check.set(deadline, out);
         }
+        self.request_letters(shared, state, out);
     }
 
-    /// Releases the records whose lock has lapsed.
+    /// Releases the records whose lock has lapsed, and tries dead letters again.
     pub(crate) fn tick(&self, now: Mono, out: &mut Vec<Output>) {
-        if !self.lock_check.take_if_due(now) {
+        if !self.next_check.take_if_due(now) {
             return;
         }
         for shared in self.all() {
@@ -208,13 +217,14 @@ impl SharePartitions {
             if let Some(machine) = &mut state.machine {
                 machine.tick(now);
             }
+            shared.retry_letters(now, &mut state, out);
             self.process(&shared, &mut state, out);
         }
     }
 
     /// When [`Self::tick`] is due.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.lock_check.due()
+        self.next_check.due()
     }
 
     /// To be called when a partition was removed from this node.
@@ -238,24 +248,29 @@ impl SharePartitions {
 
     fn close(&self, shared: &Arc<SharedPartition>, out: &mut Vec<Output>) {
         self.remove(shared);
-        let mut state = shared.state.lock();
+        self.stop(shared, &mut shared.state.lock(), out);
+    }
+
+    /// Ends the service of a share partition that was removed.
+    fn stop(&self, shared: &Arc<SharedPartition>, state: &mut SharedState, out: &mut Vec<Output>) {
         state.fault = Some(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         if let Some(machine) = &mut state.machine {
             machine.close();
         }
-        self.process(shared, &mut state, out);
+        self.process(shared, state, out);
         out.extend(state.waiting.drain(..).map(Output::Wake));
     }
 
-    /// Drops a share partition from memory if its group has no session here, and all changes are stored.
-    fn remove_unused(&self, shared: &Arc<SharedPartition>, state: &SharedState) {
+    /// Drops a share partition from memory if its group has no session here, all changes are stored, and all dead
+    /// letters are written.
+    fn remove_unused(&self, shared: &Arc<SharedPartition>, state: &mut SharedState) {
         let machine = state.machine.as_ref();
         if machine.is_some_and(SharePartition::has_unstored_changes) {
             return;
         }
         // A session that begins now looks for the share partition afterwards, and does not find it.
         let mut partitions = self.partitions.lock();
-        if !self.sessions.lock().has_sessions(&shared.key.group) {
+        if !self.sessions.lock().has_sessions(&shared.key.group) && !state.stay_for_letters() {
             partitions.remove(shared);
         }
     }
@@ -269,7 +284,7 @@ impl SharePartitions {
                 machine.release_member(&session.member);
             }
             self.process(&shared, &mut state, out);
-            self.remove_unused(&shared, &state);
+            self.remove_unused(&shared, &mut state);
         }
     }
 
@@ -297,6 +312,17 @@ impl SharePartitions {
 impl SharedPartition {
     fn handle(self: &Arc<Self>) -> ShareHandle {
         Arc::<Self>::clone(self)
+    }
+
+    /// The request for the stored state.
+    fn read_state(self: &Arc<Self>) -> Output {
+        Output::Message(Message::share_state(StateRequest {
+            request: Request::Read {
+                key: self.key.clone(),
+                leader_epoch: self.leader_epoch,
+            },
+            sender: StateSender::Reader(self.handle()),
+        }))
     }
 
     /// Removes a fetch from those that wait for a change.
@@ -347,7 +373,7 @@ impl SharePartitions {
             self.close(&known, out);
         }
         let shared = Arc::new(SharedPartition {
-            key: key.clone(),
+            key,
             partition: Arc::clone(partition),
             leader_epoch,
             read_size: ReadSize::default(),
@@ -356,6 +382,7 @@ impl SharePartitions {
                 machine: None,
                 fault: None,
                 settings: self.share_settings(group),
+                letters: Letters::default(),
                 waiting: Vec::new(),
             }),
         });
@@ -364,11 +391,7 @@ impl SharePartitions {
             // Another request was faster.
             return other;
         }
-        let asked = StateRequest {
-            request: Request::Read { key, leader_epoch },
-            sender: StateSender::Reader(shared.handle()),
-        };
-        out.push(Output::Message(Message::share_state(asked)));
+        out.push(shared.read_state());
         shared
     }
 
@@ -489,6 +512,9 @@ impl SharePartitions {
         if !state.waiting.contains(&waiting) {
             state.waiting.push(waiting);
         }
+        if shared.must_compare_state(&mut state, out) {
+            return Ok(None);
+        }
         if state.machine.is_none()
             && let Some(stored) = state.stored.clone()
         {
@@ -497,8 +523,13 @@ impl SharePartitions {
             let stored = with_start(now, &shared.partition, &settings, stored);
             state = shared.state.lock();
             if state.machine.is_none() {
-                let machine = SharePartition::new(settings.config, shared.leader_epoch, &stored);
+                let machine = SharePartition::with_dead_letters(
+                    settings.config,
+                    shared.leader_epoch,
+                    &stored,
+                );
                 state.machine = Some(machine);
+                self.apply_letter_settings(shared, &mut state);
             }
         }
         let bound = state.settings.bound;
@@ -518,6 +549,7 @@ impl SharePartitions {
     /// Takes the reply of a share coordinator: to `write`, or to the read of the state.
     pub(crate) fn share_state_answered(
         &self,
+        now: Mono,
         sender: ShareHandle,
         write: Option<StateWriteId>,
         reply: Reply,
@@ -530,12 +562,18 @@ impl SharePartitions {
         let mut state = shared.state.lock();
         match (write, reply) {
             (Some(write), reply) => {
+                if matches!(reply, Reply::Refused(_)) {
+                    state.letters.write_failed(now);
+                }
                 if let Some(machine) = &mut state.machine {
                     match reply {
                         Reply::Refused(code) => machine.failed(write, code),
                         Reply::Done | Reply::State(_) | Reply::Summary(_) => machine.stored(write),
                     }
                 }
+            }
+            (None, reply) if state.machine.is_some() => {
+                self.compare_state(now, shared, &mut state, &reply, out)
             }
             (None, Reply::State(stored)) => {
                 state.stored = Some(stored);
@@ -553,7 +591,7 @@ impl SharePartitions {
             (None, Reply::Done | Reply::Summary(_)) => {}
         }
         self.process(shared, &mut state, out);
-        self.remove_unused(shared, &state);
+        self.remove_unused(shared, &mut state);
     }
 }
 

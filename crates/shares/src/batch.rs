@@ -15,10 +15,12 @@ impl DeliveryState {
     pub const AVAILABLE: Self = Self(0);
     /// A consumer has processed the record.
     pub const ACKNOWLEDGED: Self = Self(2);
+    /// The record waits until its dead letter is written, and is then archived.
+    pub const ARCHIVING: Self = Self(3);
     /// The record was rejected, or was delivered too often, or holds nothing for a consumer.
     pub const ARCHIVED: Self = Self(4);
 
-    /// Whether the record is never delivered again.
+    /// Whether nothing is left to do for the record.
     #[must_use]
     pub const fn is_finished(self) -> bool {
         matches!(self, Self::ACKNOWLEDGED | Self::ARCHIVED)

@@ -12,16 +12,17 @@
 //! P4  a finished record is not delivered again
 //!
 //! ```text
-//!      finished        in flight: Available, Acquired, Storing, Finished          new
-//!   -------------- | ------------------------------------------------------ | ----------->
-//!             start offset                                              end offset
+//!      finished    in flight: Available, Acquired, Storing, Archiving, Finished   new
+//!   ------------ | ------------------------------------------------------------ | ------>
+//!           start offset                                                    end offset
 //! ```
 //!
-//! Spec: KIP-932, KIP-1206 (record limit), KIP-1222 (renewal); the answers of Apache Kafka 4.3.1 in
-//! `tests/recorded/partition`.
+//! Spec: KIP-932, KIP-1191 (dead letters), KIP-1206 (record limit), KIP-1222 (renewal); the answers of Apache Kafka
+//! 4.3.1 in `tests/recorded/partition`.
 
 mod acknowledge;
 mod acquire;
+mod dead_letters;
 mod in_flight;
 
 use std::{collections::VecDeque, ops::Range, sync::Arc, time::Duration};
@@ -30,12 +31,13 @@ use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, RequestToken};
 
 pub use acknowledge::{Acknowledge, AcknowledgementBatch};
 pub use acquire::{AcquireLimits, AcquireMode, AcquiredRecords, LogBatch, LogRead};
+pub use dead_letters::{DeadLetter, DeadLetterCause};
 
 use crate::{
     batch::{DeliveryState, StateBatch, cut, merge},
     request::{StateWrite, StoredState},
 };
-use in_flight::{InFlight, Lock, Record, RecordState, len};
+use in_flight::{InFlight, Lock, Outcome, Record, RecordState, len};
 
 /// The settings of a share group that its partitions need. The default is Apache Kafka's.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -130,6 +132,8 @@ pub struct SharePartition {
     last_write: StateWriteId,
     /// When to look for lapsed locks. No lock lapses earlier.
     lock_check: Option<Mono>,
+    /// Whether the group has a dead-letter topic.
+    has_dead_letters: bool,
     is_closed: bool,
     outputs: VecDeque<PartitionOutput>,
 }
@@ -137,8 +141,23 @@ pub struct SharePartition {
 impl SharePartition {
     /// Begins with the state that the share coordinator has. If its start offset is `NONE`, the caller puts the
     /// offset there that `share.auto.offset.reset` leads to.
+    ///
+    /// The group has no dead-letter topic, so records that wait for their dead letter are archived.
     #[must_use]
     pub fn new(config: ShareConfig, leader_epoch: LeaderEpoch, state: &StoredState) -> Self {
+        let mut partition = Self::with_dead_letters(config, leader_epoch, state);
+        partition.set_dead_letters(false);
+        partition
+    }
+
+    /// Like [`new`](Self::new), for a group with a dead-letter topic. The caller writes the
+    /// [`dead_letters`](Self::dead_letters).
+    #[must_use]
+    pub fn with_dead_letters(
+        config: ShareConfig,
+        leader_epoch: LeaderEpoch,
+        state: &StoredState,
+    ) -> Self {
         let start = state.start_offset.max(Offset(0));
         let mut records = InFlight::new(start);
         let mut batches = merge(&state.batches, &[]);
@@ -148,7 +167,7 @@ impl SharePartition {
             let gap = len(&(records.end()..first));
             records.extend(first, Record::available(0, gap));
             let mut record = Record::available(batch.delivery_count, len(&(first..end)));
-            record.set(batch.state);
+            record.set(stored_outcome(&config, batch), true);
             records.extend(end, record);
         }
         records.drop_finished();
@@ -163,6 +182,7 @@ impl SharePartition {
             write: None,
             last_write: StateWriteId(0),
             lock_check: None,
+            has_dead_letters: true,
             is_closed: false,
             outputs: VecDeque::new(),
         }
@@ -192,9 +212,11 @@ impl SharePartition {
     }
 
     /// Forgets the records below `log_start`, when the start of the log has moved. Call it before a read.
+    ///
+    /// Records that wait for their dead letter stay until it is written.
     pub fn log_start_moved(&mut self, log_start: Offset) {
         let was_full = self.is_full();
-        self.records.drop_before(log_start);
+        self.drop_before(log_start);
         self.advance();
         self.announce(was_full, false);
     }
@@ -210,14 +232,8 @@ impl SharePartition {
             return;
         }
         self.release(|lock| lock.until <= now);
-        let locks = self
-            .records
-            .all()
-            .filter_map(|(_, record)| match &record.state {
-                RecordState::Acquired(lock) => Some(lock.until),
-                RecordState::Available | RecordState::Storing(..) | RecordState::Finished => None,
-            });
-        self.lock_check = locks.min();
+        let locks = self.records.all().filter_map(|(_, record)| record.lock());
+        self.lock_check = locks.map(|lock| lock.until).min();
     }
 
     /// When [`tick`](Self::tick) must be called next.
@@ -237,14 +253,20 @@ impl SharePartition {
             return;
         };
         let was_full = self.is_full();
-        let mut is_released = false;
+        let (mut is_released, mut has_new_letters) = (false, false);
         for range in write.decisions.ranges {
             self.records.update(range, |record| {
-                if let RecordState::Storing(_, decision) = record.state {
-                    record.set(decision);
-                    is_released |= !decision.is_finished();
+                if let RecordState::Storing(_, outcome) = record.state {
+                    record.set(outcome, true);
+                    is_released |= outcome == Outcome::Available;
+                    has_new_letters |= record.is_archiving();
                 }
             });
+        }
+        self.archiving_stored(&write.changes);
+        if has_new_letters && !self.has_dead_letters {
+            // Dead letters were turned off during the write.
+            self.archive(self.records.start()..self.records.end());
         }
         for token in write.decisions.waiting {
             self.answer(token, ErrorCode::NONE);
@@ -311,45 +333,44 @@ impl SharePartition {
         self.lock_check = None;
     }
 
-    /// Makes acquired records available, or finishes those that were delivered as often as the limit says.
+    /// Makes acquired records available, or gives up those that were delivered as often as the limit says.
     fn release(&mut self, is_released: impl Fn(&Lock) -> bool) {
-        let acquired = self
+        let released: Vec<_> = self
             .records
             .all()
-            .filter_map(|(range, record)| match &record.state {
-                RecordState::Acquired(lock) if is_released(lock) => {
-                    let is_last = record.delivery_count >= self.config.delivery_count_limit;
-                    Some(StateBatch {
-                        first_offset: range.start,
-                        last_offset: range.end.plus(-1),
-                        state: if is_last {
-                            DeliveryState::ARCHIVED
-                        } else {
-                            DeliveryState::AVAILABLE
-                        },
-                        delivery_count: record.delivery_count,
-                    })
-                }
-                RecordState::Available
-                | RecordState::Acquired(_)
-                | RecordState::Storing(..)
-                | RecordState::Finished => None,
-            });
-        let released: Vec<_> = acquired.collect();
+            .filter(|(_, record)| record.lock().is_some_and(&is_released))
+            .map(|(range, record)| (range, record.delivery_count))
+            .collect();
         if released.is_empty() {
             return;
         }
         let was_full = self.is_full();
-        for batch in &released {
-            let range = batch.first_offset..batch.last_offset.next();
-            self.records.update(range, |record| record.set(batch.state));
+        let mut is_available = false;
+        for (range, delivery_count) in released {
+            let outcome = if delivery_count >= self.config.delivery_count_limit {
+                self.given_up(DeadLetterCause::DeliveryLimit)
+            } else {
+                is_available = true;
+                Outcome::Available
+            };
+            self.change(range, delivery_count, outcome);
         }
-        let is_available = released.iter().any(|batch| !batch.state.is_finished());
-        self.changes.extend(released);
         self.write_due = true;
         self.advance();
         self.announce(was_full, is_available);
         self.write_state();
+    }
+
+    /// Applies an outcome at once, and adds it to the next write.
+    fn change(&mut self, range: Range<Offset>, delivery_count: i16, outcome: Outcome) {
+        self.changes.push(StateBatch {
+            first_offset: range.start,
+            last_offset: range.end.plus(-1),
+            state: outcome.state(),
+            delivery_count,
+        });
+        self.records
+            .update(range, |record| record.set(outcome, false));
     }
 
     /// Moves the start offset past finished records.
@@ -380,13 +401,16 @@ impl SharePartition {
         let ranges = decisions.ranges.iter();
         let records = ranges.flat_map(|range| self.records.iter(range.clone()));
         let decided = records.filter_map(|(range, record)| match record.state {
-            RecordState::Storing(_, state) => Some(StateBatch {
+            RecordState::Storing(_, outcome) => Some(StateBatch {
                 first_offset: range.start,
                 last_offset: range.end.plus(-1),
-                state,
+                state: outcome.state(),
                 delivery_count: record.delivery_count,
             }),
-            RecordState::Available | RecordState::Acquired(_) | RecordState::Finished => None,
+            RecordState::Available
+            | RecordState::Acquired(_)
+            | RecordState::Archiving { .. }
+            | RecordState::Finished => None,
         });
         let mut batches = merge(&changes, &decided.collect::<Vec<_>>());
         cut(&mut batches, self.records.start());
@@ -424,10 +448,24 @@ impl SharePartition {
                     let is_stored = decided.iter().any(|decided| decided.contains(&range.start));
                     assert!(is_stored, "no write has the decision");
                 }
+                RecordState::Archiving { .. } => assert!(self.has_dead_letters, "D3"),
                 RecordState::Available | RecordState::Finished => {}
             }
         }
         assert!(self.next.waiting.is_empty() || self.write.is_some());
+    }
+}
+
+/// The outcome that a stored batch stands for. The cause of a dead letter is not stored, so the delivery count decides.
+const fn stored_outcome(config: &ShareConfig, batch: StateBatch) -> Outcome {
+    match batch.state {
+        DeliveryState::ACKNOWLEDGED => Outcome::Acknowledged,
+        DeliveryState::ARCHIVED => Outcome::Archived,
+        DeliveryState::ARCHIVING if batch.delivery_count >= config.delivery_count_limit => {
+            Outcome::DeadLetter(DeadLetterCause::DeliveryLimit)
+        }
+        DeliveryState::ARCHIVING => Outcome::DeadLetter(DeadLetterCause::Rejected),
+        _ => Outcome::Available,
     }
 }
 

@@ -96,6 +96,23 @@ impl AutoCreations {
     }
 }
 
+/// The command that creates a topic, with the rights of `client` or else of this broker.
+fn creation(topic: NewTopic, client: Option<ForwardedClient>) -> Output {
+    let command = CreateTopics {
+        topics: vec![topic],
+        validate_only: false,
+    };
+    let command = match client {
+        Some(client) => client.create_topics(command),
+        None => MetadataCommand::CreateTopics(command),
+    };
+    Output::Metadata(MetadataRequest {
+        token: None,
+        command,
+        may_forward: true,
+    })
+}
+
 impl Node {
     /// Asks the controller to create a topic that a client or coordinator needs, unless it is being created. Does not wait.
     /// The controller authorizes `client`, or else this broker.
@@ -111,19 +128,29 @@ impl Node {
         let topic = self
             .internal_topic(name)
             .unwrap_or_else(|| self.default_topic(name));
-        let command = CreateTopics {
-            topics: vec![topic],
-            validate_only: false,
+        out.push(creation(topic, client));
+    }
+
+    /// Like [`Self::auto_create_topic`], for the dead-letter topic of a share group. It gets the controller's default
+    /// numbers of partitions and replicas.
+    pub(crate) fn auto_create_dead_letter_topic(&self, name: &str, out: &mut Vec<Output>) {
+        if !self.auto_creations.begin(name) {
+            return;
+        }
+        let configs = [
+            ("errors.deadletterqueue.group.enable", "true"),
+            ("message.timestamp.type", "CreateTime"),
+        ];
+        let topic = NewTopic {
+            name: name.to_owned(),
+            num_partitions: -1,
+            replication_factor: -1,
+            assignments: Vec::new(),
+            configs: configs
+                .map(|(key, value)| (key.to_owned(), Some(value.to_owned())))
+                .into(),
         };
-        let command = match client {
-            Some(client) => client.create_topics(command),
-            None => MetadataCommand::CreateTopics(command),
-        };
-        out.push(Output::Metadata(MetadataRequest {
-            token: None,
-            command,
-            may_forward: true,
-        }));
+        out.push(creation(topic, None));
     }
 
     /// A topic with this broker's `num.partitions` and `default.replication.factor` where they are set, and with

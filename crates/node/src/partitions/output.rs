@@ -43,7 +43,7 @@ pub enum Output {
     /// Load the coordinator of this partition of an internal topic, off the request path, with
     /// [`Node::load_coordinator`](crate::Node::load_coordinator).
     LoadCoordinator(Arc<Partition>),
-    /// A task of the coordinator for one partition, off the request path: call
+    /// A task of the coordinator or a share group for one partition, off the request path: call
     /// [`Node::run_coordinator_task`](crate::Node::run_coordinator_task). Tasks for different log directories
     /// must not wait for each other.
     Coordinator(CoordinatorTask),

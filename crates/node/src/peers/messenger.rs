@@ -3,16 +3,18 @@
 //! As the leader of a partition, a broker asks the transaction coordinator whether the partition belongs to a
 //! transaction before it appends the first batch (`questions.rs`). As the coordinator, it sends the leaders the
 //! markers that end a transaction (`markers.rs`). For share groups, it reads and writes state at the share
-//! coordinators (`share_states.rs`), and asks leaders for end offsets to compute the lag (`end_offsets.rs`).
+//! coordinators (`share_states.rs`), asks leaders for end offsets to compute the lag (`end_offsets.rs`), and produces
+//! dead letters (`dead_letters.rs`).
 //!
 //! One caller drives the messenger; it passes the time, and owns the sockets. A message to this broker itself also
 //! goes over its listener.
 //!
 //! M1  each broker has one unanswered request of a kind, or of a kind and share group; later messages
-//!     go into the next one
+//!     go into the next one. Dead letters have a limit of their own
 //! M2  every question gets one verdict
 //! M3  markers are sent until their partitions have them, or the coordinator is no longer on this broker
 
+mod dead_letters;
 mod end_offsets;
 mod markers;
 mod overdue;
@@ -26,6 +28,7 @@ use ottla_links::{LinkEvent, LinkId, LinkOrder, Links};
 use ottla_types::{BrokerId, Mono, Now, Saturate};
 
 use self::{
+    dead_letters::LetterQueue,
     end_offsets::EndOffsetQueue,
     markers::{MarkerQueue, SentMarkers},
     overdue::{Subject, Unanswered},
@@ -35,7 +38,10 @@ use self::{
 use super::PeerClient;
 use crate::{
     coordinators::groups::GroupEvent,
-    messages::{Content, EndOffsetQuestion, Message, Question, Receiver, ReplyCollector},
+    messages::{
+        Content, EndOffsetQuestion, LetterBatch, LetterRoute, Message, Question, Receiver,
+        ReplyCollector,
+    },
     node::Node,
     partitions::Output,
 };
@@ -55,6 +61,8 @@ enum Purpose {
     ShareStates,
     /// Requests for the end offsets of logs.
     EndOffsets,
+    /// Produce requests with dead letters.
+    DeadLetters,
 }
 
 /// The content of an unanswered request.
@@ -64,6 +72,7 @@ enum Sent {
     Markers(Vec<SentMarkers>),
     ShareStates(Vec<Queued>),
     EndOffsets(Vec<EndOffsetQuestion>),
+    DeadLetters(LetterRoute, LetterBatch),
 }
 
 impl Sent {
@@ -74,7 +83,9 @@ impl Sent {
                 let partitions = markers.iter().flat_map(|it| it.partitions.iter().cloned());
                 Some(Subject::Markers(partitions.collect()))
             }
-            Self::Questions(_) | Self::EndOffsets(_) => Some(Subject::Question(node.image())),
+            Self::Questions(_) | Self::EndOffsets(_) | Self::DeadLetters(..) => {
+                Some(Subject::Question(node.image()))
+            }
             Self::ShareStates(_) => None,
         }
     }
@@ -92,6 +103,7 @@ pub struct Messenger {
     markers: MarkerQueue,
     share_states: StateQueue,
     end_offsets: EndOffsetQueue,
+    dead_letters: LetterQueue,
     /// Time limit of a response (`request.timeout.ms`).
     limit: Duration,
     /// When the queues were last looked through.
@@ -116,6 +128,7 @@ impl Messenger {
             markers: MarkerQueue::default(),
             share_states: StateQueue::default(),
             end_offsets: EndOffsetQueue::default(),
+            dead_letters: LetterQueue::default(),
             limit: millis(config.network.request_timeout_ms),
             checked_at: Mono(0),
         }
@@ -133,11 +146,14 @@ impl Messenger {
             Sent::Markers(markers) => markers::request(markers),
             Sent::ShareStates(requests) => share_states::request(requests),
             Sent::EndOffsets(questions) => end_offsets::request(questions),
+            Sent::DeadLetters(route, batch) => dead_letters::request(route, batch),
         };
         let limit = if let Sent::ShareStates(requests) = &sent {
             share_states::time_limit(requests, now.mono).min(self.limit)
         } else {
-            self.busy.insert((purpose, broker));
+            if purpose != Purpose::DeadLetters {
+                self.busy.insert((purpose, broker));
+            }
             self.limit
         };
         match node.context().address_of(broker) {
@@ -165,6 +181,8 @@ impl PeerClient for Messenger {
             Content::Markers(order) => self.markers.add(now.mono, order),
             Content::ShareState(request) => self.share_states.add(now.mono, request),
             Content::EndOffset(question) => self.end_offsets.0.push(question),
+            Content::LettersWaiting(sender) => self.dead_letters.add_waiting(sender),
+            Content::Letters(route, batch) => self.dead_letters.add_built(route, batch),
         }
     }
 
@@ -199,6 +217,10 @@ impl PeerClient for Messenger {
                         self.busy.remove(&(Purpose::EndOffsets, broker));
                         end_offsets::on_answer(node, &questions, &result, out);
                     }
+                    Sent::DeadLetters(route, batch) => {
+                        self.dead_letters
+                            .on_answer(node, now.mono, (route, batch), &result, out);
+                    }
                 }
             }
             let busy = &self.busy;
@@ -217,6 +239,12 @@ impl PeerClient for Messenger {
             let purpose = Purpose::EndOffsets;
             let questions = self.end_offsets.take_due(node, is_busy(purpose), out);
             due.extend(to_each(purpose, questions, Sent::EndOffsets));
+            for (route, batch) in self.dead_letters.take_due(node, now.mono, out) {
+                due.push((
+                    (Purpose::DeadLetters, route.leader),
+                    Sent::DeadLetters(route, batch),
+                ));
+            }
             if due.is_empty() {
                 return self.links.take_orders();
             }

@@ -17,6 +17,9 @@ mod inspection;
 mod journal;
 mod late_logs;
 mod leader_epochs;
+#[path = "../recovery/lines.rs"]
+#[expect(dead_code, reason = "only the tests of recovery use all of it")]
+mod lines;
 mod log_settings;
 mod lost_vote;
 mod moving;

@@ -1,5 +1,6 @@
 //! Share groups (KIP-932), from the first heartbeat to the acknowledged record.
 
+mod dead_letters;
 mod late_calls;
 
 use std::{sync::Arc, time::Duration};

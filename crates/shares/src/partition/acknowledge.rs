@@ -5,10 +5,9 @@ use std::{ops::Range, sync::Arc};
 use ottla_types::{ErrorCode, Mono, Offset, RequestToken, Saturate};
 
 use super::{
-    PartitionOutput, SharePartition,
-    in_flight::{Lock, RecordState},
+    DeadLetterCause, PartitionOutput, SharePartition,
+    in_flight::{Lock, Outcome, RecordState},
 };
-use crate::batch::DeliveryState;
 
 /// AcknowledgementBatch of a ShareFetch or ShareAcknowledge request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -70,6 +69,8 @@ impl SharePartition {
         };
         let until = now + self.config.record_lock_duration;
         let mut is_stored = true;
+        let rejected = self.given_up(DeadLetterCause::Rejected);
+        let at_limit = self.given_up(DeadLetterCause::DeliveryLimit);
         for (range, kind) in decisions {
             let limit = self.config.delivery_count_limit;
             self.records.update(range.clone(), |record| {
@@ -81,12 +82,11 @@ impl SharePartition {
                         lock.until = until;
                         return;
                     }
-                    AcknowledgeType::Accept => DeliveryState::ACKNOWLEDGED,
-                    AcknowledgeType::Gap | AcknowledgeType::Reject => DeliveryState::ARCHIVED,
-                    AcknowledgeType::Release if record.delivery_count >= limit => {
-                        DeliveryState::ARCHIVED
-                    }
-                    AcknowledgeType::Release => DeliveryState::AVAILABLE,
+                    AcknowledgeType::Accept => Outcome::Acknowledged,
+                    AcknowledgeType::Gap => Outcome::Archived,
+                    AcknowledgeType::Reject => rejected,
+                    AcknowledgeType::Release if record.delivery_count >= limit => at_limit,
+                    AcknowledgeType::Release => Outcome::Available,
                 };
                 record.state = RecordState::Storing(lock.clone(), decision);
             });

@@ -8,6 +8,7 @@ use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
 use ottla_types::{Mono, Offset, Saturate};
 
+use super::DeadLetterCause;
 use crate::batch::DeliveryState;
 
 /// A member's right to process records.
@@ -26,14 +27,42 @@ pub(crate) struct Lock {
 ///        lapsed, released              not stored
 /// ```
 /// Records without a consumer's decision also finish: at the delivery limit, and those that hold nothing for
-/// a consumer.
+/// a consumer. In a group with a dead-letter topic, a record that is rejected or at the limit is `Archiving` before it
+/// is finished.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum RecordState {
     Available,
     Acquired(Lock),
     /// The member's decision is being stored. The lock comes back if that fails.
-    Storing(Lock, DeliveryState),
+    Storing(Lock, Outcome),
+    /// The record waits for its dead letter.
+    Archiving {
+        cause: DeadLetterCause,
+        /// Whether the share coordinator has this state.
+        is_stored: bool,
+    },
     Finished,
+}
+
+/// The result of a delivery.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    Available,
+    Acknowledged,
+    Archived,
+    DeadLetter(DeadLetterCause),
+}
+
+impl Outcome {
+    /// The state that the share coordinator stores.
+    pub(crate) const fn state(self) -> DeliveryState {
+        match self {
+            Self::Available => DeliveryState::AVAILABLE,
+            Self::Acknowledged => DeliveryState::ACKNOWLEDGED,
+            Self::Archived => DeliveryState::ARCHIVED,
+            Self::DeadLetter(_) => DeliveryState::ARCHIVING,
+        }
+    }
 }
 
 /// The state of each record of a range.
@@ -60,13 +89,31 @@ impl Record {
         }
     }
 
-    /// Makes the record available, or finishes it.
-    pub(crate) fn set(&mut self, state: DeliveryState) {
-        if state.is_finished() {
-            *self = Self::FINISHED;
-        } else {
-            self.state = RecordState::Available;
+    /// Applies the outcome of a delivery. `is_stored` says whether the share coordinator has it.
+    pub(crate) fn set(&mut self, outcome: Outcome, is_stored: bool) {
+        match outcome {
+            Outcome::Available => self.state = RecordState::Available,
+            Outcome::Acknowledged | Outcome::Archived => *self = Self::FINISHED,
+            Outcome::DeadLetter(cause) => self.state = RecordState::Archiving { cause, is_stored },
         }
+    }
+
+    /// The lock of an acquired record.
+    pub(crate) const fn lock(&self) -> Option<&Lock> {
+        if let RecordState::Acquired(lock) = &self.state {
+            Some(lock)
+        } else {
+            None
+        }
+    }
+
+    pub(crate) const fn is_archiving(&self) -> bool {
+        matches!(self.state, RecordState::Archiving { .. })
+    }
+
+    /// Whether the record waits for its dead letter, or will once its member's decision is stored.
+    pub(crate) const fn needs_letter(&self) -> bool {
+        self.is_archiving() || matches!(self.state, RecordState::Storing(_, Outcome::DeadLetter(_)))
     }
 }
 
@@ -126,8 +173,10 @@ impl InFlight {
     pub(crate) fn finished(&self) -> i32 {
         let finished = self.all().filter(|(_, record)| match &record.state {
             RecordState::Finished => true,
-            RecordState::Storing(_, decision) => decision.is_finished(),
-            RecordState::Available | RecordState::Acquired(_) => false,
+            RecordState::Storing(_, outcome) => outcome.state().is_finished(),
+            RecordState::Available | RecordState::Acquired(_) | RecordState::Archiving { .. } => {
+                false
+            }
         });
         let count = finished.fold(0i64, |sum, (range, _)| sum.saturating_add(len(&range)));
         count.saturate()

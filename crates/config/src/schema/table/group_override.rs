@@ -27,6 +27,10 @@ rows! {
         "Whether a member of the share group may renew the lock on a record.";
     Int "share.assignment.interval.ms" = "1000", AtLeast(0), Medium ClusterWide ["group.share.assignment.interval.ms"],
         "Minimum interval between assignments of the share group.";
+    String "errors.deadletterqueue.topic.name" = "", Unchecked, Medium ClusterWide,
+        "Topic that gets a dead letter for each record that the share group rejects or delivers too often; empty for none. Needs `share.version` 2.";
+    Boolean "errors.deadletterqueue.copy.record.enable" = "false", Unchecked, Medium ClusterWide,
+        "Whether a dead letter of the share group has the key and value of its record.";
     Int "streams.session.timeout.ms" = "45000", AtLeast(1), Medium ClusterWide ["group.streams.session.timeout.ms"],
         "Time without a heartbeat after which a member of the streams group is removed.";
     Int "streams.heartbeat.interval.ms" = "5000", AtLeast(1), Medium ClusterWide ["group.streams.heartbeat.interval.ms"],

@@ -27,6 +27,10 @@ rows! {
         "Maximum number of share sessions on a broker.";
     String "group.share.persister.class.name" = "org.apache.kafka.server.share.persister.DefaultStatePersister", Unchecked, Medium ReadOnly hidden,
         "Class that stores the state of share groups.";
+    Boolean "errors.deadletterqueue.auto.create.topics.enable" = "false", Unchecked, Medium ClusterWide,
+        "Whether the dead-letter topic of a share group is created when it is first needed.";
+    String "errors.deadletterqueue.topic.name.prefix" = "dlq.", Unchecked, Medium ClusterWide,
+        "Prefix that the names of dead-letter topics must have; empty allows all names.";
     Int "share.coordinator.state.topic.num.partitions" = "50", AtLeast(1), High ReadOnly,
         "Partitions of `__share_group_state`; must not change once it exists.";
     Short "share.coordinator.state.topic.replication.factor" = "3", AtLeast(1), High ReadOnly,

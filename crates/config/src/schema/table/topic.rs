@@ -75,6 +75,8 @@ rows! {
         "Whether tiered data become read-only: nothing more is copied.";
     Boolean "remote.log.delete.on.disable" = "false", Unchecked, Medium ClusterWide,
         "Whether remote data are deleted when tiering is turned off.";
+    Boolean "errors.deadletterqueue.group.enable" = "false", Unchecked, Medium ClusterWide,
+        "Whether share groups may use the topic as their dead-letter topic.";
     Int "internal.segment.bytes" = null, Unchecked, Medium ClusterWide hidden,
         "Replaces `segment.bytes` in tests, without its lower bound.";
 }

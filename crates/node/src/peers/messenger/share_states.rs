@@ -43,7 +43,7 @@ const PATIENCE: Duration = Duration::from_secs(15);
 const ANSWER_LIMIT: Duration = Duration::from_secs(7);
 
 /// Passes the reply to the sender of a request.
-fn answer(node: &Node, asked: StateRequest, reply: Reply, out: &mut Vec<Output>) {
+fn answer(node: &Node, now: Mono, asked: StateRequest, reply: Reply, out: &mut Vec<Output>) {
     match asked.sender {
         StateSender::OneOf(replies) => {
             if replies.add_state(asked.request.key().clone(), reply) {
@@ -52,10 +52,10 @@ fn answer(node: &Node, asked: StateRequest, reply: Reply, out: &mut Vec<Output>)
         }
         StateSender::Reader(shared) => node
             .share_partitions()
-            .share_state_answered(shared, None, reply, out),
+            .share_state_answered(now, shared, None, reply, out),
         StateSender::Writer(shared, write) => {
             node.share_partitions()
-                .share_state_answered(shared, Some(write), reply, out)
+                .share_state_answered(now, shared, Some(write), reply, out)
         }
     }
 }
@@ -142,7 +142,7 @@ impl StateQueue {
             for queued in entry.remove() {
                 if queued.is_abandoned(node, now) {
                     let reply = Reply::Refused(ErrorCode::COORDINATOR_NOT_AVAILABLE);
-                    self.finish(node, queued, reply, out);
+                    self.finish(node, now, queued, reply, out);
                     continue;
                 }
                 let key = queued.asked.request.key();
@@ -201,7 +201,7 @@ impl StateQueue {
                     | ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
                     | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
                 ) => self.try_again(node, now, queued, code, out),
-                reply => self.finish(node, queued, reply, out),
+                reply => self.finish(node, now, queued, reply, out),
             }
         }
     }
@@ -227,17 +227,24 @@ impl StateQueue {
                 PATIENCE.as_secs()
             );
         }
-        self.finish(node, queued, Reply::Refused(code), out);
+        self.finish(node, now, queued, Reply::Refused(code), out);
     }
 
     /// Answers a request, and schedules the next one of its share partition.
-    fn finish(&mut self, node: &Node, queued: Queued, reply: Reply, out: &mut Vec<Output>) {
+    fn finish(
+        &mut self,
+        node: &Node,
+        now: Mono,
+        queued: Queued,
+        reply: Reply,
+        out: &mut Vec<Output>,
+    ) {
         let key = queued.asked.request.key();
         match self.successors.get_mut(key).and_then(VecDeque::pop_front) {
             Some(next) => self.schedule([next]),
             None => drop(self.successors.remove(key)),
         }
-        answer(node, queued.asked, reply, out);
+        answer(node, now, queued.asked, reply, out);
     }
 }
 

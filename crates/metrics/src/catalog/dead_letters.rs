@@ -1,0 +1,32 @@
+//! The dead letters of share groups.
+
+use crate::metric::declare;
+
+declare! {
+    title: "Dead letters",
+    introduction: "Served by brokers, for the partitions that they lead. A share group has series from its first fetch with a dead-letter topic until it no longer has that topic.",
+
+    /// Dead letters that were written.
+    WRITTEN: Counter ["group"] =
+        Jmx "kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total",
+        Confluent "kafka_server_sharegroupmetrics_deadletterqueuerecordcount";
+
+    /// Produce requests with dead letters.
+    REQUESTS: Counter ["group"] =
+        Jmx "kafka_server_sharegroupmetrics_deadletterqueuetotalproducerequests_total",
+        Confluent "kafka_server_sharegroupmetrics_deadletterqueuetotalproducerequestspersec";
+
+    /// Produce requests with dead letters that have failed.
+    FAILED_REQUESTS: Counter ["group"] =
+        Jmx "kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests_total",
+        Confluent "kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequestspersec";
+
+    /// Failed attempts to write dead letters, including those that a wrong setting stops before a request.
+    FAILED_ATTEMPTS: Counter ["group"] = Ottla "ottla_dead_letter_failures_total";
+
+    /// Dead letters without the copy of key and value that their group asks for.
+    MISSING_COPIES: Counter ["group"] = Ottla "ottla_dead_letter_missing_copies_total";
+
+    /// Records that wait for their dead letter.
+    WAITING: Gauge ["group"] = Ottla "ottla_dead_letter_waiting_records";
+}
