@@ -80,6 +80,18 @@ impl Request {
             | Self::Summary { key } => key,
         }
     }
+
+    /// Whether a leader epoch or state epoch is negative. Apache Kafka refuses such a request from 4.4 on; before, -1
+    /// turned off the check of that epoch.
+    #[must_use]
+    pub const fn has_negative_epoch(&self) -> bool {
+        match self {
+            Self::Initialize { state_epoch, .. } => *state_epoch < 0,
+            Self::Read { leader_epoch, .. } => leader_epoch.0 < 0,
+            Self::Write { state, .. } => state.state_epoch < 0 || state.leader_epoch.0 < 0,
+            Self::Delete { .. } | Self::Summary { .. } => false,
+        }
+    }
 }
 
 /// Changes of a share partition's state, which its leader sends to the share coordinator.

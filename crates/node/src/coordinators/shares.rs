@@ -22,8 +22,8 @@ pub(crate) struct Shares {
     place: CoordinatorPlace,
     image: Arc<ArcSwap<Image>>,
     late_calls: LateCalls,
-    /// Requests that `late_calls` has refused, and that have no reply yet.
-    refused: VecDeque<RequestToken>,
+    /// Requests that were refused before they reached `coordinator`, and that have no reply yet.
+    refused: VecDeque<(RequestToken, ErrorCode)>,
     /// Whether the loaded states may include some of deleted topics.
     has_unchecked_topics: bool,
 }
@@ -132,11 +132,17 @@ impl Machine for Shares {
             connection,
             request,
         } = asked;
+        let image = self.image.load();
+        // Below level 2, the cluster may have brokers for which -1 is a valid epoch.
+        if request.has_negative_epoch() && image.features().level("share.version") >= 2 {
+            return self.refused.push_back((token, ErrorCode::INVALID_REQUEST));
+        }
         if !self.late_calls.admit(now.mono, connection, &request) {
-            return self.refused.push_back(token);
+            return self
+                .refused
+                .push_back((token, ErrorCode::COORDINATOR_LOAD_IN_PROGRESS));
         }
         let key = request.key();
-        let image = self.image.load();
         let topic = image.topics().by_id(key.topic_id);
         let call = Call {
             token,
@@ -173,9 +179,8 @@ impl Machine for Shares {
     }
 
     fn poll_output(&mut self) -> Option<MachineOutput<Self>> {
-        if let Some(token) = self.refused.pop_front() {
-            let reply = Reply::Refused(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
-            return Some(MachineOutput::Reply(token, reply));
+        if let Some((token, code)) = self.refused.pop_front() {
+            return Some(MachineOutput::Reply(token, Reply::Refused(code)));
         }
         Some(match self.coordinator.poll_output()? {
             Output::Append { write, records } => {

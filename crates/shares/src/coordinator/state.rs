@@ -2,7 +2,8 @@
 //!
 //! S1  the state results from the records in the log alone: the same changes are applied when they are decided,
 //!     when they are committed, and when the log is loaded
-//! S2  within a state epoch, the start offset does not move back
+//! S2  within a state epoch, the start offset does not move back; while it stays, the count of completed deliveries
+//!     does not fall
 //!
 //! Spec: KIP-932; the answers of Apache Kafka 4.3.1 in `tests/recorded/coordinator`.
 
@@ -115,6 +116,14 @@ impl ShareState {
             write.start_offset != Offset::NONE && write.start_offset < self.summary.start_offset;
         let (start_offset, delivery_complete_count) = if is_outdated {
             (Offset::NONE, self.summary.delivery_complete_count)
+        } else if write.start_offset == self.summary.start_offset
+            && write.delivery_complete_count >= 0
+        {
+            // A leader that does not count writes -1, and the stored count is then no longer known.
+            let count = write
+                .delivery_complete_count
+                .max(self.summary.delivery_complete_count);
+            (write.start_offset, count)
         } else {
             (write.start_offset, write.delivery_complete_count)
         };

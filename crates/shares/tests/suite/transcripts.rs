@@ -83,3 +83,23 @@ fn compare<R: FnMut(&Line<'_>) -> Vec<String>>(folder: &str, start: impl Fn() ->
         assert!(actual == text, "{} gives\n{actual}", path.display());
     }
 }
+
+#[test]
+fn a_late_write_does_not_lower_the_count_of_completed_deliveries() {
+    let mut keeper = Keeper::new(true);
+    keeper.run(&Line::new("initialize 0 start=0"));
+    for (write, expected) in [
+        ("start=0 done=5", "start=0 done=5"),
+        ("start=0 done=3", "start=0 done=5"),
+        ("start=4 done=1", "start=4 done=1"),
+        ("start=0 done=9", "start=4 done=1"),
+        ("start=4 done=-1", "start=4 done=-1"),
+    ] {
+        keeper.run(&Line::new(&format!("write 0 {write}")));
+        let summary = keeper.run(&Line::new("summary 0"));
+        assert_eq!(
+            summary,
+            [format!("summary 0 -> epoch=0 leader=0 {expected}")]
+        );
+    }
+}

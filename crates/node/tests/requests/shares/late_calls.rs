@@ -7,7 +7,9 @@ use ottla_records::batches;
 use ottla_testkit::{Hold, TestNode, config};
 use ottla_types::{ErrorCode, Offset, TopicId};
 
-use super::{ACCEPT, Member, OK, alter_start, node, offsets, produce};
+use super::{
+    ACCEPT, Member, OK, alter_start, dead_letters::set_share_version, node, offsets, produce,
+};
 
 const RETRY: ErrorCode = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
 const STATE_TOPIC: &str = "__share_group_state";
@@ -224,4 +226,17 @@ fn a_load_deletes_the_states_of_deleted_topics() {
     assert_eq!(appends(&start(&[])), before + 1);
     // The tombstone has removed the state.
     assert_eq!(appends(&start(&[])), before + 1);
+}
+
+#[test]
+fn negative_epochs_are_refused_from_share_version_2_on() {
+    let (_disk, mut node) = node();
+    alter_start(&mut node, 0);
+    connect(&mut node, OLD);
+    set_share_version(&mut node, 1);
+    assert_eq!(write(&mut node, -1, 1), OK);
+    set_share_version(&mut node, 2);
+    assert_eq!(write(&mut node, -1, 2), ErrorCode::INVALID_REQUEST);
+    assert_eq!(initialize(&mut node, -1, 2), ErrorCode::INVALID_REQUEST);
+    assert_eq!(offsets(&mut node).0, 1);
 }
