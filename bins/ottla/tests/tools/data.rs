@@ -198,3 +198,44 @@ fn no_consumer_commits_records_that_it_could_not_print() {
         assert!(input.lines().all(|value| out.contains(value)), "{tool}");
     }
 }
+
+#[test]
+fn the_verifiable_share_consumer_follows_its_pattern() {
+    let cluster = cluster();
+    let produce =
+        "console-producer --bootstrap-server {B} --topic t --reader-property parse.key=true";
+    cluster.run_with_input(produce, &"k\tv\n".repeat(3)).ok();
+    // The last record is renewed, and then gets the first entry.
+    let options = "--group-id s --offset-reset-strategy earliest --max-messages 4 \
+                   --acknowledgement-mode sync --ack-pattern accept,Reject,renew";
+    let out = run(&cluster, "verifiable-share-consumer", options);
+    let acknowledged = events(&out, "offsets_acknowledged");
+    let counts = ["ACCEPT", "REJECT", "RENEW"].map(|name| {
+        let counts = acknowledged
+            .iter()
+            .filter_map(|it| it["ackTypeCounts"][name].as_u64());
+        counts.sum::<u64>()
+    });
+    assert_eq!(counts, [2, 1, 1], "{out}");
+
+    for (options, message) in [
+        ("--ack-pattern accept", "not 'auto'"),
+        (
+            "--ack-pattern renew --acknowledgement-mode sync",
+            "non-RENEW",
+        ),
+        (
+            "--ack-pattern gap --acknowledgement-mode sync",
+            "AcknowledgeType.GAP",
+        ),
+    ] {
+        let line = format!(
+            "verifiable-share-consumer --bootstrap-server {{B}} --topic t --group-id s {options}"
+        );
+        let refused = cluster.run(&line);
+        assert!(
+            refused.code == Some(1) && refused.err.contains(message),
+            "{refused:?}"
+        );
+    }
+}

@@ -133,3 +133,25 @@ async fn lag_is_collected_from_all_coordinators() {
     let totals = lags.into_iter().map(|(id, lag)| (id, lag.unwrap().total()));
     assert_eq!(totals.collect::<BTreeMap<_, _>>(), expected);
 }
+
+#[test]
+fn the_offsets_of_a_share_group_are_exported_and_restored() {
+    let cluster = cluster(1);
+    let reset = |arguments: &str| {
+        let arguments = format!("--reset-offsets --group queue --export {arguments}");
+        run(&cluster, "share-groups", &arguments)
+    };
+    let current = || reset("--all-topics --to-current --dry-run").ok();
+    reset("--topic t --to-offset 2 --execute").ok();
+    let saved = current();
+    assert_eq!(saved, "t,0,2\n\n");
+    reset("--topic t --to-offset 9 --execute").ok();
+    assert_eq!(current(), "t,0,5\n\n");
+
+    fs::write(cluster.directory().join("offsets.csv"), &saved).unwrap();
+    let from_file = "--from-file offsets.csv --execute";
+    let refused = reset(&format!("--topic t {from_file}"));
+    assert!(refused.err.contains("can't be used with"), "{refused:?}");
+    reset(from_file).ok();
+    assert_eq!(current(), saved);
+}

@@ -61,7 +61,15 @@ fn check(parsed: &Parsed) -> Result<(), Failure> {
         "reset-offsets",
         "delete-offsets",
     ];
-    const TARGETS: [&str; 3] = ["to-datetime", "to-earliest", "to-latest"];
+    const SCOPES: [&str; 3] = ["all-topics", "from-file", "topic"];
+    const TARGETS: [&str; 6] = [
+        "from-file",
+        "to-current",
+        "to-datetime",
+        "to-earliest",
+        "to-latest",
+        "to-offset",
+    ];
     checks::bootstrap_server(parsed)?;
     checks::describe(parsed, &["all-groups", "group"])?;
     if parsed.has("delete") {
@@ -81,7 +89,10 @@ fn check(parsed: &Parsed) -> Result<(), Failure> {
         checks::reset_mode(parsed, true)?;
         let message = "Option [reset-offsets] takes the option: [group]";
         refuse_if(!parsed.has("group"), message)?;
-        checks::needs_one(parsed, "reset-offsets", &["all-topics", "topic"])?;
+        checks::needs_one(parsed, "reset-offsets", &SCOPES)?;
+        for scope in ["topic", "all-topics"] {
+            checks::excludes(parsed, scope, &SCOPES)?;
+        }
         checks::needs_one(parsed, "reset-offsets", &TARGETS)?;
         checks::at_most_one(parsed, &TARGETS)?;
     }
@@ -128,10 +139,10 @@ async fn reset_offsets(session: &Session<'_>, group: &str) -> Result<(), Failure
             _ => resets.admit(&id, &described)?,
         };
     }
-    let partitions = if session.has("topic") {
-        reset::scope(session, "topic").await?
-    } else {
+    let partitions = if session.has("all-topics") {
         known_partitions(session, group).await?
+    } else {
+        reset::scope(session, "topic").await?
     };
     resets.plan(group, partitions).await?;
     resets.execute().await?;

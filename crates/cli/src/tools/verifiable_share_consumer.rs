@@ -1,20 +1,21 @@
 //! `kafka-verifiable-share-consumer`: consumes as a member of a share group, and prints each event as JSON.
 
 mod options;
+mod pattern;
 
 use std::{
     ffi::OsString,
     ops::ControlFlow,
     sync::{
-        Arc,
+        Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicU64, Ordering},
     },
     time::Duration,
 };
 
 use ottla_client::{
-    Acknowledged, Admin, AlterConfig, AlterConfigKind, ClientError, ConfigResource, Decompressor,
-    ShareConsumer, ShareRecords, TopicPartition,
+    Acknowledged, AcknowledgementMode, Admin, AlterConfig, AlterConfigKind, ClientError,
+    ConfigResource, Decompressor, ShareConsumer, ShareRecords, TopicPartition,
 };
 use ottla_config::Properties;
 use serde_json::{Value, json};
@@ -40,6 +41,7 @@ use crate::{
     },
 };
 use options::PROGRAM;
+use pattern::Pattern;
 
 const LOGGER: &str = "org.apache.kafka.tools.VerifiableShareConsumer";
 
@@ -73,14 +75,40 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
             return report::uncaught(&io, &no_such_constant(&class, mode));
         }
     };
+    let pattern = match Pattern::parse(matches.value("--ack-pattern").unwrap_or_default()) {
+        Ok(pattern) => pattern,
+        Err(exception) => return report::uncaught(&io, &exception),
+    };
+    if !pattern.is_empty() && matches!(mode, Mode::Auto) {
+        let message =
+            "--ack-pattern requires --acknowledgement-mode to be 'sync' or 'async', not 'auto'";
+        return PROGRAM.refuse(message, &io.err);
+    }
+    if pattern.only_renews() {
+        let message = "--ack-pattern must contain at least one non-RENEW type; a pattern of only 'renew' would re-deliver \
+                       every record indefinitely without ever resolving it";
+        return PROGRAM.refuse(message, &io.err);
+    }
     let properties = match file_properties(&PROGRAM, &matches, None, &io) {
         Ok(properties) => properties,
         Err(code) => return code,
     };
     match settings(&matches, properties, &io.err) {
-        Ok(settings) => runtime::run_with_signals(&io, async |signals| {
-            consume(&matches, mode, settings, signals, &io).await
-        }),
+        Ok(mut settings) => {
+            if !pattern.is_empty() {
+                settings.config.acknowledgement = AcknowledgementMode::Explicit;
+            }
+            runtime::run_with_signals(&io, async |signals| {
+                consume(
+                    &matches,
+                    (mode, Arc::new(Mutex::new(pattern))),
+                    settings,
+                    signals,
+                    &io,
+                )
+                .await
+            })
+        }
         Err(exception) => report::uncaught(&io, &exception),
     }
 }
@@ -104,22 +132,26 @@ fn settings(
 
 async fn consume(
     matches: &Matches,
-    mode: Mode,
+    (mode, pattern): (Mode, Arc<Mutex<Pattern>>),
     settings: ShareSettings,
     mut signals: Signals,
     io: &Io,
 ) -> i32 {
     let acknowledged = Arc::new(AtomicU64::new(0));
     let (out, total) = (io.out.clone(), Arc::clone(&acknowledged));
+    let chosen = Arc::clone(&pattern);
     let config = settings.config.on_acknowledged(move |result| {
-        total.fetch_add(print_acknowledged(&out, result), Ordering::Relaxed);
+        total.fetch_add(
+            print_acknowledged(&out, result, &mut lock(&chosen)),
+            Ordering::Relaxed,
+        );
     });
     let admin = Admin::new(settings.client.clone());
     let mut consumer = ShareConsumer::new(settings.client, config);
     announce(&io.out, "startup_complete");
     let work = async {
         set_reset_strategy(&admin, matches, &io.out).await?;
-        poll_all(&mut consumer, matches, mode, &acknowledged, io).await
+        poll_all(&mut consumer, matches, (mode, &pattern), &acknowledged, io).await
     };
     let code = tokio::select! {
         result = work => match result {
@@ -134,6 +166,10 @@ async fn consume(
         code = signals.next() => return code,
     }
     code
+}
+
+fn lock(pattern: &Mutex<Pattern>) -> MutexGuard<'_, Pattern> {
+    pattern.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 async fn set_reset_strategy(admin: &Admin, matches: &Matches, out: &Sink) -> Result<(), Exception> {
@@ -168,7 +204,7 @@ async fn set_reset_strategy(admin: &Admin, matches: &Matches, out: &Sink) -> Res
 async fn poll_all(
     consumer: &mut ShareConsumer,
     matches: &Matches,
-    mode: Mode,
+    (mode, pattern): (Mode, &Mutex<Pattern>),
     acknowledged: &AtomicU64,
     io: &Io,
 ) -> Result<(), Exception> {
@@ -199,6 +235,14 @@ async fn poll_all(
             // Closing the consumer releases the records.
             io.err.line(OUTPUT_CLOSED);
             break;
+        }
+        for records in &fetched {
+            for offset in records.offsets() {
+                let kind = lock(pattern).choose(records.partition(), offset);
+                if let Some(kind) = kind {
+                    consumer.acknowledge(records.partition(), offset, kind)?;
+                }
+            }
         }
         match mode {
             Mode::Auto => {}
@@ -243,7 +287,7 @@ fn print_consumed(
 }
 
 /// Returns the number of records whose acknowledgement has succeeded.
-fn print_acknowledged(out: &Sink, acknowledged: &Acknowledged) -> u64 {
+fn print_acknowledged(out: &Sink, acknowledged: &Acknowledged, pattern: &mut Pattern) -> u64 {
     let offsets: Vec<_> = acknowledged.offsets.iter().cloned().flatten().collect();
     let count = offsets.len() as u64;
     let partitions = [summary(&acknowledged.partition, &offsets)];
@@ -251,6 +295,8 @@ fn print_acknowledged(out: &Sink, acknowledged: &Acknowledged) -> u64 {
     let mut fields = json!({ "count": count, "partitions": partitions, "success": is_success });
     if let Err(error) = &acknowledged.result {
         fields["error"] = error.to_string().into();
+    } else if !pattern.is_empty() {
+        fields["ackTypeCounts"] = json!(pattern.acknowledged(&acknowledged.partition, &offsets));
     }
     emit(out, "offsets_acknowledged", fields);
     if is_success { count } else { 0 }

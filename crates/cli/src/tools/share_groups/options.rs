@@ -23,15 +23,20 @@ const OPTIONS: &[Opt] = &[
     text("command-config", "command config property file", "Property file containing configs to be passed to Admin Client."),
     flag("reset-offsets", "Reset offsets of share group. Supports one share group at the time, and instances must be \
          inactive.\nHas 2 execution options: --dry-run to plan which offsets to reset, and --execute to \
-         reset the offsets. \nYou must choose one of the following reset specifications: --to-datetime, \
-         --to-earliest, --to-latest.\nTo define the scope use --all-topics or --topic.\nFails if neither \
-         '--dry-run' nor '--execute' is specified."),
+         reset the offsets. --export prints the offsets as CSV.\nYou must choose one of the following reset \
+         specifications: --to-datetime, --to-earliest, --to-latest, --to-offset, --to-current, --from-file.\nTo \
+         define the scope use --all-topics, --topic or --from-file.\nFails if neither '--dry-run' nor '--execute' \
+         is specified."),
     flag("delete-offsets", "Delete offsets of share group. Supports one share group at the time, and multiple topics."),
     flag("dry-run", "Only show results without executing changes on share groups. Supported operations: reset-offsets."),
     flag("execute", "Execute operation. Supported operations: reset-offsets."),
     text("to-datetime", "datetime", "Reset offsets to offset from datetime. Format: 'YYYY-MM-DDThh:mm:ss.sss'"),
     flag("to-earliest", "Reset offsets to earliest offset."),
     flag("to-latest", "Reset offsets to latest offset."),
+    text("to-offset", "offset", "Reset offsets to a specific offset.").of(Kind::Long),
+    flag("to-current", "Reset offsets to current offset."),
+    text("from-file", "path to CSV file", "Reset offsets to values defined in CSV file."),
+    flag("export", "Print the new offsets as CSV, for --from-file. Supported operations: reset-offsets."),
     flag("members", "Describe members of the group. This option may be used with the '--describe' option only."),
     flag("offsets", "Describe the group and list all topic partitions in the group along with their offset information. \
          This is the default sub-action and may be used with the '--describe' option only."),

@@ -15,6 +15,7 @@ const ARGUMENTS: &[Argument] = &[
     option("--max-messages", "Consume this many messages. If -1 (the default), the share consumers will consume until the process is killed externally").metavar("MAX-MESSAGES").of(Type::Integer).default("-1"),
     flag("--verbose", "Enable to log individual consumed records"),
     option("--acknowledgement-mode", "Acknowledgement mode for the share consumers (must be either 'auto', 'sync' or 'async')").metavar("ACKNOWLEDGEMENT-MODE").default("auto"),
+    option("--ack-pattern", "Comma-separated list of accept, release, reject and renew. A record gets the entry at its offset modulo the length of the list, and the following entry after a renewal. Needs --acknowledgement-mode 'sync' or 'async'.").metavar("ACK-PATTERN").default(""),
     option("--offset-reset-strategy", "Share group offset reset strategy (must be either 'earliest' or 'latest')").metavar("OFFSET-RESET-STRATEGY").default(""),
     option("--command-config", "Config properties file (config options shared with command line parameters will be overridden).").metavar("CONFIG-FILE"),
 ];
