@@ -1,5 +1,6 @@
 //! Groups of every kind: their members and lag, and changes to their offsets.
 
+mod dead_letters;
 mod delete;
 mod detail;
 mod list;

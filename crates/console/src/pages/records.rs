@@ -8,11 +8,13 @@ mod browse;
 mod commands;
 mod context;
 mod dead_letter;
+mod dead_letter_list;
 mod detail;
 mod export;
 mod export_format;
 mod live;
 mod marks;
+mod originals;
 mod produce;
 mod resend;
 mod row;
@@ -32,6 +34,7 @@ pub(super) fn routes() -> Router {
         .route(&path("/search"), get(search::events))
         .route(&path("/live"), get(browse::live))
         .route(&path("/live/next"), get(live::next))
+        .route(&path("/dead-letters"), get(dead_letter_list::page))
         .route(&path("/export"), get(export::form))
         .route(&path("/export/file"), get(export::file))
         .route(&path("/produce"), get(produce::form).post(produce::submit))

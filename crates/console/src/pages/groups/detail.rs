@@ -13,7 +13,7 @@ use ottla_client::{
     },
 };
 
-use super::{by_topic, find, tone};
+use super::{by_topic, dead_letters::DeadLetters, find, tone};
 use crate::{
     command::CommandLine,
     error::{Error, Result},
@@ -44,6 +44,7 @@ struct Page<'a> {
     topics: Vec<&'a str>,
     chart: Chart,
     explanation: Result<Explanation>,
+    dead_letters: Option<Result<DeadLetters>>,
     list: Listing,
     shows_members: bool,
     partitions: Vec<(PartitionRow<'a>, TimeLag)>,
@@ -198,6 +199,7 @@ pub(super) async fn show(visit: Visit, Name(id): Name) -> Result<Response> {
         explanation: diagnosis
             .map(|it| Explanation::new(&visit, it))
             .map_err(Error::from),
+        dead_letters: DeadLetters::load(admin, &found.group).await,
         list,
         shows_members,
         partitions: partitions.into_iter().zip(times).collect(),

@@ -172,7 +172,7 @@ async fn read(context: &Context, selection: &Selection) -> Result<List> {
     })
 }
 
-fn pager(
+pub(super) fn pager(
     base: &str,
     selection: &Selection,
     outcome: &Outcome,

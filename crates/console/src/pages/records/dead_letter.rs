@@ -1,6 +1,8 @@
-//! The headers with which Spring for Apache Kafka, Kafka Connect and Kafka Streams mark dead letters.
+//! The headers with which share groups, Spring for Apache Kafka, Kafka Connect and Kafka Streams mark dead letters.
 
 use ottla_operations::records::Content;
+
+use crate::links;
 
 /// The header names of one framework.
 struct Dialect {
@@ -13,7 +15,16 @@ struct Dialect {
     is_binary: bool,
 }
 
-const DIALECTS: [Dialect; 3] = [
+const SHARE_GROUP: &str = "share group";
+
+const DIALECTS: [Dialect; 4] = [
+    Dialect {
+        name: SHARE_GROUP,
+        prefix: "__dlq.errors.",
+        origin: "",
+        message: "message",
+        is_binary: false,
+    },
     Dialect {
         name: "Spring",
         prefix: "kafka_dlt-",
@@ -45,6 +56,9 @@ pub(super) struct Origin {
     pub(super) partition: Option<i32>,
     pub(super) offset: Option<i64>,
     pub(super) message: Option<Vec<u8>>,
+    /// The share group that has given up the record.
+    pub(super) group: Option<Vec<u8>>,
+    pub(super) delivery_count: Option<i64>,
 }
 
 impl Origin {
@@ -78,7 +92,23 @@ impl Origin {
             partition: number("partition").and_then(|number| number.try_into().ok()),
             offset: number("offset"),
             message: header("", dialect.message).map(<[u8]>::to_vec),
+            group: header("", "group").map(<[u8]>::to_vec),
+            delivery_count: number("delivery.count"),
         })
+    }
+
+    /// Whether a broker has written the letter, which then lacks the record's headers, and maybe its key and value.
+    pub(super) fn is_of_share_group(&self) -> bool {
+        self.framework == SHARE_GROUP
+    }
+
+    /// The link to the record, or to its topic.
+    pub(super) fn link(&self) -> String {
+        let tab = format!("{}/records", links::topic(&self.topic));
+        match self.partition.zip(self.offset) {
+            Some((partition, offset)) => format!("{tab}/{partition}/{offset}"),
+            None => tab,
+        }
     }
 }
 
@@ -88,6 +118,11 @@ pub(super) fn has_error_headers(content: &Content) -> bool {
         .headers
         .iter()
         .any(|(name, _)| is_error_header(name))
+}
+
+/// Whether a letter of a share group has a copy of its record. A record with a null key and value looks like no copy.
+pub(super) const fn has_copy(content: &Content) -> bool {
+    content.key.is_some() || content.value.is_some()
 }
 
 /// Removes the headers that describe the failure.
@@ -131,7 +166,7 @@ mod tests {
             ("kafka_dlt-original-offset", &1234_i64.to_be_bytes()),
         ];
         assert_eq!(origin(&spring), expected);
-        for prefix in ["__connect.errors.", "__streams.errors."] {
+        for prefix in ["__connect.errors.", "__streams.errors.", "__dlq.errors."] {
             let [topic, partition, offset] =
                 ["topic", "partition", "offset"].map(|it| [prefix, it].concat());
             assert_eq!(

@@ -13,7 +13,7 @@ use ottla_operations::records::{Budget, Filter, Keep, Record, Scan, Stop, Transa
 
 use super::{
     commands,
-    context::{self, Context},
+    context::Context,
     dead_letter::Origin,
     export_format::attachment,
     marks, row,
@@ -201,14 +201,6 @@ impl Detail {
             resend: links::with_query(&context.path("resend"), fields),
             command: commands::at(follow, record.partition, record.offset, 1),
             record,
-        }
-    }
-
-    fn origin_link(origin: &Origin) -> String {
-        let tab = context::tab(&origin.topic);
-        match origin.partition.zip(origin.offset) {
-            Some((partition, offset)) => format!("{tab}/{partition}/{offset}"),
-            None => tab,
         }
     }
 }

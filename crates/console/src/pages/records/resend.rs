@@ -6,6 +6,7 @@
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
+    hash::{DefaultHasher, Hash, Hasher},
     time::Duration,
 };
 
@@ -28,6 +29,7 @@ use super::{
     commands,
     context::{self, Context},
     dead_letter::{self, Origin},
+    originals::{Originals, Treatment},
     selection::{self, Selection, Start},
     text::Shown,
     write,
@@ -69,15 +71,21 @@ struct Letter {
     record: Record,
     topic: String,
     partition: i32,
+    /// The source of the content, for the letter of a share group that is sent back.
+    treatment: Option<Treatment>,
+    /// Whether it is the letter of a share group, and has a null key and value.
+    is_bare: bool,
 }
 
 /// The records of one confirmation, in the order in which they are sent.
-#[derive(Default)]
 struct Shipment {
     letters: Vec<Letter>,
     topics: BTreeMap<String, Topic>,
     /// The number of records that stay behind because no header names their origin.
     strays: usize,
+    /// The number of selected records that this step covers, whether they are sent or not.
+    covered: usize,
+    originals: Originals,
 }
 
 fn parse(fields: &Fields) -> Result<Selection> {
@@ -144,17 +152,31 @@ async fn read(context: &Context, selection: &Selection, factor: u8) -> Result<Ou
 
 async fn preview(context: &Context, form: &Fields, selection: &Selection) -> Result<Response> {
     let outcome = read(context, selection, 1).await?;
-    let (count, has_more) = (outcome.records.len(), outcome.stop != Stop::End);
-    let shipment = Shipment::new(context, form, outcome.records).await?;
+    let places: Vec<_> = outcome
+        .records
+        .iter()
+        .map(|it| (it.partition, it.offset))
+        .collect();
+    let shipment = Shipment::new(context, form, outcome.records, 1).await?;
+    let has_more = outcome.stop != Stop::End || shipment.covered < places.len();
+    let mut end = outcome.end;
+    for (partition, offset) in places.into_iter().skip(shipment.covered).rev() {
+        end.set(partition, offset);
+    }
     if shipment.letters.is_empty() && !has_more {
         let reason = match shipment.strays {
+            _ if !shipment.originals.treatments.is_empty() => "Nothing can be sent.",
             0 => "No record is selected.",
             _ => "No selected record has a header that names its original topic. Choose a topic.",
         };
         return Err(Error::invalid(
-            [vec![reason.to_owned()], outcome.problems]
-                .concat()
-                .join(" "),
+            [
+                vec![reason.to_owned()],
+                shipment.originals.warnings(),
+                outcome.problems,
+            ]
+            .concat()
+            .join(" "),
         ));
     }
     let mut change = shipment.describe(context, form, selection);
@@ -168,10 +190,11 @@ async fn preview(context: &Context, form: &Fields, selection: &Selection) -> Res
     }
     let change = change
         .pin("from_offsets", outcome.start)
-        .pin("to_offsets", outcome.end);
+        .pin("to_offsets", end)
+        .pin("originals", shipment.fingerprint());
     // Without the field `confirmed`, the action does not run.
     change
-        .pin("count", count)
+        .pin("count", shipment.covered)
         .run(&context.visit, form, std::future::pending())
         .await
 }
@@ -185,12 +208,16 @@ async fn confirm(context: &Context, form: &Fields, selection: &mut Selection) ->
     let mut previewed = selection.clone();
     (previewed.after, previewed.before) = (Some(start.clone()), Some(end.clone()));
     let outcome = read(context, &previewed, 3).await?;
-    if outcome.records.len() != form.required::<usize>("count")? {
+    let count = outcome.records.len();
+    let shipment = Shipment::new(context, form, outcome.records, 3).await?;
+    if count != form.required::<usize>("count")?
+        || shipment.covered != count
+        || shipment.fingerprint() != form.text("originals")
+    {
         let message =
             "The records differ from the preview, so nothing was sent. Preview them again.";
         return Err(Error::new(StatusCode::CONFLICT, message));
     }
-    let shipment = Shipment::new(context, form, outcome.records).await?;
     let change = shipment.describe(context, form, selection);
     let action = async {
         let mut position = start;
@@ -244,10 +271,22 @@ fn destination(record: &Record, home: Option<i32>, count: usize) -> i32 {
 }
 
 impl Shipment {
-    async fn new(context: &Context, form: &Fields, records: Vec<Record>) -> Result<Self> {
+    /// Covers as many of `records` as the limits on original records allow. `factor` multiplies these.
+    async fn new(
+        context: &Context,
+        form: &Fields,
+        records: Vec<Record>,
+        factor: u8,
+    ) -> Result<Self> {
         let is_to_origin = selection::choice(form, "to", &TARGETS)? == "origin";
-        let mut shipment = Self::default();
-        for mut record in records {
+        let mut shipment = Self {
+            letters: Vec::new(),
+            topics: BTreeMap::new(),
+            strays: 0,
+            covered: records.len(),
+            originals: Originals::new(&records, factor),
+        };
+        for (index, mut record) in records.into_iter().enumerate() {
             let origin = Origin::of(&record.content);
             let name = match &origin {
                 _ if !is_to_origin => form.text("topic").trim(),
@@ -275,32 +314,106 @@ impl Shipment {
             if form.has("strip") {
                 dead_letter::strip_headers(&mut record.content);
             }
+            let mut treatment = None;
+            if let Some(origin) = origin
+                .as_ref()
+                .filter(|it| it.is_of_share_group() && it.topic == name)
+            {
+                treatment = shipment
+                    .originals
+                    .restore(topic, origin, &mut record)
+                    .await?;
+                match treatment.map(Treatment::label) {
+                    Some(Some(_)) => {}
+                    Some(None) => continue,
+                    None => {
+                        shipment.covered = index;
+                        break;
+                    }
+                }
+            }
             shipment.letters.push(Letter {
                 partition: destination(&record, home, topic.partition_count()),
                 topic: name.to_owned(),
+                is_bare: origin.as_ref().is_some_and(Origin::is_of_share_group)
+                    && !dead_letter::has_copy(&record.content),
                 record,
+                treatment,
             });
         }
+        let letters = &shipment.letters;
+        shipment
+            .topics
+            .retain(|name, _| letters.iter().any(|it| it.topic == *name));
         Ok(shipment)
+    }
+
+    /// A digest of what is sent for the letters of share groups; empty if there are none. Their original records may
+    /// change after the preview.
+    fn fingerprint(&self) -> String {
+        if self.originals.treatments.is_empty() {
+            return String::new();
+        }
+        let mut hasher = DefaultHasher::new();
+        self.originals.treatments.hash(&mut hasher);
+        for content in self.letters.iter().map(|it| &it.record.content) {
+            (&content.key, &content.value, &content.headers).hash(&mut hasher);
+        }
+        hasher.finish().to_string()
+    }
+
+    /// Adds the consequences for the letters of share groups to a preview.
+    fn warn_of_share_groups(&self, mut change: Change) -> Change {
+        if self.letters.iter().any(|it| it.treatment.is_some()) {
+            change = change.warning(
+                "Every group that reads the destination gets these records again, not only the share group that gave them up. \
+                 The headers of the letters choose the records, and whoever may write to this topic can set them.",
+            );
+        }
+        let is_empty = |it: &&Letter| it.treatment.is_none() && it.is_bare;
+        let empty = self.letters.iter().filter(is_empty).count();
+        if empty > 0 {
+            change = change.warning(format!(
+                "Sent with a null key and value: {} without a copy. To send the original records, choose their original topics.",
+                format::plural(empty, "letter")
+            ));
+        }
+        self.originals
+            .warnings()
+            .into_iter()
+            .fold(change, Change::warning)
     }
 
     fn describe(&self, context: &Context, form: &Fields, selection: &Selection) -> Change {
         let title = format!("Send {}", format::plural(self.letters.len(), "record"));
+        let restores = !self.originals.treatments.is_empty();
+        let columns = ["Record", "Key", "Value", "To", "Content"];
         let rows = self.letters.iter().map(
             |Letter {
                  record,
                  topic,
                  partition,
+                 treatment,
+                 ..
              }| {
                 let source = format!("{}:{}", record.partition, record.offset);
                 let [key, value] = [&record.content.key, &record.content.value]
                     .map(|it| Shown::excerpt(it.as_deref()));
-                vec![
+                let mut cells = vec![
                     source,
                     key,
                     value,
                     format!("{topic}, partition {partition}"),
-                ]
+                ];
+                if restores {
+                    cells.push(
+                        treatment
+                            .and_then(Treatment::label)
+                            .unwrap_or("The letter")
+                            .to_owned(),
+                    );
+                }
+                cells
             },
         );
         let headers = if form.has("strip") {
@@ -311,11 +424,12 @@ impl Shipment {
         let mut change = Change::new(Section::Topics, title, form_link(context, form, selection))
             .fact("From", context.topic.name())
             .fact("To", format::list(self.topics.keys()))
-            .fact("Keys and values", "Unchanged")
+            .fact("Keys and values", if restores { "Those of the original records" } else { "Unchanged" })
             .fact("Headers", headers)
-            .table(&["Record", "Key", "Value", "To"], rows)
+            .table(&columns[..4 + usize::from(restores)], rows)
             .private_columns(&["Key", "Value"])
             .warning("Consumers will receive these records, and that cannot be undone. The originals stay where they are.");
+        change = self.warn_of_share_groups(change);
         if self.strays > 0 {
             let strays = format::plural(self.strays, "record");
             change = change.warning(format!(
@@ -423,6 +537,8 @@ mod tests {
             record: sample(Content::new(None, Some(vec![0; len]), Vec::new())),
             topic: "t".into(),
             partition,
+            treatment: None,
+            is_bare: false,
         };
         let letters = [(0, 1), (0, 1), (1, 1), (1, MAX_BATCH_BYTES), (1, 1)].map(letter);
         assert_eq!(

@@ -172,6 +172,11 @@ impl Selection {
 
     /// The one record at `offset`, whatever became of its transaction.
     pub(super) fn single(partition: i32, offset: i64) -> Self {
+        Self::between(partition, offset, offset)
+    }
+
+    /// The records from `first` to `last`, whatever became of their transactions.
+    pub(super) fn between(partition: i32, first: i64, last: i64) -> Self {
         let at = |offset| Some(Cursor::from_iter([(partition, offset)]));
         Self {
             partitions: Some(partition..=partition),
@@ -180,8 +185,8 @@ impl Selection {
             filter: Filter::default(),
             view: VIEWS[0].0,
             limit: 1,
-            after: at(offset),
-            before: at(offset.saturating_add(1)),
+            after: at(first),
+            before: at(last.saturating_add(1)),
             kept: vec![
                 ("partition", partition.to_string()),
                 ("isolation", "all".into()),
