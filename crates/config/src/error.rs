@@ -36,6 +36,9 @@ pub enum ConfigError {
         /// The reason why the value is invalid.
         reason: Reason,
     },
+    /// The dead-letter topic of a group has the prefix of internal topics.
+    #[error("errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'")]
+    InternalDeadLetterTopic,
     /// A list that must have items has none.
     #[error("Configuration '{key}' must not be empty. Valid values include: {}", allowed_items(.allowed))]
     EmptyList {

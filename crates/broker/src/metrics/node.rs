@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 
 use ottla_metrics::{
     Metric, Scrape,
-    catalog::{self, coordinators, placeholders, quotas, replicas, requests},
+    catalog::{self, coordinators, dead_letters, placeholders, quotas, replicas, requests},
 };
-use ottla_node::metrics::{GroupCounts, QuotaUsage, Snapshot, TransactionMetrics};
+use ottla_node::metrics::{
+    DeadLetterMetrics, GroupCounts, QuotaUsage, Snapshot, TransactionMetrics,
+};
 
 use super::{Collector, Subject};
 
@@ -24,6 +26,7 @@ pub(super) fn collect_broker(out: &mut Collector<'_>, node: &Snapshot) {
     collect_transactions(out, &node.transactions);
     let scrape = &mut *out.scrape;
     collect_groups(scrape, &node.groups);
+    collect_dead_letters(scrape, &node.dead_letters);
     scrape.set(&replicas::OFFLINE_REPLICAS, node.offline_replicas);
     scrape.set(&replicas::ISR_SHRINKS, node.isr_shrinks);
     scrape.set(&replicas::ISR_EXPANDS, node.isr_expands);
@@ -80,6 +83,21 @@ fn collect_groups(scrape: &mut Scrape, groups: &GroupCounts) {
     by_protocol.add(&["consumer"], groups.consumer);
     by_protocol.add(&["share"], groups.share);
     by_protocol.add(&["streams"], groups.streams);
+}
+
+fn collect_dead_letters(scrape: &mut Scrape, groups: &[DeadLetterMetrics]) {
+    for group in groups {
+        for (metric, value) in [
+            (&dead_letters::WRITTEN, group.written),
+            (&dead_letters::REQUESTS, group.requests),
+            (&dead_letters::FAILED_REQUESTS, group.failed_requests),
+            (&dead_letters::FAILED_ATTEMPTS, group.failed_attempts),
+            (&dead_letters::MISSING_COPIES, group.missing_copies),
+            (&dead_letters::WAITING, group.waiting),
+        ] {
+            scrape.add(metric, &[&group.group], value);
+        }
+    }
 }
 
 fn collect_transactions(out: &mut Collector<'_>, all: &TransactionMetrics) {

@@ -295,7 +295,12 @@ fn a_cluster_serves_every_name_and_shows_a_stopped_node() {
         wait_for(&cluster, &format!("kafka_{name}"), expected);
     }
 
-    let others = [&catalog::process::SECTION, &catalog::cluster::SECTION];
+    // Dead letters have series only for the groups that use them.
+    let others = [
+        &catalog::process::SECTION,
+        &catalog::cluster::SECTION,
+        &catalog::dead_letters::SECTION,
+    ];
     let sections = catalog::SECTIONS
         .iter()
         .filter(|it| others.iter().all(|other| other.title != it.title));

@@ -107,6 +107,10 @@ pub fn validate_group(node: &BrokerConfig, configs: &ConfigMap) -> Result<(), Co
             });
         }
     }
+    let dead_letter_topic = configs.get("errors.deadletterqueue.topic.name");
+    if dead_letter_topic.is_some_and(|name| name.trim().starts_with("__")) {
+        return Err(ConfigError::InternalDeadLetterTopic);
+    }
     Ok(())
 }
 

@@ -221,3 +221,14 @@ fn names_lose_listener_and_mechanism() {
         assert_eq!(base_name(name), base);
     }
 }
+
+#[test]
+fn a_dead_letter_topic_may_not_look_internal() {
+    let node = Sources::default().load().unwrap().config;
+    let check = |name: &str| {
+        let key = "errors.deadletterqueue.topic.name".to_owned();
+        validate_group(&node, &[(key, name.to_owned())].into())
+    };
+    assert_eq!(check(" __x"), Err(ConfigError::InternalDeadLetterTopic));
+    assert_eq!((check("_x"), check("")), (Ok(()), Ok(())));
+}
