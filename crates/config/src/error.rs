@@ -39,6 +39,9 @@ pub enum ConfigError {
     /// The dead-letter topic of a group has the prefix of internal topics.
     #[error("errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'")]
     InternalDeadLetterTopic,
+    /// A group names a client tag twice.
+    #[error("streams.rack.aware.assignment.tags must not contain duplicate tag keys.")]
+    DuplicateTagKey,
     /// A list that must have items has none.
     #[error("Configuration '{key}' must not be empty. Valid values include: {}", allowed_items(.allowed))]
     EmptyList {

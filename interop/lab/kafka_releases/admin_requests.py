@@ -97,7 +97,8 @@ def settings(target: Target, _: Random) -> Answers:
     for kind, name in ((TOPIC, "configured"), (GROUP, "g")):
         resource = {"resourceType": kind, "resourceName": name, "configurationKeys": None}
         listed = target.call("DescribeConfigs", {"resources": [resource]})["results"][0]["configs"]
-        values = {entry["name"]: entry["value"] for entry in listed}
+        # Apache Kafka also lists an internal key of a group if the broker's file has its synonym.
+        values = {entry["name"]: entry["value"] for entry in listed if "offload" not in entry["name"]}
         yield f"number of settings of {name}", len(values)
         for key in sorted(values):
             if "lag" in key or "decompressed" in key or key.startswith(("streams.", "errors.")):

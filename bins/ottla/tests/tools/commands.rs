@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// A command line of each tool that connects to a broker, without the broker's address.
-const CONNECTING: [&str; 37] = [
+const CONNECTING: [&str; 38] = [
     "acls --list",
     "balance",
     "broker-api-versions --command-config empty",

@@ -111,6 +111,11 @@ pub fn validate_group(node: &BrokerConfig, configs: &ConfigMap) -> Result<(), Co
     if dead_letter_topic.is_some_and(|name| name.trim().starts_with("__")) {
         return Err(ConfigError::InternalDeadLetterTopic);
     }
+    let tags = configs.get("streams.rack.aware.assignment.tags");
+    let mut seen = std::collections::BTreeSet::new();
+    if tags.is_some_and(|tags| !tags.split(',').all(|key| seen.insert(key.trim()))) {
+        return Err(ConfigError::DuplicateTagKey);
+    }
     Ok(())
 }
 

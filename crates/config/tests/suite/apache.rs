@@ -1,5 +1,5 @@
-//! Compares DescribeConfigs answers and configuration errors with those of Apache Kafka 4.3.1. The keys for dead
-//! letters are described as by 4.4.0.
+//! Compares DescribeConfigs answers and configuration errors with those of Apache Kafka 4.3.1. The keys that 4.4
+//! has added are described as by 4.4.0.
 //!
 //! `data/describe.tsv` is what a node with `data/node.properties` answered after the changes below: name, value,
 //! source, read-only, secret, type, synonyms.

@@ -111,7 +111,7 @@ pub(crate) fn unregister_controller(
         let refusal = outcome.map_err(Refusal::bare).flatten().err();
         UnregisterControllerResponse {
             error_code: refusal.as_ref().map_or(ErrorCode::NONE, |it| it.code),
-            error_message: refusal.map_or(Some("".into()), |it| it.message.map(Cow::Owned)),
+            error_message: refusal.map_or(Some(Cow::Borrowed("")), |it| it.message.map(Cow::Owned)),
             ..UnregisterControllerResponse::default()
         }
     })

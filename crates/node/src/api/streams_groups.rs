@@ -6,7 +6,6 @@
 //!
 //! KIPs: 1071.
 
-use ottla_config::{ConfigMap, describe_group};
 use ottla_groups::{GroupReply, GroupRequest};
 use ottla_metadata::check_topic_name;
 use ottla_protocol::{
@@ -81,12 +80,12 @@ struct MemberSettings {
 
 impl MemberSettings {
     fn of(call: &Call<'_>, group: &str) -> Self {
-        let (image, node, none) = (call.node.image(), call.node.config(), ConfigMap::new());
-        let overrides = image.configs().group(group).map_or(&none, |it| &**it);
+        let (image, node) = (call.node.image(), call.node.config());
         let text = |name: &str| {
-            let described = describe_group(&node, overrides, Some(&[name]));
-            let value = described.into_iter().next().and_then(|it| it.value);
-            value.unwrap_or_default()
+            let own = image.configs().group(group).and_then(|it| it.get(name));
+            let own = own.map(|value| value.trim().to_owned());
+            own.or_else(|| node.text(&format!("group.{name}")))
+                .unwrap_or_default()
         };
         let tags = text("streams.rack.aware.assignment.tags");
         let tags = tags.split(',').map(str::trim).filter(|it| !it.is_empty());

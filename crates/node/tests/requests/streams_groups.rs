@@ -107,3 +107,26 @@ fn a_member_hears_why_the_topics_of_the_stores_are_not_created() {
     let detail = next.missing_topics().expect("a status");
     assert!(detail.contains("replication factor"), "{detail}");
 }
+
+#[test]
+fn version_1_tells_a_member_the_settings_of_its_group() {
+    let mut node = node();
+    let request = StreamsGroupHeartbeatRequest {
+        group_id: "app".into(),
+        member_id: "m".into(),
+        rebalance_timeout_ms: 60_000,
+        topology: Some(topology(1)),
+        active_tasks: Some(Vec::new()),
+        standby_tasks: Some(Vec::new()),
+        warmup_tasks: Some(Vec::new()),
+        ..StreamsGroupHeartbeatRequest::default()
+    };
+    let response = node.ask(1, &request);
+    let response = response.read(crate::latest::StreamsGroupHeartbeatResponse::decode);
+    assert!(response.error_code.is_none(), "{response:?}");
+    let told = (
+        response.task_offset_interval_ms,
+        response.acceptable_recovery_lag,
+    );
+    assert_eq!(told, (60_000, 10_000));
+}

@@ -37,7 +37,7 @@ rows! {
         "Heartbeat interval for members of the streams group.";
     Int "streams.num.standby.replicas" = "0", AtLeast(0), Medium ClusterWide ["group.streams.num.standby.replicas"],
         "Standby tasks per stateful task of the streams group.";
-    String "streams.assignor.name" = null, OneOf(&["sticky"]), Medium ClusterWide,
+    String "streams.assignor.name" = "sticky", OneOf(&["sticky"]), Medium ClusterWide ["group.streams.assignors"],
         "Task assignor of the streams group. Only `sticky` exists.";
     List "streams.rack.aware.assignment.tags" = "", Items, Low ClusterWide ["group.streams.rack.aware.assignment.tags"],
         "Keys of the client tags that each member of the streams group should have.";

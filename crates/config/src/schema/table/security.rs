@@ -151,9 +151,9 @@ rows! {
         "Audiences accepted in OAuth tokens. Required unless `sasl.oauthbearer.allow.unverified.audience` is set.";
     String "sasl.oauthbearer.expected.issuer" = null, Unchecked, High ReadOnly,
         "Issuer accepted in OAuth tokens. Required unless `sasl.oauthbearer.allow.unverified.issuer` is set.";
-    Boolean "sasl.oauthbearer.allow.unverified.audience" = "false", Unchecked, Medium ReadOnly hidden,
+    Boolean "sasl.oauthbearer.allow.unverified.audience" = "false", Unchecked, Medium ReadOnly,
         "Whether a listener may start without `sasl.oauthbearer.expected.audience`. It then accepts only tokens without an audience.";
-    Boolean "sasl.oauthbearer.allow.unverified.issuer" = "false", Unchecked, Medium ReadOnly hidden,
+    Boolean "sasl.oauthbearer.allow.unverified.issuer" = "false", Unchecked, Medium ReadOnly,
         "Whether a listener may start without `sasl.oauthbearer.expected.issuer`. It then accepts tokens of any issuer.";
     Password "delegation.token.secret.key" = null, Unchecked, Medium ReadOnly,
         "Secret that signs delegation tokens, the same on every node; not set turns tokens off.";

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use ottla_protocol::{ApiKey, Request, messages as m};
+use ottla_protocol::{ApiKey, Request};
 use ottla_testkit::TestNode;
 use ottla_types::Uuid;
 
-use super::{UNKNOWN_ID, both, codes};
+use super::{UNKNOWN_ID, both, codes, m};
 
 pub(crate) fn groups(node: &mut TestNode, id: Uuid) -> BTreeSet<(ApiKey, i16)> {
     let mut tried = BTreeSet::new();
