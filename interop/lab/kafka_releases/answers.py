@@ -13,11 +13,11 @@ from ..table import Table
 from . import admin_requests, group_requests
 from .target import CLUSTER_ID, Answers, Target
 
+PLAIN_USERS = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";'
 SETTINGS = [
     "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT",
     "sasl.enabled.mechanisms=PLAIN",
-    "listener.name.users.plain.sasl.jaas.config="
-    'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";',
+    f"listener.name.users.plain.sasl.jaas.config={PLAIN_USERS}",
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users=User:ANONYMOUS",
     "offsets.topic.num.partitions=1",

@@ -37,7 +37,7 @@ def streams(target: Target, random: Random) -> Answers:
 
 def _streams_group(target: Target, random: Random, group: str) -> Answers:
     epochs: dict[str, int] = {}
-    story = []
+    story: list[str] = []
     for _ in range(14):
         # A member keeps its instance id, which one other member has too.
         member, instance = random.choice([("m0", "a"), ("m1", "a"), ("m2", "b"), ("m3", "b"), ("m4", None), ("m5", None)])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 from pathlib import Path
+from typing import Callable
 
 from .. import process, servers
 from ..apache import NEWEST, Apache
@@ -13,20 +14,20 @@ from ..table import Table
 from ..upgrade import Upgrade
 
 MEMBERS = [("apache", "broker,controller")] * 3
+SETTINGS = ["min.insync.replicas=2"]
 # The scenario of each release; `None` is the suite's own.
 RELEASES = {"takeover-3.9": "3.9.2", "takeover-4.3": None, "takeover-4.4": NEWEST}
 
 
 def run(name: str, clients: Apache, ottla: Path, work: Path, table: Table) -> None:
     apache = Apache(clients.cache, RELEASES[name])
-    with table.row(name, "to Ottla and back") as shown:
-        with Cluster(apache, ottla, work, MEMBERS, replicas=3, settings=["min.insync.replicas=2"]) as cluster:
-            before = _levels(cluster, ottla)
-            rounds = [partial(servers.OttlaNode, ottla), partial(servers.ApacheNode, apache)]
-            shown.append(Upgrade(clients, cluster, ottla, work).run(rounds))
-            if (after := _levels(cluster, ottla)) != before:
-                raise Failure(f"the feature levels have changed from {before} to {after}")
-            shown.append(f"metadata.version is still {after['metadata.version']}")
+    rounds: list[Callable[[Path], servers.Node]] = [partial(servers.OttlaNode, ottla), partial(servers.ApacheNode, apache)]
+    with table.row(name, "to Ottla and back") as shown, Cluster(apache, ottla, work, MEMBERS, replicas=3, settings=SETTINGS) as cluster:
+        before = _levels(cluster, ottla)
+        shown.append(Upgrade(clients, cluster, ottla, work).run(rounds))
+        if (after := _levels(cluster, ottla)) != before:
+            raise Failure(f"the feature levels have changed from {before} to {after}")
+        shown.append(f"metadata.version is still {after['metadata.version']}")
 
 
 def _levels(cluster: Cluster, ottla: Path) -> dict[str, str]:
