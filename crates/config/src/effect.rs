@@ -193,6 +193,7 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
     ),
     (
         &[
+            "group.streams.max.warmup.replicas",
             "group.streams.num.warmup.replicas",
             "streams.num.warmup.replicas",
         ],
@@ -201,6 +202,10 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
     (
         &["group.share.assignors"],
         "the simple assignor is the only one",
+    ),
+    (
+        &["group.streams.assignors", "streams.assignor.name"],
+        "the sticky assignor is the only one",
     ),
 ];
 

@@ -108,7 +108,7 @@ rows! {
     Int "group.streams.max.standby.replicas" = "2", AtLeast(0), Medium ReadOnly,
         "Upper limit for the group setting `streams.num.standby.replicas`.";
     List "group.streams.assignors" = "sticky", SomeItems, Medium ReadOnly,
-        "Task assignors of streams groups. Only `sticky` exists.";
+        "Task assignors of streams groups.";
     List "group.streams.rack.aware.assignment.tags" = "", Items, Low ReadOnly,
         "Keys of the client tags that each member of a streams group should have. A member that lacks one is told so.";
     Int "group.streams.task.offset.interval.ms" = "60000", AtLeast(1), Medium ReadOnly hidden,

@@ -38,7 +38,7 @@ rows! {
     Int "streams.num.standby.replicas" = "0", AtLeast(0), Medium ClusterWide ["group.streams.num.standby.replicas"],
         "Standby tasks per stateful task of the streams group.";
     String "streams.assignor.name" = "sticky", OneOf(&["sticky"]), Medium ClusterWide ["group.streams.assignors"],
-        "Task assignor of the streams group. Only `sticky` exists.";
+        "Task assignor of the streams group.";
     List "streams.rack.aware.assignment.tags" = "", Items, Low ClusterWide ["group.streams.rack.aware.assignment.tags"],
         "Keys of the client tags that each member of the streams group should have.";
     Int "streams.task.offset.interval.ms" = "60000", AtLeast(1), Medium ClusterWide hidden ["group.streams.task.offset.interval.ms"],
