@@ -108,7 +108,7 @@ fn features_are_announced() {
         ("eligible.leader.replicas.version", 0, 1),
         ("group.version", 0, 1),
         ("kraft.version", 0, 1),
-        ("metadata.version", 7, 30),
+        ("metadata.version", 7, 33),
         ("share.version", 0, 2),
         ("streams.version", 0, 1),
         ("transaction.version", 0, 2),
