@@ -30,17 +30,17 @@ def run(apache: Apache, ottla: Path, work: Path, table: Table) -> None:
 
 
 class Upgrade:
-    def __init__(self, clients: Apache, cluster: Cluster, ottla: Path, work: Path) -> None:
-        self._cluster, self._ottla = cluster, ottla
+    def __init__(self, clients: Apache, cluster: Cluster, ottla: Path, work: Path, copiers: Sequence[str] = CLIENTS) -> None:
+        self._cluster, self._ottla, self._copiers = cluster, ottla, copiers
         self._streams = Streams(clients, cluster.brokers, "source", PARTITIONS, work)
 
     def run(self, rounds: Sequence[Callable[[Path], servers.Node]]) -> str:
         """Replaces all nodes once for each round, which gives the new server for a node's folder."""
-        for topic in ("source", *CLIENTS):
+        for topic in ("source", *self._copiers):
             self._tool("topics", "--create", "--topic", topic, "--partitions", str(PARTITIONS), "--replication-factor", "3")
         # The Java producer's defaults are acks=all and idempotence.
         producer, member = self._streams.send("java"), self._streams.follow("librdkafka", 1)
-        copiers = [self._streams.copy(client) for client in CLIENTS]
+        copiers = [self._streams.copy(client) for client in self._copiers]
         signs = {producer: "acknowledged", **{notes: "committed" for notes in (member, *copiers)}}
         _wait_for_progress(signs)
         before = self._consume("source", 100, "--group", PAUSED)
@@ -64,11 +64,11 @@ class Upgrade:
         after = self._consume("source", len(values) - len(before), "--group", PAUSED)
         _check_equal("the group that paused during the upgrade", before + after, values)
         process.wait_until(lambda: {read[-1] for read in member.all("read")} >= set(values), 60, "the group has read all", 1)
-        for client in CLIENTS:
+        for client in self._copiers:
             self._consume(client, len(values))
         for notes in (member, *copiers):
             self._streams.end(notes)
-        for client in CLIENTS:
+        for client in self._copiers:
             # Asks for one record too many, so that a duplicate at the end shows.
             _check_equal(f"the copy by {client}", self._consume(client, len(values) + 1, timeout_ms=10_000), values)
         return f"{len(values)} acknowledged records are at their offsets, were read by two groups, and were copied once in transactions"

@@ -15,6 +15,9 @@ from ..upgrade import Upgrade
 
 MEMBERS = [("apache", "broker,controller")] * 3
 SETTINGS = ["min.insync.replicas=2"]
+# librdkafka can hang in `send_offsets_to_transaction` while the group's former coordinator is stopped:
+# https://github.com/confluentinc/librdkafka/issues/5511
+COPIERS = ("java",)
 # The scenario of each release; `None` is the suite's own.
 RELEASES = {"takeover-3.9": "3.9.2", "takeover-4.3": None, "takeover-4.4": NEWEST}
 
@@ -24,7 +27,7 @@ def run(name: str, clients: Apache, ottla: Path, work: Path, table: Table) -> No
     rounds: list[Callable[[Path], servers.Node]] = [partial(servers.OttlaNode, ottla), partial(servers.ApacheNode, apache)]
     with table.row(name, "to Ottla and back") as shown, Cluster(apache, ottla, work, MEMBERS, replicas=3, settings=SETTINGS) as cluster:
         before = _levels(cluster, ottla)
-        shown.append(Upgrade(clients, cluster, ottla, work).run(rounds))
+        shown.append(Upgrade(clients, cluster, ottla, work, COPIERS).run(rounds))
         if (after := _levels(cluster, ottla)) != before:
             raise Failure(f"the feature levels have changed from {before} to {after}")
         shown.append(f"metadata.version is still {after['metadata.version']}")
