@@ -116,7 +116,7 @@ pub struct DeadLetterMetrics {
     pub group: Arc<str>,
     /// The letters that were written.
     pub written: u64,
-    /// Those of them that lack the copy of key and value which the group asks for.
+    /// The written letters that lack the key and value of their record, although the group asks for a copy.
     pub missing_copies: u64,
     /// The Produce requests.
     pub requests: u64,

@@ -21,7 +21,7 @@ const OF_LOGIN: &[&str] = &[
     "oauth.token.endpoint.uri",
 ];
 
-/// The other options that are honoured.
+/// The `oauth.*` options that are honoured, apart from those listed above.
 const HONOURED: &[&str] = &[
     "oauth.access.token.is.jwt",
     "oauth.check.access.token.type",

@@ -14,7 +14,7 @@ use crate::{
     sasl::oauth::client::{form_encoded, read_token},
 };
 
-/// One URL of the provider.
+/// An endpoint of the OAuth provider.
 #[derive(Debug)]
 pub(super) struct Endpoint {
     host: Arc<dyn Host>,
