@@ -102,8 +102,10 @@ def test_a_wildcard_is_corrected(visit: Callable[..., Page], secure_console: Con
     assert re.search(r"--topic shop\. --resource-pattern-type prefixed.*'<b>till'\s*Copy", confirm(page), re.DOTALL)
 
     fields = {"role": "producer", "principal": "shopper", "topic": "shop.*"}
-    refused = post(page, "/security/acls/grant", **fields, host="127.0.0.1/32")
-    assert (refused.status, "the host 127.0.0.1 and" in refused.text()) == (400, True)
+    # The form refuses a name. A range is valid, but this cluster's metadata version refuses it.
+    for host, status in [("localhost", 400), ("127.0.0.1/32", 422)]:
+        refused = post(page, "/security/acls/grant", **fields, host=host)
+        assert (refused.status, "the host 127.0.0.1 and" in refused.text()) == (status, True), host
     assert post(page, "/security/acls/grant", **fields).status == 303
     page.goto("/security?q=shopper")
     expect(page.get_by_text("matches no topic")).to_have_count(3)
