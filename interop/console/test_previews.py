@@ -78,7 +78,7 @@ def test_refused_settings_have_no_edit_link(page: Page, screenshot: Screenshot) 
     for path, name, value in [
         ("/topics/orders/settings", "remote.storage.enable", "true"),
         ("/brokers/1", "min.insync.replicas", "2"),
-        ("/brokers/1", "sasl.enabled.mechanisms", "PLAIN"),
+        ("/brokers/1", "sasl.login.refresh.window.factor", "much"),
         ("/brokers/1", "ssl.keystore.type", "PEM"),
         ("/brokers/1", "principal.builder.class", "a.B"),
         ("/brokers/1", "listeners", "PLAINTEXT://127.0.0.1:0"),

@@ -139,11 +139,12 @@ impl Broker {
     ) -> Result<Self, StartError> {
         let config = &options.config;
         check_protections(config)?;
-        let metrics = NodeMetrics::default();
-        let sasl = Arc::new(Sasl::load(config)?);
-        let clock = Clock::start();
+        let (metrics, clock) = (NodeMetrics::default(), Clock::start());
         let fs = TimedFileSystem::wrap(fs, &metrics, clock);
-        let tls = Arc::new(Tls::load(config, clock)?);
+        let mut obstacles = Vec::new();
+        let sasl = Arc::new(Sasl::load(config, &mut obstacles));
+        let tls = Arc::new(Tls::load(config, clock, &mut obstacles));
+        obstacles.into_iter().next().map_or(Ok(()), Err)?;
         let policy_agent = opa::load(config, clock)?;
         if owns_process {
             descriptors::raise_limit();
@@ -157,7 +158,7 @@ impl Broker {
         let (now, seed) = (clock.now().wall, entropy::number()?);
         let opened = open_storage(&fs, config, options.cluster_id.as_deref(), now, seed)?;
         let listeners = bind(config)?;
-        let addresses: Vec<(String, SocketAddr)> = listeners
+        let mut addresses: Vec<(String, SocketAddr)> = listeners
             .iter()
             .map(|listener| (listener.name().to_owned(), listener.local_addr()))
             .collect();
@@ -192,6 +193,7 @@ impl Broker {
             sasl,
             tls,
             metrics,
+            config_changed: Arc::default(),
             connections: ConnectionQuota::new(quota_limits(&config.network)),
             failed,
             owns_process,
@@ -214,9 +216,16 @@ impl Broker {
         let servers = Servers::new(config, &node, clock, &dispatch);
         let mut running = Running::new(dispatch, servers, runtime);
         let parts = (quorum, inboxes, listeners);
-        if let Err(error) = run(&mut running, config, parts, loading_since, is_stopped) {
-            running.abandon(&error);
-            return Err(error);
+        match run(&mut running, config, parts, loading_since, is_stopped) {
+            Ok(mut served) => {
+                addresses.retain(|it| config.listeners.is_controller(&it.0) || served.contains(it));
+                served.retain(|it| !addresses.contains(it));
+                addresses.append(&mut served);
+            }
+            Err(error) => {
+                running.abandon(&error);
+                return Err(error);
+            }
         }
         guard.0 = None;
         admin.set_serving();
@@ -231,7 +240,7 @@ impl Broker {
         })
     }
 
-    /// Names and addresses of the listeners.
+    /// Names and addresses of the listeners at the end of the start.
     #[must_use]
     pub fn addresses(&self) -> &[(String, SocketAddr)] {
         &self.addresses
@@ -301,14 +310,15 @@ impl Broker {
     }
 }
 
-/// Starts the threads of a node, waits until it is unfenced, and serves its listeners.
+/// Starts the threads of a node, waits until it is unfenced, and serves its listeners. Returns the addresses of the
+/// broker's listeners.
 fn run(
     running: &mut Running,
     config: &BrokerConfig,
     (quorum, inboxes, listeners): (Quorum, Inboxes, Vec<Listener>),
     loading_since: Mono,
     is_stopped: impl Fn() -> bool,
-) -> Result<(), StartError> {
+) -> Result<Vec<(String, SocketAddr)>, StartError> {
     let (dispatch, runtime) = (&running.dispatch, running.runtime.get());
     let (node, clock) = (&dispatch.node, dispatch.clock);
     running.timers = Some(Timers::start(config, dispatch.clone(), inboxes.timers)?);
@@ -321,19 +331,13 @@ fn run(
     // Without the listeners of the controllers there is no quorum, and no broker can register.
     let is_controller = |listener: &Listener| config.listeners.is_controller(listener.name());
     let (for_controllers, for_clients) = listeners.into_iter().partition(is_controller);
-    running.servers.serve(for_controllers, runtime, true);
+    running.servers.serve_controllers(for_controllers, runtime);
     if !wait_for_start(&has_started, dispatch, is_stopped)? || dispatch.failed.is_set() {
         running
             .metadata
             .take()
             .map_or(Ok(()), MetadataThread::join)?;
-        let failed = |cause: &str| StartError::Failed {
-            cause: cause.to_owned(),
-        };
-        return Err(dispatch
-            .failed
-            .cause()
-            .map_or(StartError::MetadataStopped, failed));
+        return Err(halted(dispatch));
     }
     let count = node.all_partitions().len();
     if count > 0 {
@@ -346,8 +350,16 @@ fn run(
     running
         .log_workers
         .push(cleaner::start(node, clock, dispatch)?);
-    running.servers.serve(for_clients, runtime, false);
-    Ok(())
+    let addresses = running.servers.serve_clients(config, for_clients, runtime);
+    addresses.ok_or_else(|| halted(dispatch))
+}
+
+/// The error of a start whose threads have ended.
+fn halted(dispatch: &Dispatch) -> StartError {
+    let cause = dispatch.failed.cause().map(str::to_owned);
+    cause.map_or(StartError::MetadataStopped, |cause| StartError::Failed {
+        cause,
+    })
 }
 
 /// The node of a start that has not succeeded yet.

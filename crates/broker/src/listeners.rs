@@ -1,5 +1,8 @@
 //! The tasks that serve the listeners, their runtime, and the endpoints that are advertised.
 
+mod changes;
+mod check;
+
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use ottla_config::{BrokerConfig, Endpoint};
@@ -9,13 +12,12 @@ use ottla_node::Node;
 use tokio::{runtime::Runtime, sync::watch, task::JoinSet};
 use tracing::warn;
 
+use self::{changes::BrokerListeners, check::ListenerCheck};
 use crate::{
     clock::Clock,
-    failure::Failure,
     network::{
         memory::{self, MemoryBounds},
-        sockets::{limits, names::hostname},
-        tls::Tls,
+        sockets::{limits, listener_limits, names::hostname},
     },
     service::NodeService,
     threads::dispatch::Dispatch,
@@ -31,9 +33,7 @@ pub(crate) struct Servers {
     /// It has its own receive buffers, so that the requests of clients cannot delay the metadata quorum.
     controller: Server<NodeService>,
     responses: ResponseMemory,
-    tls: Arc<Tls>,
-    failure: Failure,
-    owns_process: bool,
+    dispatch: Dispatch,
     /// The tasks of the broker's listeners, then those of the controller's, each with the signal that stops them.
     running: [(JoinSet<()>, watch::Sender<bool>); 2],
 }
@@ -66,15 +66,15 @@ impl Servers {
         for endpoint in &config.listeners.listeners {
             dispatch.metrics.listeners().get(&endpoint.listener);
         }
-        node.set_config_check(dispatch.tls.clone());
+        node.set_config_check(Arc::new(ListenerCheck::new(dispatch)));
+        let limits = listener_limits(config);
+        dispatch.connections.set_listener_limits(limits);
         let none = || (JoinSet::new(), watch::channel(false).0);
         Self {
             broker: server(),
             controller: server(),
             responses,
-            tls: Arc::clone(&dispatch.tls),
-            failure: dispatch.failed.clone(),
-            owns_process: dispatch.owns_process,
+            dispatch: dispatch.clone(),
             running: [none(), none()],
         }
     }
@@ -84,36 +84,37 @@ impl Servers {
         if controllers { of_controllers } else { brokers }
     }
 
-    pub(crate) fn serve(&mut self, listeners: Vec<Listener>, runtime: &Runtime, controllers: bool) {
-        let server = if controllers {
-            self.controller.clone()
-        } else {
-            if self.owns_process {
-                let (requests, responses) = (self.broker.buffers().clone(), self.responses.clone());
-                let give_back = memory::give_back_after_peaks(requests, responses);
-                runtime.spawn(self.failure.catch_task(give_back));
-            }
-            runtime.spawn(
-                self.failure
-                    .catch_task(Arc::clone(&self.tls).watch_expiry()),
-            );
-            self.broker.clone()
-        };
+    /// Serves the listeners of a controller.
+    pub(crate) fn serve_controllers(&mut self, listeners: Vec<Listener>, runtime: &Runtime) {
+        let [_, (running, stop)] = &mut self.running;
         for listener in listeners {
-            let (server, tls) = (server.clone(), Arc::clone(&self.tls));
-            let failure = self.failure.clone();
-            let (running, stop) = self.of(controllers);
             let mut stop = stop.subscribe();
-            let task = async move {
-                let stopped = async move {
-                    drop(stop.wait_for(|stop| *stop).await);
-                };
-                if let Err(fault) = tls.serve(&server, listener, stopped).await {
-                    warn!("A listener has failed: {fault}");
-                }
-            };
-            running.spawn_on(failure.catch_task(task), runtime.handle());
+            let stopped = async move { drop(stop.wait_for(|stop| *stop).await) };
+            let task = serve(&self.dispatch, self.controller.clone(), listener, stopped);
+            running.spawn_on(task, runtime.handle());
         }
+    }
+
+    /// Serves the listeners of a broker, as the dynamic configuration changes those that are `bound` for the static
+    /// one. Returns their first addresses, or `None` if the node has halted.
+    pub(crate) fn serve_clients(
+        &mut self,
+        config: &BrokerConfig,
+        bound: Vec<Listener>,
+        runtime: &Runtime,
+    ) -> Option<Vec<(String, SocketAddr)>> {
+        let Dispatch { failed, tls, .. } = &self.dispatch;
+        if self.dispatch.owns_process {
+            let (requests, responses) = (self.broker.buffers().clone(), self.responses.clone());
+            runtime.spawn(failed.catch_task(memory::give_back_after_peaks(requests, responses)));
+        }
+        runtime.spawn(failed.catch_task(Arc::clone(tls).watch_expiry()));
+        let [(running, stop), _] = &mut self.running;
+        let (report, addresses) = crossbeam_channel::bounded(1);
+        let listeners = BrokerListeners::new(&self.dispatch, &self.broker, config, bound);
+        let task = failed.catch_task(listeners.run(report, stop.subscribe()));
+        running.spawn_on(task, runtime.handle());
+        addresses.recv().ok()
     }
 
     pub(crate) fn stop(&mut self, runtime: &Runtime, controllers: bool) {
@@ -130,6 +131,22 @@ impl Servers {
             }
         });
     }
+}
+
+/// The task that serves one listener until `stopped` completes.
+fn serve<F: Future<Output = ()>>(
+    dispatch: &Dispatch,
+    server: Server<NodeService>,
+    listener: Listener,
+    stopped: F,
+) -> impl Future<Output = ()> + use<F> {
+    let tls = Arc::clone(&dispatch.tls);
+    dispatch.metrics.listeners().get(listener.name());
+    dispatch.failed.catch_task(async move {
+        if let Err(fault) = tls.serve(&server, listener, stopped).await {
+            warn!("A listener has failed: {fault}");
+        }
+    })
 }
 
 /// The endpoints as they are registered: port 0 and an empty host are replaced by the bound port and the host name.

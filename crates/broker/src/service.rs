@@ -16,7 +16,7 @@ use ottla_net::{
     ResponseMemory, Resume, Service, let_others_run,
 };
 use ottla_node::{ConnectionFacts, Early, LoginReply, Node, Parked, Reply, SLOW_REQUEST, Session};
-use ottla_protocol::Frame;
+use ottla_protocol::{ApiKey, Frame};
 use ottla_types::{Mono, RequestToken};
 
 /// How long a client has to read the answer to a failed login before the connection is closed. Without this pause,
@@ -68,6 +68,14 @@ impl NodeService {
                 connection.session.metrics.login_failed();
                 connection.set_close_at(Some(Mono(0)));
             }
+        }
+    }
+
+    /// Lets the next login use the listener's current settings, so that a removed user cannot re-authenticate.
+    #[cold]
+    fn use_current_sasl(&self, connection: &mut ConnectionContext<Client>) {
+        if let Some(server) = self.dispatch.sasl.server(&connection.peer().listener) {
+            connection.session.node.set_sasl_server(server);
         }
     }
 
@@ -189,7 +197,7 @@ impl Service for NodeService {
             broker: Arc::default(),
         };
         let node = match self.dispatch.sasl.server(&peer.listener) {
-            Some(server) => Session::with_sasl(facts, Arc::clone(server)),
+            Some(server) => Session::with_sasl(facts, server),
             None => Session::new(facts),
         };
         let now = self.clock.mono();
@@ -235,6 +243,9 @@ impl Service for NodeService {
         };
         connection.session.metrics.inspect(first);
         connection.session.handled_at = now.mono;
+        if first.starts_with(&ApiKey::SASL_HANDSHAKE.0.to_be_bytes()) {
+            self.use_current_sasl(connection);
+        }
         if let Some(reply) = self
             .node
             .authenticate(now, &mut connection.session.node, token, first)

@@ -2,5 +2,6 @@
 
 pub(crate) mod alter;
 pub(crate) mod describe;
+pub(crate) mod listeners;
 pub(crate) mod stored;
 pub(crate) mod validate;

@@ -1,7 +1,13 @@
 //! Keys that are accepted for compatibility but have no effect.
 
 use crate::{
-    node::sasl::is_sasl_key,
+    dynamic::listeners::listener_in,
+    node::{
+        broker::BrokerConfig,
+        protection,
+        sasl::{is_login_key, is_sasl_key},
+        tls::is_tls_key,
+    },
     schema::{
         key::Key,
         table::{base_name, find},
@@ -25,7 +31,11 @@ impl Key {
 }
 
 /// The keys, apart from those of TLS and SASL, that may have a listener prefix.
-const PER_LISTENER: &[&str] = &["max.connections", "ottla.unauthenticated.request.max.bytes"];
+const PER_LISTENER: &[&str] = &[
+    "max.connections",
+    "max.connection.creation.rate",
+    "ottla.unauthenticated.request.max.bytes",
+];
 
 /// The reason why a known key has no effect. A broker key may have a listener prefix.
 pub(crate) fn no_effect(scope: Scope, name: &str) -> Option<&'static str> {
@@ -37,7 +47,7 @@ pub(crate) fn no_effect(scope: Scope, name: &str) -> Option<&'static str> {
         && !is_sasl_key(key.name)
         && key.missing_protection.is_none()
         && !PER_LISTENER.contains(&key.name)
-        && !crate::node::tls::is_tls_key(key.name);
+        && !is_tls_key(key.name);
     key.no_effect()
         .or_else(|| is_misplaced.then_some("it cannot be set for a single listener"))
 }
@@ -47,22 +57,46 @@ pub(crate) fn no_effect(scope: Scope, name: &str) -> Option<&'static str> {
 pub fn no_dynamic_effect(scope: Scope, name: &str) -> Option<&'static str> {
     no_effect(scope, name).or_else(|| match find(scope, base_name(name)) {
         None => (scope == Scope::Broker).then_some("it is not a known configuration"),
-        Some(key) if is_sasl_key(key.name) => {
-            Some("SASL settings are read only from the static configuration")
-        }
-        Some(key) if crate::node::tls::is_tls_key(key.name) && key.is_dynamic() => None,
-        Some(key) if key.missing_protection.is_some() || key.name != name => {
-            Some("it is not supported yet")
-        }
+        Some(key) if is_login_key(key.name) && (key.is_dynamic() || key.name != name) => None,
+        Some(key) if key.name.starts_with("max.connection") && key.name != name => None,
+        Some(key) if is_tls_key(key.name) && key.is_dynamic() => None,
+        Some(key) if key.missing_protection.is_some() => Some("it is not supported yet"),
+        Some(key) if key.name != name => Some("only the static configuration can set it"),
         Some(key) => {
-            let is_static = !key.is_dynamic()
-                || matches!(
-                    name,
-                    "listeners" | "listener.security.protocol.map" | "config.providers"
-                );
+            let is_static = !key.is_dynamic() || name == "config.providers";
             is_static.then_some("only the static configuration can set it")
         }
     })
+}
+
+impl BrokerConfig {
+    /// Like [`no_dynamic_effect`], for a key of this node's dynamic configuration. It considers the node's listeners.
+    #[must_use]
+    pub fn no_dynamic_effect(&self, name: &str) -> Option<&'static str> {
+        let (reason, key) = (no_dynamic_effect(Scope::Broker, name), base_name(name));
+        if protection::check_dynamic(&self.layers().own).is_err_and(|it| it.key == name) {
+            return Some("Ottla does not load Java plugins");
+        }
+        let Some(listener) = listener_in(name) else {
+            return reason;
+        };
+        let mut own = self.listeners.listeners.iter();
+        let own = own.find(|it| it.listener.to_lowercase() == listener);
+        match own {
+            Some(_) if is_tls_key(key) && self.is_added_listener(listener) => {
+                no_effect(Scope::Broker, name)
+            }
+            _ if reason.is_some() || is_tls_key(key) => reason,
+            None => Some("the node has no listener of that name in lower case"),
+            Some(_) if is_login_key(key) && self.listeners.is_controller(listener) => Some(
+                "a controller listener reads its SASL settings only from the static configuration",
+            ),
+            Some(own) if is_login_key(key) && !own.protocol.uses_sasl() => {
+                Some("the listener does not use SASL")
+            }
+            Some(_) => None,
+        }
+    }
 }
 
 /// Key names, or prefixes that end in `*`, with the reason.

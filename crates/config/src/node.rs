@@ -2,8 +2,8 @@
 
 pub(crate) mod authorization;
 pub(crate) mod broker;
-pub(crate) mod connection_rate;
 pub(crate) mod failover;
+pub(crate) mod listener_limits;
 pub(crate) mod listeners;
 pub(crate) mod protection;
 pub(crate) mod rules;

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, fmt, net::IpAddr, sync::Arc};
 
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 use tracing::{info, warn};
 
 use crate::{
@@ -62,6 +62,7 @@ impl ConnectionQuota {
                     ..Counts::default()
                 }),
                 changed: Notify::new(),
+                by_listener: watch::Sender::default(),
                 waits: Outages::default(),
                 rejections: Outages::default(),
             }),
@@ -78,6 +79,16 @@ impl ConnectionQuota {
     pub fn set_limits(&self, limits: QuotaLimits) {
         self.shared.counts.lock().limits = limits;
         self.shared.changed.notify_waiters();
+    }
+
+    /// Sets the limits of single listeners, by name. Further connections of such a listener wait, whatever its role.
+    /// Connections that exist stay.
+    pub fn set_listener_limits(&self, limits: BTreeMap<String, usize>) {
+        self.shared.by_listener.send_replace(limits);
+    }
+
+    pub(crate) fn listener_limits(&self) -> watch::Receiver<BTreeMap<String, usize>> {
+        self.shared.by_listener.subscribe()
     }
 
     /// Sets the number of file descriptors for the connections of all roles. A sixteenth of them is reserved for
@@ -272,6 +283,7 @@ enum Answer {
 struct Shared {
     counts: Mutex<Counts>,
     changed: Notify,
+    by_listener: watch::Sender<BTreeMap<String, usize>>,
     waits: Outages,
     rejections: Outages,
 }

@@ -157,15 +157,18 @@ impl<S: Service> Server<S> {
         let mut tasks = JoinSet::new();
         let mut accepted: Option<Accepted> = None;
         let mut pacing = Pacing::default();
+        let mut limits = self.shared.quota.listener_limits();
         loop {
-            let _full =
-                (tasks.len() >= acceptor.connections()).then(|| self.report_full(&acceptor));
-            let room = accepted.is_none() && tasks.len() < acceptor.connections();
+            let limit = limits.borrow_and_update().get(&**acceptor.name()).copied();
+            let limit = acceptor.connections().min(limit.unwrap_or(usize::MAX));
+            let _full = (tasks.len() >= limit).then(|| self.report_full(acceptor.name(), limit));
+            let room = accepted.is_none() && tasks.len() < limit;
             let from = accepted.as_ref().map(Accepted::address);
             let blocked_since = (!room).then(|| self.shared.service.now());
             tokio::select! {
                 biased;
                 () = &mut shutdown => break,
+                Ok(()) = limits.changed() => {}
                 Some(ended) = tasks.join_next(), if !tasks.is_empty() => self.report(ended),
                 permit = self.permit(from, role, &pacing), if from.is_some() => {
                     if let (Some(permit), Some(accepted)) = (permit, accepted.take()) {
@@ -193,8 +196,7 @@ impl<S: Service> Server<S> {
         Ok(())
     }
 
-    fn report_full(&self, acceptor: &Acceptor) -> Ongoing {
-        let (listener, limit) = (acceptor.name(), acceptor.connections());
+    fn report_full(&self, listener: &str, limit: usize) -> Ongoing {
         let end = format!("Listener {listener} is no longer at its maximum of connections.");
         self.shared.outages.report(end, || {
             tracing::warn!(

@@ -130,7 +130,7 @@ impl NodeContext {
 
     /// Whether a listener is bound to all addresses and `advertised.listeners` is not set.
     pub(crate) fn advertises_local_address(&self, listener: &str) -> bool {
-        let listeners = &self.static_config.listeners;
+        let listeners = &self.config.load().listeners;
         !listeners.advertised_given
             && listeners
                 .listeners
@@ -171,7 +171,7 @@ impl NodeContext {
 
     /// Whether connections between brokers need the advertised name: certificates and Kerberos principals contain it.
     fn verifies_host_names(&self) -> bool {
-        let config = &self.static_config;
+        let config = self.config.load();
         let mechanism = || config.text("sasl.mechanism.inter.broker.protocol");
         let protocol = config.listeners.protocol_of(&config.listeners.inter_broker);
         protocol.is_some_and(|it| {

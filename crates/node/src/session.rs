@@ -53,6 +53,13 @@ impl Session {
         }
     }
 
+    /// Replaces the server that checks the next login or re-authentication of a session on a SASL listener.
+    pub fn set_sasl_server(&mut self, server: Arc<Server>) {
+        if let Some(login) = &mut self.login {
+            login.server = server;
+        }
+    }
+
     /// Sets the principal of the client's TLS certificate. On a SASL listener, only the login counts.
     pub fn set_certificate_principal(&mut self, principal: Principal) {
         self.certificate = Some(Identity::new(principal, Authentication::Certificate));

@@ -9,7 +9,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use ottla_metadata::{BrokerHeartbeat, Consent, HeartbeatReply, RegisterBroker};
+use ottla_metadata::{BrokerHeartbeat, Consent, Endpoint, HeartbeatReply, RegisterBroker};
 use ottla_types::{BrokerEpoch, Mono, Offset, Uuid};
 
 /// The end of the incarnation ids of brokers that send a heartbeat as soon as they have lost a connection or found a new
@@ -58,6 +58,10 @@ pub(crate) struct Lifecycle {
     stays_fenced: bool,
     /// Longest time from the failure of a log directory until the controller has confirmed the report.
     report_limit: Duration,
+    /// Whether the controller has yet to learn of a change of the listeners.
+    has_new_listeners: bool,
+    /// The listeners in the last request, if that was a registration.
+    sent_listeners: Option<Vec<Endpoint>>,
 }
 
 /// Whether the controller knows that a log directory has failed.
@@ -93,7 +97,27 @@ impl Lifecycle {
             cordoned: Vec::new(),
             stays_fenced: false,
             report_limit,
+            has_new_listeners: false,
+            sent_listeners: None,
         }
+    }
+
+    /// Sets the advertised listeners. If they have changed, the registration is repeated, which keeps its epoch.
+    pub(crate) fn advertise(&mut self, listeners: Vec<Endpoint>) {
+        if self.registration.listeners != listeners {
+            self.registration.listeners = listeners;
+            self.has_new_listeners = true;
+            self.next_at = None;
+        }
+    }
+
+    /// Whether the registration is repeated now. A heartbeat comes between two attempts. The registration omits failed
+    /// directories, so it waits until the controller has handled their failure.
+    fn amends_now(&self) -> bool {
+        self.has_new_listeners
+            && self.phase == Phase::Running
+            && self.sent_listeners.is_none()
+            && self.failed_dirs.values().all(|it| *it == Report::Known)
     }
 
     /// Sets an interval of heartbeats that applies instead of the configured one.
@@ -156,9 +180,15 @@ impl Lifecycle {
             return None;
         }
         (self.awaits_response, self.is_misdirected) = (true, false);
-        if self.phase == Phase::Unregistered {
-            return Some(BrokerRequest::Register(self.registration.clone()));
+        let amends = self.amends_now();
+        if self.phase == Phase::Unregistered || amends {
+            let mut registration = self.registration.clone();
+            let has_failed = |id: &Uuid| amends && self.failed_dirs.contains_key(id);
+            registration.log_dirs.retain(|id| !has_failed(id));
+            self.sent_listeners = Some(registration.listeners.clone());
+            return Some(BrokerRequest::Register(registration));
         }
+        self.sent_listeners = None;
         for report in self.failed_dirs.values_mut() {
             if let Report::Due(limit) = *report {
                 *report = Report::Sent(limit);
@@ -182,10 +212,13 @@ impl Lifecycle {
             Some(epoch) => {
                 self.epoch = epoch;
                 self.next_at = None;
+                self.has_new_listeners =
+                    self.sent_listeners.as_ref() != Some(&self.registration.listeners);
                 if self.phase == Phase::Unregistered {
                     self.phase = Phase::Fenced;
                 }
             }
+            None if self.phase != Phase::Unregistered => self.next_at = None,
             None => self.next_at = Some(now + self.interval),
         }
     }
@@ -473,5 +506,46 @@ mod tests {
             life.next_request(at(2000), Offset(0)),
             Some(BrokerRequest::Register(_))
         ));
+    }
+
+    #[test]
+    fn new_listeners_are_registered_between_heartbeats_without_failed_directories() {
+        let (mut broker, failed, hour) = (lifecycle(), Uuid([7; 16]), Duration::from_secs(3600));
+        broker.registration.log_dirs = vec![failed, Uuid([8; 16])];
+        let mut now = Mono(0);
+        // Answers the next request, and returns the numbers of listeners and directories if it is a registration.
+        let mut step = |broker: &mut Lifecycle, epoch| {
+            now = now + hour;
+            match broker.next_request(now, Offset(0)).unwrap() {
+                BrokerRequest::Register(it) => {
+                    broker.registration_answered(now, epoch);
+                    Some((it.listeners.len(), it.log_dirs.len()))
+                }
+                BrokerRequest::Heartbeat(_) => {
+                    let reply = HeartbeatReply {
+                        is_caught_up: true,
+                        is_fenced: false,
+                        should_shut_down: false,
+                    };
+                    broker.heartbeat_answered(now, Some(reply));
+                    None
+                }
+            }
+        };
+        let ok = Some(BrokerEpoch(5));
+        assert_eq!(
+            [ok; 2].map(|it| step(&mut broker, it)),
+            [Some((0, 2)), None]
+        );
+        broker.directory_failed(Mono(0), failed);
+        broker.advertise(vec![Endpoint {
+            name: "NEW".to_owned(),
+            host: "a".to_owned(),
+            port: 1,
+            security_protocol: 0,
+        }]);
+        let steps = [ok, None, ok, ok, ok, ok].map(|it| step(&mut broker, it));
+        assert_eq!(steps, [None, Some((1, 1)), None, Some((1, 1)), None, None]);
+        assert!(broker.is_running());
     }
 }

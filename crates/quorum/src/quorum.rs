@@ -175,6 +175,13 @@ impl Quorum {
         }
     }
 
+    /// Registers other listeners for this broker. Call [`Self::turn`] afterwards.
+    pub fn advertise(&mut self, listeners: Vec<ottla_metadata::Endpoint>) {
+        if let Some(lifecycle) = &mut self.lifecycle {
+            lifecycle.advertise(listeners);
+        }
+    }
+
     /// Reports a failed log directory to the controller. Call [`Self::turn`] afterwards.
     pub fn directory_failed(&mut self, now: Now, id: Uuid) {
         if let Some(lifecycle) = &mut self.lifecycle {

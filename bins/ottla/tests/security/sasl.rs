@@ -1,6 +1,7 @@
 //! SASL on the listeners of real processes.
 
 mod cluster;
+mod dynamic;
 pub(crate) mod peer;
 
 use std::{fs, net::TcpListener};

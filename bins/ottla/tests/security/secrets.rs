@@ -316,7 +316,7 @@ fn change_passwords(search: &mut Search) {
         ),
         (
             "--broker 1 --add-config @.plain.sasl.jaas.config=hunter2",
-            "while the node runs",
+            "jaas",
         ),
         (
             "--user admin --add-config 'SCRAM-SHA-256=[password=hunter2-next]'",

@@ -12,13 +12,13 @@ use crate::network::tls::Tls;
 pub(super) fn collect(tls: &Tls, scrape: &mut Scrape) {
     for (listener, context) in tls.contexts() {
         for (subject, expiry) in expiries(&context) {
-            scrape.add(&certificates::EXPIRY, &[listener, &subject], expiry);
+            scrape.add(&certificates::EXPIRY, &[&listener, &subject], expiry);
         }
         let mut lists = context.revocation_periods();
         // The last entry of an issuer stays in the map.
         lists.sort_by_key(|(_, period)| Reverse(period.end));
         for (issuer, period) in BTreeMap::from_iter(lists) {
-            let labels = [&*issuer, listener];
+            let labels = [&*issuer, &listener];
             scrape.add(&certificates::LIST_ISSUED, &labels, period.start);
             scrape.add(&certificates::LIST_EXPIRY, &labels, period.end);
         }

@@ -48,7 +48,7 @@ impl<T: Clone + Send + 'static> PerCertificate<T> {
 pub(super) fn of_node(shared: &Shared) -> Result<Connector, String> {
     let connector = connector(shared, &shared.config.listeners.inter_broker, |_, _| ())?;
     Ok(match &shared.parts.sasl.to_brokers {
-        Some(login) => connector.with_sasl(login.client.clone()),
+        Some(login) => connector.with_sasl(login.client()),
         None => connector,
     })
 }

@@ -41,7 +41,7 @@ pub(super) fn router(
     let config = &shared.config;
     let logins = |listener: &str| {
         let server = shared.parts.sasl.server(listener);
-        let offered = server.into_iter().flat_map(|it| it.mechanisms());
+        let offered = server.iter().flat_map(|it| it.mechanisms());
         offered.filter(|it| Console::supports(*it)).collect()
     };
     let choice = match &*config.admin.console_mode {
@@ -128,7 +128,7 @@ fn create(shared: &Shared, choice: &Choice) -> Result<Router, String> {
         console = console.login(choice.mechanisms.iter().copied());
     }
     let server = shared.parts.sasl.server(&choice.listener);
-    if let Some(claim) = server.and_then(|it| it.token_user_claim()) {
+    if let Some(claim) = server.as_ref().and_then(|it| it.token_user_claim()) {
         console = console.token_user_claim(claim);
     }
     Ok(console.router())

@@ -23,7 +23,7 @@ pub(super) fn of_node(shared: &Shared) -> NodeIdentity {
         ),
     ] {
         identity = match login {
-            Some(login) => identity.login(peers, &login.client),
+            Some(login) => identity.login(peers, &login.client()),
             None => identity.principal(peers, listener.and_then(|it| without_login(shared, it))),
         };
     }

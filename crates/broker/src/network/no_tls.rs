@@ -10,7 +10,9 @@ use tokio::net::TcpStream;
 
 use crate::{clock::Clock, error::StartError};
 
-/// Proves that no listener uses TLS.
+const NO_TLS: &str = "TLS cannot be used: this program was built without the Cargo feature `tls`";
+
+/// The listeners that use TLS, of which there are none.
 #[derive(Debug)]
 pub(crate) struct Tls(());
 
@@ -24,7 +26,7 @@ pub(crate) enum SharedContext {}
 pub(crate) struct TlsError(Infallible);
 
 impl Tls {
-    pub(crate) fn load(config: &BrokerConfig, _: Clock) -> Result<Self, StartError> {
+    pub(crate) fn load(config: &BrokerConfig, _: Clock, obstacles: &mut Vec<StartError>) -> Self {
         let listeners = &config.listeners;
         let own = listeners.listeners.iter().map(|it| &it.listener);
         let inter_broker = config
@@ -41,16 +43,22 @@ impl Tls {
                 .protocol_of(name)
                 .is_some_and(SecurityProtocol::uses_tls)
         });
-        match found.cloned().or(admin) {
-            Some(listener) => Err(StartError::Tls {
-                listener,
-                reason:
-                    "TLS cannot be used: this program was built without the Cargo feature `tls`"
-                        .to_owned(),
-            }),
-            None => Ok(Self(())),
-        }
+        obstacles.extend(found.cloned().or(admin).map(|listener| StartError::Tls {
+            listener,
+            reason: NO_TLS.to_owned(),
+        }));
+        Self(())
     }
+
+    pub(crate) fn check_added(_: &BrokerConfig, _listener: &str) -> Result<(), String> {
+        Err(NO_TLS.to_owned())
+    }
+
+    pub(crate) fn add(&self, config: &BrokerConfig, listener: &str) -> Result<(), String> {
+        Self::check_added(config, listener)
+    }
+
+    pub(crate) const fn remove(&self, _listener: &str) {}
 
     pub(crate) async fn serve(
         &self,

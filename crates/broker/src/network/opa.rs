@@ -16,7 +16,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_config::{BrokerConfig, Listeners, Value};
+use ottla_config::{BrokerConfig, Value};
 use ottla_login::System;
 use ottla_node::{PolicyAgent, PolicyQuery, PolicyVerdict};
 use ottla_security::sasl::HttpRequest;
@@ -41,7 +41,6 @@ struct Opa {
     timeout: Duration,
     /// The verdict while OPA does not answer.
     on_error: PolicyVerdict,
-    listeners: Listeners,
     cache: RwLock<Cache>,
     gate: Gate,
     clock: Clock,
@@ -81,7 +80,6 @@ pub(crate) fn load(
             Some(Value::Boolean(true)) => PolicyVerdict::AllowedOnError,
             _ => PolicyVerdict::DeniedOnError,
         },
-        listeners: config.listeners.clone(),
         cache: RwLock::new(cache),
         gate: Gate::default(),
         clock,
@@ -151,10 +149,7 @@ impl Opa {
         if let Some(is_allowed) = self.cache.read().get(&key, self.clock.mono()) {
             return verdict(is_allowed);
         }
-        let (url, answer) = (
-            Escaped(&self.url),
-            self.post(&input::document(query, &self.listeners)),
-        );
+        let (url, answer) = (Escaped(&self.url), self.post(&input::document(query)));
         let has_changed = turn.end(answer.is_ok(), self.clock.mono());
         if has_changed && answer.is_ok() {
             info!("OPA answers again at {url}.");

@@ -3,6 +3,7 @@
 pub(crate) mod names;
 
 use std::{
+    collections::BTreeMap,
     io,
     net::{Ipv4Addr, SocketAddr},
     time::Duration,
@@ -17,6 +18,11 @@ use tracing::warn;
 use crate::error::StartError;
 
 pub(crate) fn bind(config: &BrokerConfig) -> Result<Vec<Listener>, StartError> {
+    let endpoints = config.listeners.listeners.iter();
+    endpoints.map(|it| bind_one(config, it)).collect()
+}
+
+pub(crate) fn bind_one(config: &BrokerConfig, endpoint: &Endpoint) -> Result<Listener, StartError> {
     let options = BindOptions {
         backlog: config.network.listen_backlog.max(1).saturate(),
         send_buffer_bytes: match config.network.send_buffer_bytes {
@@ -26,15 +32,11 @@ pub(crate) fn bind(config: &BrokerConfig) -> Result<Vec<Listener>, StartError> {
         receive_buffer_bytes: receive_buffer_bytes(config),
         ..BindOptions::default()
     };
-    let mut listeners = Vec::new();
-    for endpoint in &config.listeners.listeners {
-        let address = resolve(endpoint)?;
-        let bind = |address| Listener::bind(&endpoint.listener, address, &options);
-        let listener = bind_with_any_ip(address, bind)
-            .map_err(|source| StartError::Bind { address, source })?;
-        listeners.push(listener.with_role(role(&config.listeners, &endpoint.listener)));
-    }
-    Ok(listeners)
+    let address = resolve(endpoint)?;
+    let bind = |address| Listener::bind(&endpoint.listener, address, &options);
+    let listener =
+        bind_with_any_ip(address, bind).map_err(|source| StartError::Bind { address, source })?;
+    Ok(listener.with_role(role(&config.listeners, &endpoint.listener)))
 }
 
 /// As in Apache Kafka, the inter-broker listener is protected only if clients have another one.
@@ -94,7 +96,7 @@ pub(crate) fn bind_with_any_ip<T>(
     }
 }
 
-fn resolve(endpoint: &Endpoint) -> Result<SocketAddr, StartError> {
+pub(crate) fn resolve(endpoint: &Endpoint) -> Result<SocketAddr, StartError> {
     let host = match endpoint.host.as_deref() {
         None | Some("") => "::",
         Some(host) => host,
@@ -142,6 +144,13 @@ pub(crate) fn quota_limits(network: &Network) -> QuotaLimits {
         per_address: network.max_connections_per_ip.saturate(),
         overrides: overrides.filter_map(by_address).collect(),
     }
+}
+
+/// `max.connections` of each listener.
+pub(crate) fn listener_limits(config: &BrokerConfig) -> BTreeMap<String, usize> {
+    let names = config.listeners.listeners.iter().map(|it| &it.listener);
+    let limits = names.map(|name| (name.clone(), config.max_connections_of(name).saturate()));
+    limits.collect()
 }
 
 #[cfg(test)]

@@ -2,7 +2,12 @@
 
 mod expiry;
 
-use std::{collections::BTreeMap, io, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+    sync::Arc,
+    time::Duration,
+};
 
 use ottla_config::{BrokerConfig, ConfigMap, SecurityProtocol};
 use ottla_login::{System, TlsRole};
@@ -12,6 +17,7 @@ use ottla_security::{MappingRules, Principal};
 use ottla_tls::{ConfigError, Context, RotationRules, Settings};
 pub(crate) use ottla_tls::{SharedContext, TlsError};
 use ottla_types::text::Quoted;
+use parking_lot::RwLock;
 use tracing::{error, info, warn};
 
 use crate::{clock::Clock, error::StartError};
@@ -24,7 +30,8 @@ pub(crate) const ADMIN_LISTENER: &str = "admin";
 /// The listeners that use TLS, by name.
 #[derive(Debug)]
 pub(crate) struct Tls {
-    listeners: BTreeMap<String, ListenerTls>,
+    /// An entry stays until the last connection of its listener has ended.
+    listeners: RwLock<BTreeMap<String, Arc<ListenerTls>>>,
     handshake_timeout: Duration,
     clock: Clock,
 }
@@ -32,6 +39,8 @@ pub(crate) struct Tls {
 #[derive(Debug)]
 struct ListenerTls {
     context: SharedContext,
+    /// `None` for the admin listener.
+    protocol: Option<SecurityProtocol>,
     /// False for the controllers' listener on a node that is only a broker.
     is_served: bool,
     is_of_controllers: bool,
@@ -43,31 +52,68 @@ struct ListenerTls {
 }
 
 impl Tls {
-    /// Reads and checks the stores of the static configuration.
-    pub(crate) fn load(config: &BrokerConfig, clock: Clock) -> Result<Self, StartError> {
+    /// Reads and checks the stores of the static configuration. Adds what is unusable to `obstacles`; the result must
+    /// then serve no listener.
+    pub(crate) fn load(
+        config: &BrokerConfig,
+        clock: Clock,
+        obstacles: &mut Vec<StartError>,
+    ) -> Self {
+        let tls = Self {
+            listeners: RwLock::default(),
+            handshake_timeout: config.sasl().timeout,
+            clock,
+        };
         let own = config.listeners.listeners.iter().map(|it| &it.listener);
-        let mut listeners = BTreeMap::new();
         let uses_tls = |name: &&String| {
             let protocol = config.listeners.protocol_of(name);
             protocol.is_some_and(SecurityProtocol::uses_tls)
         };
         let of_kafka = own.chain(config.listeners.controller_names.first());
         let admin = config.admin.tls.then(|| ADMIN_LISTENER.to_owned());
+        let mut seen = BTreeSet::new();
         for name in of_kafka.filter(uses_tls).chain(&admin) {
-            if !listeners.contains_key(name) {
-                let loaded = ListenerTls::load(config, name).map_err(|reason| StartError::Tls {
-                    listener: name.clone(),
-                    reason,
-                })?;
-                describe(name, &loaded.context.current(), clock);
-                listeners.insert(name.clone(), loaded);
+            if seen.insert(name)
+                && let Err(reason) = tls.add(config, name)
+            {
+                let listener = name.clone();
+                obstacles.push(StartError::Tls { listener, reason });
             }
         }
-        Ok(Self {
-            listeners,
-            handshake_timeout: config.sasl().timeout,
-            clock,
-        })
+        tls
+    }
+
+    /// Checks that [`Self::add`] would succeed.
+    pub(crate) fn check_added(config: &BrokerConfig, listener: &str) -> Result<(), String> {
+        ListenerTls::load(config, listener).map(drop)
+    }
+
+    /// Reads the stores of a listener that is not served yet.
+    pub(crate) fn add(&self, config: &BrokerConfig, listener: &str) -> Result<(), String> {
+        let loaded = ListenerTls::load(config, listener)?;
+        describe(listener, &loaded.context.current(), self.clock);
+        let mut listeners = self.listeners.write();
+        listeners.insert(listener.to_owned(), Arc::new(loaded));
+        Ok(())
+    }
+
+    /// Forgets a listener that has no connections any more.
+    pub(crate) fn remove(&self, listener: &str) {
+        self.listeners.write().remove(listener);
+    }
+
+    fn all(&self) -> BTreeMap<String, Arc<ListenerTls>> {
+        self.listeners.read().clone()
+    }
+
+    /// The listeners that `config` neither removes nor gives another protocol.
+    fn kept_by(&self, config: &BrokerConfig) -> BTreeMap<String, Arc<ListenerTls>> {
+        let (mut all, next) = (self.all(), &config.listeners);
+        all.retain(|name, it| {
+            let exists = !it.is_served || next.listeners.iter().any(|it| it.listener == *name);
+            it.protocol.is_none() || (exists && it.protocol == next.protocol_of(name))
+        });
+        all
     }
 
     /// Serves a listener until `stopped` completes, with TLS if it uses that.
@@ -88,14 +134,14 @@ impl Tls {
 
     /// The context for connections to this listener of other nodes, if it uses TLS.
     pub(crate) fn client(&self, listener: &str) -> Option<SharedContext> {
-        Some(self.listeners.get(listener)?.context.clone())
+        Some(self.listeners.read().get(listener)?.context.clone())
     }
 
     /// The current context of each listener, by its name.
     #[cfg(feature = "console")]
-    pub(crate) fn contexts(&self) -> impl Iterator<Item = (&str, Arc<Context>)> {
-        let listeners = self.listeners.iter();
-        listeners.map(|(name, it)| (&**name, it.context.current()))
+    pub(crate) fn contexts(&self) -> impl Iterator<Item = (String, Arc<Context>)> {
+        let listeners = self.all().into_iter();
+        listeners.map(|(name, it)| (name, it.context.current()))
     }
 
     /// The principal for a client certificate; `None` on a SASL listener. Fails if no mapping rule matches.
@@ -104,11 +150,8 @@ impl Tls {
         listener: &str,
         subject: &str,
     ) -> Result<Option<Principal>, String> {
-        let Some(rules) = self
-            .listeners
-            .get(listener)
-            .and_then(|it| it.mapping.as_ref())
-        else {
+        let listener = self.listeners.read().get(listener).cloned();
+        let Some(rules) = listener.as_ref().and_then(|it| it.mapping.as_ref()) else {
             return Ok(None);
         };
         match rules.name_of(subject) {
@@ -123,7 +166,7 @@ impl Tls {
     /// Reads all stores again after a change of the dynamic configuration, since a file may have been replaced. A
     /// listener keeps its context if the new one is refused. While the node is starting, any usable store is taken.
     pub(crate) fn reload(&self, config: &BrokerConfig, is_starting: bool) {
-        for (name, listener) in &self.listeners {
+        for (name, listener) in &self.kept_by(config) {
             let loaded = match is_starting {
                 true => listener.first_context(config, name),
                 false => listener.replacement(config, name),
@@ -146,18 +189,18 @@ impl Tls {
     /// hours, so a new warning about one is logged within a minute.
     pub(crate) async fn watch_expiry(self: Arc<Self>) {
         let (mut since_report, mut reported) = (Duration::ZERO, BTreeMap::new());
-        while !self.listeners.is_empty() {
+        loop {
             tokio::time::sleep(expiry::LIST_CHECK_INTERVAL).await;
             since_report += expiry::LIST_CHECK_INTERVAL;
             let is_due = since_report >= expiry::CHECK_INTERVAL;
-            for (name, listener) in &self.listeners {
+            for (name, listener) in &self.all() {
                 let (context, now) = (listener.context.current(), self.clock.now().wall);
                 let warnings = context.revocation_warnings(now.0 / 1000);
                 let is_new = !warnings.is_empty() && reported.get(name) != Some(&warnings);
                 if is_due || is_new {
                     expiry::report(name, &context, now);
                 }
-                reported.insert(name, warnings);
+                reported.insert(name.clone(), warnings);
             }
             if is_due {
                 since_report = Duration::ZERO;
@@ -214,6 +257,9 @@ impl ListenerTls {
         }
         Ok(Self {
             context: SharedContext::new(context),
+            protocol: listeners
+                .protocol_of(name)
+                .filter(|_| name != ADMIN_LISTENER),
             is_served,
             is_of_controllers: listeners.controller_names.iter().any(|it| it == name),
             fixed: properties,
@@ -257,7 +303,7 @@ impl ListenerTls {
 
 impl ConfigCheck for Tls {
     fn check(&self, proposed: &BrokerConfig, keys: &[&str]) -> Result<(), String> {
-        for (name, listener) in &self.listeners {
+        for (name, listener) in &self.kept_by(proposed) {
             let prefix = format!("listener.name.{}.", name.to_lowercase());
             let is_own = |key: &&str| {
                 let key = key.strip_prefix(&prefix).unwrap_or(key);

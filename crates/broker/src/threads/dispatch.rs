@@ -35,6 +35,8 @@ pub(crate) struct Dispatch {
     pub(crate) logs_created: Sender<()>,
     /// Partitions with index entries that are not in their files yet.
     pub(crate) index_writes: Sender<Arc<Partition>>,
+    /// Wakes the task that applies the dynamic configuration to the listeners.
+    pub(crate) config_changed: Arc<tokio::sync::Notify>,
     /// The limits of the number of connections.
     pub(crate) connections: ConnectionQuota,
     pub(crate) sasl: Arc<crate::network::sasl::Sasl>,

@@ -32,6 +32,8 @@ pub(crate) enum MetadataMessage {
     Request(MetadataRequest, Mono),
     /// The log directory of this id has failed.
     DirectoryFailed(Uuid),
+    /// The listeners that the broker advertises from now on.
+    Advertise(Vec<ottla_metadata::Endpoint>),
     /// The publisher thread has published the newest image.
     Published,
     /// An event of a connection to another node.
@@ -247,6 +249,10 @@ impl QuorumThread {
             }
             MetadataMessage::DirectoryFailed(id) => {
                 self.quorum.directory_failed(self.clock.now(), id);
+                Ok(())
+            }
+            MetadataMessage::Advertise(listeners) => {
+                self.quorum.advertise(listeners);
                 Ok(())
             }
             // The message only starts a turn, which reads the published offset.

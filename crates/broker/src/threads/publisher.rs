@@ -34,7 +34,10 @@ use super::{
 use crate::{
     clock::Clock,
     error::{StartError, with_causes},
-    network::{memory, sockets::quota_limits},
+    network::{
+        memory,
+        sockets::{listener_limits, quota_limits},
+    },
 };
 
 /// How often the creation of logs is tried again while the disk is full.
@@ -199,8 +202,9 @@ impl PublisherThread {
         }
     }
 
-    /// Reads the TLS stores again if the node's dynamic configuration was altered, even to the same values.
-    fn reload_tls(&mut self) {
+    /// Updates the listeners if the node's dynamic configuration was altered. The TLS stores are read again even if the
+    /// values are the same.
+    fn update_listeners(&mut self) {
         let config = self.node.config();
         let own = self
             .node
@@ -215,6 +219,9 @@ impl PublisherThread {
                 report_misplaced_keys(&config);
             }
             self.dispatch.tls.reload(&config, self.started.is_some());
+            let limits = listener_limits(&config);
+            self.dispatch.connections.set_listener_limits(limits);
+            self.dispatch.config_changed.notify_one();
             (self.tls_config, self.own_config) = (config, own);
         }
     }
@@ -225,7 +232,7 @@ impl PublisherThread {
                 let offset = image.position().offset;
                 self.publish(image, out);
                 self.apply_connection_limits();
-                self.reload_tls();
+                self.update_listeners();
                 self.published.store(offset.0, Ordering::Release);
             }
             PublisherMessage::Quorum(QuorumOutput::Replied(token, reply)) => {

@@ -125,7 +125,7 @@ impl BrokerConfig {
         let mut skipped = stored.map(|layer| invalid_keys(Scope::Broker, layer));
         let valid = [without(shared, &skipped[0]), without(own, &skipped[1])];
         let config = self
-            .with_dynamic(&valid[0], &valid[1])
+            .with_applicable(&valid[0], &valid[1])
             .unwrap_or_else(|_| self.with_consistent(valid, &mut skipped));
         let [of_all, of_this] = &skipped;
         let not_overridden = of_all.iter().filter(|it| !own.contains_key(&it.key));
@@ -136,6 +136,13 @@ impl BrokerConfig {
             config.with_stored(shared, own, unknown.collect()),
             skipped.concat(),
         )
+    }
+
+    /// Like [`Self::with_dynamic`], but also fails if the listeners between nodes would change.
+    fn with_applicable(&self, shared: &ConfigMap, own: &ConfigMap) -> Result<Self, ConfigError> {
+        let config = self.with_dynamic(shared, own)?;
+        self.listeners.check_fixed(&config.listeners)?;
+        Ok(config)
     }
 
     /// Adds the keys of both layers one at a time, and reports those that break a rule.
@@ -157,7 +164,7 @@ impl BrokerConfig {
                         return false;
                     }
                     accepted[layer].insert(key.clone(), value.clone());
-                    match self.with_dynamic(&accepted[0], &accepted[1]) {
+                    match self.with_applicable(&accepted[0], &accepted[1]) {
                         Ok(next) => config = next,
                         Err(error) => {
                             accepted[layer].remove(key);
@@ -197,7 +204,7 @@ pub fn resolve_group_lenient(
 
 /// The entries of `next` that a change from `current` must validate. Invalid entries that it does not touch are
 /// left out, so that they neither block other changes nor have to be repaired all at once. So are those that this
-/// version would not have stored, such as SASL settings.
+/// version would not have stored, such as a custom principal builder.
 #[must_use]
 pub fn entries_to_validate(
     node: &BrokerConfig,
@@ -300,8 +307,8 @@ mod tests {
     }
 
     #[test]
-    fn stored_sasl_settings_do_not_block_a_new_key_store() {
-        let stored = "listener.name.a.plain.sasl.jaas.config=old;listeners=A://:1";
+    fn stored_settings_of_listeners_do_not_block_a_new_key_store() {
+        let stored = "listener.name.a.principal.builder.class=a.old;listeners=A://:1";
         let change = |next: &str| {
             let entries = entries_to_validate(&node(), Scope::Broker, &map(stored), &map(next));
             validate_dynamic_broker(&node(), true, &entries)

@@ -1,9 +1,12 @@
 //! Checks of dynamic configuration, before it is written.
 
-use super::stored::entries_to_validate;
+use super::{
+    listeners::{is_checked_by_its_node, listener_in},
+    stored::entries_to_validate,
+};
 use crate::{
-    error::{ConfigError, Reason, ThreadBound},
-    node::{broker::BrokerConfig, protection, values::number},
+    error::{ConfigError, ListenerError, Reason, ThreadBound},
+    node::{broker::BrokerConfig, listeners::split_endpoint, protection, values::number},
     schema::{
         key::{Key, UpdateMode},
         table::{base_name, find, keys},
@@ -241,12 +244,18 @@ fn check_dynamic(
             key.parse(text)?;
         }
     }
-    let is_own = |_: &str, key: &Key| key.mode == UpdateMode::PerBroker;
+    let is_own =
+        |name: &str, key: &Key| key.mode == UpdateMode::PerBroker || is_checked_by_its_node(name);
     if let Some(keys) = those(&is_own).filter(|_| !per_broker) {
         return Err(ConfigError::OnlyPerBroker { keys });
     }
     protection::check_dynamic(configs)?;
     check_threads(node, configs)?;
+    check_listeners(configs)?;
+    // `node` may be a controller, whose listeners differ from those of the broker.
+    let mut configs = configs.clone();
+    configs.retain(|name, _| !is_checked_by_its_node(name));
+    let configs = &configs;
     let layers = node.layers();
     let other = if per_broker {
         &layers.shared
@@ -260,6 +269,25 @@ fn check_dynamic(
         (configs, &other)
     };
     node.with_dynamic(shared, own).map(drop)
+}
+
+/// Checks what can be told about listeners without the static configuration of their node.
+fn check_listeners(configs: &ConfigMap) -> Result<(), ListenerError> {
+    let all = configs.get("listeners").map_or("", String::as_str);
+    let mut entries = all.split(',').map(str::trim).filter(|it| !it.is_empty());
+    if let Some(entry) = entries.find(|it| split_endpoint(it).is_none()) {
+        let (all, entry) = (all.to_owned(), entry.to_owned());
+        return Err(ListenerError::NotAnEndpoint { all, entry });
+    }
+    let is_closed = |(name, text): &(&String, &String)| {
+        listener_in(name).is_some()
+            && base_name(name) == "max.connections"
+            && text.trim().parse() == Ok(0)
+    };
+    match configs.iter().find(is_closed) {
+        Some((key, _)) => Err(ListenerError::NoConnections { key: key.clone() }),
+        None => Ok(()),
+    }
 }
 
 /// A number of threads changes by a factor of two at most.

@@ -80,4 +80,47 @@ pub enum ListenerError {
         /// Its name.
         protocol: String,
     },
+    /// Dynamic configuration changes or removes a listener between nodes.
+    #[error(
+        "Listener {name} connects the nodes, so only the static configuration can change its address or protocol"
+    )]
+    Fixed {
+        /// Its name.
+        name: String,
+    },
+    /// Dynamic configuration changes the protocol of a running listener.
+    #[error("Security protocol cannot be updated for existing listener {name}")]
+    OtherProtocol {
+        /// Its name.
+        name: String,
+    },
+    /// Dynamic configuration changes the address of a running listener.
+    #[error(
+        "The address cannot be updated for existing listener {name}. Add a listener with another name, or change the \
+         static configuration"
+    )]
+    OtherAddress {
+        /// Its name.
+        name: String,
+    },
+    /// Dynamic configuration removes a listener that the static configuration advertises.
+    #[error("Listener {name} cannot be removed while the static configuration has it advertised")]
+    AdvertisedRemoved {
+        /// Its name.
+        name: String,
+    },
+    /// A dynamic SASL setting refers to a config provider.
+    #[error(
+        "The dynamic setting {key} refers to a config provider, which Ottla resolves only in the static configuration"
+    )]
+    Reference {
+        /// The key.
+        key: String,
+    },
+    /// Dynamic configuration allows a listener no connections.
+    #[error("Invalid {key} 0: a listener needs at least one connection")]
+    NoConnections {
+        /// The key.
+        key: String,
+    },
 }

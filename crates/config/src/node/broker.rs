@@ -187,6 +187,15 @@ impl BrokerConfig {
         &self.layers.topic_policy
     }
 
+    /// Whether the node has a listener of that name only through its dynamic configuration.
+    pub(crate) fn is_added_listener(&self, name: &str) -> bool {
+        let fixed: Vec<String> = self.layers.fixed_values.get("listeners");
+        let mut fixed = fixed.iter().filter_map(|it| it.split_once("://"));
+        let mut all = self.listeners.listeners.iter();
+        all.any(|it| it.listener.eq_ignore_ascii_case(name))
+            && !fixed.any(|(it, _)| it.eq_ignore_ascii_case(name))
+    }
+
     pub(crate) fn values(&self) -> &Values {
         &self.values
     }

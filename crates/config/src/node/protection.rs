@@ -8,7 +8,6 @@ use ottla_security::sasl::STRIMZI_PRINCIPAL_BUILDER;
 use super::{
     authorization::{OPA_AUTHORIZER, STANDARD_AUTHORIZER},
     broker::BrokerConfig,
-    sasl::is_sasl_key,
 };
 use crate::{
     error::MissingProtection,
@@ -47,7 +46,6 @@ impl MissingProtection {
             "client.quota.callback.class" => {
                 "only the quotas that are set with `ottla configs` apply"
             }
-            "max.connections" => "only the limits of the whole node apply to the listener",
             "remote.log.storage.system.enable" => {
                 "records that are only in remote storage cannot be read"
             }
@@ -69,14 +67,11 @@ impl BrokerConfig {
     #[must_use]
     pub fn missing_protections(&self) -> Vec<MissingProtection> {
         let given = self.layers().fixed.iter();
-        let given = given.filter(|(name, text)| {
-            (base_name(name), text.trim()) != ("principal.builder.class", STRIMZI_PRINCIPAL_BUILDER)
-        });
         let missing = given.filter_map(|(name, text)| {
             let key = find(Scope::Broker, base_name(name))?;
             let protection = match name.strip_prefix("listener.name.") {
                 None => key.missing_protection,
-                Some(rest) if self.has_listener(rest.split('.').next()?) => of_listener(key),
+                Some(rest) if self.has_listener(rest.split('.').next()?) => key.missing_protection,
                 Some(_) => None,
             };
             missing(name, key, text, protection?)
@@ -96,33 +91,12 @@ pub(crate) fn check_dynamic(configs: &ConfigMap) -> Result<(), MissingProtection
         let Some(key) = find(Scope::Broker, base_name(name)) else {
             continue;
         };
-        let missing = match key.name {
-            // An operator who removes a listener, or secures it, relies on the change.
-            "listeners" | "listener.security.protocol.map" => Some(MissingProtection {
-                key: name.clone(),
-                protection: "listeners that change while the node runs",
-            }),
-            "max.connections" if name == key.name => None,
-            // Even the default would replace a static value.
-            sasl if is_sasl_key(sasl) => Some(MissingProtection {
-                key: name.clone(),
-                protection: "SASL settings that change while the node runs",
-            }),
-            _ => of_listener(key).and_then(|protection| missing(name, key, text, protection)),
-        };
-        if let Some(missing) = missing {
+        let asked = key.missing_protection;
+        if let Some(missing) = asked.and_then(|protection| missing(name, key, text, protection)) {
             return Err(missing);
         }
     }
     Ok(())
-}
-
-/// The protection that a key asks for when it is set for one listener.
-fn of_listener(key: &Key) -> Option<&'static str> {
-    match key.name {
-        "max.connections" => Some("a limit of connections for one listener"),
-        _ => key.missing_protection,
-    }
 }
 
 /// The missing protection, unless the value is empty or the default, which ask for none.
@@ -133,8 +107,13 @@ fn missing(
     protection: &'static str,
 ) -> Option<MissingProtection> {
     let asks = !text.trim().is_empty() && key.parse(text).ok()? != key.default_value();
-    let is_built_in = key.name == "authorizer.class.name"
-        && [STANDARD_AUTHORIZER, OPA_AUTHORIZER].contains(&text.trim());
+    let is_built_in = matches!(
+        (key.name, text.trim()),
+        (
+            "authorizer.class.name",
+            STANDARD_AUTHORIZER | OPA_AUTHORIZER
+        ) | ("principal.builder.class", STRIMZI_PRINCIPAL_BUILDER)
+    );
     (asks && !is_built_in).then(|| MissingProtection {
         key: name.to_owned(),
         protection,
@@ -171,7 +150,7 @@ mod tests {
             ("alter.config.policy.class.name", "kafka.Policy"),
             ("principal.builder.class", "kafka.Builder"),
             ("client.quota.callback.class", "kafka.Quotas"),
-            ("listener.name.plaintext.max.connections", "10"),
+            ("listener.name.plaintext.principal.builder.class", "a.B"),
         ] {
             assert_eq!(missing_with(key, value), [key]);
         }
@@ -209,8 +188,6 @@ mod tests {
                 assert!(!text.contains("without this protection"), "{text}");
             }
         }
-        let text = explained("listener.name.plaintext.max.connections", "1");
-        assert!(text.ends_with("apply to the listener."), "{text}");
     }
 
     #[test]
@@ -223,6 +200,7 @@ mod tests {
             ("ssl.keystore.location", "/x"),
             ("sasl.enabled.mechanisms", "PLAIN"),
             ("max.connections", "10"),
+            ("listener.name.plaintext.max.connections", "10"),
             ("max.connection.creation.rate", "10"),
             ("listener.name.elsewhere.ssl.client.auth", "required"),
         ] {
@@ -281,41 +259,15 @@ mod tests {
     fn a_running_node_refuses_them_too() {
         let node = Sources::default().load().unwrap().config;
         let change = |key, value| validate_dynamic_broker(&node, true, &map(key, value));
-        for (key, value, protection) in [
-            (
-                "principal.builder.class",
-                "kafka.Builder",
-                "principals of a custom builder",
-            ),
-            (
-                "sasl.enabled.mechanisms",
-                "PLAIN",
-                "SASL settings that change while the node runs",
-            ),
-            (
-                "listener.name.a.sasl.enabled.mechanisms",
-                "GSSAPI",
-                "SASL settings that change while the node runs",
-            ),
-            (
-                "listener.name.a.plain.connections.max.reauth.ms",
-                "1000",
-                "SASL settings that change while the node runs",
-            ),
-            (
-                "listener.name.plaintext.max.connections",
-                "1",
-                "a limit of connections for one listener",
-            ),
-            (
-                "listeners",
-                "PLAINTEXT://:9092",
-                "listeners that change while the node runs",
-            ),
+        for key in [
+            "principal.builder.class",
+            "listener.name.a.principal.builder.class",
         ] {
-            let text = format!("{key} asks for {protection}, which Ottla does not have yet");
-            assert_eq!(change(key, value).unwrap_err().to_string(), text);
+            let text = format!(
+                "{key} asks for principals of a custom builder, which Ottla does not have yet"
+            );
+            assert_eq!(change(key, "kafka.Builder").unwrap_err().to_string(), text);
+            assert_eq!(change(key, STRIMZI_PRINCIPAL_BUILDER), Ok(()));
         }
-        assert_eq!(change("max.connections", "1"), Ok(()));
     }
 }

@@ -25,6 +25,7 @@ pub(crate) fn check(config: &BrokerConfig) -> Result<(), ConfigError> {
     listeners(config)?;
     config.check_authorizer()?;
     network(config)?;
+    config.check_listener_limits()?;
     groups(config.values())
 }
 

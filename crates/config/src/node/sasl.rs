@@ -29,8 +29,13 @@ pub(crate) fn is_sasl_key(name: &str) -> bool {
     name.starts_with("sasl.") || name == "connections.max.reauth.ms"
 }
 
+/// Whether a key without its prefixes decides who can log in, or under which name.
+pub(crate) fn is_login_key(name: &str) -> bool {
+    is_sasl_key(name) || name == "principal.builder.class"
+}
+
 impl BrokerConfig {
-    /// The SASL settings of file, environment and command line. Dynamic configuration does not change them.
+    /// The SASL settings of file, environment and command line. [`Self::dynamic_sasl`] has the dynamic ones.
     #[must_use]
     pub fn sasl(&self) -> SaslSettings {
         let millis = |key| Duration::from_millis(self.values().get::<i32>(key).saturate());

@@ -37,7 +37,7 @@ impl BrokerConfig {
 
     fn ssl_keys(&self, listener: &str, inherits_client_auth: bool) -> ConfigMap {
         let own = format!("listener.name.{}.", listener.to_lowercase());
-        let layers = self.layers();
+        let (layers, is_added) = (self.layers(), self.is_added_listener(listener));
         let mut properties = ConfigMap::new();
         for prefix in ["", &own] {
             for (layer, is_static) in [
@@ -48,7 +48,7 @@ impl BrokerConfig {
                 for (name, text) in layer.iter() {
                     let name = name.strip_prefix(prefix).filter(|it| is_tls_key(it));
                     if let Some(key) = name.and_then(|name| find(Scope::Broker, name))
-                        && (is_static || key.is_dynamic())
+                        && (is_static || key.is_dynamic() || (is_added && !prefix.is_empty()))
                         && (inherits_client_auth
                             || !prefix.is_empty()
                             || key.name != "ssl.client.auth")

@@ -368,7 +368,7 @@ impl<'a> Access<'a> {
         if delegation.authorizer.is_super_user(check.client.principal) {
             return check.log(Rule::Acls(Decision::SuperUser));
         }
-        let facts = self.client.facts;
+        let (facts, config) = (self.client.facts, self.context.config());
         let query = PolicyQuery {
             client: check.client,
             action: check.action,
@@ -376,6 +376,7 @@ impl<'a> Access<'a> {
             logs_grant: self.purpose != Purpose::Probe,
             logs_denial: self.purpose == Purpose::Required,
             listener: &facts.listener,
+            listeners: &config.listeners,
             connection: (facts.local, facts.peer, facts.id),
             api: self.api,
             version: self.header.version,

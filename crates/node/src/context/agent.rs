@@ -32,6 +32,8 @@ pub struct PolicyQuery<'a> {
     pub logs_denial: bool,
     /// The name of the listener.
     pub listener: &'a str,
+    /// The listeners of the node.
+    pub listeners: &'a ottla_config::Listeners,
     /// The local address, the client's address and the number of the connection.
     pub connection: (SocketAddr, SocketAddr, u64),
     /// The API of the request.

@@ -2,7 +2,9 @@
 
 use std::{fmt, sync::Arc};
 
-use ottla_config::{BrokerConfig, ConfigMap, Scope, entries_to_validate, validate_dynamic_broker};
+use ottla_config::{
+    BrokerConfig, ConfigMap, Scope, SkippedKey, entries_to_validate, validate_dynamic_broker,
+};
 use ottla_metadata::{ConfigKind, ConfigResource, Refusal};
 use ottla_types::ErrorCode;
 
@@ -52,9 +54,21 @@ impl Node {
             .map(String::as_str)
             .chain(named.iter().copied())
             .collect();
-        let (proposed, _) = self.static_config().with_dynamic_lenient(shared, &next);
-        check
-            .check(&proposed, &keys)
-            .map_err(|message| Refusal::new(ErrorCode::INVALID_REQUEST, message))
+        let refuse = |message| Refusal::new(ErrorCode::INVALID_REQUEST, message);
+        let fixed = self.static_config();
+        let (proposed, skipped) = fixed.with_dynamic_lenient(shared, &next);
+        // The controller cannot check a key against this node's static listeners.
+        let (_, before) = fixed.with_dynamic_lenient(shared, own);
+        let is_new = |it: &&SkippedKey| {
+            let was_skipped = before.iter().any(|old| old.key == it.key);
+            !was_skipped || own.get(&it.key) != next.get(&it.key)
+        };
+        if let Some(skipped) = skipped.iter().find(is_new) {
+            return Err(refuse(skipped.error.to_string()));
+        }
+        config
+            .check_listener_change(fixed, &proposed)
+            .map_err(|error| refuse(error.to_string()))?;
+        check.check(&proposed, &keys).map_err(refuse)
     }
 }

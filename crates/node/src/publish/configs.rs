@@ -149,7 +149,10 @@ impl Node {
             let previous = stored_config(old, resource.kind, name);
             for (key, value) in current {
                 if previous.get(key) != Some(value)
-                    && let Some(reason) = no_dynamic_effect(scope, key)
+                    && let Some(reason) = match scope {
+                        Scope::Broker => self.config().no_dynamic_effect(key),
+                        _ => no_dynamic_effect(scope, key),
+                    }
                 {
                     ineffective
                         .entry(reason)

@@ -52,7 +52,7 @@ pub enum LoginReply {
 
 #[derive(Debug)]
 pub(super) struct Login {
-    server: Arc<Server>,
+    pub(super) server: Arc<Server>,
     state: State,
     /// The result of the last login, which a re-authentication has to repeat.
     granted: Option<(Mechanism, Identity)>,

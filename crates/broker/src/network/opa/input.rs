@@ -2,7 +2,6 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use ottla_config::Listeners;
 use ottla_node::PolicyQuery;
 use ottla_security::acl::Client;
 use serde_json::json;
@@ -34,7 +33,7 @@ pub(super) fn key(query: &PolicyQuery<'_>) -> Key {
 }
 
 /// The body of a request to OPA's data API.
-pub(super) fn document(query: &PolicyQuery<'_>, listeners: &Listeners) -> String {
+pub(super) fn document(query: &PolicyQuery<'_>) -> String {
     let (action, principal) = (query.action, query.client.principal);
     let (name, pattern_type) = if query.is_for_any {
         ("", "PREFIXED")
@@ -76,7 +75,7 @@ pub(super) fn document(query: &PolicyQuery<'_>, listeners: &Listeners) -> String
             "header": {"data": header, "name": header, "headerVersion": query.api.request_header_version(query.version)},
             "listenerName": query.listener,
             "principal": {"principalType": principal.principal_type(), "name": principal.name()},
-            "securityProtocol": listeners.protocol_of(query.listener).map(|it| it.to_string()),
+            "securityProtocol": query.listeners.protocol_of(query.listener).map(|it| it.to_string()),
         },
     });
     json!({"input": input}).to_string()

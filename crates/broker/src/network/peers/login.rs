@@ -35,7 +35,7 @@ const WARNING_PAUSE: Duration = Duration::from_secs(10);
 /// The credentials for one kind of listener.
 #[derive(Debug)]
 pub(crate) struct PeerLogin {
-    pub(crate) client: Client,
+    client: Mutex<Client>,
     threads: Arc<Semaphore>,
     warned_at: Mutex<Option<Instant>>,
 }
@@ -54,10 +54,20 @@ enum Failure {
 impl PeerLogin {
     pub(crate) fn new(client: Client) -> Self {
         Self {
-            client,
+            client: Mutex::new(client),
             threads: Arc::new(Semaphore::new(MAX_THREADS)),
             warned_at: Mutex::new(None),
         }
+    }
+
+    /// The credentials for the next login.
+    pub(crate) fn client(&self) -> Client {
+        self.client.lock().clone()
+    }
+
+    /// Replaces the credentials. Connections that have logged in stay.
+    pub(crate) fn set_client(&self, client: Client) {
+        *self.client.lock() = client;
     }
 
     /// Starts the task of a new connection. Takes the user's `requests` and `on_event`, and returns those that the
@@ -90,7 +100,7 @@ impl PeerLogin {
 
     fn report(&self, address: &Address, failure: &Failure) {
         let (host, port) = (Escaped(&address.host), address.port);
-        let mechanism = self.client.mechanism();
+        let mechanism = self.client().mechanism();
         let message = format!(
             "Failed authentication with the node at {host}:{port} ({mechanism}): {failure}."
         );
@@ -166,9 +176,10 @@ impl Relay {
 
     /// Logs in, and returns the lifetime of the session. The timeout of the user's request bounds it.
     async fn log_in(&mut self) -> Result<i64, Failure> {
-        let handshake = sasl::handshake_request(self.login.client.mechanism().name())?;
+        let client = self.login.client();
+        let handshake = sasl::handshake_request(client.mechanism().name())?;
         sasl::read_handshake(&self.call(handshake).await?)?;
-        let mut exchange = self.login.client.exchange(&self.address.host);
+        let mut exchange = client.exchange(&self.address.host);
         let (mut challenge, mut lifetime_ms) = (Vec::new(), 0);
         loop {
             let token;

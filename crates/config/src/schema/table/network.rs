@@ -4,11 +4,11 @@ use super::rows;
 
 rows! {
     List "listeners" = "PLAINTEXT://:9092", SomeItems, High PerBroker,
-        "Addresses the node listens on, `NAME://host:port`; an empty host means every interface. Ottla refuses dynamic changes.";
+        "Addresses the node listens on, `NAME://host:port`; an empty host means every interface. A dynamic change adds or removes listeners. Ottla refuses one that gives a running listener another address.";
     List "advertised.listeners" = null, SomeItems, High ReadOnly,
         "Addresses that clients and other nodes connect to; by default the value of `listeners`.";
     String "listener.security.protocol.map" = "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT", Unchecked, Low PerBroker,
-        "Security protocol of each listener name, `NAME:PROTOCOL`. Ottla refuses dynamic changes.";
+        "Security protocol of each listener name, `NAME:PROTOCOL`. The protocol of a running listener cannot change.";
     Int "socket.send.buffer.bytes" = "102400", Unchecked, High ReadOnly,
         "Socket send buffer of accepted connections. With -1, the operating system sizes it. The default value is treated as 212992.";
     Int "socket.receive.buffer.bytes" = "102400", Unchecked, High ReadOnly,
@@ -22,7 +22,7 @@ rows! {
     String "max.connections.per.ip.overrides" = "", Unchecked, Medium ClusterWide,
         "Per-host overrides of `max.connections.per.ip`, `host:count`.";
     Int "max.connections" = "2147483647", AtLeast(0), Medium ClusterWide,
-        "Maximum connections on all broker listeners together, and separately on the controller listeners. A dedicated inter-broker listener may exceed the limit; the least recently used client connection is then closed.";
+        "Maximum connections on all broker listeners together, and separately on the controller listeners. A dedicated inter-broker listener may exceed the limit; the least recently used client connection is then closed. A listener prefix limits one listener in addition.";
     Int "max.connection.creation.rate" = "2147483647", AtLeast(0), Medium ClusterWide,
         "Maximum new connections per second on all client listeners together; further ones wait. A listener prefix limits one listener.";
     Long "connections.max.idle.ms" = "600000", Unchecked, Medium ReadOnly,

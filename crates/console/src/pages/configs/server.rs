@@ -49,7 +49,7 @@ impl Server {
         }
     }
 
-    /// The reason why the server accepts no new value for `key`.
+    /// The reason why the console offers no new value for `key`.
     pub(super) fn refusal(self, key: &Key) -> Option<&'static str> {
         let has_prefix = |prefixes: &[&str]| prefixes.iter().any(|it| key.name.starts_with(it));
         match key.name {
@@ -68,14 +68,10 @@ impl Server {
             {
                 Some("Ottla supports only the default.")
             }
-            _ if has_prefix(&[
-                "sasl.",
-                "listeners",
-                "listener.security.",
-                "config.providers",
-            ]) =>
-            {
-                Some("Can be changed only in the broker's file, with a restart.")
+            "config.providers" => Some("Can be changed only in the broker's file, with a restart."),
+            // A mistake here can lock out the console itself.
+            _ if has_prefix(&["sasl.", "listeners", "listener.security."]) => {
+                Some("Can be changed only with ottla configs.")
             }
             _ => None,
         }

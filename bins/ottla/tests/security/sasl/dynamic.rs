@@ -1,0 +1,142 @@
+//! Listeners and SASL settings that change while the node runs.
+
+use std::net::{TcpListener, TcpStream};
+
+use ottla_protocol::messages::MetadataRequest;
+use tempfile::TempDir;
+
+use super::{PACKAGE, peer::Peer};
+use crate::{
+    server::{self, Server},
+    shell::{run, write},
+};
+
+const LISTENERS: &str = "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0";
+const JAAS: &str = "listener.name.new.plain.sasl.jaas.config";
+
+/// Starts a server that advertises all of its listeners.
+fn start(directory: TempDir) -> Server {
+    let fixed = server::command(directory.path(), "127.0.0.1:0");
+    let mut command = std::process::Command::new(fixed.get_program());
+    command.arg("server-start");
+    let arguments = fixed.get_args().filter_map(|it| it.to_str());
+    for setting in arguments.filter(|it| it.contains('=') && !it.starts_with("advertised")) {
+        command.arg(format!("--override={setting}"));
+    }
+    command.stderr(std::process::Stdio::piped());
+    Server::spawn(command, directory)
+}
+
+fn configs(server: &Server, arguments: &str) -> (bool, String) {
+    let address = server.address();
+    let command = format!("ottla configs --bootstrap-server {address} --broker 1 {arguments}");
+    run(server.directory(), &command)
+}
+
+fn set(server: &Server, properties: &str) -> (bool, String) {
+    write(server.directory(), "change.txt", properties);
+    configs(server, "--alter --add-config-file change.txt")
+}
+
+fn users(entries: &str) -> String {
+    format!("{JAAS}={PACKAGE}.plain.PlainLoginModule required {entries};\n")
+}
+
+fn with_listener(address: &str) -> String {
+    format!(
+        "listeners={LISTENERS},NEW://{address}\n\
+         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,NEW:SASL_PLAINTEXT\n\
+         listener.name.new.sasl.enabled.mechanisms=PLAIN\n\
+         listener.name.new.plain.connections.max.reauth.ms=3600000\n"
+    )
+}
+
+fn log_in(address: &str, user: &str) -> Option<Peer> {
+    let mut peer = Peer::after_handshake(address, "PLAIN", 1);
+    let (error, _) = peer.token(format!("\0{user}\0pencil").as_bytes())?;
+    (error == 0).then_some(peer)
+}
+
+#[test]
+fn a_listener_is_added_reconfigured_kept_and_removed() {
+    let (server, address) = (start(TempDir::new().unwrap()), server::free_address());
+    let new = &address.to_string();
+    let (is_done, said) = set(&server, &(with_listener(new) + &users("user_alice=pencil")));
+    assert!(is_done, "{said}");
+    server.wait_for(&format!("Listening on NEW://{new}"));
+    assert!(!Peer::open(new).is_served() && log_in(new, "bob").is_none());
+    let mut alice = log_in(new, "alice").unwrap();
+    // The broker registers the listener in the background.
+    let request = MetadataRequest::default();
+    while alice.call(12, &request).unwrap()["brokers"][0]["port"] != address.port() {}
+
+    assert!(set(&server, &users("user_bob=pencil")).0);
+    server.wait_for("Listener NEW has applied its dynamic SASL settings");
+    assert!(log_in(new, "alice").is_none() && log_in(new, "bob").is_some());
+    assert!(alice.is_served());
+    assert_eq!(alice.handshake("PLAIN", 1), Some(0));
+    assert_eq!(alice.token(b"\0alice\0pencil").unwrap().0, 58);
+    let (_, described) = configs(&server, "--describe");
+    assert!(
+        described.contains(JAAS) && !described.contains("pencil"),
+        "{described}"
+    );
+
+    let server = start(server.stop());
+    server.wait_for(&format!("Listening on NEW://{new}"));
+    let mut bob = log_in(new, "bob").unwrap();
+    assert!(configs(&server, "--alter --delete-config listeners").0);
+    server.wait_for("Closed the listener NEW");
+    assert!(bob.is_closed() && TcpStream::connect(address).is_err());
+    assert!(!server.into_log().contains("pencil"));
+}
+
+#[test]
+fn a_change_that_the_node_cannot_apply_is_refused() {
+    let server = start(TempDir::new().unwrap());
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+    let taken = &taken.local_addr().unwrap().to_string();
+    let (any, alice) = (with_listener("127.0.0.1:0"), users("user_alice=pencil"));
+    for (change, reason) in [
+        (with_listener(taken) + &alice, "Address already in use"),
+        (any.clone(), "Listener NEW: "),
+        (
+            any.clone() + &users("user_a=\"${file:/a:b}\""),
+            "refers to a config provider",
+        ),
+        (any.replace("NEW:SASL_PLAINTEXT", "NEW:SSL"), "ssl.keystore"),
+        (
+            any.replace(",NEW:SASL_PLAINTEXT", ""),
+            "No security protocol defined",
+        ),
+        (
+            any.replace("PLAINTEXT:PLAINTEXT", "PLAINTEXT:SSL"),
+            "connects the nodes",
+        ),
+        (
+            "listeners=PLAINTEXT://127.0.0.1:0".to_owned(),
+            "controller.listener.names",
+        ),
+    ] {
+        let (is_done, said) = set(&server, &change);
+        assert!(!is_done && said.contains(reason), "{change}\n{said}");
+    }
+    // librdkafka's own tests set this one.
+    assert!(set(&server, "sasl.kerberos.min.time.before.relogin=58000").0);
+    server.wait_for("sasl.kerberos.min.time.before.relogin of broker 1 has no effect");
+}
+
+#[test]
+fn a_stored_listener_whose_port_is_taken_does_not_stop_the_start() {
+    let (server, address) = (start(TempDir::new().unwrap()), server::free_address());
+    let new = &address.to_string();
+    assert!(set(&server, &(with_listener(new) + &users("user_alice=pencil"))).0);
+    let directory = server.stop();
+    let taken = TcpListener::bind(address).unwrap();
+    let server = start(directory);
+    server.wait_for("Listener NEW is not served");
+    drop(taken);
+    assert!(set(&server, "num.replica.fetchers=2").0);
+    server.wait_for(&format!("Listening on NEW://{new}"));
+    assert!(log_in(new, "alice").is_some());
+}
