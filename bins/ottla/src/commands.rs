@@ -1,6 +1,7 @@
 //! The commands other than the server and the tools of `ottla-cli`, and the catalog of all commands.
 
 pub(crate) mod catalog;
+pub(crate) mod check;
 pub(crate) mod cluster;
 pub(crate) mod console;
 pub(crate) mod links;

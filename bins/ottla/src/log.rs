@@ -3,6 +3,7 @@
 //! Responsible for the form of the lines, for writing them, and for the bound on their number. The
 //! node keeps the level of each logger, which clients can change ([`Loggers`]).
 
+mod capture;
 mod footer;
 mod json;
 mod levels;
@@ -28,7 +29,7 @@ use tracing::{
     subscriber::Interest,
 };
 
-pub(crate) use self::footer::Footer;
+pub(crate) use self::{capture::capture, footer::Footer};
 use self::limits::{Callsite, LeftOut, Limits};
 use crate::environment::Environment;
 

@@ -16,7 +16,7 @@ use ottla_cli::{Io, expand_profile, tool_for};
 use ottla_types::text::Escaped;
 
 use crate::{
-    commands::{catalog, cluster, console, links, manual, mirror, retired},
+    commands::{catalog, check, cluster, console, links, manual, mirror, retired},
     server::stop,
 };
 
@@ -57,7 +57,7 @@ fn move_profile_after_command(arguments: &mut [OsString]) {
 /// Runs the command or script `typed`. `script` is the link that was called instead of `ottla`, if any.
 fn run(typed: &str, script: Option<&str>, mut arguments: Vec<OsString>) -> ExitCode {
     let name = command_name(typed);
-    if [SERVER, mirror::NAME, "connect-mirror-maker"].contains(&name) {
+    if [SERVER, "check", mirror::NAME, "connect-mirror-maker"].contains(&name) {
         ottla_login::include_extra_args();
     }
     environment::export_kerberos_config();
@@ -79,6 +79,10 @@ fn run(typed: &str, script: Option<&str>, mut arguments: Vec<OsString>) -> ExitC
         }
         SERVER => return server::run(script, arguments),
         "server-stop" => return stop::run(&parse(arguments), &io),
+        "check" => match expand_profile(&check::Arguments::command(), arguments, &io.err) {
+            Ok(arguments) => return check::run(&parse(arguments), &io),
+            Err(reason) => Err(reason),
+        },
         "cluster" if typed == name && catalog::is_local_cluster(&arguments, io.interactive) => {
             return cluster::run(&arguments, &io);
         }

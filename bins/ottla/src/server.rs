@@ -1,7 +1,7 @@
 //! `ottla server-start [server.properties] [--override key=value]...`
 
 mod arguments;
-mod container;
+pub(crate) mod container;
 mod notify;
 pub(crate) mod stop;
 
@@ -9,6 +9,7 @@ use std::{
     ffi::OsString,
     fs,
     net::{Ipv4Addr, SocketAddr},
+    path::Path,
     process::ExitCode,
     sync::Arc,
 };
@@ -96,10 +97,8 @@ fn start(
     // First of all, so that a signal never ends the process in the middle of a start.
     let signals =
         Signals::catch().map_err(|error| format!("signals cannot be received: {error}"))?;
-    let mut defaults = AdminDefaults::default();
-    defaults.address = Some(ADMIN_ADDRESS);
     let system = ottla_login::System::from_environment();
-    defaults.java_options = system.java_agents();
+    let defaults = admin_defaults(&system);
     let loaded = load(arguments, environment);
     if let Ok(loaded) = &loaded {
         log::set_format(loaded.config.text("ottla.log.format").as_deref());
@@ -126,6 +125,13 @@ fn start(
         info!("Listening on {name}://{address}");
     }
     Ok((broker, signals))
+}
+
+pub(crate) fn admin_defaults(system: &ottla_login::System) -> AdminDefaults {
+    let mut defaults = AdminDefaults::default();
+    defaults.address = Some(ADMIN_ADDRESS);
+    defaults.java_options = system.java_agents();
+    defaults
 }
 
 /// Waits for a signal and stops the broker.
@@ -156,7 +162,7 @@ fn serve(broker: Broker, signals: Signals) -> ExitCode {
 }
 
 /// An error and what caused it, in one line.
-fn chain(error: &dyn std::error::Error) -> String {
+pub(crate) fn chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
     while let Some(error) = cause {
@@ -170,12 +176,16 @@ fn chain(error: &dyn std::error::Error) -> String {
     text
 }
 
-/// The configuration of a server with these arguments and variables.
-pub(crate) fn load(arguments: Arguments, environment: Environment) -> Result<Loaded, String> {
-    let file = match arguments.file {
+/// Reads the configuration file and the password files of a server.
+pub(crate) fn sources(
+    file: Option<&Path>,
+    settings: &[String],
+    environment: Environment,
+) -> Result<Sources, String> {
+    let file = match file {
         None => None,
         Some(path) => {
-            let bytes = fs::read(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+            let bytes = fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
             Some(
                 Properties::decode(&bytes)
                     .map_err(|error| format!("{}: {error}", path.display()))?,
@@ -183,17 +193,22 @@ pub(crate) fn load(arguments: Arguments, environment: Environment) -> Result<Loa
         }
     };
     let mut overrides = Vec::new();
-    for text in &arguments.overrides {
+    for text in settings {
         overrides.push(parse_override(text).map_err(|error| error.to_string())?);
     }
-    let is_container = container::is_configured_by(&environment);
     let environment = container::with_passwords(environment)?;
-    let sources = Sources {
+    Ok(Sources {
         file,
         overrides,
         default_log_dir: default_log_dir(&environment),
         environment,
-    };
+    })
+}
+
+/// The configuration of a server with these arguments and variables.
+pub(crate) fn load(arguments: Arguments, environment: Environment) -> Result<Loaded, String> {
+    let is_container = container::is_configured_by(&environment);
+    let sources = sources(arguments.file.as_deref(), &arguments.overrides, environment)?;
     let (_, warnings) = sources
         .variable_settings()
         .map_err(|error| error.to_string())?;

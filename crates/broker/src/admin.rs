@@ -121,8 +121,8 @@ impl AdminListener {
             node: OnceLock::new(),
             phase: Mutex::new(Phase::Starting),
         });
-        let agent = sockets::bind_agent(config, defaults)?;
-        let admin = sockets::bind_admin(config, defaults)?;
+        let agent = sockets::bind_agent(config, defaults, &sockets::listen)?;
+        let admin = sockets::bind_admin(config, defaults, &sockets::listen)?;
         let mut listener = Self {
             shared: Arc::clone(&shared),
             url: None,
@@ -162,6 +162,23 @@ impl AdminListener {
         let running = spawn(sites, shared.parts.failed.clone());
         listener.running = Some(running.map_err(StartError::system("start the admin listener"))?);
         Ok(listener)
+    }
+
+    /// The errors that [`Self::start`] would have. `probe` checks an address. Without `sasl`, the listeners are unknown.
+    pub(crate) fn check(
+        config: &BrokerConfig,
+        defaults: &AdminDefaults,
+        sasl: Option<&Sasl>,
+        probe: &dyn Fn(SocketAddr) -> std::io::Result<()>,
+    ) -> Vec<StartError> {
+        let agent = sockets::bind_agent(config, defaults, probe);
+        let admin = sockets::bind_admin(config, defaults, probe);
+        let [has_agent, has_admin] = [&agent, &admin].map(|it| !matches!(it, Ok(None)));
+        let styles = (has_agent || has_admin).then(|| routes::styles(config).err());
+        let console = sasl.filter(|_| has_admin);
+        let console = console.and_then(|sasl| console::choice(config, sasl).err());
+        let errors = [agent.err(), admin.err(), styles.flatten(), console];
+        errors.into_iter().flatten().collect()
     }
 
     /// The URL without a path, such as `http://127.0.0.1:9644`.

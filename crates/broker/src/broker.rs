@@ -450,7 +450,7 @@ fn rename_strays(node: &Node) -> Result<(), StartError> {
 }
 
 /// Creates the node and its member of the metadata quorum from the content of the log directories.
-fn open_node(
+pub(crate) fn open_node(
     options: &Options,
     opened: OpenedStorage,
     fs: Arc<dyn FileSystem>,

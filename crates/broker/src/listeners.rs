@@ -12,6 +12,7 @@ use ottla_node::Node;
 use tokio::{runtime::Runtime, sync::watch, task::JoinSet};
 use tracing::warn;
 
+pub(crate) use self::check::check_settings;
 use self::{changes::BrokerListeners, check::ListenerCheck};
 use crate::{
     clock::Clock,

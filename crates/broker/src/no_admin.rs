@@ -51,6 +51,15 @@ impl AdminListener {
         Err(StartError::Admin { reason })
     }
 
+    pub(crate) fn check(
+        config: &BrokerConfig,
+        defaults: &AdminDefaults,
+        _: Option<&Sasl>,
+        _probe: &dyn Fn(std::net::SocketAddr) -> std::io::Result<()>,
+    ) -> Vec<StartError> {
+        Vec::from_iter(Self::start(config, defaults, Parts).err())
+    }
+
     pub(crate) const fn url(&self) -> Option<&str> {
         None
     }

@@ -9,12 +9,13 @@ use crate::{
     node::broker::BrokerConfig,
     properties::{
         Properties,
-        providers::{Providers, is_secret, next_reference, redact},
+        providers::{Providers, is_secret, next_reference},
     },
     terms::ConfigMap,
 };
 
 mod environment;
+mod inspection;
 mod paths;
 mod removed;
 mod standalone;
@@ -22,6 +23,8 @@ mod variable;
 mod warning;
 
 pub use environment::{credential_files, default_log_dir};
+use inspection::Errors;
+pub use inspection::{Inspection, Refused};
 pub use warning::Warning;
 
 /// The sources of a node's configuration, as the caller has read them.
@@ -92,7 +95,7 @@ impl Sources {
     /// # Errors
     /// The first error, in Apache Kafka's order of checks and with its message.
     pub fn load(self) -> Result<Loaded, ConfigError> {
-        self.load_on(None)
+        self.load_on(None, &mut Errors::first())
     }
 
     /// Like [`Self::load`], and reads references to Kubernetes objects through `host`.
@@ -100,17 +103,17 @@ impl Sources {
     /// # Errors
     /// The errors of [`Self::load`], and [`ConfigError::Provider`] if an object cannot be read.
     pub fn load_with(self, host: &dyn Host) -> Result<Loaded, ConfigError> {
-        self.load_on(Some(host))
+        self.load_on(Some(host), &mut Errors::first())
     }
 
-    fn load_on(self, host: Option<&dyn Host>) -> Result<Loaded, ConfigError> {
+    fn load_on(self, host: Option<&dyn Host>, errors: &mut Errors) -> Result<Loaded, ConfigError> {
         let environment::Settings {
             keys,
             mut variables,
             mut former_paths,
             cluster_id,
             mut warnings,
-        } = environment::read(&self.environment)?;
+        } = errors.read_environment(&self.environment)?;
         let none = Properties::default();
         let file = self.file.as_ref().unwrap_or(&none);
         let mut given = file.to_map();
@@ -136,6 +139,7 @@ impl Sources {
             &mut references,
             &self.environment,
             host,
+            errors,
         )?);
         warnings.extend(paths::resolve(&mut given, &literal, file.is_latin_1));
         let names_dirs = given.contains_key("log.dirs") || given.contains_key("log.dir");
@@ -150,11 +154,14 @@ impl Sources {
             let is_local = self.file.is_none() && !is_old_container;
             standalone::complete(&mut given, if is_local { "127.0.0.1" } else { "" });
         }
-        same_ids(&mut given)?;
-        let config =
-            BrokerConfig::of(given.clone()).map_err(|error| redact(error, &given, &references))?;
+        if let Err(error) = same_ids(&mut given) {
+            errors.drop_key(&mut given, "broker.id", error)?;
+        }
+        let config = errors.config_of(&given, &references)?;
         if is_before_kraft {
-            standalone::check_single_node(&config)?;
+            if let Err(error) = standalone::check_single_node(&config) {
+                errors.add(None, error)?;
+            }
             let node_id = config.identity.node_id;
             warnings.push(Warning::BeforeKRaft { node_id });
         }
@@ -231,19 +238,31 @@ fn resolve_references(
     references: &mut ConfigMap,
     environment: &[(String, String)],
     host: Option<&dyn Host>,
+    errors: &mut Errors,
 ) -> Result<Vec<Warning>, ConfigError> {
-    let providers = Providers::new(given, environment, host)?;
+    let providers = loop {
+        match Providers::new(given, environment, host) {
+            Ok(providers) => break providers,
+            Err(error) => errors.drop_provider(given, error)?,
+        }
+    };
     let reason = "Ottla does not load Java plugins, and no value refers to this provider";
     let unused = providers.unavailable_keys();
     let mut warnings = Vec::from_iter(unused.map(|key| Warning::NoEffect { key, reason }));
-    for (key, text) in given {
-        if references.contains_key(key) {
+    for (key, text) in given.clone() {
+        if references.contains_key(&key) {
             continue;
         }
-        if let Some(value) = providers.resolve(key, text)? {
-            references.insert(key.clone(), std::mem::replace(text, value));
-        } else if next_reference(text).is_some() {
-            warnings.push(Warning::NoProvider { key: key.clone() });
+        match providers.resolve(&key, &text) {
+            Ok(Some(value)) => {
+                given.insert(key.clone(), value);
+                references.insert(key, text);
+            }
+            Ok(None) if next_reference(&text).is_some() => {
+                warnings.push(Warning::NoProvider { key });
+            }
+            Ok(None) => {}
+            Err(error) => errors.drop_unresolved(given, &key, error)?,
         }
     }
     Ok(warnings)

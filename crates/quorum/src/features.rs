@@ -12,7 +12,11 @@ pub(crate) fn check_image(image: &Image) -> Result<(), MetadataLogError> {
         .try_for_each(|(name, level)| check_level(name, level))
 }
 
-pub(crate) fn check_level(name: &str, level: i16) -> Result<(), MetadataLogError> {
+/// Checks that this release supports a finalized level of a feature.
+///
+/// # Errors
+/// [`MetadataLogError::UnsupportedFeature`].
+pub fn check_level(name: &str, level: i16) -> Result<(), MetadataLogError> {
     let (min, max) = supported_features()
         .get(name)
         .map_or((0, 0), |it| (it.min, it.max));

@@ -53,6 +53,7 @@ pub use command::{MetadataCommand, MetadataReply, MetadataRequest};
 #[expect(deprecated, reason = "a name from an earlier release")]
 pub use compat::RaftCall;
 pub use envelope::{Envelope, ForwardedClient, ForwardedResponse};
+pub use features::check_level as check_feature_level;
 pub use log::{METADATA_DIRECTORY, MetadataLogError};
 pub use log_cut::LogCut;
 pub use metrics::{ControllerCounts, QuorumMetrics};

@@ -175,6 +175,13 @@ impl Quorum {
         }
     }
 
+    /// The image of all records that the metadata log had when it was opened, committed or not. `None` once the quorum
+    /// has taken it over.
+    #[must_use]
+    pub const fn stored_image(&self) -> Option<&Image> {
+        self.replayed.as_ref()
+    }
+
     /// Registers other listeners for this broker. Call [`Self::turn`] afterwards.
     pub fn advertise(&mut self, listeners: Vec<ottla_metadata::Endpoint>) {
         if let Some(lifecycle) = &mut self.lifecycle {

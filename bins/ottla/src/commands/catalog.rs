@@ -6,7 +6,7 @@ use clap::{Arg, ArgAction, Command, CommandFactory as _, ValueHint, builder::sty
 use ottla_cli::{TOOLS, closest};
 
 use crate::{
-    commands::{cluster, console, links, manual, mirror},
+    commands::{check, cluster, console, links, manual, mirror},
     server::stop,
 };
 
@@ -43,6 +43,7 @@ fn commands() -> Vec<(&'static str, Command)> {
     let mut commands = vec![
         ("Server", server_start()),
         ("Server", stop::Arguments::command()),
+        ("Server", check::Arguments::command()),
         ("Server", console::Arguments::command()),
         ("Mirroring", mirror::Arguments::command()),
         ("Mirroring", mirror::legacy::Arguments::command()),

@@ -79,7 +79,7 @@ fn host_name(name: &str) -> Result<String, &'static str> {
 pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<(), String> {
     let environment = Environment::read();
     log::start(&environment);
-    let access = Access::of(arguments, &properties(arguments, environment)?)?;
+    let access = Access::of(arguments, &properties(arguments.command_config.as_deref(), environment)?)?;
     let mut options = ottla_http::Options::default();
     options.tls = server_tls(arguments)?;
     let scheme = if options.tls.is_some() {
@@ -156,8 +156,9 @@ fn read(path: &Path) -> Result<Vec<u8>, String> {
     std::fs::read(path).map_err(|error| format!("{} cannot be read: {error}", path.display()))
 }
 
-fn properties(arguments: &Arguments, environment: Environment) -> Result<Properties, String> {
-    let Some(path) = &arguments.command_config else {
+/// The client properties in a file, with their references resolved.
+pub(super) fn properties(file: Option<&Path>, environment: Environment) -> Result<Properties, String> {
+    let Some(path) = file else {
         return Ok(Properties::default());
     };
     let (variables, host) = (

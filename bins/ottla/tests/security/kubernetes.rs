@@ -79,9 +79,7 @@ fn an_object_that_cannot_be_read_stops_the_start() {
         ),
     ] {
         let directory = TempDir::new().unwrap();
-        let output = command(directory.path(), token, reference)
-            .output()
-            .unwrap();
+        let output = server::refused(&mut command(directory.path(), token, reference));
         let log = String::from_utf8(output.stderr).unwrap();
         assert!(!output.status.success(), "{log}");
         assert!(

@@ -196,7 +196,7 @@ fn a_secured_node_warns_that_the_filters_of_a_jmx_exporter_are_not_applied() {
         for setting in settings {
             command.arg("--override").arg(setting);
         }
-        let output = command.env("KAFKA_OPTS", &agent).output().unwrap();
+        let output = server::refused(command.env("KAFKA_OPTS", &agent));
         let said = String::from_utf8_lossy(&output.stderr);
         assert!(said.contains("of the JMX exporter agent: "), "{said}");
         assert_eq!(
@@ -269,7 +269,7 @@ fn a_listener_with_keys_refuses_an_unsigned_token() {
     ]) {
         command.arg("--override").arg(setting);
     }
-    let refused = command.env_remove("KAFKA_OPTS").output().unwrap();
+    let refused = server::refused(command.env_remove("KAFKA_OPTS"));
     let said = String::from_utf8_lossy(&refused.stderr);
     assert!(
         !refused.status.success() && said.contains("allowed.urls"),

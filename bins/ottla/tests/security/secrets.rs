@@ -247,15 +247,15 @@ fn fail_to_start(search: &mut Search) {
             "broken.properties",
             &format!("{settings}{}", expand(&more)),
         );
-        search.ottla(
-            "server-start broken.properties --override ottla.admin.listener=",
-            cause,
-        );
+        for command in ["check", "server-start"] {
+            let line = format!("{command} broken.properties --override ottla.admin.listener=");
+            search.ottla(&line, cause);
+        }
     }
-    search.ottla(
-        "server-start server.properties --override ssl.key.password:hunter2",
-        "Invalid command line",
-    );
+    for command in ["check", "server-start"] {
+        let line = format!("{command} server.properties --override ssl.key.password:hunter2");
+        search.ottla(&line, "Invalid command line");
+    }
 }
 
 fn log_in_with_each_mechanism(search: &mut Search) {

@@ -344,7 +344,7 @@ fn a_setting_that_cannot_be_used_stops_the_start() {
         for setting in pki.server_settings("SSL", more) {
             command.arg("--override").arg(setting);
         }
-        let output = command.output().unwrap();
+        let output = crate::server::refused(&mut command);
         let log = String::from_utf8(output.stderr).unwrap();
         assert!(
             !output.status.success() && log.contains("Listener TLS: ") && log.contains(cause),

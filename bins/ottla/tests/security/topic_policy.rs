@@ -130,13 +130,8 @@ fn a_reassignment_cannot_evade_the_replication_factor() {
 fn a_policy_class_is_refused_with_its_replacement() {
     let directory = TempDir::new().unwrap();
     let mut command = server::command(directory.path(), "127.0.0.1:0");
-    let output = command
-        .args([
-            "--override",
-            "create.topic.policy.class.name=com.example.Policy",
-        ])
-        .output()
-        .unwrap();
+    let setting = "create.topic.policy.class.name=com.example.Policy";
+    let output = server::refused(command.args(["--override", setting]));
     let log = String::from_utf8(output.stderr).unwrap();
     assert!(
         log.contains("does not load Java plugins. Use the ottla.topic.policy.* settings"),

@@ -158,8 +158,43 @@ impl Drop for Server {
 
 /// Starts a server that is to fail, and waits for its end.
 pub(crate) fn fail_to_start(directory: &Path, listener: &str) -> Output {
-    let process = command(directory, listener).spawn().unwrap();
-    process.wait_with_output().unwrap()
+    refused(&mut command(directory, listener))
+}
+
+/// Runs `ottla check` with the arguments and variables of a server's command, and `more`. Returns the exit code and the
+/// findings as pairs of kind and message.
+pub(crate) fn check(server: &Command, more: &[&str]) -> (i32, Vec<(String, String)>) {
+    let mut check = Command::new(server.get_program());
+    check.args(["check", "--output", "json"]);
+    check.args(server.get_args().skip(1)).args(more);
+    for (name, value) in server.get_envs() {
+        match value {
+            Some(value) => check.env(name, value),
+            None => check.env_remove(name),
+        };
+    }
+    let output = check.output().unwrap();
+    let report: serde_json::Value =
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
+    let text = |finding: &serde_json::Value, key| finding[key].as_str().unwrap().to_owned();
+    let findings = report["findings"].as_array().unwrap().iter();
+    let findings = findings.map(|it| (text(it, "kind"), text(it, "message")));
+    (output.status.code().unwrap(), findings.collect())
+}
+
+/// Runs the command of a server that is to fail, and checks that `ottla check` has reported its error beforehand.
+pub(crate) fn refused(server: &mut Command) -> Output {
+    let (code, findings) = check(server, &[]);
+    let output = server.output().unwrap();
+    let log = String::from_utf8_lossy(&output.stderr);
+    let error = log.lines().find(|it| it.contains("Exiting Kafka"));
+    let error = error.unwrap_or_else(|| panic!("the start has not failed:\n{log}"));
+    let is_reported = findings.iter().any(|(kind, message)| {
+        let is_refusal = kind == "in-use" || (kind == "obstacle" && code == 3);
+        is_refusal && error.contains(message.lines().next().unwrap())
+    });
+    assert!(is_reported, "{error}\n{findings:#?}");
+    output
 }
 
 /// A server with its data in `directory`, whose log can be read from standard error.

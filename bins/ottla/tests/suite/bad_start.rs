@@ -33,7 +33,7 @@ fn check_refused(directory: &Path, listener: &str, reason: &str) {
     assert_eq!(contents(directory), before);
 }
 
-fn contents(directory: &Path) -> Vec<(String, Vec<u8>)> {
+pub(crate) fn contents(directory: &Path) -> Vec<(String, Vec<u8>)> {
     let mut files = Vec::new();
     collect(directory, &mut files);
     files.sort();
@@ -227,10 +227,8 @@ fn an_unknown_authorizer_stops_the_start() {
     let directory = TempDir::new().unwrap();
     let data = directory.path().join("data");
     let class = "com.example.Authorizer";
-    let output = server::command(&data, ANY_PORT)
-        .env("KAFKA_AUTHORIZER_CLASS_NAME", class)
-        .output()
-        .unwrap();
+    let mut command = server::command(&data, ANY_PORT);
+    let output = server::refused(command.env("KAFKA_AUTHORIZER_CLASS_NAME", class));
     let said = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(1), "{said}");
     let reason = "authorizer.class.name asks for another authorizer than";

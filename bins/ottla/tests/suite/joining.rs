@@ -58,6 +58,19 @@ impl Cluster {
     /// Starts a broker with id 2.
     fn add_broker(&self, settings: &[&str]) -> Broker {
         let directory = TempDir::new().unwrap();
+        Broker::spawn(&mut self.broker_command(&directory, settings), directory)
+    }
+
+    /// Checks that `ottla check` finds an obstacle with `text` for a new broker with id 2.
+    fn assert_obstacle(&self, settings: &[&str], text: &str) {
+        let directory = TempDir::new().unwrap();
+        let more = ["--bootstrap-server", self.server.address(), "--timeout-ms", "5000"];
+        let (code, findings) = server::check(&self.broker_command(&directory, settings), &more);
+        let is_it = |(kind, message): &(String, String)| kind == "obstacle" && message.contains(text);
+        assert!(code == 3 && findings.iter().any(is_it), "{findings:#?}");
+    }
+
+    fn broker_command(&self, directory: &TempDir, settings: &[&str]) -> Command {
         let mut command = server::command(directory.path(), "127.0.0.1:0");
         let own = [
             "process.roles=broker",
@@ -70,7 +83,8 @@ impl Cluster {
         for setting in own.iter().chain(settings) {
             command.args(["--override", setting]);
         }
-        Broker::spawn(command.env("CLUSTER_ID", &self.id), directory)
+        command.env("CLUSTER_ID", &self.id);
+        command
     }
 }
 
@@ -125,6 +139,7 @@ impl Drop for Broker {
 fn a_broker_of_another_cluster_exits_with_the_cause() {
     let mut cluster = Cluster::start();
     cluster.id = "4L6g3nShT-eMCtK--X86sw".to_owned();
+    cluster.assert_obstacle(&[], "INCONSISTENT_CLUSTER_ID");
     let mut broker = cluster.add_broker(&["initial.broker.registration.timeout.ms=3000"]);
     let line = broker.wait_for("unable to register");
     assert!(line.contains("INCONSISTENT_CLUSTER_ID"), "{line}");
@@ -136,6 +151,7 @@ fn a_refused_broker_is_logged_on_both_sides_and_can_be_stopped() {
     let cluster = Cluster::start();
     let mut first = cluster.add_broker(&[]);
     first.wait_for("Kafka Server started");
+    cluster.assert_obstacle(&[], "DUPLICATE_BROKER_REGISTRATION");
     let mut second = cluster.add_broker(&[]);
     second.wait_for("refuses to register broker 2: DUPLICATE_BROKER_REGISTRATION");
     cluster
@@ -256,6 +272,7 @@ fn a_start_that_cannot_join_keeps_the_clean_shutdown_marker() {
         silent.local_addr().unwrap()
     );
     let timeout = "initial.broker.registration.timeout.ms=100";
+    cluster.assert_obstacle(&[&log_dirs, &servers], "cannot connect or log in");
     let mut broker = cluster.add_broker(&[&log_dirs, &servers, timeout]);
     broker.wait_for("unable to register");
     assert_eq!(broker.process.wait().unwrap().code(), Some(1));

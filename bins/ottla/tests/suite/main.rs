@@ -4,6 +4,7 @@
 mod adopt;
 mod bad_input;
 mod bad_start;
+mod check;
 mod cluster;
 mod damaged_metadata;
 mod disk_full;

@@ -32,6 +32,28 @@ struct Site {
     router: PerCertificate<Router>,
 }
 
+/// The listener of the console, or the reason why the console is off.
+pub(super) fn choice(
+    config: &ottla_config::BrokerConfig,
+    sasl: &crate::network::sasl::Sasl,
+) -> Result<Result<Choice, String>, StartError> {
+    let logins = |listener: &str| {
+        let server = sasl.server(listener);
+        let offered = server.iter().flat_map(|it| it.mechanisms());
+        offered.filter(|it| Console::supports(*it)).collect()
+    };
+    if config.admin.console_mode == "off" {
+        return Ok(Err("ottla.console.mode is off".to_owned()));
+    }
+    match exposure::choose(config, logins) {
+        Ok(choice) => Ok(Ok(choice)),
+        Err(NoConsole::Off(reason)) => Ok(Err(reason)),
+        Err(NoConsole::Invalid(reason)) => Err(StartError::Admin {
+            reason: format!("ottla.console.listener.name: {reason}."),
+        }),
+    }
+}
+
 /// A router whose fallback is the console, or a page that says why it is off.
 pub(super) fn router(
     shared: &Arc<Shared>,
@@ -39,22 +61,9 @@ pub(super) fn router(
     url: &str,
 ) -> Result<Router, StartError> {
     let config = &shared.config;
-    let logins = |listener: &str| {
-        let server = shared.parts.sasl.server(listener);
-        let offered = server.iter().flat_map(|it| it.mechanisms());
-        offered.filter(|it| Console::supports(*it)).collect()
-    };
-    let choice = match &*config.admin.console_mode {
-        "off" => Err(NoConsole::Off("ottla.console.mode is off".to_owned())),
-        _ => exposure::choose(config, logins),
-    };
-    let choice = match choice {
+    let choice = match choice(config, &shared.parts.sasl)? {
         Ok(choice) => choice,
-        Err(NoConsole::Invalid(reason)) => {
-            let reason = format!("ottla.console.listener.name: {reason}.");
-            return Err(StartError::Admin { reason });
-        }
-        Err(NoConsole::Off(reason)) => {
+        Err(reason) => {
             let text = format!("The console is off, since {reason}.");
             info!("{text}");
             return Ok(Router::new().fallback(async move || Refusal(StatusCode::NOT_FOUND, text)));

@@ -67,16 +67,20 @@ pub(super) struct Metrics {
 
 type Parameters = Query<Vec<(String, String)>>;
 
+/// The styles in `ottla.metrics.styles`.
+pub(super) fn styles(config: &ottla_config::BrokerConfig) -> Result<Vec<Style>, StartError> {
+    let styles = config.admin.metrics_styles.iter().map(|name| name.parse());
+    styles
+        .collect::<Result<_, _>>()
+        .map_err(|error| StartError::Admin {
+            reason: format!("ottla.metrics.styles: {error}"),
+        })
+}
+
 impl Metrics {
     pub(super) fn new(shared: &Arc<Shared>) -> Result<Self, StartError> {
         let config = &shared.config;
-        let styles = config.admin.metrics_styles.iter().map(|name| name.parse());
-        let styles: Vec<Style> =
-            styles
-                .collect::<Result<_, _>>()
-                .map_err(|error| StartError::Admin {
-                    reason: format!("ottla.metrics.styles: {error}"),
-                })?;
+        let styles = styles(config)?;
         Ok(Self {
             shared: Arc::clone(shared),
             styles: Selection::of(styles.into_iter().chain(ALWAYS)),

@@ -18,14 +18,18 @@ use crate::{
 
 type Bound = (TcpListener, SocketAddr);
 
-pub(super) fn bind_admin(
+/// Binds an address, or only checks that it could be bound.
+type Listen<'a, T> = &'a dyn Fn(SocketAddr) -> io::Result<T>;
+
+pub(super) fn bind_admin<T>(
     config: &BrokerConfig,
     defaults: &AdminDefaults,
-) -> Result<Option<Bound>, StartError> {
+    listen: Listen<'_, T>,
+) -> Result<Option<T>, StartError> {
     let Some(text) = config.admin.listener.as_deref() else {
         return Ok(defaults
             .address
-            .and_then(|address| bind_default(config, address)));
+            .and_then(|address| bind_default(config, address, listen)));
     };
     if text.is_empty() {
         return Ok(None);
@@ -39,7 +43,7 @@ pub(super) fn bind_admin(
     let (host, port) = parts
         .and_then(|(host, port)| Some((host, port.parse().ok()?)))
         .ok_or_else(|| invalid("expected HOST:PORT, such as 127.0.0.1:9644, or nothing".into()))?;
-    let bound = bind(host, port).map_err(|error| {
+    let bound = bind(host, port, listen).map_err(|error| {
         invalid(format!(
             "{error}. Choose another address, or an empty value to turn the listener off."
         ))
@@ -47,7 +51,7 @@ pub(super) fn bind_admin(
     bound.map(Some)
 }
 
-fn bind_default(config: &BrokerConfig, address: SocketAddr) -> Option<Bound> {
+fn bind_default<T>(config: &BrokerConfig, address: SocketAddr, listen: Listen<'_, T>) -> Option<T> {
     let mut listeners = config.listeners.listeners.iter();
     let bound = match listeners.find(|it| it.port == address.port() && it.port != 0) {
         Some(it) => Err(io::Error::other(format!(
@@ -65,10 +69,11 @@ fn bind_default(config: &BrokerConfig, address: SocketAddr) -> Option<Bound> {
     bound.inspect_err(report).ok()
 }
 
-pub(super) fn bind_agent(
+pub(super) fn bind_agent<T>(
     config: &BrokerConfig,
     defaults: &AdminDefaults,
-) -> Result<Option<Bound>, StartError> {
+    listen: Listen<'_, T>,
+) -> Result<Option<T>, StartError> {
     let agent = match Agent::find(&defaults.java_options) {
         None => return Ok(None),
         Some(_) if config.admin.metrics_access == "none" => {
@@ -102,19 +107,19 @@ pub(super) fn bind_agent(
             agent.port
         );
     }
-    let bound = bind(agent.host, agent.port).map_err(|error| StartError::Admin {
+    let bound = bind(agent.host, agent.port, listen).map_err(|error| StartError::Admin {
         reason: format!("Port {} of the JMX exporter agent: {error}.", agent.port),
     });
     bound.map(Some)
 }
 
 /// An empty host means all interfaces.
-fn bind(host: &str, port: u16) -> io::Result<Bound> {
+fn bind<T>(host: &str, port: u16, listen: Listen<'_, T>) -> io::Result<T> {
     let address = names::resolve_first(if host.is_empty() { "::" } else { host }, port)?;
     bind_with_any_ip(address, listen)
 }
 
-fn listen(address: SocketAddr) -> io::Result<Bound> {
+pub(super) fn listen(address: SocketAddr) -> io::Result<Bound> {
     let socket = TcpListener::bind(address)?;
     socket.set_nonblocking(true)?;
     let address = socket.local_addr()?;

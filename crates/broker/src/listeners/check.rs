@@ -6,7 +6,8 @@ use ottla_config::{BrokerConfig, Endpoint};
 use ottla_node::{ConfigCheck, Node};
 
 use crate::{
-    network::{sasl::Sasl, sockets::bind_one, tls::Tls},
+    error::StartError,
+    network::{sasl::Sasl, sockets::{probe, resolve}, tls::Tls},
     threads::dispatch::Dispatch,
 };
 
@@ -25,34 +26,38 @@ impl ListenerCheck {
             sasl: Arc::clone(&dispatch.sasl),
         }
     }
+}
 
-    /// Checks only what changes, so that a stored fault does not block other changes.
-    fn check_listener(
-        &self,
-        (now, next): (&BrokerConfig, &BrokerConfig),
-        endpoint: &Endpoint,
-    ) -> Result<(), String> {
-        let (name, before) = (&endpoint.listener, &now.listeners.listeners);
-        let is_new = !before.contains(endpoint);
-        if endpoint.protocol.uses_sasl()
-            && (is_new || now.dynamic_sasl(name) != next.dynamic_sasl(name))
-        {
-            self.sasl.check(next, name)?;
-        }
-        if !is_new {
-            return Ok(());
-        }
+/// Checks the credentials and stores that a listener of `next` needs, if they differ from those in `now`. So a stored
+/// fault does not block other changes.
+pub(crate) fn check_settings(
+    sasl: &Sasl,
+    (now, next): (&BrokerConfig, &BrokerConfig),
+    endpoint: &Endpoint,
+) -> Result<(), String> {
+    let name = &endpoint.listener;
+    let is_new = !now.listeners.listeners.contains(endpoint);
+    if endpoint.protocol.uses_sasl() && (is_new || now.dynamic_sasl(name) != next.dynamic_sasl(name)) {
+        sasl.check(next, name)?;
+    }
+    if is_new {
         next.check_listener_protections(name)
             .map_err(|error| error.to_string())?;
-        if endpoint.protocol.uses_tls() {
-            Tls::check_added(next, name)?;
-        }
-        // The port may be that of a listener which the same change removes.
-        if endpoint.port == 0 || before.iter().all(|it| it.port != endpoint.port) {
-            bind_one(next, endpoint).map_err(|error| error.to_string())?;
-        }
-        Ok(())
     }
+    if is_new && endpoint.protocol.uses_tls() {
+        Tls::check_added(next, name)?;
+    }
+    Ok(())
+}
+
+/// Checks that the address of a listener is free, unless a listener in `now` has its port.
+fn check_address(now: &BrokerConfig, endpoint: &Endpoint) -> Result<(), StartError> {
+    let is_held = |it: &Endpoint| it == endpoint || (it.port == endpoint.port && it.port != 0);
+    if now.listeners.listeners.iter().any(is_held) {
+        return Ok(());
+    }
+    let address = resolve(endpoint)?;
+    probe(address).map_err(|source| StartError::Bind { address, source })
 }
 
 impl ConfigCheck for ListenerCheck {
@@ -60,7 +65,8 @@ impl ConfigCheck for ListenerCheck {
         self.tls.check(proposed, keys)?;
         let now = self.node.upgrade().ok_or("The node has stopped")?.config();
         for endpoint in proposed.listeners.broker_listeners() {
-            self.check_listener((&now, proposed), endpoint)
+            check_settings(&self.sasl, (&now, proposed), endpoint)
+                .and_then(|()| check_address(&now, endpoint).map_err(|it| it.to_string()))
                 .map_err(|reason| format!("Listener {}: {reason}", endpoint.listener))?;
         }
         Ok(())

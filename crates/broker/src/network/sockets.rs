@@ -13,6 +13,7 @@ use ottla_config::{BrokerConfig, Endpoint, Listeners, Network};
 use ottla_net::{BindOptions, Limits, Listener, ListenerRole, QuotaLimits};
 use ottla_types::{Saturate, text::Quoted};
 use rustix::io::Errno;
+use tokio::net::TcpSocket;
 use tracing::warn;
 
 use crate::error::StartError;
@@ -37,6 +38,18 @@ pub(crate) fn bind_one(config: &BrokerConfig, endpoint: &Endpoint) -> Result<Lis
     let listener =
         bind_with_any_ip(address, bind).map_err(|source| StartError::Bind { address, source })?;
     Ok(listener.with_role(role(&config.listeners, &endpoint.listener)))
+}
+
+/// Checks that `address` could be bound. The socket never listens, so it takes no connection and blocks no server.
+pub(crate) fn probe(address: SocketAddr) -> io::Result<()> {
+    bind_with_any_ip(address, |address| {
+        let socket = match address {
+            SocketAddr::V4(_) => TcpSocket::new_v4()?,
+            SocketAddr::V6(_) => TcpSocket::new_v6()?,
+        };
+        socket.set_reuseaddr(true)?;
+        socket.bind(address)
+    })
 }
 
 /// As in Apache Kafka, the inter-broker listener is protected only if clients have another one.

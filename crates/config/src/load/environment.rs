@@ -145,7 +145,7 @@ fn locate_stores(keys: &mut ConfigMap, variables: &mut BTreeMap<String, String>)
 }
 
 /// The key that a variable's name without prefix stands for: `_` is a dot, `__` an underscore, `___` a dash.
-fn key_of(name: &str) -> String {
+pub(super) fn key_of(name: &str) -> String {
     let dotted = name.to_lowercase().replace('_', ".");
     dotted.replace("...", "-").replace("..", "_")
 }

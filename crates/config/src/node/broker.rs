@@ -77,6 +77,13 @@ pub(crate) struct Layers {
 
 impl BrokerConfig {
     pub(crate) fn of(fixed: ConfigMap) -> Result<Self, ConfigError> {
+        let config = Self::unchecked(fixed)?;
+        rules::check(&config)?;
+        Ok(config)
+    }
+
+    /// Like [`Self::of`], without the conditions on several keys.
+    pub(crate) fn unchecked(fixed: ConfigMap) -> Result<Self, ConfigError> {
         let values = Arc::new(Values::parse(&fixed)?);
         let layers = Layers {
             own: Arc::default(),
@@ -116,7 +123,9 @@ impl BrokerConfig {
             unknown_defaults: Vec::new(),
             ..self.layers.clone()
         };
-        Self::assemble(Arc::new(values), layers)
+        let config = Self::assemble(Arc::new(values), layers)?;
+        rules::check(&config)?;
+        Ok(config)
     }
 
     /// Records the stored dynamic configuration, so that DescribeConfigs lists skipped keys too.
@@ -133,7 +142,7 @@ impl BrokerConfig {
     }
 
     fn assemble(values: Arc<Values>, layers: Layers) -> Result<Self, ConfigError> {
-        let config = Self {
+        Ok(Self {
             identity: Identity::of(&values),
             listeners: Listeners::of(
                 &values,
@@ -153,9 +162,7 @@ impl BrokerConfig {
             admin: Admin::of(&values),
             values,
             layers,
-        };
-        rules::check(&config)?;
-        Ok(config)
+        })
     }
 
     /// The effective value of a key; `None` for an unknown key.

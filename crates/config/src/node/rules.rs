@@ -19,15 +19,27 @@ macro_rules! bounded {
 
 /// Checks the conditions on several keys, in Apache Kafka's order.
 pub(crate) fn check(config: &BrokerConfig) -> Result<(), ConfigError> {
-    logs(config)?;
-    replication(config)?;
-    quorum(config)?;
-    listeners(config)?;
-    config.check_authorizer()?;
-    network(config)?;
-    config.check_listener_limits()?;
-    groups(config.values())
+    broken(config, true).next().map_or(Ok(()), Err)
 }
+
+/// The errors of all independent conditions. Those on the quorum and the listeners count only `with_listeners`.
+pub(crate) fn broken(
+    config: &BrokerConfig,
+    with_listeners: bool,
+) -> impl Iterator<Item = ConfigError> {
+    let mut outcomes = logs(config);
+    outcomes.extend(replication(config));
+    if with_listeners {
+        outcomes.extend([quorum(config), listeners(config)]);
+    }
+    outcomes.push(config.check_authorizer());
+    outcomes.extend(network(config));
+    outcomes.push(config.check_listener_limits());
+    outcomes.extend(groups(config.values()));
+    outcomes.into_iter().filter_map(Result::err)
+}
+
+type Outcomes = Vec<Result<(), ConfigError>>;
 
 fn require(holds: bool, requirement: Requirement) -> Result<(), ConfigError> {
     if holds {
@@ -37,35 +49,18 @@ fn require(holds: bool, requirement: Requirement) -> Result<(), ConfigError> {
     }
 }
 
-fn logs(config: &BrokerConfig) -> Result<(), ConfigError> {
+fn logs(config: &BrokerConfig) -> Outcomes {
     let values = config.values();
     let at_least = |synonyms: &[&str], low: i64| values.millis(synonyms).is_none_or(|ms| ms >= low);
-    require(
-        at_least(&["log.roll.ms", "log.roll.hours"], 1),
-        Requirement::SegmentAge,
-    )?;
-    require(
-        at_least(&["log.roll.jitter.ms", "log.roll.jitter.hours"], 0),
-        Requirement::SegmentJitter,
-    )?;
     let retention = values.millis(&[
         "log.retention.ms",
         "log.retention.minutes",
         "log.retention.hours",
     ]);
-    require(retention != Some(0), Requirement::Retention)?;
     let logs = &config.logs;
     let threads = i64::from(logs.cleaner_threads);
     let per_thread = logs.cleaner_dedupe_buffer_bytes.checked_div(threads);
-    require(
-        per_thread.is_some_and(|bytes| bytes > 1_048_576),
-        Requirement::DedupeBuffer,
-    )?;
     let is_all = logs.cordoned_dirs.iter().any(|dir| dir == "*");
-    require(
-        !is_all || logs.cordoned_dirs.len() == 1,
-        Requirement::CordonedAllAndSome,
-    )?;
     let is_missing = |dir: &&String| *dir != "*" && !logs.dirs.contains(*dir);
     let missing: Vec<&str> = logs
         .cordoned_dirs
@@ -74,28 +69,30 @@ fn logs(config: &BrokerConfig) -> Result<(), ConfigError> {
         .map(String::as_str)
         .collect();
     let missing = missing.join(", ");
-    require(missing.is_empty(), Requirement::CordonedUnknown { missing })
+    vec![
+        require(at_least(&["log.roll.ms", "log.roll.hours"], 1), Requirement::SegmentAge),
+        require(at_least(&["log.roll.jitter.ms", "log.roll.jitter.hours"], 0), Requirement::SegmentJitter),
+        require(retention != Some(0), Requirement::Retention),
+        require(per_thread.is_some_and(|bytes| bytes > 1_048_576), Requirement::DedupeBuffer),
+        require(!is_all || logs.cordoned_dirs.len() == 1, Requirement::CordonedAllAndSome),
+        require(missing.is_empty(), Requirement::CordonedUnknown { missing }),
+    ]
 }
 
-fn replication(config: &BrokerConfig) -> Result<(), ConfigError> {
+fn replication(config: &BrokerConfig) -> Outcomes {
     let replication = &config.replication;
     let wait = replication.fetch_wait_max_ms;
-    require(
-        wait <= replication.socket_timeout_ms,
-        Requirement::FetchWaitOverSocketTimeout,
-    )?;
-    require(
-        i64::from(wait) <= replication.lag_time_max_ms,
-        Requirement::FetchWaitOverLagTime,
-    )?;
     let share: i32 = config
         .values()
         .get("share.coordinator.state.topic.compression.codec");
     let codecs = [config.offsets.topic_compression_codec, share];
-    match codecs.into_iter().find(|id| !(0..=4).contains(id)) {
-        Some(id) => Err(ConfigError::UnknownCodec { id }),
-        None => selector(config),
-    }
+    let unknown = codecs.into_iter().find(|id| !(0..=4).contains(id));
+    vec![
+        require(wait <= replication.socket_timeout_ms, Requirement::FetchWaitOverSocketTimeout),
+        require(i64::from(wait) <= replication.lag_time_max_ms, Requirement::FetchWaitOverLagTime),
+        unknown.map_or(Ok(()), |id| Err(ConfigError::UnknownCodec { id })),
+        selector(config),
+    ]
 }
 
 /// Only brokers choose the replica that consumers read from; a controller never looks at the class.
@@ -239,11 +236,23 @@ fn names(endpoints: &[&Endpoint]) -> String {
     names.join(",")
 }
 
-fn network(config: &BrokerConfig) -> Result<(), ConfigError> {
+fn network(config: &BrokerConfig) -> Outcomes {
     let network = &config.network;
     let queued = network.queued_max_request_bytes;
     let fits = queued <= 0 || queued >= i64::from(network.request_max_bytes);
-    require(fits, Requirement::QueuedBytes)?;
+    let (delay, idle) = (
+        network.failed_authentication_delay_ms,
+        network.connections_max_idle_ms,
+    );
+    let is_told = idle < 0 || i64::from(delay) < idle;
+    vec![
+        require(fits, Requirement::QueuedBytes),
+        connections_per_ip(config),
+        require(is_told, Requirement::AuthenticationDelay { delay, idle }),
+    ]
+}
+
+fn connections_per_ip(config: &BrokerConfig) -> Result<(), ConfigError> {
     let text: String = config.values().get(PER_IP_OVERRIDES);
     for entry in text
         .split(',')
@@ -263,27 +272,22 @@ fn network(config: &BrokerConfig) -> Result<(), ConfigError> {
             });
         }
     }
-    let some_may = network.max_connections_per_ip != 0 || !text.is_empty();
-    require(some_may, Requirement::NoConnections)?;
-    let (delay, idle) = (
-        network.failed_authentication_delay_ms,
-        network.connections_max_idle_ms,
-    );
-    let is_told = idle < 0 || i64::from(delay) < idle;
-    require(is_told, Requirement::AuthenticationDelay { delay, idle })
+    let some_may = config.network.max_connections_per_ip != 0 || !text.is_empty();
+    require(some_may, Requirement::NoConnections)
 }
 
-fn groups(values: &Values) -> Result<(), ConfigError> {
+fn groups(values: &Values) -> Outcomes {
     let protocols: Vec<String> = values.get("group.coordinator.rebalance.protocols");
-    if !protocols.iter().any(|protocol| protocol == "classic") {
-        return Err(ConfigError::NoClassicProtocol);
-    }
-    assignors(values, "group.consumer.assignors", &["uniform", "range"])?;
-    assignors(values, "group.streams.assignors", &["sticky"])?;
-    let share = assignors(values, "group.share.assignors", &["simple"])?;
-    if share != 1 {
-        return Err(ConfigError::ShareAssignors { count: share });
-    }
+    let has_classic = protocols.iter().any(|protocol| protocol == "classic");
+    let mut outcomes = vec![
+        has_classic.then_some(()).ok_or(ConfigError::NoClassicProtocol),
+        assignors(values, "group.consumer.assignors", &["uniform", "range"]).map(drop),
+        assignors(values, "group.streams.assignors", &["sticky"]).map(drop),
+        assignors(values, "group.share.assignors", &["simple"]).and_then(|count| match count {
+            1 => Ok(()),
+            count => Err(ConfigError::ShareAssignors { count }),
+        }),
+    ];
     let read = |key: &&'static str| values.get::<i32>(key);
     for (is_limit, [value, low, high]) in BOUNDED {
         let at_least = |larger: &'static str, smaller: &'static str| {
@@ -305,15 +309,11 @@ fn groups(values: &Values) -> Result<(), ConfigError> {
         let broken = at_least(high, low)
             .or_else(|| at_least(value, low))
             .or_else(over);
-        broken.map_or(Ok(()), Err)?;
+        outcomes.extend(broken.map(Err));
     }
     for [smaller, larger] in HEARTBEATS {
         if read(smaller) >= read(larger) {
-            return Err(ConfigError::NotSmaller {
-                smaller,
-                larger,
-                or_equal: false,
-            });
+            outcomes.push(Err(ConfigError::NotSmaller { smaller, larger, or_equal: false }));
         }
     }
     for [smaller, larger] in [
@@ -331,14 +331,10 @@ fn groups(values: &Values) -> Result<(), ConfigError> {
         ],
     ] {
         if read(&smaller) > read(&larger) {
-            return Err(ConfigError::NotSmaller {
-                smaller,
-                larger,
-                or_equal: true,
-            });
+            outcomes.push(Err(ConfigError::NotSmaller { smaller, larger, or_equal: true }));
         }
     }
-    Ok(())
+    outcomes
 }
 
 /// How many assignors there are; all must be built in, under their name or their class.

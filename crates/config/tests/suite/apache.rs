@@ -191,12 +191,13 @@ fn configurations_are_accepted_and_refused_alike() {
             .map(|(key, value)| (key.to_owned(), value.to_owned()))
             .collect();
         let file = Some(Properties::from_pairs(base));
-        let outcome = Sources {
+        let sources = Sources {
             file,
             overrides,
             ..Sources::default()
-        }
-        .load();
+        };
+        let (all, outcome) = (sources.clone().inspect(None).errors, sources.load());
+        assert_eq!(all.first().map(|it| &it.error), outcome.as_ref().err());
         let outcome = outcome.map_or_else(|error| error.to_string(), |_| "OK".to_owned());
         // Ottla adds why it cannot find a class.
         if outcome.split(" Ottla does not load Java plugins.").next() != Some(expected) {

@@ -25,6 +25,7 @@ pub(crate) const OTHER: u8 = 1;
 pub(crate) struct Bench {
     pub(crate) wakers: Wakers,
     pub(crate) server: Server<Script>,
+    pub(crate) quota: ConnectionQuota,
     address: SocketAddr,
     events: mpsc::Receiver<Event>,
     prepared: Prepared,
@@ -71,7 +72,7 @@ impl Bench {
             .memory
             .unwrap_or_else(|| ResponseMemory::new(usize::MAX));
         let server =
-            Server::with_response_memory(script, wakers.clone(), options.limits, quota, memory);
+            Server::with_response_memory(script, wakers.clone(), options.limits, quota.clone(), memory);
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(2)
             .enable_all()
@@ -86,6 +87,7 @@ impl Bench {
         Self {
             wakers,
             server,
+            quota,
             address,
             events,
             prepared,

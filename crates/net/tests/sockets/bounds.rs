@@ -224,6 +224,26 @@ fn a_full_server_lets_the_next_connection_wait() {
 }
 
 #[test]
+fn the_limit_of_a_listener_changes_while_it_is_served() {
+    let bench = Bench::new();
+    let limit = |count| {
+        let limits = [("TEST".to_owned(), count), ("OTHER".to_owned(), 0)];
+        bench.quota.set_listener_limits(limits.into());
+    };
+    limit(1);
+    let first = bench.connect();
+    let _second = bench.knock();
+    drop(first);
+    bench.expect(Event::Closed(0));
+    bench.expect(Event::Opened);
+    let mut third = bench.knock();
+    limit(2);
+    bench.expect(Event::Opened);
+    third.send(OTHER, Verb::Echo, "served");
+    third.expect_answer("served");
+}
+
+#[test]
 fn an_address_with_all_its_connections_gets_no_more() {
     let loopback = IpAddr::from([127, 0, 0, 1]);
     let bench = Bench::with(Options {

@@ -93,7 +93,7 @@ fn a_restriction_that_is_not_honoured_stops_the_start() {
         ),
     ] {
         let directory = TempDir::new().unwrap();
-        let output = server(&directory).env(variable, option).output().unwrap();
+        let output = crate::server::refused(server(&directory).env(variable, option));
         let said = String::from_utf8_lossy(&output.stderr);
         let named = format!("{} in {variable}", option.split_once('=').unwrap().0);
         assert!(

@@ -1,0 +1,198 @@
+//! The checks of what the cluster has stored: dynamic settings, topics and ACLs.
+
+use std::collections::BTreeMap;
+
+use ottla_config::{BrokerConfig, ConfigMap, Scope, invalid_keys, no_dynamic_effect};
+use ottla_metadata::{ConfigKind, Image, MetadataVersion};
+
+use super::report::{Kind, Report, some_of};
+
+/// The cluster's metadata, from this node's metadata log or from the brokers.
+#[derive(Debug, Default)]
+pub(super) struct Stored {
+    /// The finalized level of each feature.
+    pub(super) features: BTreeMap<String, i16>,
+    pub(super) broker_count: usize,
+    /// The dynamic settings of all brokers, and those of this node.
+    pub(super) broker_settings: [ConfigMap; 2],
+    pub(super) topics: BTreeMap<String, Topic>,
+    /// The settings of each group that has some.
+    pub(super) groups: BTreeMap<String, ConfigMap>,
+    /// The host of each ACL.
+    pub(super) acl_hosts: Vec<String>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Topic {
+    pub(super) settings: ConfigMap,
+    /// Whether this node has the only replica of a partition.
+    pub(super) has_only_replica: bool,
+}
+
+impl Stored {
+    /// `None` if the metadata log is empty.
+    pub(super) fn of(config: &BrokerConfig, image: &Image) -> Option<Self> {
+        let (configs, id) = (image.configs(), config.identity.node_id);
+        let copy = |map: Option<&std::sync::Arc<ConfigMap>>| map.map(|it| ConfigMap::clone(it)).unwrap_or_default();
+        let topic = |it: &std::sync::Arc<ottla_metadata::Topic>| {
+            let topic = Topic {
+                settings: copy(configs.topic(&it.name)),
+                has_only_replica: false,
+            };
+            (it.name.to_string(), topic)
+        };
+        let mut topics: BTreeMap<_, _> = image.topics().iter().map(topic).collect();
+        for (topic, _, partition) in image.topics().partitions() {
+            if let Some(topic) = topics.get_mut(&*topic.name) {
+                topic.has_only_replica |= partition.replicas.len() == 1 && partition.replicas.contains(&id);
+            }
+        }
+        let (features, groups) = (image.features().iter(), configs.resources(ConfigKind::GROUP));
+        let stored = Self {
+            features: features.map(|(name, level)| (name.to_owned(), level)).collect(),
+            broker_count: image.cluster().brokers().count(),
+            broker_settings: [configs.broker_default(), configs.broker(id)].map(copy),
+            topics,
+            groups: groups.map(|(name, it)| (name.to_string(), copy(Some(it)))).collect(),
+            acl_hosts: image.acls().iter().map(|(_, it)| it.host.to_string()).collect(),
+        };
+        (!stored.features.is_empty()).then_some(stored)
+    }
+
+    pub(super) fn metadata_version(&self) -> Option<MetadataVersion> {
+        self.features.get(MetadataVersion::FEATURE).map(|it| MetadataVersion(*it))
+    }
+
+    pub(super) fn check(&self, config: &BrokerConfig, report: &mut Report) {
+        self.check_broker_settings(config, report);
+        if config.identity.roles.broker {
+            self.check_topics(report);
+            self.check_dead_letters(config, report);
+            let topics = self.topics.iter().map(|(name, it)| (name, &it.settings));
+            check_settings(Scope::Topic, "topic", topics, report);
+            check_settings(Scope::Group, "group", self.groups.iter(), report);
+        }
+        let mut ranges: Vec<_> = self.acl_hosts.iter().filter(|it| it.contains('/')).collect();
+        ranges.sort();
+        ranges.dedup();
+        let is_older = self.metadata_version().is_some_and(|it| !it.has_acl_address_ranges());
+        if is_older && !ranges.is_empty() {
+            report.advise(
+                Kind::Warning,
+                format_args!(
+                    "ACLs with these hosts match no client in Apache Kafka before 4.4, but an address range in Ottla: {}.",
+                    some_of(&ranges)
+                ),
+                "Delete those that should not take effect, with ottla acls.",
+            );
+        }
+    }
+
+    fn check_broker_settings(&self, config: &BrokerConfig, report: &mut Report) {
+        let [shared, own] = &self.broker_settings;
+        let (effective, skipped) = config.with_dynamic_lenient(shared, own);
+        let remedy = "Correct or delete it with ottla configs --entity-type brokers.";
+        for key in &skipped {
+            let effect = match key.suspends_deletion() {
+                true => ", and the topics that inherit it would delete nothing",
+                false => "",
+            };
+            let text = format_args!("The dynamic broker setting {key} would be skipped{effect}.");
+            report.advise(Kind::Warning, text, remedy);
+        }
+        for key in shared.keys().chain(own.keys()) {
+            if let Some(reason) = effective.no_dynamic_effect(key) {
+                let text = format_args!("The dynamic broker setting {key} has no effect: {reason}");
+                report.add(Kind::NoEffect, text);
+            }
+        }
+    }
+
+    fn topics_where(&self, condition: impl Fn(&Topic) -> bool) -> Option<String> {
+        let names = self.topics.iter().filter(|(_, it)| condition(it));
+        let names: Vec<&String> = names.map(|(name, _)| name).collect();
+        (!names.is_empty()).then(|| some_of(&names))
+    }
+
+    fn check_topics(&self, report: &mut Report) {
+        if let Some(names) = self.topics_where(|it| is_on(&it.settings, "remote.storage.enable")) {
+            report.advise(
+                Kind::Obstacle,
+                format_args!("These topics use tiered storage, so their replicas would stay offline: {names}."),
+                "Keep the brokers that have their replicas on Apache Kafka.",
+            );
+        }
+        if let Some(names) = self.topics_where(|it| it.has_only_replica && self.broker_count > 1) {
+            report.advise(
+                Kind::Warning,
+                format_args!("This node has the only replica of a partition of these topics, which is offline during the restart: {names}."),
+                "Add replicas with ottla balance --topics NAME --replication-factor 3 --execute.",
+            );
+        }
+    }
+
+    /// Finds the groups whose dead letters Apache Kafka drops, and for which Ottla would hold records back.
+    fn check_dead_letters(&self, config: &BrokerConfig, report: &mut Report) {
+        let [shared, own] = &self.broker_settings;
+        let (config, _) = config.with_dynamic_lenient(shared, own);
+        let setting = |key| config.text(key).unwrap_or_default();
+        let prefix = setting("errors.deadletterqueue.topic.name.prefix");
+        let creates = setting("errors.deadletterqueue.auto.create.topics.enable") == "true";
+        let is_broken = |settings: &ConfigMap| {
+            let name = settings.get("errors.deadletterqueue.topic.name");
+            name.map(|it| it.trim()).is_some_and(|name| {
+                let accepts = self.topics.get(name).map_or(creates, |it| {
+                    is_on(&it.settings, "errors.deadletterqueue.group.enable")
+                });
+                !(name.is_empty() || accepts && name.starts_with(&prefix))
+            })
+        };
+        let groups = self.groups.iter().filter(|(_, it)| is_broken(it));
+        let groups: Vec<&String> = groups.map(|(name, _)| name).collect();
+        if !groups.is_empty() && self.features.get("share.version").is_some_and(|it| *it >= 2) {
+            report.advise(
+                Kind::Warning,
+                format_args!(
+                    "These share groups cannot write their dead letters: {}. Apache Kafka drops the letters. Ottla \
+                     keeps the records waiting, which eventually stops their partitions.",
+                    some_of(&groups)
+                ),
+                "Create their topics as guide/dead-letters.md describes, or delete errors.deadletterqueue.topic.name.",
+            );
+        }
+    }
+}
+
+fn is_on(settings: &ConfigMap, key: &str) -> bool {
+    settings.get(key).is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
+}
+
+/// Reports the settings of topics or groups that would not apply, in one finding for each key and cause.
+fn check_settings<'a>(
+    scope: Scope,
+    noun: &str,
+    all: impl Iterator<Item = (&'a String, &'a ConfigMap)>,
+    report: &mut Report,
+) {
+    let mut owners = BTreeMap::<_, Vec<&String>>::new();
+    for (name, settings) in all {
+        for key in invalid_keys(scope, settings) {
+            let effect = match key.suspends_deletion() {
+                true => " Nothing would be deleted from them.",
+                false => "",
+            };
+            let cause = (false, format!("{key} would be skipped.{effect}"));
+            owners.entry(cause).or_default().push(name);
+        }
+        for key in settings.keys() {
+            if let Some(reason) = no_dynamic_effect(scope, key) {
+                let cause = (true, format!("{key} has no effect: {reason}."));
+                owners.entry(cause).or_default().push(name);
+            }
+        }
+    }
+    for ((is_harmless, cause), names) in owners {
+        let kind = if is_harmless { Kind::NoEffect } else { Kind::Warning };
+        report.add(kind, format_args!("The {noun} setting {cause} It is set for {}.", some_of(&names)));
+    }
+}

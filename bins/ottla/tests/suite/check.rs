@@ -1,0 +1,78 @@
+//! `ottla check`. [`server::refused`] compares it with each start that the other tests see fail.
+
+use std::{fs, process::Command};
+
+use tempfile::TempDir;
+
+use crate::{
+    bad_start::contents,
+    server::{self, Server},
+};
+
+fn messages<'a>(findings: &'a [(String, String)], kind: &str) -> Vec<&'a str> {
+    let of_kind = findings.iter().filter(|it| it.0 == kind);
+    of_kind.map(|it| it.1.as_str()).collect()
+}
+
+fn ottla(line: &str) -> (Option<i32>, String) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let output = command.args(line.split(' ')).output().unwrap();
+    (output.status.code(), String::from_utf8(output.stdout).unwrap())
+}
+
+#[test]
+fn a_file_with_five_obstacles_gets_five_findings() {
+    let directory = TempDir::new().unwrap();
+    let (file, data) = (directory.path().join("server.properties"), directory.path().join("data"));
+    let settings = format!(
+        "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@localhost:0\n\
+         controller.listener.names=CONTROLLER\ninter.broker.listener.name=CLIENTS\nlog.dirs={}\n\
+         listeners=CLIENTS://127.0.0.1:0,TLS://127.0.0.1:0,LDAP://127.0.0.1:0,CONTROLLER://127.0.0.1:0\n\
+         listener.security.protocol.map=CLIENTS:PLAINTEXT,TLS:SSL,LDAP:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+         ottla.admin.listener=\nnum.io.threads=8\nsasl.enabled.mechanisms=AWS_MSK_IAM\n\
+         num.partitions=\\u001b[31m\n\
+         authorizer.class.name=org.apache.ranger.Authorizer\n\
+         replica.selector.class=com.example.Selector\n\
+         ssl.keystore.location=/missing.p12\nssl.keystore.password=hunter2\n",
+        data.display()
+    );
+    fs::write(&file, settings).unwrap();
+    let (code, text) = ottla(&format!("check {}", file.display()));
+    assert_eq!(code, Some(3), "{text}");
+    let (obstacles, rest) = text.split_once("\n\n").unwrap();
+    assert_eq!(obstacles.matches("Remedy: ").count(), 5, "{text}");
+    for part in ["num.partitions, on line 12", "authorizer.class.name", "Selector", "AWS_MSK_IAM", "/missing.p12"] {
+        assert!(obstacles.contains(part), "{part}\n{text}");
+    }
+    for part in ["num.io.threads has no effect", "acks=all", "5 obstacles found."] {
+        assert!(rest.contains(part), "{part}\n{text}");
+    }
+    assert!(!text.contains("hunter2") && !text.contains('\x1b') && !data.exists());
+}
+
+#[test]
+fn a_running_server_is_no_obstacle_and_its_stored_settings_are_read() {
+    let server = Server::start_new();
+    let address = server.address().to_owned();
+    let create = "--create --topic t --config local.retention.ms=5";
+    assert_eq!(ottla(&format!("topics --bootstrap-server {address} {create}")).0, Some(0));
+    let command = server::command(server.directory(), &address);
+    for more in [&[][..], &["--bootstrap-server", &address]] {
+        let (code, findings) = server::check(&command, more);
+        assert_eq!((code, messages(&findings, "in-use").len()), (0, 2), "{findings:#?}");
+        let idle = messages(&findings, "no-effect").join("\n");
+        assert!(idle.contains("local.retention.ms has no effect"), "{findings:#?}");
+    }
+
+    // The start after a crash would recover the journal, and the one after a clean stop would remove its marker.
+    let mut directory = server.kill();
+    for _ in 0..2 {
+        let before = contents(directory.path());
+        let (code, findings) = server::check(&command, &[]);
+        assert_eq!((code, messages(&findings, "in-use").len()), (0, 0), "{findings:#?}");
+        assert_eq!(contents(directory.path()), before);
+        directory = Server::start(directory).stop();
+    }
+    let (code, findings) = server::check(&command, &["--bootstrap-server", &address, "--timeout-ms", "100"]);
+    assert_eq!((code, messages(&findings, "not-checked").len()), (1, 1), "{findings:#?}");
+}

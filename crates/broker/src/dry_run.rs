@@ -1,0 +1,160 @@
+//! The steps of a start, without their effects.
+//!
+//! R1  no file is created, changed, removed or locked, and no socket listens
+//! R2  each step is the function that the start calls. Only the file system and the binding of sockets are replaced
+
+mod overlay;
+mod ports;
+
+use std::{path::PathBuf, sync::Arc};
+
+use ottla_config::{BrokerConfig, ConfigMap};
+use ottla_metadata::{Image, supported_features};
+use ottla_node::open_storage;
+use ottla_quorum::check_feature_level;
+use ottla_storage::{
+    directory::{DirectoryError, Layout},
+    fs::FileSystem,
+};
+
+use self::{overlay::Overlay, ports::Ports};
+use crate::{
+    admin::AdminListener,
+    admin_defaults::AdminDefaults,
+    broker::{Options, open_node},
+    clock::Clock,
+    entropy,
+    error::StartError,
+    listeners::check_settings,
+    network::{opa, sasl::Sasl, tls::Tls},
+};
+
+/// How often the directories of a running server are read before an error counts. Its files change meanwhile.
+const ATTEMPTS: usize = 3;
+
+/// The parts of a configuration that a [`DryRun`] examines. The default is all of them.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct DryRunScope {
+    /// Leaves out the listeners, with their TLS and SASL settings.
+    pub skips_listeners: bool,
+    /// Leaves out the log directories and the metadata log.
+    pub skips_storage: bool,
+}
+
+/// What a start would find. It is safe beside a server that uses the same configuration.
+///
+/// The steps log the same lines as in a start. Like a start, they fetch the keys of an OAuth provider.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct DryRun {
+    /// The errors that would stop the start, or keep a listener from being served as configured. Of the log
+    /// directories, only the first is found. [`BrokerConfig::missing_protections`] lists further ones.
+    pub obstacles: Vec<StartError>,
+    /// The errors that end when the server which has locked the log directories stops.
+    pub in_use: Vec<StartError>,
+    /// The id of the cluster. `None` if the directories are not formatted or cannot be used.
+    pub cluster_id: Option<String>,
+    /// Whether the start would format all directories.
+    pub formats: bool,
+    /// The content of the metadata log, if that can be opened.
+    pub image: Option<Image>,
+}
+
+impl DryRun {
+    /// Runs the steps of [`Broker::start_server`](crate::Broker::start_server) up to the first contact with other
+    /// nodes.
+    #[must_use]
+    pub fn of(options: &Options, defaults: &AdminDefaults, scope: DryRunScope) -> Self {
+        let (config, clock, mut run) = (&options.config, Clock::start(), Self::default());
+        let security = (!scope.skips_listeners).then(|| {
+            let sasl = Sasl::load(config, &mut run.obstacles);
+            (sasl, Tls::load(config, clock, &mut run.obstacles))
+        });
+        let is_secure = run.obstacles.is_empty();
+        run.obstacles.extend(opa::load(config, clock).err());
+        let layout = Layout::of(config);
+        let locked = layout.all().filter(|it| overlay::is_locked(it));
+        let locked: Vec<PathBuf> = locked.map(PathBuf::from).collect();
+        // With unknown directories, any server may be the one that is to be replaced.
+        let is_running = !locked.is_empty() || scope.skips_storage;
+        if !scope.skips_storage {
+            let errors = locked.into_iter().map(DirectoryError::Locked);
+            run.in_use.extend(errors.map(StartError::from));
+            run.read_storage(options, clock, if is_running { ATTEMPTS } else { 1 });
+        }
+        let ports = Ports::new(is_running);
+        let sasl = security.as_ref().map(|(sasl, _)| sasl);
+        let probe = |address| ports.probe(address);
+        let errors = AdminListener::check(config, defaults, sasl, &probe);
+        run.obstacles.extend(errors);
+        if let Some((sasl, tls)) = &security {
+            let dynamic = run.image.as_ref().map(|it| with_dynamic(config, it));
+            let dynamic = dynamic.as_ref().unwrap_or(config);
+            let (fixed, all) = (&config.listeners.listeners, &dynamic.listeners.listeners);
+            let added = all.iter().filter(|it| fixed.iter().all(|own| own.port != it.port));
+            let errors = fixed.iter().chain(added).filter_map(|it| ports.check(it).err());
+            run.obstacles.extend(errors);
+            if is_secure {
+                run.check_dynamic((config, dynamic), sasl, tls);
+            }
+        }
+        run.in_use.extend(ports.into_taken());
+        run
+    }
+
+    fn read_storage(&mut self, options: &Options, clock: Clock, attempts: usize) {
+        let mut outcome = self.open(options, clock);
+        for _ in 1..attempts {
+            outcome = outcome.or_else(|_| self.open(options, clock));
+        }
+        self.obstacles.extend(outcome.err());
+    }
+
+    fn open(&mut self, options: &Options, clock: Clock) -> Result<(), StartError> {
+        let fs: Arc<dyn FileSystem> = Arc::new(Overlay::default());
+        let (id, now) = (options.cluster_id.as_deref(), clock.now().wall);
+        let opened = open_storage(&fs, &options.config, id, now, entropy::number()?)?;
+        self.formats = opened.is_new;
+        let is_known = !opened.is_new || id.is_some();
+        self.cluster_id = is_known.then(|| opened.identity.cluster_id.clone());
+        let bootstrap = opened.bootstrap.clone();
+        let (_, quorum) = open_node(options, opened, fs, clock, &[])?;
+        let image = quorum.stored_image().unwrap_or_else(|| quorum.image());
+        // The first controller writes the bootstrap records to an empty log.
+        if image.features().iter().next().is_none() && options.config.identity.roles.controller {
+            for name in supported_features().keys() {
+                match bootstrap.level(name) {
+                    0 => {}
+                    level => check_feature_level(name, level)?,
+                }
+            }
+        }
+        for (name, level) in image.features().iter() {
+            check_feature_level(name, level)?;
+        }
+        self.image = Some(image.clone());
+        Ok(())
+    }
+
+    /// Checks the listeners and stores of the dynamic configuration.
+    fn check_dynamic(&mut self, configs: (&BrokerConfig, &BrokerConfig), sasl: &Sasl, tls: &Tls) {
+        let (_, dynamic) = configs;
+        tls.reload(dynamic, true);
+        for endpoint in dynamic.listeners.broker_listeners() {
+            if let Err(reason) = check_settings(sasl, configs, endpoint) {
+                self.obstacles.push(StartError::Unsupported(format!(
+                    "Listener {} cannot use its dynamic settings: {reason}",
+                    endpoint.listener
+                )));
+            }
+        }
+    }
+}
+
+fn with_dynamic(config: &BrokerConfig, image: &Image) -> BrokerConfig {
+    let (stored, none) = (image.configs(), ConfigMap::new());
+    let layers = [stored.broker_default(), stored.broker(config.identity.node_id)];
+    let [shared, own] = layers.map(|it| it.map_or(&none, |it| &**it));
+    config.with_dynamic_lenient(shared, own).0
+}
