@@ -114,6 +114,11 @@ impl MetadataVersion {
         self.0 >= 32
     }
 
+    /// Whether a manual assignment may not put a new replica on a cordoned broker.
+    pub(crate) fn refuses_cordoned_assignments(self) -> bool {
+        self.0 >= 31
+    }
+
     /// UnregisterController records.
     #[must_use]
     pub fn has_controller_unregistration(self) -> bool {

@@ -94,6 +94,7 @@ impl Controller {
                 let indices = current..;
                 let assigned = indices.zip(assignments).map(|(index, replicas)| {
                     self.check_assignment(replicas, Some(replication_factor))?;
+                    self.check_not_cordoned(replicas)?;
                     self.assigned_partition(index, replicas)
                 });
                 assigned.collect::<Result<Vec<Partition>, Refusal>>()?

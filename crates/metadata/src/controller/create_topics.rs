@@ -332,6 +332,7 @@ impl Controller {
                 return Err(invalid(message));
             }
             self.check_assignment(replicas, replication_factor)?;
+            self.check_not_cordoned(replicas)?;
             replication_factor = Some(replicas.len());
             let partition = self.assigned_partition(*index, replicas)?;
             partitions.insert(*index, partition);
@@ -360,6 +361,31 @@ impl Controller {
             );
             Refusal::new(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message)
         })
+    }
+
+    /// Refuses new replicas on a broker whose log directories are all cordoned, from `metadata.version` 4.4-IV0 on.
+    pub(super) fn check_not_cordoned<'a>(
+        &self,
+        replicas: impl IntoIterator<Item = &'a BrokerId>,
+    ) -> Result<(), Refusal> {
+        let applies = self
+            .image
+            .features()
+            .metadata_version()
+            .refuses_cordoned_assignments();
+        let mut brokers = replicas
+            .into_iter()
+            .filter_map(|id| self.image.cluster().broker(*id));
+        match brokers.find(|it| applies && it.is_cordoned()) {
+            Some(broker) => Err(Refusal::new(
+                ErrorCode::INVALID_REPLICA_ASSIGNMENT,
+                format!(
+                    "The manual partition assignment includes broker {}, but all its log directories are cordoned.",
+                    broker.id
+                ),
+            )),
+            None => Ok(()),
+        }
     }
 
     /// Checks the brokers that the caller has chosen for a partition.

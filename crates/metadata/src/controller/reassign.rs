@@ -113,6 +113,10 @@ impl Controller {
             None => revert(partition, original)?,
             Some(target) => {
                 self.check_assignment(target, None)?;
+                // A replica that stays on a cordoned broker is no new one.
+                self.check_not_cordoned(
+                    target.iter().filter(|it| !partition.replicas.contains(it)),
+                )?;
                 // During a reassignment, the replication factor is that of its target.
                 let is_kept = |id: &&BrokerId| !partition.removing_replicas.contains(id);
                 let (from, to) = (

@@ -162,3 +162,16 @@ fn a_refused_change_of_the_replication_factor_names_both() {
         "The replication factor is changed from 3 to 2"
     );
 }
+
+#[test]
+fn a_cordoned_broker_keeps_its_replicas_and_gets_no_new_one() {
+    let mut world = world();
+    for id in [2, 3] {
+        let mut heartbeat = world.heartbeat_of(id);
+        heartbeat.cordoned_log_dirs = Some(world.broker(id).log_dirs.clone());
+        world.decide(heartbeat).reply.unwrap();
+    }
+    let refused = Err(ErrorCode::INVALID_REPLICA_ASSIGNMENT);
+    assert_eq!(reassign(&mut world, Some(&[1, 3])), refused);
+    assert_eq!(reassign(&mut world, Some(&[2, 1])), Ok(()));
+}
