@@ -102,6 +102,55 @@ impl ProcessMetrics {
         }
     }
 
+    fn disks(&self, scrape: &mut Scrape) {
+        let metrics = [
+            (
+                "read_bytes:",
+                &process::BROKER_DISK_READ,
+                &process::CONTROLLER_DISK_READ,
+            ),
+            (
+                "write_bytes:",
+                &process::BROKER_DISK_WRITTEN,
+                &process::CONTROLLER_DISK_WRITTEN,
+            ),
+            (
+                "rchar:",
+                &process::BROKER_DISK_RCHAR,
+                &process::CONTROLLER_DISK_RCHAR,
+            ),
+            (
+                "wchar:",
+                &process::BROKER_DISK_WCHAR,
+                &process::CONTROLLER_DISK_WCHAR,
+            ),
+            (
+                "syscr:",
+                &process::BROKER_DISK_SYSCR,
+                &process::CONTROLLER_DISK_SYSCR,
+            ),
+            (
+                "syscw:",
+                &process::BROKER_DISK_SYSCW,
+                &process::CONTROLLER_DISK_SYSCW,
+            ),
+            (
+                "cancelled_write_bytes:",
+                &process::BROKER_DISK_CANCELLED,
+                &process::CONTROLLER_DISK_CANCELLED,
+            ),
+        ];
+        let values = procfs::io(metrics.map(|(name, ..)| name));
+        for ((_, of_broker, of_controller), value) in metrics.into_iter().zip(values) {
+            if let Some(value) = value.filter(|_| self.roles.broker) {
+                scrape.set(of_broker, value);
+            }
+            if let Some(value) = value.filter(|_| self.roles.controller) {
+                scrape.set(of_controller, value);
+            }
+        }
+    }
+
     /// Adds the metrics to `scrape`. Reads files of the kernel.
     pub(crate) fn collect(&self, scrape: &mut Scrape) {
         self.processors(scrape);
@@ -113,16 +162,7 @@ impl ProcessMetrics {
             scrape.set(&process::LOAD_5M, five);
             scrape.set(&process::LOAD_15M, fifteen);
         }
-        if let Some((read, written)) = procfs::disk_bytes() {
-            if self.roles.broker {
-                scrape.set(&process::BROKER_DISK_READ, read);
-                scrape.set(&process::BROKER_DISK_WRITTEN, written);
-            }
-            if self.roles.controller {
-                scrape.set(&process::CONTROLLER_DISK_READ, read);
-                scrape.set(&process::CONTROLLER_DISK_WRITTEN, written);
-            }
-        }
+        self.disks(scrape);
         if let Some(open) = procfs::open_descriptors() {
             scrape.set(&process::OPEN_FDS, open);
         }

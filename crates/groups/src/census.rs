@@ -20,6 +20,8 @@ pub struct GroupCounts {
     pub share: usize,
     /// Streams groups.
     pub streams: usize,
+    /// Committed offsets of all groups.
+    pub offsets: usize,
 }
 
 impl GroupCounts {
@@ -38,6 +40,7 @@ impl GroupCounts {
         self.consumer += other.consumer;
         self.share += other.share;
         self.streams += other.streams;
+        self.offsets += other.offsets;
     }
 }
 
@@ -45,10 +48,13 @@ impl Coordinator {
     /// Counts the groups.
     #[must_use]
     pub fn group_counts(&self) -> GroupCounts {
+        let topics = self.offsets.groups().flat_map(|(_, it)| it.values());
+        let offsets = topics.flat_map(|partitions| partitions.values());
         let mut counts = GroupCounts {
             consumer: self.consumer_groups.iter().count(),
             share: self.share_groups.iter().count(),
             streams: self.streams_groups.iter().count(),
+            offsets: offsets.filter(|it| it.committed().is_some()).count(),
             ..GroupCounts::default()
         };
         for group in self.committed_groups() {

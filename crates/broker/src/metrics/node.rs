@@ -78,6 +78,16 @@ fn collect_groups(scrape: &mut Scrape, groups: &GroupCounts) {
         groups.completing_rebalance,
     );
     scrape.set(&coordinators::STABLE_GROUPS, groups.stable);
+    scrape.set(&coordinators::OFFSETS, groups.offsets);
+    for (state, count) in [
+        ("Empty", groups.empty),
+        ("PreparingRebalance", groups.preparing_rebalance),
+        ("CompletingRebalance", groups.completing_rebalance),
+        ("Stable", groups.stable),
+        ("Dead", 0),
+    ] {
+        scrape.add(&coordinators::CLASSIC_GROUPS_BY_STATE, &[state], count);
+    }
     let mut by_protocol = scrape.series(&coordinators::GROUPS);
     by_protocol.add(&["classic"], groups.classic());
     by_protocol.add(&["consumer"], groups.consumer);

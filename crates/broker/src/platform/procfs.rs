@@ -56,10 +56,10 @@ pub(crate) fn machine_memory() -> Option<u64> {
     field(&read("/proc/meminfo")?, "MemTotal:")?.checked_mul(1024)
 }
 
-/// The bytes that the process has read from and written to storage devices.
-pub(crate) fn disk_bytes() -> Option<(u64, u64)> {
-    let text = read("/proc/self/io")?;
-    field(&text, "read_bytes:").zip(field(&text, "write_bytes:"))
+/// The fields of `/proc/self/io` with these names, which end with a colon.
+pub(crate) fn io<const N: usize>(names: [&str; N]) -> [Option<u64>; N] {
+    let text = read("/proc/self/io").unwrap_or_default();
+    names.map(|name| field(&text, name))
 }
 
 pub(crate) fn load_averages() -> Option<[f64; 3]> {

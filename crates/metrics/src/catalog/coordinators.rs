@@ -24,6 +24,14 @@ declare! {
     /// Groups by protocol: `classic`, `consumer`, `share` and `streams`.
     GROUPS: Gauge ["protocol"] = Core "kafka_server_group_coordinator_metrics_group_count";
 
+    /// Classic groups by state: `Empty`, `PreparingRebalance`, `CompletingRebalance`, `Stable` and `Dead`.
+    CLASSIC_GROUPS_BY_STATE: Gauge ["state"] = Core "kafka_server_group_coordinator_metrics_classic_group_count";
+
+    /// Committed offsets.
+    OFFSETS: Gauge [] =
+        Core "kafka_server_group_coordinator_metrics_offset_count",
+        Core "kafka_coordinator_group_groupmetadatamanager_numoffsets";
+
     /// Transactional ids.
     TRANSACTIONAL_IDS: Gauge [] = Extra "kafka_server_transaction_coordinator_metrics_transactional_id_count";
 

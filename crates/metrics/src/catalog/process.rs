@@ -89,6 +89,26 @@ declare! {
     CONTROLLER_DISK_READ: Gauge [] = Core "kafka_server_controllerserver_linux_disk_read_bytes";
     /// Bytes that the process of a controller has written to storage devices.
     CONTROLLER_DISK_WRITTEN: Gauge [] = Core "kafka_server_controllerserver_linux_disk_write_bytes";
+    /// Bytes that the process of a broker has read with system calls, from any source.
+    BROKER_DISK_RCHAR: Gauge [] = Core "kafka_server_kafkaserver_linux_disk_rchar";
+    /// Bytes that the process of a broker has written with system calls, to any destination.
+    BROKER_DISK_WCHAR: Gauge [] = Core "kafka_server_kafkaserver_linux_disk_wchar";
+    /// System calls for reading by the process of a broker.
+    BROKER_DISK_SYSCR: Gauge [] = Core "kafka_server_kafkaserver_linux_disk_syscr";
+    /// System calls for writing by the process of a broker.
+    BROKER_DISK_SYSCW: Gauge [] = Core "kafka_server_kafkaserver_linux_disk_syscw";
+    /// Bytes that the process of a broker has deleted or truncated before they reached a device.
+    BROKER_DISK_CANCELLED: Gauge [] = Core "kafka_server_kafkaserver_linux_disk_cancelled_write_bytes";
+    /// Bytes that the process of a controller has read with system calls, from any source.
+    CONTROLLER_DISK_RCHAR: Gauge [] = Core "kafka_server_controllerserver_linux_disk_rchar";
+    /// Bytes that the process of a controller has written with system calls, to any destination.
+    CONTROLLER_DISK_WCHAR: Gauge [] = Core "kafka_server_controllerserver_linux_disk_wchar";
+    /// System calls for reading by the process of a controller.
+    CONTROLLER_DISK_SYSCR: Gauge [] = Core "kafka_server_controllerserver_linux_disk_syscr";
+    /// System calls for writing by the process of a controller.
+    CONTROLLER_DISK_SYSCW: Gauge [] = Core "kafka_server_controllerserver_linux_disk_syscw";
+    /// Bytes that the process of a controller has deleted or truncated before they reached a device.
+    CONTROLLER_DISK_CANCELLED: Gauge [] = Core "kafka_server_controllerserver_linux_disk_cancelled_write_bytes";
     /// Always 0: there is no garbage collector.
     GARBAGE_COLLECTIONS: Counter ["gc"] = Jvm "jvm_gc_collection_seconds_count", Jvm "jvm_gc_collection_seconds_sum";
     /// Always 0: it has no meaning without a JVM.
