@@ -269,6 +269,15 @@ impl Connection {
             .ok_or(ClientError::UnsupportedApi(api))
     }
 
+    /// Checks that the broker supports a version that the client sends only for a particular call.
+    pub(crate) fn require(&self, api: ApiKey, version: i16) -> Result<(), ClientError> {
+        let theirs = self.versions.get(&api.0);
+        let is_supported = theirs.is_some_and(|it| (it.min..=it.max).contains(&version));
+        is_supported
+            .then_some(())
+            .ok_or(ClientError::UnsupportedApi(api))
+    }
+
     /// Sends `request` at the highest version that both sides support, and waits for the response.
     ///
     /// # Errors

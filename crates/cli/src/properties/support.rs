@@ -195,6 +195,27 @@ const RULES: &[Rule] = &[
         reason: "the bootstrap servers are always tried when no known broker responds",
     },
     Rule {
+        keys: &["metadata.cluster.check.enable"],
+        client: None,
+        is_error: false,
+        except: Some("false"),
+        reason: "the tool does not tell a broker which cluster and node it expects",
+    },
+    Rule {
+        keys: &["bootstrap.resolve.timeout.ms"],
+        client: None,
+        is_error: false,
+        except: Some("0"),
+        reason: "the bootstrap servers must be resolvable when the tool starts",
+    },
+    Rule {
+        keys: &["partitioner.rack.aware", "client.rack"],
+        client: Some(Client::Producer),
+        is_error: false,
+        except: Some("false"),
+        reason: "partitions are chosen regardless of the racks of their leaders",
+    },
+    Rule {
         keys: &["metadata.max.age.ms"],
         client: Some(Client::Admin),
         is_error: false,

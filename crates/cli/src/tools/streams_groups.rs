@@ -67,6 +67,11 @@ fn check(parsed: &Parsed) -> Result<(), Failure> {
     let has_topics = parsed.has("input-topic") || parsed.has("all-input-topics");
     checks::bootstrap_server(parsed)?;
     checks::describe(parsed, &GROUPS)?;
+    checks::excludes(
+        parsed,
+        "topology",
+        &["members", "offsets", "state", "output"],
+    )?;
     checks::needs_one(parsed, "delete", &GROUPS)?;
     refuse_if(
         parsed.has("delete") && has_topics,

@@ -37,6 +37,7 @@ mod reset;
 mod share_offsets;
 mod streams;
 mod topics;
+mod topology;
 
 pub use coordinators::GroupResults;
 pub use description::{
@@ -49,3 +50,4 @@ pub use offsets::CommittedOffset;
 pub use reset::{OffsetReset, PlannedOffset, ResetError, ResetPlan, ResetTarget};
 pub use share_offsets::ShareOffset;
 pub use streams::is_internal_streams_topic;
+pub use topology::TopologyDescription;

@@ -23,6 +23,7 @@ pub(crate) fn available(parsed: &Parsed) -> Result<(), Exception> {
         ("members", describes),
         ("offsets", describes),
         ("state", describes || lists),
+        ("topology", describes),
         ("verbose", describes),
         ("type", lists),
     ];

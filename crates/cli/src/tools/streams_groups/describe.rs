@@ -2,7 +2,9 @@
 
 use ottla_client::admin::groups::{
     GroupDescription, GroupKind, GroupLag, GroupResults, GroupState, TaskAssignment,
+    TopologyDescription,
 };
+use ottla_types::text::Escaped;
 
 use crate::{
     java::{exception::Exception, java_map::partition_order},
@@ -23,6 +25,9 @@ pub(super) async fn describe(session: &Session<'_>) -> Result<(), Failure> {
         return json::describe(session, KIND).await;
     }
     let ids = selected(session, KIND).await?;
+    if session.has("topology") {
+        return topologies(session, &ids).await;
+    }
     if !session.has("members") && !session.has("state") {
         let lags = session.admin.group_lags_of(KIND, &ids).await;
         return in_order(session, &ids, &lags, |lag| offsets(session, lag));
@@ -36,6 +41,36 @@ pub(super) async fn describe(session: &Session<'_>) -> Result<(), Failure> {
         }
         Ok(())
     })
+}
+
+/// Fails if a group has no description, after it has printed the others.
+async fn topologies(session: &Session<'_>, ids: &[String]) -> Result<(), Failure> {
+    let (mut results, mut problems) = (session.admin.describe_topologies(ids).await, Vec::new());
+    for id in ids {
+        let problem = match results.remove(id) {
+            Some(Ok(TopologyDescription::Available(text))) => {
+                text.split('\n')
+                    .for_each(|line| session.io.out.line(Escaped(line)));
+                continue;
+            }
+            Some(Ok(TopologyDescription::NotStored)) => {
+                format!("No topology description is stored for streams group '{id}'.")
+            }
+            Some(Ok(_)) => format!(
+                "The broker failed to fetch the topology description for streams group '{id}'. See the broker logs \
+                 for details."
+            ),
+            Some(Err(error)) => return Err(executed(error).into()),
+            None => continue,
+        };
+        problems.push(problem);
+    }
+    if problems.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::Terse(Exception::illegal_argument(
+        problems.join(" "),
+    )))
 }
 
 /// Prints the groups in the order of `ids`, up to the first that has an error.

@@ -31,6 +31,8 @@ const OPTIONS: &[Opt] = &[
     flag("members", "Describe members of the group. This option may be used with the '--describe' option only."),
     flag("offsets", "Describe the group and list all topic partitions in the group along with their offset \
          information.This is the default sub-action and may be used with the '--describe' option only."),
+    flag("topology", "Describe the processors of the group, if the broker has stored them. This option may be used with \
+         the '--describe' option only.").extension(),
     flag("reset-offsets", "Reset offsets of streams group. The instances should be inactive.\nHas 2 execution options: \
          --dry-run to plan which offsets to reset, and --execute to update the offsets.\nIf you use \
          --execute, all internal topics linked to the group will also be deleted.\nYou must choose one of \
