@@ -106,7 +106,8 @@ fn missing(
     text: &str,
     protection: &'static str,
 ) -> Option<MissingProtection> {
-    let asks = !text.trim().is_empty() && key.parse(text).ok()? != key.default_value();
+    // The name of an unknown class does not parse.
+    let asks = !text.trim().is_empty() && key.parse(text).ok() != Some(key.default_value());
     let is_built_in = matches!(
         (key.name, text.trim()),
         (
