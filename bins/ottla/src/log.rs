@@ -29,8 +29,8 @@ use tracing::{
     subscriber::Interest,
 };
 
-pub(crate) use self::{capture::capture, footer::Footer};
 use self::limits::{Callsite, LeftOut, Limits};
+pub(crate) use self::{capture::capture, footer::Footer};
 use crate::environment::Environment;
 
 static IS_JSON: AtomicBool = AtomicBool::new(false);

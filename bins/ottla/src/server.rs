@@ -83,6 +83,7 @@ pub(crate) fn run(script: Option<&str>, arguments: Vec<OsString>) -> ExitCode {
     match started {
         Ok((broker, signals)) => serve(broker, signals),
         Err(reason) => {
+            info!("`ottla check`, with the same file and overrides, lists all obstacles at once.");
             error!("Exiting Kafka due to fatal exception: {reason}");
             ExitCode::FAILURE
         }

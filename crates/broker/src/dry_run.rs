@@ -6,7 +6,10 @@
 mod overlay;
 mod ports;
 
-use std::{path::PathBuf, sync::Arc};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use ottla_config::{BrokerConfig, ConfigMap};
 use ottla_metadata::{Image, supported_features};
@@ -14,7 +17,7 @@ use ottla_node::open_storage;
 use ottla_quorum::check_feature_level;
 use ottla_storage::{
     directory::{DirectoryError, Layout},
-    fs::FileSystem,
+    fs::{FileSystem, OsFileSystem},
 };
 
 use self::{overlay::Overlay, ports::Ports};
@@ -74,7 +77,9 @@ impl DryRun {
         let is_secure = run.obstacles.is_empty();
         run.obstacles.extend(opa::load(config, clock).err());
         let layout = Layout::of(config);
-        let locked = layout.all().filter(|it| overlay::is_locked(it));
+        // A lock file that cannot be read is reported when its directory is opened.
+        let is_locked = |path: &&Path| OsFileSystem.is_locked(&path.join(".lock")).unwrap_or(false);
+        let locked = layout.all().filter(is_locked);
         let locked: Vec<PathBuf> = locked.map(PathBuf::from).collect();
         // With unknown directories, any server may be the one that is to be replaced.
         let is_running = !locked.is_empty() || scope.skips_storage;
@@ -92,8 +97,13 @@ impl DryRun {
             let dynamic = run.image.as_ref().map(|it| with_dynamic(config, it));
             let dynamic = dynamic.as_ref().unwrap_or(config);
             let (fixed, all) = (&config.listeners.listeners, &dynamic.listeners.listeners);
-            let added = all.iter().filter(|it| fixed.iter().all(|own| own.port != it.port));
-            let errors = fixed.iter().chain(added).filter_map(|it| ports.check(it).err());
+            let added = all
+                .iter()
+                .filter(|it| fixed.iter().all(|own| own.port != it.port));
+            let errors = fixed
+                .iter()
+                .chain(added)
+                .filter_map(|it| ports.check(it).err());
             run.obstacles.extend(errors);
             if is_secure {
                 run.check_dynamic((config, dynamic), sasl, tls);
@@ -154,7 +164,10 @@ impl DryRun {
 
 fn with_dynamic(config: &BrokerConfig, image: &Image) -> BrokerConfig {
     let (stored, none) = (image.configs(), ConfigMap::new());
-    let layers = [stored.broker_default(), stored.broker(config.identity.node_id)];
+    let layers = [
+        stored.broker_default(),
+        stored.broker(config.identity.node_id),
+    ];
     let [shared, own] = layers.map(|it| it.map_or(&none, |it| &**it));
     config.with_dynamic_lenient(shared, own).0
 }

@@ -54,7 +54,10 @@ pub use error::{
     ConfigError, ListenerError, MULTI_NODE_ADVICE, MissingProtection, QuorumError, Reason,
     Requirement, ThreadBound,
 };
-pub use load::{Inspection, Loaded, Refused, Sources, Warning, credential_files, default_log_dir, parse_override};
+pub use load::{
+    Inspection, Loaded, Refused, Sources, Warning, credential_files, default_log_dir,
+    parse_override,
+};
 pub use node::{
     broker::BrokerConfig,
     failover::FastFailover,

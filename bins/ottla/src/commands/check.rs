@@ -51,7 +51,11 @@ enum Output {
 pub(crate) fn run(arguments: &Arguments, io: &Io) -> ExitCode {
     let mut report = Report::default();
     if let Some(node) = node::check(arguments, &mut report) {
-        let own = node.run.image.as_ref().and_then(|it| Stored::of(&node.config, it));
+        let own = node
+            .run
+            .image
+            .as_ref()
+            .and_then(|it| Stored::of(&node.config, it));
         // The metadata log of a stopped node may be outdated.
         let is_current = own.is_some() && node.is_running();
         let live = cluster::check(arguments, &node, !is_current, &mut report);
@@ -62,8 +66,12 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> ExitCode {
         changes::list(&node, stored.as_ref(), &mut report);
     }
     match arguments.output {
-        Output::Text => io.out.text(report.text(arguments.bootstrap_server.is_some())),
-        Output::Json => io.out.line(report.json(arguments.bootstrap_server.is_some())),
+        Output::Text => io
+            .out
+            .text(report.text(arguments.bootstrap_server.is_some())),
+        Output::Json => io
+            .out
+            .line(report.json(arguments.bootstrap_server.is_some())),
     }
     ExitCode::from(report.exit_code())
 }

@@ -79,7 +79,10 @@ fn host_name(name: &str) -> Result<String, &'static str> {
 pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<(), String> {
     let environment = Environment::read();
     log::start(&environment);
-    let access = Access::of(arguments, &properties(arguments.command_config.as_deref(), environment)?)?;
+    let access = Access::of(
+        arguments,
+        &properties(arguments.command_config.as_deref(), environment)?,
+    )?;
     let mut options = ottla_http::Options::default();
     options.tls = server_tls(arguments)?;
     let scheme = if options.tls.is_some() {
@@ -157,7 +160,10 @@ fn read(path: &Path) -> Result<Vec<u8>, String> {
 }
 
 /// The client properties in a file, with their references resolved.
-pub(super) fn properties(file: Option<&Path>, environment: Environment) -> Result<Properties, String> {
+pub(super) fn properties(
+    file: Option<&Path>,
+    environment: Environment,
+) -> Result<Properties, String> {
     let Some(path) = file else {
         return Ok(Properties::default());
     };

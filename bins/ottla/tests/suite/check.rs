@@ -17,13 +17,19 @@ fn messages<'a>(findings: &'a [(String, String)], kind: &str) -> Vec<&'a str> {
 fn ottla(line: &str) -> (Option<i32>, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
     let output = command.args(line.split(' ')).output().unwrap();
-    (output.status.code(), String::from_utf8(output.stdout).unwrap())
+    (
+        output.status.code(),
+        String::from_utf8(output.stdout).unwrap(),
+    )
 }
 
 #[test]
 fn a_file_with_five_obstacles_gets_five_findings() {
     let directory = TempDir::new().unwrap();
-    let (file, data) = (directory.path().join("server.properties"), directory.path().join("data"));
+    let (file, data) = (
+        directory.path().join("server.properties"),
+        directory.path().join("data"),
+    );
     let settings = format!(
         "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@localhost:0\n\
          controller.listener.names=CONTROLLER\ninter.broker.listener.name=CLIENTS\nlog.dirs={}\n\
@@ -41,10 +47,20 @@ fn a_file_with_five_obstacles_gets_five_findings() {
     assert_eq!(code, Some(3), "{text}");
     let (obstacles, rest) = text.split_once("\n\n").unwrap();
     assert_eq!(obstacles.matches("Remedy: ").count(), 5, "{text}");
-    for part in ["num.partitions, on line 12", "authorizer.class.name", "Selector", "AWS_MSK_IAM", "/missing.p12"] {
+    for part in [
+        "num.partitions, on line 12",
+        "authorizer.class.name",
+        "Selector",
+        "AWS_MSK_IAM",
+        "/missing.p12",
+    ] {
         assert!(obstacles.contains(part), "{part}\n{text}");
     }
-    for part in ["num.io.threads has no effect", "acks=all", "5 obstacles found."] {
+    for part in [
+        "num.io.threads has no effect",
+        "acks=all",
+        "5 obstacles found.",
+    ] {
         assert!(rest.contains(part), "{part}\n{text}");
     }
     assert!(!text.contains("hunter2") && !text.contains('\x1b') && !data.exists());
@@ -55,13 +71,23 @@ fn a_running_server_is_no_obstacle_and_its_stored_settings_are_read() {
     let server = Server::start_new();
     let address = server.address().to_owned();
     let create = "--create --topic t --config local.retention.ms=5";
-    assert_eq!(ottla(&format!("topics --bootstrap-server {address} {create}")).0, Some(0));
+    assert_eq!(
+        ottla(&format!("topics --bootstrap-server {address} {create}")).0,
+        Some(0)
+    );
     let command = server::command(server.directory(), &address);
     for more in [&[][..], &["--bootstrap-server", &address]] {
         let (code, findings) = server::check(&command, more);
-        assert_eq!((code, messages(&findings, "in-use").len()), (0, 2), "{findings:#?}");
+        assert_eq!(
+            (code, messages(&findings, "in-use").len()),
+            (0, 2),
+            "{findings:#?}"
+        );
         let idle = messages(&findings, "no-effect").join("\n");
-        assert!(idle.contains("local.retention.ms has no effect"), "{findings:#?}");
+        assert!(
+            idle.contains("local.retention.ms has no effect"),
+            "{findings:#?}"
+        );
     }
 
     // The start after a crash would recover the journal, and the one after a clean stop would remove its marker.
@@ -69,10 +95,21 @@ fn a_running_server_is_no_obstacle_and_its_stored_settings_are_read() {
     for _ in 0..2 {
         let before = contents(directory.path());
         let (code, findings) = server::check(&command, &[]);
-        assert_eq!((code, messages(&findings, "in-use").len()), (0, 0), "{findings:#?}");
+        assert_eq!(
+            (code, messages(&findings, "in-use").len()),
+            (0, 0),
+            "{findings:#?}"
+        );
         assert_eq!(contents(directory.path()), before);
         directory = Server::start(directory).stop();
     }
-    let (code, findings) = server::check(&command, &["--bootstrap-server", &address, "--timeout-ms", "100"]);
-    assert_eq!((code, messages(&findings, "not-checked").len()), (1, 1), "{findings:#?}");
+    let (code, findings) = server::check(
+        &command,
+        &["--bootstrap-server", &address, "--timeout-ms", "100"],
+    );
+    assert_eq!(
+        (code, messages(&findings, "not-checked").len()),
+        (1, 1),
+        "{findings:#?}"
+    );
 }

@@ -64,9 +64,15 @@ impl Cluster {
     /// Checks that `ottla check` finds an obstacle with `text` for a new broker with id 2.
     fn assert_obstacle(&self, settings: &[&str], text: &str) {
         let directory = TempDir::new().unwrap();
-        let more = ["--bootstrap-server", self.server.address(), "--timeout-ms", "5000"];
+        let more = [
+            "--bootstrap-server",
+            self.server.address(),
+            "--timeout-ms",
+            "5000",
+        ];
         let (code, findings) = server::check(&self.broker_command(&directory, settings), &more);
-        let is_it = |(kind, message): &(String, String)| kind == "obstacle" && message.contains(text);
+        let is_it =
+            |(kind, message): &(String, String)| kind == "obstacle" && message.contains(text);
         assert!(code == 3 && findings.iter().any(is_it), "{findings:#?}");
     }
 

@@ -13,18 +13,9 @@ use std::{
 use ottla_storage::fs::{Access, DirEntry, File, FileSystem, Lock, Metadata, OsFileSystem};
 use ottla_types::Saturate;
 use parking_lot::Mutex;
-use rustix::process::{Flock, FlockType, fcntl_getlk};
 
 const PAGE: usize = 4096;
 const PAGE_BYTES: u64 = 4096;
-
-/// Whether another process has the lock of a log directory. It asks without taking the lock.
-pub(super) fn is_locked(directory: &Path) -> bool {
-    // A lock file that cannot be opened is reported when the directory is opened.
-    std::fs::File::open(directory.join(".lock")).is_ok_and(|file| {
-        fcntl_getlk(&file, &Flock::from(FlockType::WriteLock)).is_ok_and(|it| it.is_some())
-    })
-}
 
 #[derive(Debug, Default)]
 pub(super) struct Overlay {
@@ -87,8 +78,14 @@ fn check_parent(entries: &Entries, path: &Path) -> io::Result<()> {
 /// Removes and returns the entries below `path`.
 fn take_below(entries: &mut Entries, path: &Path) -> Vec<(PathBuf, Entry)> {
     let below = entries.range(path.to_owned()..).map(|(it, _)| it);
-    let below: Vec<PathBuf> = below.take_while(|it| it.starts_with(path)).cloned().collect();
-    below.iter().filter_map(|it| entries.remove_entry(it)).collect()
+    let below: Vec<PathBuf> = below
+        .take_while(|it| it.starts_with(path))
+        .cloned()
+        .collect();
+    below
+        .iter()
+        .filter_map(|it| entries.remove_entry(it))
+        .collect()
 }
 
 impl Overlay {
@@ -113,7 +110,9 @@ impl FileSystem for Overlay {
                 Arc::default()
             }
             (Err(error), _) => return Err(error),
-            (Ok(_), _) if access == Access::CreateNew => return Err(ErrorKind::AlreadyExists.into()),
+            (Ok(_), _) if access == Access::CreateNew => {
+                return Err(ErrorKind::AlreadyExists.into());
+            }
             (Ok(_), Entry::File(file)) => file,
             (Ok(found), Entry::Real(real)) if !found.is_dir => {
                 check_access(&real, rustix::fs::Access::READ_OK)?;
@@ -163,7 +162,9 @@ impl FileSystem for Overlay {
             };
         }
         let all = all.into_iter();
-        Ok(all.map(|(name, metadata)| DirEntry { name, metadata }).collect())
+        Ok(all
+            .map(|(name, metadata)| DirEntry { name, metadata })
+            .collect())
     }
 
     fn metadata(&self, path: &Path) -> io::Result<Metadata> {
@@ -258,7 +259,8 @@ impl File for Copy {
         for part in parts {
             let mut rest: &[u8] = part;
             while !rest.is_empty() {
-                let (number, start): (u64, usize) = (offset / PAGE_BYTES, (offset % PAGE_BYTES).saturate());
+                let (number, start): (u64, usize) =
+                    (offset / PAGE_BYTES, (offset % PAGE_BYTES).saturate());
                 let (bytes, later) = rest.split_at(rest.len().min(PAGE - start));
                 let mut page = match changes.pages.remove(&number) {
                     Some(page) => page,
@@ -281,7 +283,9 @@ impl File for Copy {
         for (number, page) in changes.pages.range(offset / PAGE_BYTES..=end / PAGE_BYTES) {
             let start = number * PAGE_BYTES;
             let (from, until) = (start.max(offset), end.min(start + PAGE_BYTES));
-            let within = |base: u64| -> std::ops::Range<usize> { (from - base).saturate()..(until - base).saturate() };
+            let within = |base: u64| -> std::ops::Range<usize> {
+                (from - base).saturate()..(until - base).saturate()
+            };
             bytes[within(offset)].copy_from_slice(&page[within(start)]);
         }
         to.append(&mut bytes);
@@ -344,7 +348,9 @@ mod tests {
             0 | 1 => fs.open(&file(8), Access::Create).and_then(|it| {
                 it.write_at(&[IoSlice::new(&vec![number.to_be_bytes()[1]; len])], at)
             }),
-            2 => fs.open(&file(8), Access::Write).and_then(|it| it.set_len(at)),
+            2 => fs
+                .open(&file(8), Access::Write)
+                .and_then(|it| it.set_len(at)),
             3 => fs
                 .open(&file(8), Access::Read)
                 .and_then(|it| it.read_at(&mut bytes, len, at).map(drop)),
@@ -372,7 +378,9 @@ mod tests {
             }
             let (overlay, before) = (Overlay::default(), tree(&OsFileSystem, kept.path(), top));
             for _ in 0..40 {
-                number = number.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+                number = number
+                    .wrapping_mul(6_364_136_223_846_793_005)
+                    .wrapping_add(1);
                 let expected = step(&OsFileSystem, changed.path(), number);
                 assert_eq!(step(&overlay, kept.path(), number), expected, "{number}");
             }

@@ -57,7 +57,8 @@ impl Ports {
 /// Whether two addresses cannot both be bound. The IPv6 wildcard includes IPv4.
 fn overlap(one: SocketAddr, other: SocketAddr) -> bool {
     let covers = |wide: SocketAddr, narrow: SocketAddr| {
-        wide.ip() == narrow.ip() || (wide.ip().is_unspecified() && (wide.is_ipv6() || narrow.is_ipv4()))
+        wide.ip() == narrow.ip()
+            || (wide.ip().is_unspecified() && (wide.is_ipv6() || narrow.is_ipv4()))
     };
     one.port() == other.port() && one.port() != 0 && (covers(one, other) || covers(other, one))
 }

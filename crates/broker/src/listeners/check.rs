@@ -7,7 +7,11 @@ use ottla_node::{ConfigCheck, Node};
 
 use crate::{
     error::StartError,
-    network::{sasl::Sasl, sockets::{probe, resolve}, tls::Tls},
+    network::{
+        sasl::Sasl,
+        sockets::{probe, resolve},
+        tls::Tls,
+    },
     threads::dispatch::Dispatch,
 };
 
@@ -37,7 +41,9 @@ pub(crate) fn check_settings(
 ) -> Result<(), String> {
     let name = &endpoint.listener;
     let is_new = !now.listeners.listeners.contains(endpoint);
-    if endpoint.protocol.uses_sasl() && (is_new || now.dynamic_sasl(name) != next.dynamic_sasl(name)) {
+    if endpoint.protocol.uses_sasl()
+        && (is_new || now.dynamic_sasl(name) != next.dynamic_sasl(name))
+    {
         sasl.check(next, name)?;
     }
     if is_new {

@@ -33,6 +33,8 @@ const IDENTITY_KEYS: [&str; 5] = [
     "controller.quorum.bootstrap.servers",
 ];
 
+const IDS: [&str; 2] = ["node.id", "broker.id"];
+
 const DIRECTORY_KEYS: [&str; 3] = ["log.dirs", "log.dir", "metadata.log.dir"];
 
 /// The result of [`Sources::inspect`].
@@ -143,10 +145,14 @@ impl Errors {
         key: &str,
         error: ConfigError,
     ) -> Result<(), ConfigError> {
-        let is_consequence = self.providers.iter().any(|it| error.to_string().contains(it));
+        let is_consequence = self
+            .providers
+            .iter()
+            .any(|it| error.to_string().contains(it));
         self.unread.push(key.to_owned());
         self.drop_key(given, key, error)?;
-        self.all.truncate(self.all.len() - usize::from(is_consequence));
+        self.all
+            .truncate(self.all.len() - usize::from(is_consequence));
         Ok(())
     }
 
@@ -205,16 +211,11 @@ impl Errors {
         }
         let mut valid = given.clone();
         for key in keys(Scope::Broker) {
-            let is_missing = matches!(key.default, DefaultValue::Required)
-                && !self.lacks(&[key.name])
-                && !(key.name == "node.id" && self.lacks(&["broker.id"]));
+            let is_missing =
+                matches!(key.default, DefaultValue::Required) && !self.lacks(&[key.name]);
             let error = match valid.get(key.name) {
-                // It is a copy of `node.id`, or the other way round.
-                Some(_) if key.name == "broker.id" && self.lacks(&["node.id"]) => {
-                    valid.remove(key.name);
-                    None
-                }
-                Some(_) if key.name == "node.id" && self.lacks(&["broker.id"]) => {
+                // One of these is a copy of the other.
+                Some(_) if IDS.contains(&key.name) && self.lacks(&IDS) => {
                     valid.remove(key.name);
                     None
                 }
@@ -256,7 +257,9 @@ fn complete(given: &mut ConfigMap, resets_listeners: bool) {
         ("node.id", "0"),
         ("controller.listener.names", "CONTROLLER"),
     ] {
-        given.entry(key.to_owned()).or_insert_with(|| value.to_owned());
+        given
+            .entry(key.to_owned())
+            .or_insert_with(|| value.to_owned());
     }
 }
 
@@ -278,7 +281,10 @@ mod tests {
         ("listeners=nowhere", "nowhere"),
         ("ottla.topic.policy.name.pattern=(", "ottla.topic.policy"),
         ("max.connections.per.ip=0", "max.connections.per.ip"),
-        ("group.share.heartbeat.interval.ms=1", "group.share.heartbeat"),
+        (
+            "group.share.heartbeat.interval.ms=1",
+            "group.share.heartbeat",
+        ),
         (
             "config.providers=p\nconfig.providers.p.class=a.Provider\nbroker.rack=${p:x}",
             "${p:x}",
@@ -301,7 +307,10 @@ mod tests {
             let errors = sources(&lines).inspect(None).errors;
             assert_eq!(errors.len(), chosen.len(), "{lines}\n{errors:#?}");
             for (_, (_, part)) in chosen {
-                assert!(errors.iter().any(|it| it.error.to_string().contains(part)), "{part}");
+                assert!(
+                    errors.iter().any(|it| it.error.to_string().contains(part)),
+                    "{part}"
+                );
             }
             let first = errors.into_iter().next().map(|it| it.error);
             assert_eq!(first, sources(&lines).load().err());
@@ -313,13 +322,21 @@ mod tests {
         for (mistake, has_listeners, has_storage) in [
             ("node.id=one", false, false),
             ("process.roles=both", false, false),
-            ("listeners=A://:1\ninter.broker.listener.name=A", false, true),
+            (
+                "listeners=A://:1\ninter.broker.listener.name=A",
+                false,
+                true,
+            ),
             ("log.dirs=", true, false),
             ("log.cleaner.threads=x", true, true),
         ] {
             let found = sources(mistake).inspect(None);
             assert_eq!(found.errors.len(), 1, "{found:#?}");
-            assert_eq!((found.has_listeners, found.has_storage), (has_listeners, has_storage), "{mistake}");
+            assert_eq!(
+                (found.has_listeners, found.has_storage),
+                (has_listeners, has_storage),
+                "{mistake}"
+            );
         }
     }
 }

@@ -598,7 +598,7 @@ fn ignored_sasl_settings_are_named_beside_a_secure_listener() {
     assert_eq!(Vec::from_iter(named), ignored);
     for key in [used, "sasl.enabled.mechanisms"] {
         let reason = crate::no_dynamic_effect(crate::Scope::Broker, key);
-        assert!(reason.unwrap().contains("static configuration"), "{key}");
+        assert_eq!(reason, None, "{key}");
     }
 }
 

@@ -70,11 +70,23 @@ fn logs(config: &BrokerConfig) -> Outcomes {
         .collect();
     let missing = missing.join(", ");
     vec![
-        require(at_least(&["log.roll.ms", "log.roll.hours"], 1), Requirement::SegmentAge),
-        require(at_least(&["log.roll.jitter.ms", "log.roll.jitter.hours"], 0), Requirement::SegmentJitter),
+        require(
+            at_least(&["log.roll.ms", "log.roll.hours"], 1),
+            Requirement::SegmentAge,
+        ),
+        require(
+            at_least(&["log.roll.jitter.ms", "log.roll.jitter.hours"], 0),
+            Requirement::SegmentJitter,
+        ),
         require(retention != Some(0), Requirement::Retention),
-        require(per_thread.is_some_and(|bytes| bytes > 1_048_576), Requirement::DedupeBuffer),
-        require(!is_all || logs.cordoned_dirs.len() == 1, Requirement::CordonedAllAndSome),
+        require(
+            per_thread.is_some_and(|bytes| bytes > 1_048_576),
+            Requirement::DedupeBuffer,
+        ),
+        require(
+            !is_all || logs.cordoned_dirs.len() == 1,
+            Requirement::CordonedAllAndSome,
+        ),
         require(missing.is_empty(), Requirement::CordonedUnknown { missing }),
     ]
 }
@@ -88,8 +100,14 @@ fn replication(config: &BrokerConfig) -> Outcomes {
     let codecs = [config.offsets.topic_compression_codec, share];
     let unknown = codecs.into_iter().find(|id| !(0..=4).contains(id));
     vec![
-        require(wait <= replication.socket_timeout_ms, Requirement::FetchWaitOverSocketTimeout),
-        require(i64::from(wait) <= replication.lag_time_max_ms, Requirement::FetchWaitOverLagTime),
+        require(
+            wait <= replication.socket_timeout_ms,
+            Requirement::FetchWaitOverSocketTimeout,
+        ),
+        require(
+            i64::from(wait) <= replication.lag_time_max_ms,
+            Requirement::FetchWaitOverLagTime,
+        ),
         unknown.map_or(Ok(()), |id| Err(ConfigError::UnknownCodec { id })),
         selector(config),
     ]
@@ -280,7 +298,9 @@ fn groups(values: &Values) -> Outcomes {
     let protocols: Vec<String> = values.get("group.coordinator.rebalance.protocols");
     let has_classic = protocols.iter().any(|protocol| protocol == "classic");
     let mut outcomes = vec![
-        has_classic.then_some(()).ok_or(ConfigError::NoClassicProtocol),
+        has_classic
+            .then_some(())
+            .ok_or(ConfigError::NoClassicProtocol),
         assignors(values, "group.consumer.assignors", &["uniform", "range"]).map(drop),
         assignors(values, "group.streams.assignors", &["sticky"]).map(drop),
         assignors(values, "group.share.assignors", &["simple"]).and_then(|count| match count {
@@ -313,7 +333,11 @@ fn groups(values: &Values) -> Outcomes {
     }
     for [smaller, larger] in HEARTBEATS {
         if read(smaller) >= read(larger) {
-            outcomes.push(Err(ConfigError::NotSmaller { smaller, larger, or_equal: false }));
+            outcomes.push(Err(ConfigError::NotSmaller {
+                smaller,
+                larger,
+                or_equal: false,
+            }));
         }
     }
     for [smaller, larger] in [
@@ -331,7 +355,11 @@ fn groups(values: &Values) -> Outcomes {
         ],
     ] {
         if read(&smaller) > read(&larger) {
-            outcomes.push(Err(ConfigError::NotSmaller { smaller, larger, or_equal: true }));
+            outcomes.push(Err(ConfigError::NotSmaller {
+                smaller,
+                larger,
+                or_equal: true,
+            }));
         }
     }
     outcomes

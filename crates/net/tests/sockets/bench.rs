@@ -71,8 +71,13 @@ impl Bench {
         let memory = options
             .memory
             .unwrap_or_else(|| ResponseMemory::new(usize::MAX));
-        let server =
-            Server::with_response_memory(script, wakers.clone(), options.limits, quota.clone(), memory);
+        let server = Server::with_response_memory(
+            script,
+            wakers.clone(),
+            options.limits,
+            quota.clone(),
+            memory,
+        );
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(2)
             .enable_all()

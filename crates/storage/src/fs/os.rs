@@ -28,6 +28,16 @@ use super::{
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OsFileSystem;
 
+impl OsFileSystem {
+    /// Whether [`FileSystem::lock`] would find the file locked. It neither creates the file nor takes the lock.
+    ///
+    /// # Errors
+    /// Any I/O error; `NotFound` if the file does not exist.
+    pub fn is_locked(&self, path: &Path) -> io::Result<bool> {
+        platform::is_locked(path)
+    }
+}
+
 impl FileSystem for OsFileSystem {
     fn space(&self, path: &Path) -> io::Result<Option<(u64, u64)>> {
         let volume = rustix::fs::statvfs(path)?;

@@ -190,3 +190,21 @@ fn one_at_a_time_holds_a_lock() {
         fs.lock(&path).unwrap();
     });
 }
+
+#[test]
+fn a_lock_can_be_seen_without_being_disturbed() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join(".lock");
+    assert_eq!(
+        kind(OsFileSystem.is_locked(&path)),
+        Some(io::ErrorKind::NotFound)
+    );
+    let lock = OsFileSystem.lock(&path).unwrap();
+    assert!(OsFileSystem.is_locked(&path).unwrap());
+    assert_eq!(
+        kind(OsFileSystem.lock(&path)),
+        Some(io::ErrorKind::WouldBlock)
+    );
+    drop(lock);
+    assert!(!OsFileSystem.is_locked(&path).unwrap());
+}

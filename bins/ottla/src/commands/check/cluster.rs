@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use ottla_client::{Admin, ClientConfig, ClientError, ConfigEntry, ConfigResource, Connector, ErrorCode, admin::acls::AclFilter, sasl};
+use ottla_client::{
+    Admin, ClientConfig, ClientError, ConfigEntry, ConfigResource, Connector, ErrorCode,
+    admin::acls::AclFilter, sasl,
+};
 use ottla_config::{BrokerConfig, ConfigMap};
 use ottla_login::{System, TlsRole};
 use ottla_metadata::MetadataVersion;
@@ -36,7 +39,9 @@ pub(super) fn check(
         let file = properties(arguments.command_config.as_deref(), Environment::read())?;
         let connector = Connector::from(config.clone()).with_properties(file.iter());
         let connector = connector.map_err(|it| it.to_string())?;
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build();
         runtime.map_err(|it| it.to_string())?.block_on(async {
             check_controllers(node, config, report).await;
             let cluster = Cluster {
@@ -52,7 +57,11 @@ pub(super) fn check(
     };
     ask().unwrap_or_else(|reason| {
         let text = format_args!("The cluster at {servers}: {reason}");
-        report.advise(Kind::NotChecked, text, "Check --bootstrap-server and --command-config.");
+        report.advise(
+            Kind::NotChecked,
+            text,
+            "Check --bootstrap-server and --command-config.",
+        );
         None
     })
 }
@@ -105,7 +114,8 @@ impl Cluster<'_> {
         }
         for (name, level) in &stored.features {
             if let Err(error) = check_feature_level(name, *level) {
-                let remedy = "Change the level with kafka-features.sh, or use another release of Ottla.";
+                let remedy =
+                    "Change the level with kafka-features.sh, or use another release of Ottla.";
                 report.advise(Kind::Obstacle, error, remedy);
             }
         }
@@ -113,9 +123,18 @@ impl Cluster<'_> {
         Ok(Some(stored))
     }
 
-    async fn check_replicas(&self, stored: &mut Stored, report: &mut Report) -> Result<(), ClientError> {
+    async fn check_replicas(
+        &self,
+        stored: &mut Stored,
+        report: &mut Report,
+    ) -> Result<(), ClientError> {
         let id = self.node.config.identity.node_id.0;
-        let names = self.admin.list_topics().await?.into_iter().map(|it| it.name);
+        let names = self
+            .admin
+            .list_topics()
+            .await?
+            .into_iter()
+            .map(|it| it.name);
         let mut behind = Vec::new();
         for names in Vec::from_iter(names).chunks(PAGE.into()) {
             for topic in self.admin.describe_topics(names, PAGE.into()).await? {
@@ -123,8 +142,14 @@ impl Cluster<'_> {
                     Err(error) if is_deleted(&error) => continue,
                     topic => topic?,
                 };
-                let own = || topic.partitions.iter().filter(|it| it.replicas.contains(&id));
-                let others_lag = own().any(|it| it.replicas.iter().any(|r| *r != id && !it.isr.contains(r)));
+                let own = || {
+                    topic
+                        .partitions
+                        .iter()
+                        .filter(|it| it.replicas.contains(&id))
+                };
+                let others_lag =
+                    own().any(|it| it.replicas.iter().any(|r| *r != id && !it.isr.contains(r)));
                 behind.extend(others_lag.then(|| topic.name.clone()));
                 let found = Topic {
                     has_only_replica: own().any(|it| it.replicas.len() == 1),
@@ -148,9 +173,20 @@ impl Cluster<'_> {
         resources.extend(stored.topics.keys().map(ConfigResource::topic));
         // Only groups with settings matter, and these came with Kafka 4.
         if stored.features.contains_key("share.version") {
-            match self.admin.list_config_resources(ConfigResource::GROUP).await {
-                Ok(names) => resources.extend(names.iter().map(|it| ConfigResource::new(ConfigResource::GROUP, it))),
-                Err(error) => report.add(Kind::NotChecked, format_args!("The settings of groups: {error}")),
+            match self
+                .admin
+                .list_config_resources(ConfigResource::GROUP)
+                .await
+            {
+                Ok(names) => resources.extend(
+                    names
+                        .iter()
+                        .map(|it| ConfigResource::new(ConfigResource::GROUP, it)),
+                ),
+                Err(error) => report.add(
+                    Kind::NotChecked,
+                    format_args!("The settings of groups: {error}"),
+                ),
             }
         }
         let (mut unread, mut cause) = (Vec::new(), String::new());
@@ -160,18 +196,27 @@ impl Cluster<'_> {
                 let name = resource.name.clone();
                 match (result.map(dynamic), resource.kind) {
                     (Ok(settings), ConfigResource::BROKER) => stored.broker_settings[0] = settings,
-                    (Ok(settings), ConfigResource::GROUP) => drop(stored.groups.insert(name, settings)),
+                    (Ok(settings), ConfigResource::GROUP) => {
+                        drop(stored.groups.insert(name, settings))
+                    }
                     (Ok(settings), _) => stored.topics.entry(name).or_default().settings = settings,
                     (Err(error), _) if is_deleted(&error) => {}
                     (Err(error), _) => {
-                        unread.push(if name.is_empty() { "all brokers".to_owned() } else { name });
+                        unread.push(if name.is_empty() {
+                            "all brokers".to_owned()
+                        } else {
+                            name
+                        });
                         cause = error.to_string();
                     }
                 }
             }
         }
         if !unread.is_empty() {
-            report.add(Kind::NotChecked, format_args!("The settings of {}: {cause}", some_of(&unread)));
+            report.add(
+                Kind::NotChecked,
+                format_args!("The settings of {}: {cause}", some_of(&unread)),
+            );
         }
         match self.admin.describe_acls(&AclFilter::default()).await {
             Ok(acls) => stored.acl_hosts = acls.into_iter().map(|it| it.host).collect(),
@@ -186,8 +231,12 @@ fn is_deleted(error: &ClientError) -> bool {
 }
 
 fn dynamic(entries: Vec<ConfigEntry>) -> ConfigMap {
-    let entries = entries.into_iter().filter(|it| DYNAMIC_SOURCES.contains(&it.source));
-    entries.filter_map(|it| Some((it.name, it.value?))).collect()
+    let entries = entries
+        .into_iter()
+        .filter(|it| DYNAMIC_SOURCES.contains(&it.source));
+    entries
+        .filter_map(|it| Some((it.name, it.value?)))
+        .collect()
 }
 
 /// Connects to each other controller that the configuration names, with this node's own key and login.
@@ -197,16 +246,28 @@ async fn check_controllers(node: &Node, client: ClientConfig, report: &mut Repor
         return;
     }
     let Some(connector) = as_node(config, client) else {
-        return report.add(Kind::NotChecked, "The connections to the controllers, since their TLS or SASL settings cannot be used.");
+        return report.add(
+            Kind::NotChecked,
+            "The connections to the controllers, since their TLS or SASL settings cannot be used.",
+        );
     };
-    let others = quorum.voters.iter().filter(|it| it.id != config.identity.node_id);
+    let others = quorum
+        .voters
+        .iter()
+        .filter(|it| it.id != config.identity.node_id);
     let mut addresses: Vec<_> = others.map(|it| (it.host.clone(), it.port)).collect();
     if quorum.voters.is_empty() {
         let is_own = |(host, port): &&(String, u16)| {
             let mut own = config.listeners.advertised_controllers();
             own.any(|it| it.host.as_ref() == Some(host) && it.port == *port)
         };
-        addresses.extend(quorum.bootstrap_servers.iter().filter(|it| !is_own(it)).cloned());
+        addresses.extend(
+            quorum
+                .bootstrap_servers
+                .iter()
+                .filter(|it| !is_own(it))
+                .cloned(),
+        );
     }
     let mut failures = Vec::new();
     for (host, port) in &addresses {
@@ -226,16 +287,26 @@ async fn check_controllers(node: &Node, client: ClientConfig, report: &mut Repor
 /// A client of the controller listener. `None` if its settings have an error, which the dry run has reported.
 fn as_node(config: &BrokerConfig, client: ClientConfig) -> Option<Connector> {
     let name = config.listeners.controller_names.first()?;
-    let (protocol, system) = (config.listeners.protocol_of(name)?, System::from_environment());
+    let (protocol, system) = (
+        config.listeners.protocol_of(name)?,
+        System::from_environment(),
+    );
     let mut connector = Connector::from(client);
     if protocol.uses_tls() {
         let properties = config.tls_properties(name);
-        let role = if config.identity.roles.controller { TlsRole::Listener } else { TlsRole::Client };
+        let role = if config.identity.roles.controller {
+            TlsRole::Listener
+        } else {
+            TlsRole::Client
+        };
         let settings = system.tls_settings(role, |key| properties.get(key).map(String::as_str));
         connector = connector.with_tls(&settings.ok()?).ok()?;
     }
     if protocol.uses_sasl() {
-        let (key, properties) = ("sasl.mechanism.controller.protocol", config.sasl().properties);
+        let (key, properties) = (
+            "sasl.mechanism.controller.protocol",
+            config.sasl().properties,
+        );
         let login = sasl::Client::of_node(name, key, &properties, &system.shared());
         connector = connector.with_sasl(login.ok()?);
     }

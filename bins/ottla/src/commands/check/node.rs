@@ -37,7 +37,11 @@ pub(super) fn check(arguments: &Arguments, report: &mut Report) -> Option<Node> 
     let is_container = container::is_configured_by(&environment);
     let sources = server::sources(arguments.file.as_deref(), &arguments.overrides, environment);
     let Ok(sources) = sources.inspect_err(|reason| {
-        report.advise(Kind::Obstacle, reason, "Correct the file, argument or variable.");
+        report.advise(
+            Kind::Obstacle,
+            reason,
+            "Correct the file, argument or variable.",
+        );
     }) else {
         report.add(Kind::NotChecked, REST);
         return None;
@@ -70,7 +74,11 @@ pub(super) fn check(arguments: &Arguments, report: &mut Report) -> Option<Node> 
     report_run(&run, &inspection, report);
     for (level, line) in lines {
         match level {
-            Level::ERROR => report.advise(Kind::Obstacle, line, "Correct the cause. The node would start, but log this error."),
+            Level::ERROR => report.advise(
+                Kind::Obstacle,
+                line,
+                "Correct the cause. The node would start, but log this error.",
+            ),
             _ => report.add(Kind::Warning, format_args!("The start would log: {line}")),
         }
     }
@@ -85,7 +93,13 @@ fn report_errors(inspection: &Inspection, sources: &Sources, report: &mut Report
             sources.overrides.iter().any(|it| it.0 == key)
                 || variables.is_ok_and(|(keys, _)| keys.contains_key(key))
         };
-        let line = |key| sources.file.as_ref()?.line_of(key).filter(|_| !is_elsewhere(key));
+        let line = |key| {
+            sources
+                .file
+                .as_ref()?
+                .line_of(key)
+                .filter(|_| !is_elsewhere(key))
+        };
         let remedy = match (&refused.error, refused.key.as_deref()) {
             (ConfigError::Missing { key }, _) => format!("Set {key}."),
             (ConfigError::Variable { name, .. }, _) => format!("Correct or remove {name}."),
@@ -119,7 +133,10 @@ fn scope(inspection: &Inspection, report: &mut Report) -> DryRunScope {
     scope.skips_listeners = !inspection.has_listeners;
     scope.skips_storage = !inspection.has_storage;
     for (is_skipped, part) in [
-        (scope.skips_listeners, "The listeners, with their key stores and logins"),
+        (
+            scope.skips_listeners,
+            "The listeners, with their key stores and logins",
+        ),
         (scope.skips_storage, "The log directories"),
     ] {
         if is_skipped {
@@ -134,7 +151,9 @@ fn report_run(run: &DryRun, inspection: &Inspection, report: &mut Report) {
     // Whether a key of this kind that may apply to the error's listener has no known value.
     let lacks = |kind: &str, text: &str| {
         inspection.unread.iter().any(|key| {
-            let own = key.strip_prefix("listener.name.").and_then(|it| it.split_once('.'));
+            let own = key
+                .strip_prefix("listener.name.")
+                .and_then(|it| it.split_once('.'));
             key.contains(kind) && own.is_none_or(|(name, _)| text.to_lowercase().contains(name))
         })
     };
@@ -142,21 +161,36 @@ fn report_run(run: &DryRun, inspection: &Inspection, report: &mut Report) {
         let text = chain(error);
         let remedy = match error {
             StartError::Tls { listener, .. } if lacks("ssl.", listener) => {
-                let text = format_args!("The key stores of listener {listener}, since a setting of them cannot be read.");
+                let text = format_args!(
+                    "The key stores of listener {listener}, since a setting of them cannot be read."
+                );
                 report.add(Kind::NotChecked, text);
                 continue;
             }
             StartError::Sasl(_) if lacks("sasl.", &text) => {
-                report.add(Kind::NotChecked, "The logins that need a setting which cannot be read.");
+                report.add(
+                    Kind::NotChecked,
+                    "The logins that need a setting which cannot be read.",
+                );
                 continue;
             }
-            StartError::Tls { .. } => "Correct the setting or its file. reference/differences-security.md lists what Ottla's TLS lacks.",
-            StartError::Sasl(_) => "Correct or remove the setting. guide/plugins.md lists the classes and options that are built in.",
+            StartError::Tls { .. } => {
+                "Correct the setting or its file. reference/differences-security.md lists what Ottla's TLS lacks."
+            }
+            StartError::Sasl(_) => {
+                "Correct or remove the setting. guide/plugins.md lists the classes and options that are built in."
+            }
             StartError::Bind { .. } | StartError::UnknownHost { .. } => {
                 "Give the listener a free address of this machine, or stop the program that uses it."
             }
-            StartError::Storage(_) | StartError::Directory(_) | StartError::Format(_) | StartError::Metadata(_) => {
-                report.add(Kind::NotChecked, "The rest of the log directories, after their first obstacle.");
+            StartError::Storage(_)
+            | StartError::Directory(_)
+            | StartError::Format(_)
+            | StartError::Metadata(_) => {
+                report.add(
+                    Kind::NotChecked,
+                    "The rest of the log directories, after their first obstacle.",
+                );
                 "Check log.dirs, metadata.log.dir and node.id, and that this user may write there. operate/disks.md covers lost and damaged files."
             }
             _ => "Correct the setting that the message names.",

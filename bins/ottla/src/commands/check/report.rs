@@ -23,10 +23,18 @@ pub(super) enum Kind {
 const KINDS: [(Kind, &str, &str); 6] = [
     (Kind::Obstacle, "obstacle", "Obstacles"),
     (Kind::NotChecked, "not-checked", "Not checked"),
-    (Kind::InUse, "in-use", "In use: stop the running server before the start"),
+    (
+        Kind::InUse,
+        "in-use",
+        "In use: stop the running server before the start",
+    ),
     (Kind::Warning, "warning", "Warnings"),
     (Kind::NoEffect, "no-effect", "Settings without effect"),
-    (Kind::Change, "change", "Behaviour that differs from Apache Kafka"),
+    (
+        Kind::Change,
+        "change",
+        "Behaviour that differs from Apache Kafka",
+    ),
 ];
 
 #[derive(Debug, PartialEq, Eq)]
@@ -50,7 +58,11 @@ impl Report {
 
     fn push(&mut self, kind: Kind, message: String, remedy: Option<String>) {
         if self.0.iter().all(|it| it.message != message) {
-            self.0.push(Finding { kind, message, remedy });
+            self.0.push(Finding {
+                kind,
+                message,
+                remedy,
+            });
         }
     }
 

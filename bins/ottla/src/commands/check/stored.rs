@@ -33,7 +33,9 @@ impl Stored {
     /// `None` if the metadata log is empty.
     pub(super) fn of(config: &BrokerConfig, image: &Image) -> Option<Self> {
         let (configs, id) = (image.configs(), config.identity.node_id);
-        let copy = |map: Option<&std::sync::Arc<ConfigMap>>| map.map(|it| ConfigMap::clone(it)).unwrap_or_default();
+        let copy = |map: Option<&std::sync::Arc<ConfigMap>>| {
+            map.map(|it| ConfigMap::clone(it)).unwrap_or_default()
+        };
         let topic = |it: &std::sync::Arc<ottla_metadata::Topic>| {
             let topic = Topic {
                 settings: copy(configs.topic(&it.name)),
@@ -44,23 +46,37 @@ impl Stored {
         let mut topics: BTreeMap<_, _> = image.topics().iter().map(topic).collect();
         for (topic, _, partition) in image.topics().partitions() {
             if let Some(topic) = topics.get_mut(&*topic.name) {
-                topic.has_only_replica |= partition.replicas.len() == 1 && partition.replicas.contains(&id);
+                topic.has_only_replica |=
+                    partition.replicas.len() == 1 && partition.replicas.contains(&id);
             }
         }
-        let (features, groups) = (image.features().iter(), configs.resources(ConfigKind::GROUP));
+        let (features, groups) = (
+            image.features().iter(),
+            configs.resources(ConfigKind::GROUP),
+        );
         let stored = Self {
-            features: features.map(|(name, level)| (name.to_owned(), level)).collect(),
+            features: features
+                .map(|(name, level)| (name.to_owned(), level))
+                .collect(),
             broker_count: image.cluster().brokers().count(),
             broker_settings: [configs.broker_default(), configs.broker(id)].map(copy),
             topics,
-            groups: groups.map(|(name, it)| (name.to_string(), copy(Some(it)))).collect(),
-            acl_hosts: image.acls().iter().map(|(_, it)| it.host.to_string()).collect(),
+            groups: groups
+                .map(|(name, it)| (name.to_string(), copy(Some(it))))
+                .collect(),
+            acl_hosts: image
+                .acls()
+                .iter()
+                .map(|(_, it)| it.host.to_string())
+                .collect(),
         };
         (!stored.features.is_empty()).then_some(stored)
     }
 
     pub(super) fn metadata_version(&self) -> Option<MetadataVersion> {
-        self.features.get(MetadataVersion::FEATURE).map(|it| MetadataVersion(*it))
+        self.features
+            .get(MetadataVersion::FEATURE)
+            .map(|it| MetadataVersion(*it))
     }
 
     pub(super) fn check(&self, config: &BrokerConfig, report: &mut Report) {
@@ -72,10 +88,16 @@ impl Stored {
             check_settings(Scope::Topic, "topic", topics, report);
             check_settings(Scope::Group, "group", self.groups.iter(), report);
         }
-        let mut ranges: Vec<_> = self.acl_hosts.iter().filter(|it| it.contains('/')).collect();
+        let mut ranges: Vec<_> = self
+            .acl_hosts
+            .iter()
+            .filter(|it| it.contains('/'))
+            .collect();
         ranges.sort();
         ranges.dedup();
-        let is_older = self.metadata_version().is_some_and(|it| !it.has_acl_address_ranges());
+        let is_older = self
+            .metadata_version()
+            .is_some_and(|it| !it.has_acl_address_ranges());
         if is_older && !ranges.is_empty() {
             report.advise(
                 Kind::Warning,
@@ -98,7 +120,17 @@ impl Stored {
                 false => "",
             };
             let text = format_args!("The dynamic broker setting {key} would be skipped{effect}.");
-            report.advise(Kind::Warning, text, remedy);
+            // ACLs for the builder's principals, including those that deny, would no longer match.
+            let is_unsafe = key.key.ends_with("principal.builder.class");
+            report.advise(
+                if is_unsafe {
+                    Kind::Obstacle
+                } else {
+                    Kind::Warning
+                },
+                text,
+                remedy,
+            );
         }
         for key in shared.keys().chain(own.keys()) {
             if let Some(reason) = effective.no_dynamic_effect(key) {
@@ -149,7 +181,12 @@ impl Stored {
         };
         let groups = self.groups.iter().filter(|(_, it)| is_broken(it));
         let groups: Vec<&String> = groups.map(|(name, _)| name).collect();
-        if !groups.is_empty() && self.features.get("share.version").is_some_and(|it| *it >= 2) {
+        if !groups.is_empty()
+            && self
+                .features
+                .get("share.version")
+                .is_some_and(|it| *it >= 2)
+        {
             report.advise(
                 Kind::Warning,
                 format_args!(
@@ -164,7 +201,9 @@ impl Stored {
 }
 
 fn is_on(settings: &ConfigMap, key: &str) -> bool {
-    settings.get(key).is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
+    settings
+        .get(key)
+        .is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
 }
 
 /// Reports the settings of topics or groups that would not apply, in one finding for each key and cause.
@@ -192,7 +231,17 @@ fn check_settings<'a>(
         }
     }
     for ((is_harmless, cause), names) in owners {
-        let kind = if is_harmless { Kind::NoEffect } else { Kind::Warning };
-        report.add(kind, format_args!("The {noun} setting {cause} It is set for {}.", some_of(&names)));
+        let kind = if is_harmless {
+            Kind::NoEffect
+        } else {
+            Kind::Warning
+        };
+        report.add(
+            kind,
+            format_args!(
+                "The {noun} setting {cause} It is set for {}.",
+                some_of(&names)
+            ),
+        );
     }
 }

@@ -168,17 +168,27 @@ impl FileLock {
     }
 }
 
-fn try_lock(file: &fs::File) -> io::Result<()> {
-    // Apache Kafka locks the whole file for its process. A lock of an open file description conflicts
-    // with that, and also with a second opener in this process.
-    let whole_file = nix::libc::flock {
+/// Whether anybody has locked a file.
+pub(crate) fn is_locked(path: &Path) -> io::Result<bool> {
+    let mut found = whole_file()?;
+    fcntl(fs::File::open(path)?, FcntlArg::F_OFD_GETLK(&mut found))?;
+    Ok(i32::from(found.l_type) != nix::libc::F_UNLCK)
+}
+
+/// Apache Kafka locks the whole file for its process. A lock of an open file description conflicts with that, and also
+/// with a second opener in this process.
+fn whole_file() -> io::Result<nix::libc::flock> {
+    Ok(nix::libc::flock {
         l_type: i16::try_from(nix::libc::F_WRLCK).map_err(io::Error::other)?,
         l_whence: i16::try_from(nix::libc::SEEK_SET).map_err(io::Error::other)?,
         l_start: 0,
         l_len: 0,
         l_pid: 0,
-    };
-    match fcntl(file, FcntlArg::F_OFD_SETLK(&whole_file)) {
+    })
+}
+
+fn try_lock(file: &fs::File) -> io::Result<()> {
+    match fcntl(file, FcntlArg::F_OFD_SETLK(&whole_file()?)) {
         Ok(_) => Ok(()),
         Err(nix::errno::Errno::EACCES) => Err(io::ErrorKind::WouldBlock.into()),
         Err(error) => Err(error.into()),

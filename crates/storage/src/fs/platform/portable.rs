@@ -120,6 +120,16 @@ impl Drop for Descriptor {
     }
 }
 
+/// Whether this process or another one has locked a file.
+pub(crate) fn is_locked(path: &Path) -> io::Result<bool> {
+    use rustix::process::{Flock, FlockType, fcntl_getlk};
+    if LOCKED.read().contains_key(&file_id(&fs::metadata(path)?)) {
+        return Ok(true);
+    }
+    let file = Descriptor::open(path, OpenOptions::new().read(true))?;
+    Ok(fcntl_getlk(&*file, &Flock::from(FlockType::WriteLock))?.is_some())
+}
+
 /// An exclusive lock on a whole file, of the same kind as Java's `FileLock`.
 #[derive(Debug)]
 pub(crate) struct FileLock(Descriptor);
