@@ -22,10 +22,15 @@ final class Copy {
     private Copy() {}
 
     static void run(String bootstrap, String from, String to, String name) throws Exception {
-        Map<String, Object> reading = Map.of("group.id", name, "isolation.level", "read_committed", "session.timeout.ms", 6000);
-        Map<String, Object> writing = Map.of("transactional.id", name, "transaction.timeout.ms", 20_000);
-        try (KafkaConsumer<byte[], byte[]> consumer = Clients.consumer(bootstrap, reading);
-            KafkaProducer<byte[], byte[]> producer = Clients.producer(bootstrap, writing)) {
+        run(Map.of("bootstrap.servers", bootstrap), from, to, name);
+    }
+
+    static void run(Map<String, Object> connection, String from, String to, String name) throws Exception {
+        Map<String, Object> reading = new HashMap<>(connection), writing = new HashMap<>(connection);
+        reading.putAll(Map.of("group.id", name, "isolation.level", "read_committed", "session.timeout.ms", 6000));
+        writing.putAll(Map.of("transactional.id", name, "transaction.timeout.ms", 20_000));
+        try (KafkaConsumer<byte[], byte[]> consumer = Clients.consumer(reading);
+            KafkaProducer<byte[], byte[]> producer = Clients.producer(writing)) {
             producer.initTransactions();
             consumer.subscribe(List.of(from));
             for (int round = 1; System.in.available() == 0;) {

@@ -1,6 +1,7 @@
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 
 /** The Java side of the interop suite: one program, a command for each thing a scenario asks of the official client. */
 public final class Interop {
@@ -23,6 +24,8 @@ public final class Interop {
             case "transact" -> Transactions.live(rest.get(0), rest.get(1));
             case "share" -> Shares.run(rest.get(0), rest.get(1), Integer.parseInt(rest.get(2)));
             case "copy" -> Copy.run(rest.get(0), rest.get(1), rest.get(2), rest.get(3));
+            case "copy-as" -> Copy.run(Clients.settings(rest.get(0), Map.of()), rest.get(1), rest.get(2), rest.get(3));
+            case "reject" -> Shares.reject(rest.get(0), rest.get(1), rest.get(2));
             case "copy-by-streams" -> StreamsCopy.run(rest.get(0), rest.get(1), rest.get(2), rest.get(3));
             case "chains" -> Chains.run(Path.of(rest.get(0)));
             case "logins" -> Logins.run(Path.of(rest.get(0)));

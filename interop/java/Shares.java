@@ -41,6 +41,24 @@ final class Shares {
         }
     }
 
+    /** Rejects the records whose value ends with 0 and accepts the others, until standard input has data. */
+    static void reject(String properties, String topic, String group) throws Exception {
+        Map<String, Object> settings = Clients.settings(properties, Map.of("group.id", group, "share.acknowledgement.mode", "explicit"));
+        try (KafkaShareConsumer<byte[], byte[]> member =
+            new KafkaShareConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+            member.subscribe(List.of(topic));
+            while (System.in.available() == 0) {
+                for (ConsumerRecord<byte[], byte[]> record : member.poll(Duration.ofMillis(500))) {
+                    String value = new String(record.value(), StandardCharsets.UTF_8);
+                    member.acknowledge(record, value.endsWith("0") ? AcknowledgeType.REJECT : AcknowledgeType.ACCEPT);
+                    Stream.note("taken", group, value);
+                }
+                member.commitSync();
+                Thread.sleep(200);
+            }
+        }
+    }
+
     private static KafkaShareConsumer<byte[], byte[]> member(String bootstrap, String group, String topic) {
         KafkaShareConsumer<byte[], byte[]> member = new KafkaShareConsumer<>(Map.of("bootstrap.servers", bootstrap,
             "group.id", group, "share.acknowledgement.mode", "explicit"), new ByteArrayDeserializer(),

@@ -15,20 +15,30 @@ HERE = Path(__file__).resolve().parent.parent
 NEWEST = "4.4.0"
 
 TOOLS = {
+    "kafka-acls": "org.apache.kafka.tools.AclCommand",
     "kafka-broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
     "kafka-cluster": "org.apache.kafka.tools.ClusterTool",
     "kafka-configs": "kafka.admin.ConfigCommand",
     "kafka-console-consumer": "org.apache.kafka.tools.consumer.ConsoleConsumer",
     "kafka-console-producer": "org.apache.kafka.tools.ConsoleProducer",
+    "kafka-console-share-consumer": "org.apache.kafka.tools.consumer.ConsoleShareConsumer",
     "kafka-consumer-groups": "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
+    "kafka-delete-records": "org.apache.kafka.tools.DeleteRecordsCommand",
     "kafka-dump-log": "org.apache.kafka.tools.DumpLogSegments",
+    "kafka-features": "org.apache.kafka.tools.FeatureCommand",
+    "kafka-get-offsets": "org.apache.kafka.tools.GetOffsetShell",
+    "kafka-groups": "org.apache.kafka.tools.GroupsCommand",
     "kafka-leader-election": "org.apache.kafka.tools.LeaderElectionCommand",
+    "kafka-log-dirs": "org.apache.kafka.tools.LogDirsCommand",
     "kafka-metadata-quorum": "org.apache.kafka.tools.MetadataQuorumCommand",
     "kafka-producer-perf-test": "org.apache.kafka.tools.ProducerPerformance",
     "kafka-reassign-partitions": "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
     "kafka-server-start": "kafka.Kafka",
+    "kafka-share-groups": "org.apache.kafka.tools.consumer.group.ShareGroupCommand",
     "kafka-storage": "kafka.tools.StorageTool",
+    "kafka-streams-groups": "org.apache.kafka.tools.streams.StreamsGroupCommand",
     "kafka-topics": "org.apache.kafka.tools.TopicCommand",
+    "kafka-transactions": "org.apache.kafka.tools.TransactionsCommand",
     "kafka-verifiable-producer": "org.apache.kafka.tools.VerifiableProducer",
 }
 
@@ -44,7 +54,7 @@ class Apache:
     """One fetched Apache Kafka. Fetched at first use; Skipped when there is no JDK or no Maven."""
 
     def __init__(self, cache, release=None):
-        """With a release such as "4.4.0", only its server and tools are fetched, and there are no programs."""
+        """With a release such as "4.4.0", the server, tools and clients are of that release, without MirrorMaker."""
         self.cache = cache
         self.release = release
         self._classes = None
@@ -105,7 +115,7 @@ class Apache:
             classes = self.cache / f"java-{state}"
             if not classes.exists():
                 making = Path(tempfile.mkdtemp(dir=self.cache))
-                process.run(["javac", "-cp", f"{self.fetch()}/*", "-d", making, *sources], timeout_s=120)
+                process.run(["javac", "-cp", f"{Apache(self.cache).fetch()}/*", "-d", making, *sources], timeout_s=120)
                 making.rename(classes)
             self._classes = classes
         return self._classes

@@ -119,6 +119,11 @@ class SecureCluster:
         brokers = ",".join(f"127.0.0.1:{ports['CLIENT']}" for ports in self._ports.values())
         return Login(brokers, MECHANISM, user, f"{user}-{self._secret}", ca=self._ca.certificate)
 
+    def connection(self, user: str) -> list[object]:
+        """The options with which a tool connects as `user`."""
+        login = self.login(user)
+        return ["--bootstrap-server", login.bootstrap, "--command-config", login.write_properties(self.work / f"{user}-tool.properties")]
+
     def start(self) -> None:
         cluster_id = base64.urlsafe_b64encode(b"\x01" + secrets.token_bytes(15)).decode().rstrip("=")
         format = ["format", "-t", cluster_id]
@@ -134,6 +139,8 @@ class SecureCluster:
             list(pool.map(lambda node: node.start(TIMEOUT_S), self.nodes.values()))
 
     def replace(self, id: int, server: str) -> None:
+        if server == "ottla":
+            process.run([self._ottla, "check", self.nodes[id].properties, *self.connection("admin")], TIMEOUT_S)
         self.nodes[id].stop(TIMEOUT_S)
         self.nodes[id] = self._node(server, self.nodes[id].home)
         self.nodes[id].start(TIMEOUT_S)
@@ -166,6 +173,8 @@ class SecureCluster:
             "inter.broker.listener.name": "BROKER",
             "min.insync.replicas": "2",
             "offsets.topic.num.partitions": "3",
+            "transaction.state.log.num.partitions": "3",
+            "share.coordinator.state.topic.num.partitions": "3",
             "group.initial.rebalance.delay.ms": "0",
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "super.users": "User:admin;User:node",

@@ -11,10 +11,12 @@ from .admin_requests import GROUP
 from .target import Answers, Json, Target, connect, pick
 
 UNKNOWN_ID = "01010101-0101-0101-0101-010101010101"
+FENCED_INSTANCE_ID, UNRELEASED_INSTANCE_ID = 82, 111
+STREAMS_GROUPS = 100
 NO_TASKS: Json = {"activeTasks": [], "standbyTasks": [], "warmupTasks": []}
 
 
-def _join_streams(group: str, member: str, topic: str) -> Json:
+def join_streams(group: str, member: str, topic: str) -> Json:
     topology = {"epoch": 0, "subtopologies": [{"subtopologyId": "0", "sourceTopics": [topic]}]}
     member_fields = {"memberId": member, "memberEpoch": 0, "rebalanceTimeoutMs": 60_000, "processId": member}
     return {"groupId": group, **member_fields, "topology": topology, "clientTags": [], **NO_TASKS}
@@ -23,11 +25,11 @@ def _join_streams(group: str, member: str, topic: str) -> Json:
 def streams(target: Target, random: Random) -> Answers:
     """Static and dynamic members join, leave and return. The group has one task, so that assignors have little choice."""
     target.create_topic("streamed")
-    for number in range(0, 40, 4):
+    for number in range(0, STREAMS_GROUPS, 4):
         target.configure(GROUP, f"streams-{number}", "streams.rack.aware.assignment.tags", "zone")
         target.configure(GROUP, f"streams-{number}", "streams.task.offset.interval.ms", "20000")
     target.settle("streams")
-    for number in range(40):
+    for number in range(STREAMS_GROUPS):
         yield from _streams_group(target, random, f"streams-{number}")
     update = {"groupId": "streams-0", "memberId": "m0"}
     yield "description", target.call("StreamsGroupTopologyDescriptionUpdate", update)
@@ -47,7 +49,7 @@ def _streams_group(target: Target, random: Random, group: str) -> Answers:
             step = "beat"
         request: Json = {"groupId": group, "memberId": member, "rebalanceTimeoutMs": -1}
         if step == "join":
-            request = _join_streams(group, member, "streamed") | {"processId": instance or member}
+            request = join_streams(group, member, "streamed") | {"processId": instance or member}
             request["clientTags"] = [{"key": "zone", "value": "z"}] if instance == "a" else []
         elif step == "beat":
             request |= {"memberEpoch": epochs[member], "taskEndOffsets": [{"subtopologyId": "0", "partition": 0, "offset": len(story)}]}
@@ -59,6 +61,9 @@ def _streams_group(target: Target, random: Random, group: str) -> Answers:
         story.append(f"{member} {step}")
         fields = pick(answer, "errorCode", "memberEpoch", "taskOffsetIntervalMs", "acceptableRecoveryLag", "topologyDescriptionRequired")
         yield f"{group}: {', '.join(story)}", (fields, [status["statusCode"] for status in answer["status"] or []])
+        if step in ("join", "beat") and answer["errorCode"] in (FENCED_INSTANCE_ID, UNRELEASED_INSTANCE_ID):
+            # Apache Kafka has now moved the holder's tasks to the refused member in its cache, and would revoke them.
+            break
     request = {"groupIds": [group], "includeTopologyDescription": random.random() < 0.5}
     (described,) = target.call("StreamsGroupDescribe", request, 1)["groups"]
     members = [pick(member, "memberId", "instanceId", "memberEpoch", "taskEndOffsets") for member in described["members"]]
@@ -83,7 +88,7 @@ def assignors(target: Target, _: Random) -> Answers:
 def transactional_offsets(target: Target, _: Random) -> Answers:
     topic_id = target.create_topic("committed")
     _join_consumer(target, "consumers", "m", "committed")
-    target.call("StreamsGroupHeartbeat", _join_streams("streamers", "m", "committed"))
+    target.call("StreamsGroupHeartbeat", join_streams("streamers", "m", "committed"))
     begin = {"transactionalId": "t", "transactionTimeoutMs": 600_000}
     process.wait_until(lambda: not target.call("InitProducerId", begin, 5)["errorCode"], 30, "the producer has an id")
     producer = pick(target.call("InitProducerId", begin, 5), "producerId", "producerEpoch")

@@ -12,6 +12,7 @@ from ..cluster import Cluster
 from ..process import Failure
 from ..table import Table
 from ..upgrade import Upgrade
+from . import secured
 
 MEMBERS = [("apache", "broker,controller")] * 3
 SETTINGS = ["min.insync.replicas=2"]
@@ -23,10 +24,14 @@ RELEASES = {"takeover-3.9": "3.9.2", "takeover-4.3": None, "takeover-4.4": NEWES
 
 
 def run(name: str, clients: Apache, ottla: Path, work: Path, table: Table) -> None:
+    if RELEASES[name] == NEWEST:
+        return secured.run(clients.cache, ottla, work, table)
     apache = Apache(clients.cache, RELEASES[name])
     rounds: list[Callable[[Path], servers.Node]] = [partial(servers.OttlaNode, ottla), partial(servers.ApacheNode, apache)]
     with table.row(name, "to Ottla and back") as shown, Cluster(apache, ottla, work, MEMBERS, replicas=3, settings=SETTINGS) as cluster:
         before = _levels(cluster, ottla)
+        for node in cluster.nodes.values():
+            process.run([ottla, "check", node.properties, "--bootstrap-server", node.bootstrap], 120)
         shown.append(Upgrade(clients, cluster, ottla, work, COPIERS).run(rounds))
         if (after := _levels(cluster, ottla)) != before:
             raise Failure(f"the feature levels have changed from {before} to {after}")
