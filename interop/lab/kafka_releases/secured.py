@@ -5,6 +5,7 @@ Kafka 4.4's Java client writes a topic, copies it in transactions, and rejects a
 
 from __future__ import annotations
 
+import re
 import signal
 import subprocess
 from collections import Counter
@@ -82,11 +83,17 @@ def _check_copies(tools: Tools, worker: Program) -> str:
     process.wait_until(lambda: worker.values("taken") >= set(values), TIMEOUT_S, "the share group has taken all", every_s=1)
     if Counter(copies := tools.consume(COPY)) != Counter(values):
         raise Failure(f"the copy has {len(copies)} records, {len(set(copies))} different ones, of {len(values)}")
-    rejected = {value for value in values if value.endswith("0")}
-    process.wait_until(lambda: set(tools.consume(LETTERS)) >= rejected, 120, "each rejected record has a letter")
-    if strange := set(letters := tools.consume(LETTERS)) - rejected:
+    # Apache Kafka leaves out the value of a record that it cannot read while it stops, so places identify the letters.
+    rows = (line.split("\t") for line in tools.consume(COPY, "print.partition", "print.offset"))
+    rejected = {(partition.split(":")[1], offset.split(":")[1]) for partition, offset, value in rows if value.endswith("0")}
+
+    def letters() -> list[tuple[str, str]]:
+        return re.findall(r"errors\.partition:(\d+),__dlq\.errors\.offset:(\d+)", "\n".join(tools.consume(LETTERS, "print.headers")))
+
+    process.wait_until(lambda: set(letters()) >= rejected, 120, "each rejected record has a letter")
+    if strange := set(found := letters()) - rejected:
         raise Failure(f"{len(strange)} accepted records have a letter, such as {min(strange)}")
-    return f"each was copied once in a transaction; {len(rejected)} rejected ones have {len(letters)} dead letters"
+    return f"each was copied once in a transaction; {len(rejected)} rejected ones have {len(found)} dead letters"
 
 
 class Tools:
@@ -105,9 +112,10 @@ class Tools:
     def end_offsets(self, topic: str) -> int:
         return sum(int(line.rsplit(":", 1)[1]) for line in self.run("get-offsets", "--topic", topic).splitlines())
 
-    def consume(self, topic: str) -> list[str]:
+    def consume(self, topic: str, *fields: str) -> list[str]:
         committed = ["--from-beginning", "--isolation-level", "read_committed"]
-        return self.run("console-consumer", "--topic", topic, *committed, "--timeout-ms", "10000").splitlines()
+        shown = [word for field in fields for word in ("--formatter-property", f"{field}=true")]
+        return self.run("console-consumer", "--topic", topic, *committed, *shown, "--timeout-ms", "10000").splitlines()
 
 
 class Program:
