@@ -93,7 +93,10 @@ def _run_all(apache: Apache, node: servers.Node, work: Path) -> list[tuple[int, 
     outputs = []
     for command in COMMANDS:
         name, *args = command.replace("@", f"--bootstrap-server {node.bootstrap}").replace("FILE", str(file)).split()
+        args += ["--timeout-ms", "30000"] if name.startswith("console-") else []
         done = subprocess.run(apache.tool(f"kafka-{name}", *args), capture_output=True, text=True, timeout=180, check=False)
+        with (node.home / "tools.log").open("a") as log:
+            log.write(f"$ {command}\n{done.stdout}{done.stderr}exit {done.returncode}\n")
         lines = NOISE.sub("", done.stdout + done.stderr).splitlines()
         outputs.append((done.returncode, [] if command.startswith(VARYING) else sorted(" ".join(line.split()) for line in lines)))
     target.create_topic("transacted", 6)
