@@ -41,6 +41,8 @@ TOOLS = {
     "kafka-transactions": "org.apache.kafka.tools.TransactionsCommand",
     "kafka-verifiable-producer": "org.apache.kafka.tools.VerifiableProducer",
 }
+# The classes that the newest release has moved.
+MOVED = {"kafka-configs": "org.apache.kafka.tools.ConfigCommand"}
 
 
 def cache_folder():
@@ -61,7 +63,8 @@ class Apache:
 
     def tool(self, name, *args):
         """The command line of one of Apache's tools."""
-        return self._java("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m") + [TOOLS[name], *args]
+        main = (TOOLS | MOVED if self.release == NEWEST else TOOLS)[name]
+        return self._java("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m") + [main, *args]
 
     def server(self, properties):
         return self._java("-Xms256m", "-Xmx1g") + [TOOLS["kafka-server-start"], properties]

@@ -62,6 +62,8 @@ COMMANDS = [
     "transactions @ describe-producers --topic t --partition 0",
     "topics @ --delete --topic dlq.t",
 ]
+# The ends of the commands that must fail.
+REFUSED = ("--topology", "--id 7")
 # The commands that print times, sizes, paths or Ottla's own APIs. Only their exit codes are compared.
 VARYING = ("producer-perf-test", "cluster api-versions", "metadata-quorum", "log-dirs", "transactions")
 # Ports, ids, epochs of the metadata, and the lines of logs and stack traces.
@@ -81,7 +83,7 @@ def run(cache: Path, ottla: Path, work: Path, table: Table) -> None:
             lines = [f"{command}: apache {wanted}, ottla {got}" for command, wanted, got in zip(COMMANDS, *outputs) if wanted != got]
             if lines:
                 raise Failure(f"{len(lines)} differences\n      " + "\n      ".join(lines))
-            shown.append(f"{len(COMMANDS)} commands alike, of which {sum(code != 0 for code, _ in outputs[0])} fail on both")
+            shown.append(f"{len(COMMANDS)} commands alike")
 
 
 def _run_all(apache: Apache, node: servers.Node, work: Path) -> list[tuple[int, list[str]]]:
@@ -97,6 +99,8 @@ def _run_all(apache: Apache, node: servers.Node, work: Path) -> list[tuple[int, 
         done = subprocess.run(apache.tool(f"kafka-{name}", *args), capture_output=True, text=True, timeout=180, check=False)
         with (node.home / "tools.log").open("a") as log:
             log.write(f"$ {command}\n{done.stdout}{done.stderr}exit {done.returncode}\n")
+        if (done.returncode != 0) != command.endswith(REFUSED) or "TimeoutException" in done.stderr:
+            raise Failure(f"`{command}` has ended with {done.returncode}{process.last_lines((done.stdout + done.stderr).encode())}")
         lines = NOISE.sub("", done.stdout + done.stderr).splitlines()
         outputs.append((done.returncode, [] if command.startswith(VARYING) else sorted(" ".join(line.split()) for line in lines)))
     target.create_topic("transacted", 6)
