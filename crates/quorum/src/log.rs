@@ -14,7 +14,8 @@ use std::{
 
 use ottla_config::MetadataLog as MetadataLogConfig;
 use ottla_metadata::{
-    Image, KRAFT_VERSION, MetadataVersion, Position, ReplayFault, VersionedRecord,
+    FinalizedFeatures, Image, KRAFT_VERSION, MetadataVersion, Position, ReplayFault,
+    VersionedRecord,
 };
 use ottla_protocol::{
     RecordError,
@@ -144,6 +145,11 @@ pub(crate) struct MetadataLog {
     limits: MetadataLogConfig,
     snapshots: Vec<SnapshotId>,
     bytes_since_snapshot: i64,
+    /// The feature levels of the last committed image.
+    levels: FinalizedFeatures,
+    /// The offset of the last downgrade of a feature that no snapshot covers yet. A release that lacks the former level
+    /// can start only from a later snapshot.
+    downgraded_at: Option<Offset>,
     snapshot_due_from: WallMs,
     retention_checked_at: WallMs,
     /// The snapshot that expires next, and the time of its last record if it is readable.
@@ -216,6 +222,8 @@ impl MetadataLog {
             limits: limits.clone(),
             snapshots,
             bytes_since_snapshot: 0,
+            levels: FinalizedFeatures::default(),
+            downgraded_at: None,
             snapshot_due_from: now.wall,
             retention_checked_at: now.wall,
             expiring: None,
@@ -439,7 +447,9 @@ impl MetadataLog {
                             epoch,
                             timestamp,
                         };
-                        apply(image, at, record.value.unwrap_or_default())?;
+                        if apply(image, at, record.value.unwrap_or_default())? {
+                            self.downgraded_at = self.downgraded_at.max(Some(at.offset));
+                        }
                     }
                 }
                 next = last.plus(1);
@@ -511,8 +521,23 @@ impl MetadataLog {
         now: Now,
         image: &Image,
     ) -> Result<bool, MetadataLogError> {
+        let offset = image.position().offset;
+        // The leader does not replay its own records.
+        if self.levels != *image.features() {
+            if self
+                .levels
+                .iter()
+                .any(|(name, level)| image.features().level(name) < level)
+            {
+                self.downgraded_at = self.downgraded_at.max(Some(offset));
+            }
+            self.levels = image.features().clone();
+        }
+        let follows_downgrade =
+            !image.in_transaction() && self.downgraded_at.take_if(|at| *at <= offset).is_some();
         let age = now.wall.0.saturating_sub(self.snapshot_due_from.0);
-        let is_due = self.bytes_since_snapshot >= self.limits.max_record_bytes_between_snapshots
+        let is_due = follows_downgrade
+            || self.bytes_since_snapshot >= self.limits.max_record_bytes_between_snapshots
             || (self.limits.max_snapshot_interval_ms > 0
                 && self.bytes_since_snapshot > 0
                 && age >= self.limits.max_snapshot_interval_ms);
@@ -660,7 +685,8 @@ fn note_control(
     Ok(())
 }
 
-fn apply(image: &mut Image, at: Position, bytes: &[u8]) -> Result<(), MetadataLogError> {
+/// Returns whether the record lowers the level of a feature.
+fn apply(image: &mut Image, at: Position, bytes: &[u8]) -> Result<bool, MetadataLogError> {
     let offset = at.offset.0;
     let (record, _) = MetadataRecord::decode_any(bytes)
         .map_err(|source| MetadataLogError::Record { offset, source })?;
@@ -671,9 +697,12 @@ fn apply(image: &mut Image, at: Position, bytes: &[u8]) -> Result<(), MetadataLo
     {
         features::check_level(&feature.name, feature.feature_level)?;
     }
+    let is_downgrade = matches!(&record, MetadataRecord::FeatureLevelRecord(it)
+        if it.feature_level < image.features().level(&it.name));
     image
         .apply(at, &record)
-        .map_err(|source| MetadataLogError::Replay { offset, source })
+        .map_err(|source| MetadataLogError::Replay { offset, source })?;
+    Ok(is_downgrade)
 }
 
 #[cfg(test)]

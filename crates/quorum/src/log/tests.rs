@@ -102,3 +102,30 @@ fn snapshots_expire_after_a_week_except_the_newest() {
         );
     }
 }
+
+#[test]
+fn a_downgrade_is_followed_by_a_snapshot() {
+    let (mut log, mut image) = open();
+    let mut set = |levels: &[i16]| {
+        for &feature_level in levels {
+            let record = FeatureLevelRecord {
+                name: "share.version".into(),
+                feature_level,
+                ..FeatureLevelRecord::default()
+            };
+            commit(
+                &mut log,
+                &mut image,
+                at(0),
+                MetadataRecord::FeatureLevelRecord(record),
+            )
+            .unwrap();
+        }
+        log.snapshot_if_due(at(0), &image).unwrap();
+        log.snapshots.len()
+    };
+    assert_eq!(
+        [&[2][..], &[1], &[], &[2, 1], &[2]].map(&mut set),
+        [0, 1, 1, 2, 2]
+    );
+}
