@@ -118,6 +118,14 @@ impl Controller {
         if *level > current && *kind != FeatureUpdateKind::Upgrade {
             return invalid("Can't downgrade to a newer version.");
         }
+        if let Some(id) = self
+            .unregistered_voter()
+            .filter(|_| *level > current && name != KRAFT_VERSION)
+        {
+            return invalid(&format!(
+                "controller {id} has not registered, and may not support this feature"
+            ));
+        }
         if name == MetadataVersion::FEATURE {
             return check_metadata_version(MetadataVersion(current), *level, *kind);
         }
@@ -128,6 +136,21 @@ impl Controller {
             )),
             _ => Ok(()),
         }
+    }
+
+    /// Another configured voter whose supported levels are unknown, although controllers register.
+    fn unregistered_voter(&self) -> Option<ottla_types::BrokerId> {
+        let registers = self
+            .image
+            .features()
+            .metadata_version()
+            .has_controller_registration();
+        let mut voters = self.config.broker.quorum.voters.iter().map(|it| it.id);
+        voters.find(|id| {
+            registers
+                && *id != self.config.node_id()
+                && self.image.cluster().controller(*id).is_none()
+        })
     }
 
     /// Why a level cannot be finalized: a node that does not support it. `None` if all do.

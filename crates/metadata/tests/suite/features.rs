@@ -119,3 +119,29 @@ fn an_address_range_is_stored_only_if_all_nodes_apply_it() {
         assert_eq!(Vec::from_iter(codes), expected, "{version}");
     }
 }
+
+#[test]
+fn an_upgrade_waits_for_the_registration_of_every_voter() {
+    let voters = ("controller.quorum.voters", "1000@a:1,1001@b:1");
+    let mut world = World::new("4.3-IV0".parse().unwrap(), &[voters]);
+    let upgrade = |world: &mut World| {
+        let updates = vec![FeatureUpdate {
+            name: "share.version".to_owned(),
+            level: 2,
+            kind: FeatureUpdateKind::Upgrade,
+        }];
+        world.decide(UpdateFeatures {
+            updates,
+            validate_only: false,
+        });
+        world.image().features().level("share.version")
+    };
+    assert_eq!(upgrade(&mut world), 1);
+    world.decide(RegisterController {
+        controller: BrokerId(1001),
+        incarnation_id: Uuid([1; 16]),
+        listeners: Vec::new(),
+        features: supported_features(),
+    });
+    assert_eq!(upgrade(&mut world), 2);
+}
