@@ -185,9 +185,16 @@ impl Admin {
         self.throttle_wave(run, &ongoing, reporter).await?;
         self.expect_owner(run, wave).await?;
         let targets = targets(wave, |change| &change.to);
-        let started = first_refusal(self.reassign_partitions(&targets, true).await);
-        self.await_moves(wave, reporter).await?;
-        started?;
+        let results = self.reassign_partitions(&targets, true).await;
+        let refused = results.iter().filter(|(_, result)| result.is_err());
+        let refused = Vec::from_iter(refused.map(|(partition, _)| partition.clone()));
+        let started = Vec::from_iter(
+            wave.iter()
+                .filter(|it| !refused.contains(&it.partition))
+                .cloned(),
+        );
+        self.await_moves(&started, reporter).await?;
+        first_refusal(results)?;
         self.expect_replicas(wave, |change| &change.to).await?;
         self.expect_owner(run, wave).await?;
         self.unthrottle_replicas(run).await?;
