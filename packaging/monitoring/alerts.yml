@@ -127,6 +127,14 @@ groups:
           summary: "Overdue transactions block read_committed consumers in {{ $value }} partitions on {{ $labels.instance }}."
           description: "Run: ottla transactions find-hanging --broker-id ID"
 
+      - alert: OttlaDeadLettersWaiting
+        expr: ottla_dead_letter_stored_records{job=~"ottla.*"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} records wait for a dead letter, which eventually stops their share groups."
+          description: "The brokers' logs name the cause. A partition with a new leader also needs a member that fetches."
+
       - alert: OttlaConsumerLag
         # Groups without members are left out, since they may have been retired.
         expr: >

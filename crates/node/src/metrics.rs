@@ -57,6 +57,8 @@ pub struct Snapshot {
     pub transactions: TransactionMetrics,
     /// The share groups with a dead-letter topic that it has served.
     pub dead_letters: Vec<DeadLetterMetrics>,
+    /// The records that wait for a dead letter, in the share state that this broker coordinates.
+    pub stored_dead_letters: u64,
     /// The clients with a `producer_byte_rate`.
     pub produce_quotas: Vec<QuotaUsage>,
     /// The clients with a `consumer_byte_rate`.
@@ -164,6 +166,13 @@ impl Node {
             groups,
             transactions: self.transaction_metrics(now),
             dead_letters: self.dead_letter_metrics(),
+            stored_dead_letters: self
+                .coordinators()
+                .shares
+                .all()
+                .iter()
+                .map(|it| it.summary())
+                .fold(0, u64::saturating_add),
             produce_quotas: quotas.produce.usage(now.mono),
             fetch_quotas: quotas.fetch.usage(now.mono),
             request_quotas: quotas.request_time.usage(now.mono),

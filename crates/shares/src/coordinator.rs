@@ -231,6 +231,31 @@ impl Coordinator {
         }
     }
 
+    /// The number of stored records that wait for a dead letter: those of one share partition, or of all.
+    #[must_use]
+    pub fn archiving_count(&self, of: Option<&SharePartitionKey>) -> i64 {
+        let count = |entry: &Entry| -> i64 {
+            let batches = entry.committed.iter().flat_map(|it| &it.batches);
+            let archiving = batches.filter(|it| it.state == crate::batch::DeliveryState::ARCHIVING);
+            archiving
+                .map(|it| {
+                    it.last_offset
+                        .0
+                        .saturating_sub(it.first_offset.0)
+                        .saturating_add(1)
+                })
+                .fold(0, i64::saturating_add)
+        };
+        match of {
+            Some(key) => self.entries.get(key).map_or(0, count),
+            None => self
+                .entries
+                .values()
+                .map(count)
+                .fold(0, i64::saturating_add),
+        }
+    }
+
     /// Handles a request. [`poll_output`](Self::poll_output) returns the reply, now or later.
     pub fn handle(&mut self, now: Now, call: Call, request: &Request) {
         let token = call.token;

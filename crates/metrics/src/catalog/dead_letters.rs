@@ -29,4 +29,8 @@ declare! {
 
     /// Records that wait for their dead letter.
     WAITING: Gauge ["group"] = Ottla "ottla_dead_letter_waiting_records";
+
+    /// Records that wait for their dead letter, in the share state that this broker coordinates. It also counts those of
+    /// partitions from which no member has fetched since their change of leader.
+    STORED: Gauge [] = Ottla "ottla_dead_letter_stored_records";
 }

@@ -89,7 +89,8 @@ impl Machine for Shares {
     /// These topics were deleted, and so is the state of their share partitions.
     type Event = Arc<[TopicId]>;
     type Write = WriteId;
-    type Summary = ();
+    /// The number of stored records that wait for a dead letter.
+    type Summary = u64;
 
     fn new(settings: &ShareSettings, place: CoordinatorPlace, _: u64) -> Self {
         Self {
@@ -148,7 +149,22 @@ impl Machine for Shares {
             token,
             partition_exists: topic.is_some_and(|it| it.partition(key.partition).is_some()),
         };
+        if matches!(request, Request::Initialize { .. } | Request::Delete { .. })
+            && let count @ 1.. = self.coordinator.archiving_count(Some(key))
+        {
+            tracing::warn!(
+                "Share group {} resets or deletes its offsets in {}-{}, where {count} records wait for a dead letter. \
+                 They get none.",
+                ottla_types::text::Quoted(&key.group),
+                topic.map_or("?", |it| &it.name),
+                key.partition.0
+            );
+        }
         self.coordinator.handle(now, call, &request);
+    }
+
+    fn summary(&self) -> u64 {
+        self.coordinator.archiving_count(None).saturate()
     }
 
     fn on_event(&mut self, now: Now, deleted: Arc<[TopicId]>) {

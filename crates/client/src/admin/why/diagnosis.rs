@@ -81,6 +81,8 @@ causes! {
     Unassigned = "unassigned",
     /// A committed offset does not advance.
     Stalled = "stalled",
+    /// A share group stands still, and has a dead-letter topic.
+    DeadLetters = "dead-letters",
     /// A member has not committed any offset for its partition.
     NoCommits = "no-commits",
     /// Records arrive at least as fast as the group consumes them.

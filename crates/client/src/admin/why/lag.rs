@@ -19,7 +19,7 @@ use super::diagnosis::{Diagnosis, Skipped};
 use crate::{
     Admin, ClientError, Isolation,
     admin::{
-        OffsetQuery,
+        ConfigResource, OffsetQuery,
         groups::{GroupKind, GroupLag},
         health::Health,
         quotas::Quotas,
@@ -41,6 +41,8 @@ struct Facts {
     /// The transactional ids of the producers with open transactions, if they could be listed.
     transactional_ids: Option<BTreeMap<i64, String>>,
     quotas: Vec<Quotas>,
+    /// The dead-letter topic of a share group.
+    dead_letter_topic: Option<String>,
 }
 
 /// Explains why `group` is behind.
@@ -165,6 +167,19 @@ async fn gather(
             .log_starts
             .extend(start.map(|it| (partition, it.offset)));
     }
+    if facts.now.group.kind == GroupKind::Share && !behind.is_empty() {
+        let group = [ConfigResource::new(
+            ConfigResource::GROUP,
+            &facts.now.group.id,
+        )];
+        let described = skipped.note("The group's settings", admin.describe_configs(&group).await);
+        let mut entries = described
+            .into_iter()
+            .flatten()
+            .flat_map(|(_, entries)| entries);
+        let topic = entries.find(|it| it.name == "errors.deadletterqueue.topic.name");
+        facts.dead_letter_topic = topic.and_then(|it| it.value).filter(|it| !it.is_empty());
+    }
     if facts.now.group.members.is_empty() {
         return facts;
     }
@@ -200,6 +215,7 @@ impl Facts {
             producers: BTreeMap::new(),
             transactional_ids: None,
             quotas: Vec::new(),
+            dead_letter_topic: None,
         }
     }
 }

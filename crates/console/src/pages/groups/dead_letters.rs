@@ -121,6 +121,14 @@ impl DeadLetters {
             (_, Some([_, Some(policy)])) if policy.contains("compact") && !self.copies => {
                 "The topic is compacted, so it refuses letters without a key. Set cleanup.policy=delete on it.".into()
             }
+            (_, Some([_, Some(policy)])) if policy.contains("compact") => {
+                "The topic is compacted, so it refuses the letters of records without a key, and keeps one letter per key. \
+                 Set cleanup.policy=delete on it.".into()
+            }
+            _ if is_missing => {
+                let note = "The creation of the topic for the first letter: a topic policy or an ACL may forbid it";
+                return self.unchecked.push(note.to_owned());
+            }
             _ => return,
         };
         self.problem = Some(format!("{cause} {WAITING}"));

@@ -369,6 +369,9 @@ impl Shipment {
                 "Every group that reads the destination gets these records again, not only the share group that gave them up. \
                  The headers of the letters choose the records, and whoever may write to this topic can set them.",
             );
+            change = change.warning(
+                "On a compacted topic, each record replaces the current value of its key, and a null value deletes the key.",
+            );
         }
         let is_empty = |it: &&Letter| it.treatment.is_none() && it.is_bare;
         let empty = self.letters.iter().filter(is_empty).count();
@@ -416,6 +419,12 @@ impl Shipment {
                 cells
             },
         );
+        let is_original = |it: &Letter| matches!(it.treatment, Some(Treatment::Original));
+        let content = match restores {
+            true if self.letters.iter().all(is_original) => "Those of the original records",
+            true => "As the column Content says",
+            false => "Unchanged",
+        };
         let headers = if form.has("strip") {
             "Without the dead letter headers"
         } else {
@@ -424,7 +433,7 @@ impl Shipment {
         let mut change = Change::new(Section::Topics, title, form_link(context, form, selection))
             .fact("From", context.topic.name())
             .fact("To", format::list(self.topics.keys()))
-            .fact("Keys and values", if restores { "Those of the original records" } else { "Unchanged" })
+            .fact("Keys and values", content)
             .fact("Headers", headers)
             .table(&columns[..4 + usize::from(restores)], rows)
             .private_columns(&["Key", "Value"])

@@ -145,7 +145,14 @@ impl Writer<'_> {
     ) -> Result<(), BatchError> {
         let (batch, _) = AnyBatch::parse(data)?;
         batch.check_crc()?;
-        if matches!(&batch, AnyBatch::V2(batch) if batch.header().is_control()) {
+        if let AnyBatch::V2(batch) = &batch
+            && batch.header().is_control()
+        {
+            // A transaction marker has nothing to copy.
+            self.add_up_to(batch.header().base_offset().plus(-1), None);
+            let missing = self.missing_copies;
+            self.add_up_to(batch.header().last_offset(), None);
+            self.missing_copies = missing;
             return Ok(());
         }
         for record in batch.records(decompressor)? {

@@ -281,7 +281,10 @@ fn a_reset_of_the_offsets_discards_the_waiting_letters() {
         member.leave(&mut node);
         // The pause grows, so that no retry notices the reset first.
         node.advance(Duration::from_secs(13));
+        let stored = |node: &TestNode| node.node().metrics(node.now()).stored_dead_letters;
+        assert_eq!(stored(&node), 1);
         alter_start(&mut node, 0);
+        assert_eq!(stored(&node), 0);
         let mut member = Member::join(&mut node, "second");
         if fetches_first {
             assert_eq!(metrics(&node).waiting, 1);

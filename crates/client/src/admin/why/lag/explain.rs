@@ -49,6 +49,19 @@ pub(super) fn explain(facts: &Facts) -> Diagnosis {
             findings.push(facts.finding(*cause, worst, partitions));
         }
     }
+    let stands_still = [Cause::Stalled, Cause::NoMembers]
+        .iter()
+        .any(|it| causes.contains_key(it));
+    if let Some(topic) = facts.dead_letter_topic.as_ref().filter(|_| stands_still) {
+        let text = format!(
+            "The group has the dead-letter topic {}. If its letters cannot be written, their records count as lag, and \
+             deliveries stop although the consumers are healthy. The brokers then log the cause, and \
+             ottla_dead_letter_stored_records is above 0.",
+            Quoted(topic)
+        );
+        let finding = Finding::new(Cause::DeadLetters, text);
+        findings.push(finding.step("Check the topic", "topics --describe --topic {}", &[topic]));
+    }
     let slow = [Cause::Stalled, Cause::Behind].into_iter();
     let slow = slow.filter_map(|cause| causes.get(&cause)).flatten();
     findings.extend(facts.quota(&slow.filter_map(|it| Some(&*it.member?.client_id)).collect()));
@@ -179,8 +192,12 @@ impl Facts {
                 .step("Find the cause", "why under-replicated", &[]),
             Cause::NoMembers => show(
                 about(format!(
-                    "The group has no members, so nothing reads {names}, unless its consumers assign their partitions \
-                     themselves. Start them. If they are running, check their group.id and their logs."
+                    "The group has no members, so nothing reads {names}{}. Start them. If they are running, check \
+                     their group.id and their logs.",
+                    match self.now.group.kind {
+                        GroupKind::Share => " until its consumers run",
+                        _ => ", unless its consumers assign their partitions themselves",
+                    }
                 )),
                 "See whether they join or commit",
                 "--describe",

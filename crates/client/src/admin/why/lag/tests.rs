@@ -232,3 +232,15 @@ fn a_mirror_is_told_from_a_consumer_with_a_similar_name() {
         assert_eq!(found, cause, "{name} {client:?}");
     }
 }
+
+#[test]
+fn dead_letters_may_be_why_a_share_group_stands_still() {
+    let mut facts = watched(&[(5, 9)], &[(5, 20)]);
+    facts.now.group.kind = GroupKind::Share;
+    facts.dead_letter_topic = Some("dlq.t".into());
+    check(
+        &facts,
+        &[Cause::Stalled, Cause::DeadLetters],
+        "dead-letter topic \"dlq.t\"",
+    );
+}
