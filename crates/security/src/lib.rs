@@ -16,4 +16,4 @@ mod secret;
 pub use identity::{Authentication, Identity};
 pub use mapping::{InvalidRule, MappingRules};
 pub use principal::Principal;
-pub use secret::Secret;
+pub use secret::{Secret, without_credentials};

@@ -15,7 +15,7 @@ mod step;
 
 pub use client::{Client, ClientExchange, renewal_delay};
 pub use mechanism::Mechanism;
-pub use oauth::strimzi::BUILDER as STRIMZI_PRINCIPAL_BUILDER;
+pub use oauth::strimzi::{BUILDER as STRIMZI_PRINCIPAL_BUILDER, CLASSES as STRIMZI_CLASSES};
 pub use oauth::unverified_token_user;
 pub use server::{Server, ServerExchange};
 pub use settings::Properties;

@@ -56,3 +56,18 @@ impl fmt::Debug for Secret {
         f.write_str("[hidden]")
     }
 }
+
+/// A URL for messages, without the user information and the query, which may hold secrets.
+///
+/// ```
+/// # use ottla_security::without_credentials;
+/// assert_eq!(without_credentials("https://u:p@w@host:1/keys?key=k#f"), "https://host:1/keys");
+/// assert_eq!(without_credentials("u:p/w@host"), "host");
+/// ```
+#[must_use]
+pub fn without_credentials(url: &str) -> String {
+    let start = url.find("://").map_or(0, |at| at + 3);
+    let (scheme, rest) = url.split_at(start);
+    let rest = rest.split(['?', '#']).next().unwrap_or_default();
+    format!("{scheme}{}", rest.rsplit('@').next().unwrap_or_default())
+}

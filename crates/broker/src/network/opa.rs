@@ -63,6 +63,10 @@ pub(crate) fn load(
     let agent = System::from_environment()
         .http_agent(&request)
         .map_err(|error| {
+            let error = error
+                .to_string()
+                .replace("ssl.truststore.location", "ssl.truststore.path");
+            let error = error.replace("ssl.truststore.", "opa.authorizer.truststore.");
             StartError::Unsupported(format!(
                 "opa.authorizer.url or opa.authorizer.truststore.path cannot be used: {error}"
             ))
@@ -149,7 +153,10 @@ impl Opa {
         if let Some(is_allowed) = self.cache.read().get(&key, self.clock.mono()) {
             return verdict(is_allowed);
         }
-        let (url, answer) = (Escaped(&self.url), self.post(&input::document(query)));
+        let (url, answer) = (
+            Escaped(ottla_security::without_credentials(&self.url)),
+            self.post(&input::document(query)),
+        );
         let has_changed = turn.end(answer.is_ok(), self.clock.mono());
         if has_changed && answer.is_ok() {
             info!("OPA answers again at {url}.");

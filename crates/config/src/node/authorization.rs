@@ -109,7 +109,10 @@ impl BrokerConfig {
             );
         }
         let has_trust_store = self.text("opa.authorizer.truststore.path").is_some();
-        match self.text(URL) {
+        match self
+            .text(URL)
+            .map(|it| ottla_security::without_credentials(&it))
+        {
             Some(url) if url.starts_with("https://") => Ok(()),
             Some(url) if has_trust_store => refuse(
                 URL,

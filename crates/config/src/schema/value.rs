@@ -174,7 +174,7 @@ fn known_class(name: &str) -> bool {
     ["org.apache.kafka.", "kafka.", "java."]
         .iter()
         .any(|package| name.starts_with(package))
-        || name == ottla_security::sasl::STRIMZI_PRINCIPAL_BUILDER
+        || ottla_security::sasl::STRIMZI_CLASSES.contains(&name)
 }
 
 /// Replaces the decimal digits of other scripts, which Java accepts in integers.

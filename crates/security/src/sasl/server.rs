@@ -111,6 +111,19 @@ impl Server {
         })
     }
 
+    /// Whether `client` has a PLAIN user name and password that this server would refuse. Other logins cannot be judged
+    /// without the cluster or a provider.
+    #[must_use]
+    pub fn refuses_password_of(&self, client: &super::Client) -> bool {
+        self.enabled.iter().any(|it| match &it.verifier {
+            Verifier::Plain(users) if client.mechanism() == Mechanism::Plain => {
+                let token = client.exchange("").step(&[]);
+                token.is_ok_and(|it| it.is_some_and(|it| users.verify(&it).is_err()))
+            }
+            _ => false,
+        })
+    }
+
     /// The largest frame that a client may send before it is authenticated.
     #[must_use]
     pub const fn request_max_bytes(&self) -> usize {

@@ -28,11 +28,14 @@ pub(super) const VALIDATOR: &str =
 /// The `sasl.server.callback.handler.class` of PLAIN.
 pub(crate) const PLAIN_VALIDATOR: &str =
     "io.strimzi.kafka.oauth.server.plain.JaasServerOauthOverPlainValidatorCallbackHandler";
+/// The `sasl.login.callback.handler.class`.
+const LOGIN_HANDLER: &str = "io.strimzi.kafka.oauth.client.JaasClientOauthLoginCallbackHandler";
+/// The classes of Strimzi's OAuth library that are built in.
+pub const CLASSES: [&str; 4] = [BUILDER, VALIDATOR, PLAIN_VALIDATOR, LOGIN_HANDLER];
 /// The prefix of the options that a client sends as SASL extensions.
 pub(super) const EXTENSION_PREFIX: &str = "oauth.sasl.extension.";
 
 /// Whether the settings name Strimzi's handler for the client's side.
 pub(crate) fn has_login_handler(properties: &Properties) -> bool {
-    text(properties, "sasl.login.callback.handler.class")
-        == Some("io.strimzi.kafka.oauth.client.JaasClientOauthLoginCallbackHandler")
+    text(properties, "sasl.login.callback.handler.class") == Some(LOGIN_HANDLER)
 }

@@ -76,6 +76,7 @@ impl Filter {
             Self::Any(parts) => until(parts, true),
             Self::All(parts) => until(parts, false),
             Self::Not(inner) => inner.test(claims).map(|it| !it),
+            Self::Exists(path) if path.passes_end_of_list(claims) => None,
             Self::Exists(path) => Some(path.find(claims).is_some()),
             Self::Compare(left, operator, right) => {
                 operator.apply(left.value(claims), right.value(claims))
@@ -88,7 +89,10 @@ impl Filter {
                     std::slice::from_ref(value)
                 };
                 let texts: Vec<String> = items.iter().map(pattern_input).collect::<Option<_>>()?;
-                let is_exact = !ignores_case || texts.iter().all(|it| it.is_ascii());
+                // In Java, these end a line too.
+                let has_break = |text: &String| text.contains(['\u{85}', '\u{2028}', '\u{2029}']);
+                let is_exact = !texts.iter().any(has_break)
+                    && (!ignores_case || texts.iter().all(|it| it.is_ascii()));
                 is_exact.then(|| texts.iter().any(|it| pattern.is_match(it)))
             }
         }

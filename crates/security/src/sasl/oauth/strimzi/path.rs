@@ -54,6 +54,22 @@ impl Path {
             })
     }
 
+    /// Whether the path has an index beyond the end of a list, which Jayway does not treat as a missing value.
+    pub(super) fn passes_end_of_list(&self, claims: &Map<String, Value>) -> bool {
+        let mut value: Option<&Value> = None;
+        for (depth, segment) in self.0.iter().enumerate() {
+            value = match (segment, value) {
+                (Segment::Name(name), _) if depth == 0 => claims.get(name),
+                (Segment::Index(index), Some(Value::Array(items))) if *index >= items.len() => {
+                    return true;
+                }
+                (Segment::Index(index), _) => value.and_then(|it| it.get(index)),
+                (Segment::Name(name), _) => value.and_then(|it| it.get(name)),
+            };
+        }
+        false
+    }
+
     /// The name of the claim, if the path ends at the top level.
     pub(super) fn claim(&self) -> Option<&str> {
         match &self.0[..] {

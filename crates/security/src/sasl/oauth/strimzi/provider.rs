@@ -94,7 +94,7 @@ impl Endpoint {
     }
 
     fn send(&self, request: &HttpRequest) -> Result<Map<String, Value>, String> {
-        let url = Escaped(&request.url);
+        let url = Escaped(crate::without_credentials(&request.url));
         let body = self.host.http(request).map(Secret::new);
         let body = body.map_err(|error| format!("the request to {url} has failed: {error}"))?;
         serde_json::from_str(body.expose())
