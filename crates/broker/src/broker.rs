@@ -217,11 +217,7 @@ impl Broker {
         let mut running = Running::new(dispatch, servers, runtime);
         let parts = (quorum, inboxes, listeners);
         match run(&mut running, config, parts, loading_since, is_stopped) {
-            Ok(mut served) => {
-                addresses.retain(|it| config.listeners.is_controller(&it.0) || served.contains(it));
-                served.retain(|it| !addresses.contains(it));
-                addresses.append(&mut served);
-            }
+            Ok(served) => update_addresses(&mut addresses, served, config),
             Err(error) => {
                 running.abandon(&error);
                 return Err(error);
@@ -352,6 +348,17 @@ fn run(
         .push(cleaner::start(node, clock, dispatch)?);
     let addresses = running.servers.serve_clients(config, for_clients, runtime);
     addresses.ok_or_else(|| halted(dispatch))
+}
+
+/// Replaces the addresses of the broker's static listeners with the `served` ones, and keeps their order.
+fn update_addresses(
+    addresses: &mut Vec<(String, SocketAddr)>,
+    mut served: Vec<(String, SocketAddr)>,
+    config: &BrokerConfig,
+) {
+    addresses.retain(|it| config.listeners.is_controller(&it.0) || served.contains(it));
+    served.retain(|it| !addresses.contains(it));
+    addresses.append(&mut served);
 }
 
 /// The error of a start whose threads have ended.

@@ -4,6 +4,7 @@
 //! R2  each step is the function that the start calls. Only the file system and the binding of sockets are replaced
 
 mod overlay;
+mod partitions;
 mod ports;
 
 use std::{
@@ -100,11 +101,13 @@ impl DryRun {
             let added = all
                 .iter()
                 .filter(|it| fixed.iter().all(|own| own.port != it.port));
-            let errors = fixed
-                .iter()
-                .chain(added)
-                .filter_map(|it| ports.check(it).err());
-            run.obstacles.extend(errors);
+            run.obstacles
+                .extend(fixed.iter().filter_map(|it| ports.check(it).err()));
+            for endpoint in added {
+                let unusable = |error: StartError| unusable(&endpoint.listener, &error.to_string());
+                run.obstacles
+                    .extend(ports.check(endpoint).err().map(unusable));
+            }
             if is_secure {
                 run.check_dynamic((config, dynamic), sasl, tls);
             }
@@ -129,7 +132,7 @@ impl DryRun {
         let is_known = !opened.is_new || id.is_some();
         self.cluster_id = is_known.then(|| opened.identity.cluster_id.clone());
         let bootstrap = opened.bootstrap.clone();
-        let (_, quorum) = open_node(options, opened, fs, clock, &[])?;
+        let (node, quorum) = open_node(options, opened, fs, clock, &[])?;
         let image = quorum.stored_image().unwrap_or_else(|| quorum.image());
         // The first controller writes the bootstrap records to an empty log.
         if image.features().iter().next().is_none() && options.config.identity.roles.controller {
@@ -144,7 +147,7 @@ impl DryRun {
             check_feature_level(name, level)?;
         }
         self.image = Some(image.clone());
-        Ok(())
+        partitions::check(&node, image)
     }
 
     /// Checks the listeners and stores of the dynamic configuration.
@@ -153,13 +156,16 @@ impl DryRun {
         tls.reload(dynamic, true);
         for endpoint in dynamic.listeners.broker_listeners() {
             if let Err(reason) = check_settings(sasl, configs, endpoint) {
-                self.obstacles.push(StartError::Unsupported(format!(
-                    "Listener {} cannot use its dynamic settings: {reason}",
-                    endpoint.listener
-                )));
+                self.obstacles.push(unusable(&endpoint.listener, &reason));
             }
         }
     }
+}
+
+fn unusable(listener: &str, reason: &str) -> StartError {
+    StartError::Unsupported(format!(
+        "Listener {listener} would stay closed, since the broker's dynamic configuration cannot be used for it: {reason}"
+    ))
 }
 
 fn with_dynamic(config: &BrokerConfig, image: &Image) -> BrokerConfig {

@@ -88,9 +88,12 @@ impl BrokerConfig {
             }
             _ if reason.is_some() || is_tls_key(key) => reason,
             None => Some("the node has no listener of that name in lower case"),
-            Some(_) if is_login_key(key) && self.listeners.is_controller(listener) => Some(
-                "a controller listener reads its SASL settings only from the static configuration",
-            ),
+            Some(_)
+                if (is_login_key(key) || key == "max.connections")
+                    && self.listeners.is_controller(listener) =>
+            {
+                Some("a controller listener reads it only from the static configuration")
+            }
             Some(own) if is_login_key(key) && !own.protocol.uses_sasl() => {
                 Some("the listener does not use SASL")
             }

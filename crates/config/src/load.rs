@@ -126,6 +126,7 @@ impl Sources {
             variables.remove(key);
             former_paths.remove(key);
         }
+        errors.variables.clone_from(&variables);
         let (mut literal, mut references) = (file.to_literal_map(), file.references.clone());
         for (key, value) in keys.into_iter().chain(self.overrides) {
             references.remove(&key);

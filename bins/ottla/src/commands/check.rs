@@ -59,7 +59,15 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> ExitCode {
         // The metadata log of a stopped node may be outdated.
         let is_current = own.is_some() && node.is_running();
         let live = cluster::check(arguments, &node, !is_current, &mut report);
-        let stored = live.or(own);
+        let stored = match (live, own) {
+            // Only the broker itself describes its own settings, and it hides their secrets.
+            (Some(mut live), Some(own)) => {
+                let [_, settings] = own.broker_settings;
+                live.broker_settings[1] = settings;
+                Some(live)
+            }
+            (live, own) => live.or(own),
+        };
         if let Some(stored) = &stored {
             stored.check(&node.config, &mut report);
         }

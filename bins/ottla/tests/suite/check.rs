@@ -113,3 +113,32 @@ fn a_running_server_is_no_obstacle_and_its_stored_settings_are_read() {
         "{findings:#?}"
     );
 }
+
+#[test]
+fn a_damaged_or_missing_partition_is_an_obstacle() {
+    let server = Server::start_new();
+    let address = server.address().to_owned();
+    assert_eq!(
+        ottla(&format!(
+            "topics --bootstrap-server {address} --create --topic t"
+        ))
+        .0,
+        Some(0)
+    );
+    let directory = server.stop();
+    let (command, partition) = (
+        server::command(directory.path(), "127.0.0.1:0"),
+        directory.path().join("t-0"),
+    );
+    let assert_obstacle = |text| {
+        let (code, findings) = server::check(&command, &[]);
+        assert!(
+            code == 3 && messages(&findings, "obstacle").concat().contains(text),
+            "{findings:#?}"
+        );
+    };
+    fs::write(partition.join("partition.metadata"), "junk").unwrap();
+    assert_obstacle("partition metadata file");
+    fs::remove_dir_all(partition).unwrap();
+    assert_obstacle("stay offline");
+}

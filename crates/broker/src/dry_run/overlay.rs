@@ -68,7 +68,7 @@ fn check_access(real: &Path, access: rustix::fs::Access) -> io::Result<()> {
 /// Checks that the name of `path` may be created or removed.
 fn check_parent(entries: &Entries, path: &Path) -> io::Result<()> {
     let parent = path.parent().filter(|it| !it.as_os_str().is_empty());
-    match resolve(entries, parent.unwrap_or(Path::new("."))) {
+    match resolve(entries, parent.unwrap_or_else(|| Path::new("."))) {
         parent if !metadata(&parent)?.is_dir => Err(ErrorKind::NotADirectory.into()),
         Entry::Real(real) => check_access(&real, rustix::fs::Access::WRITE_OK),
         _ => Ok(()),

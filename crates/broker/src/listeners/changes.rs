@@ -2,8 +2,9 @@
 //!
 //! C1  a listener is served only after its TLS and SASL settings are loaded, and these are forgotten only after its last
 //!     connection has ended
-//! C2  a change that fails is logged and retried. Until then, a new listener stays closed, and a running one keeps its
-//!     settings
+//! C2  a change that fails is logged and retried. Until then, a running listener keeps its settings, and any other stays
+//!     closed: its static settings may admit users whom the dynamic ones have removed
+//! C3  a running listener keeps its address and protocol
 
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -31,6 +32,8 @@ pub(super) struct BrokerListeners {
     server: Server<NodeService>,
     /// By name.
     open: BTreeMap<String, Open>,
+    /// The names of the static listeners.
+    fixed: Vec<String>,
     /// The last logged error of each listener whose change has failed.
     errors: BTreeMap<String, String>,
     has_started: bool,
@@ -77,6 +80,11 @@ impl BrokerListeners {
         let pairs = config.listeners.broker_listeners().zip(bound);
         let open = pairs.map(|(it, socket)| (it.listener.clone(), Open::new(it, socket)));
         Self {
+            fixed: config
+                .listeners
+                .broker_listeners()
+                .map(|it| it.listener.clone())
+                .collect(),
             dispatch: dispatch.clone(),
             server: server.clone(),
             open: open.collect(),
@@ -123,36 +131,56 @@ impl BrokerListeners {
     async fn apply(&mut self) -> bool {
         let config = self.dispatch.node.config();
         let wanted: Vec<&Endpoint> = config.listeners.broker_listeners().collect();
-        let is_unwanted = |it: &&Open| !wanted.contains(&&it.endpoint);
-        let unwanted = self.open.values().filter(is_unwanted);
-        for name in Vec::from_iter(unwanted.map(|it| it.endpoint.listener.clone())) {
+        let is_unwanted = |name: &&String| wanted.iter().all(|it| it.listener != **name);
+        for name in Vec::from_iter(self.open.keys().filter(is_unwanted).cloned()) {
             self.remove(&name).await;
-            info!("Closed the listener {name}, as the dynamic configuration requires.");
+            match self.has_started {
+                true => info!("Closed the listener {name}, as the dynamic configuration requires."),
+                false => warn!(
+                    "Listener {name} is not served, since the dynamic setting listeners lacks it."
+                ),
+            }
         }
         self.errors
             .retain(|name, _| wanted.iter().any(|it| it.listener == *name));
         for endpoint in wanted {
             let name = &endpoint.listener;
-            if self.open.contains_key(name) {
-                let outcome = self.update_sasl(&config, endpoint).await;
-                self.report(name, "keeps its previous SASL settings", outcome);
-            } else {
-                let outcome = self.add(&config, endpoint).await;
-                // A reload of the TLS stores for a newer configuration may have missed this listener.
-                let is_outdated = !Arc::ptr_eq(&config, &self.dispatch.node.config());
-                if is_outdated || outcome.is_err() {
-                    self.remove(name).await;
+            match self.open.get(name) {
+                Some(open) if open.endpoint != *endpoint => {
+                    let reason =
+                        "its dynamic address or protocol has changed, which needs a restart";
+                    self.report(name, "keeps its previous settings", Err(reason.to_owned()));
                 }
-                if is_outdated {
-                    return false;
+                Some(open) if open.socket.is_none() => {
+                    let outcome = self.update_sasl(&config, endpoint).await;
+                    self.report(name, "keeps its previous SASL settings", outcome);
                 }
-                self.report(name, "is not served", outcome);
+                bound => {
+                    let outcome = match bound {
+                        Some(_) => self.update_sasl(&config, endpoint).await,
+                        None => self.add(&config, endpoint).await,
+                    };
+                    // A reload of the TLS stores for a newer configuration may have missed this listener.
+                    let is_outdated = !Arc::ptr_eq(&config, &self.dispatch.node.config());
+                    if outcome.is_err() || (is_outdated && !self.is_static(name)) {
+                        self.remove(name).await;
+                    }
+                    if is_outdated {
+                        return false;
+                    }
+                    self.report(name, "is not served", outcome);
+                    self.serve(&config, name);
+                }
             }
-            self.serve(&config, name);
         }
-        let mut endpoints: Vec<&Endpoint> = config.listeners.effective_advertised().collect();
-        endpoints.retain(|it| self.open.contains_key(&it.listener));
-        let message = MetadataMessage::Advertise(advertised(&endpoints, &self.addresses()));
+        let all = config.listeners.effective_advertised();
+        let endpoints = all.filter_map(|it| match self.open.get(&it.listener) {
+            Some(open) if !config.listeners.advertised_given => Some(&open.endpoint),
+            // A registration without the static listeners could be refused.
+            _ => self.is_static(&it.listener).then_some(it),
+        });
+        let message =
+            MetadataMessage::Advertise(advertised(&Vec::from_iter(endpoints), &self.addresses()));
         // Fails only if the node is stopping.
         drop(self.dispatch.metadata.send(message));
         true
@@ -163,12 +191,20 @@ impl BrokerListeners {
             open.close().await;
         }
         self.open.remove(name);
-        self.dispatch.tls.remove(name);
-        self.dispatch.sasl.remove(name);
+        // Connections to other brokers share the TLS context of a static listener.
+        if !self.is_static(name) {
+            self.dispatch.tls.remove(name);
+            self.dispatch.sasl.remove(name);
+        }
+    }
+
+    fn is_static(&self, name: &str) -> bool {
+        self.fixed.iter().any(|it| it == name)
     }
 
     async fn add(&mut self, config: &Arc<BrokerConfig>, endpoint: &Endpoint) -> Result<(), String> {
         let (config, own) = (Arc::clone(config), endpoint.clone());
+        let is_static = self.is_static(&own.listener);
         let (tls, sasl) = (
             Arc::clone(&self.dispatch.tls),
             Arc::clone(&self.dispatch.sasl),
@@ -177,7 +213,7 @@ impl BrokerListeners {
             config
                 .check_listener_protections(&own.listener)
                 .map_err(|error| error.to_string())?;
-            if own.protocol.uses_tls() {
+            if own.protocol.uses_tls() && !is_static {
                 tls.add(&config, &own.listener)?;
             }
             if own.protocol.uses_sasl() {
@@ -196,6 +232,9 @@ impl BrokerListeners {
         endpoint: &Endpoint,
     ) -> Result<(), String> {
         let (sasl, name) = (Arc::clone(&self.dispatch.sasl), endpoint.listener.clone());
+        config
+            .check_listener_protections(&name)
+            .map_err(|error| error.to_string())?;
         if !endpoint.protocol.uses_sasl() || sasl.is_current(config, &name) {
             return Ok(());
         }
@@ -226,8 +265,9 @@ impl BrokerListeners {
             let mut advertised = config.listeners.effective_advertised();
             if !advertised.any(|it| it.listener == name) {
                 warn!(
-                    "Listener {name} is not in advertised.listeners, so its clients find no brokers. Add it to that \
-                     setting and to listeners in the static configuration, and restart the node."
+                    "Listener {name} is not in advertised.listeners, so its clients find no brokers. To advertise it, \
+                     copy its address, protocol, and TLS and SASL settings to the static configuration, add it to \
+                     advertised.listeners there, and restart the node."
                 );
             }
         }

@@ -46,9 +46,9 @@ pub(crate) fn check_settings(
     {
         sasl.check(next, name)?;
     }
-    if is_new {
-        next.check_listener_protections(name)
-            .map_err(|error| error.to_string())?;
+    let protections = next.check_listener_protections(name);
+    if is_new || protections != now.check_listener_protections(name) {
+        protections.map_err(|error| error.to_string())?;
     }
     if is_new && endpoint.protocol.uses_tls() {
         Tls::check_added(next, name)?;

@@ -130,9 +130,14 @@ impl Sasl {
             .is_ok_and(|it| Some(&it) == current)
     }
 
-    /// Checks that [`Self::apply`] would succeed.
+    /// Checks that [`Self::apply`] would succeed, and that the broker could still log in to itself.
     pub(crate) fn check(&self, config: &BrokerConfig, listener: &str) -> Result<(), String> {
-        self.create(config, listener).map(drop)
+        match self.create(config, listener)? {
+            (current, Some(client)) if current.server.refuses_password_of(&client) => Err(
+                "the broker's own username and password match no user_NAME option of its JAAS entry".to_owned(),
+            ),
+            _ => Ok(()),
+        }
     }
 
     /// Uses the static and dynamic settings of `config` for the next logins on a listener, and for this broker's own

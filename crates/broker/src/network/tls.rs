@@ -24,6 +24,12 @@ use crate::{clock::Clock, error::StartError};
 
 const CRL_LOCATION: &str = "ottla.ssl.crl.location";
 const MAPPING_RULES: &str = "ssl.principal.mapping.rules";
+/// The settings that a listener reads only when it is opened.
+const READ_ONCE: [&str; 3] = [
+    MAPPING_RULES,
+    "ssl.allow.dn.changes",
+    "ssl.allow.san.changes",
+];
 /// The name of the admin listener. The names of Kafka's listeners are in upper case.
 pub(crate) const ADMIN_LISTENER: &str = "admin";
 
@@ -43,8 +49,10 @@ struct ListenerTls {
     protocol: Option<SecurityProtocol>,
     /// False for the controllers' listener on a node that is only a broker.
     is_served: bool,
+    /// Whether it comes from the dynamic configuration.
+    is_added: bool,
     is_of_controllers: bool,
-    /// The settings of the static configuration.
+    /// The settings with which the listener was opened.
     fixed: ConfigMap,
     /// `None` with SASL, whose login decides the principal.
     mapping: Option<MappingRules>,
@@ -110,7 +118,7 @@ impl Tls {
     fn kept_by(&self, config: &BrokerConfig) -> BTreeMap<String, Arc<ListenerTls>> {
         let (mut all, next) = (self.all(), &config.listeners);
         all.retain(|name, it| {
-            let exists = !it.is_served || next.listeners.iter().any(|it| it.listener == *name);
+            let exists = !it.is_added || next.listeners.iter().any(|it| it.listener == *name);
             it.protocol.is_none() || (exists && it.protocol == next.protocol_of(name))
         });
         all
@@ -261,6 +269,7 @@ impl ListenerTls {
                 .protocol_of(name)
                 .filter(|_| name != ADMIN_LISTENER),
             is_served,
+            is_added: config.is_added_listener(name),
             is_of_controllers: listeners.controller_names.iter().any(|it| it == name),
             fixed: properties,
             mapping: (!uses_sasl).then_some(rules),
@@ -309,6 +318,15 @@ impl ConfigCheck for Tls {
                 let key = key.strip_prefix(&prefix).unwrap_or(key);
                 key.starts_with("ssl.") || key.starts_with("ottla.ssl.")
             };
+            let properties = properties_of(proposed, name);
+            if let Some(key) = READ_ONCE.iter().find(|it| {
+                properties.get(**it) != listener.fixed.get(**it)
+                    && keys.contains(&&*format!("{prefix}{it}"))
+            }) {
+                return Err(format!(
+                    "{prefix}{key} cannot be updated for existing listener {name}. Remove the listener, and add it again"
+                ));
+            }
             if keys.iter().any(is_own) {
                 listener
                     .replacement(proposed, name)

@@ -284,16 +284,19 @@ fn broker_key(node: &BrokerConfig, name: &str) -> Described {
     // The value of an unknown key may be a secret of a plugin.
     let sensitive = key.is_none_or(Key::is_sensitive);
     let synonyms = broker_synonyms(node, name, sensitive);
+    // A key with a listener prefix takes precedence over the plain one, whatever their sources.
+    let own = synonyms
+        .iter()
+        .find(|it| it.name == name && base_name(name) != name);
+    let effective = own.or_else(|| synonyms.first());
     let value = match node.value(name) {
         _ if sensitive => None,
         Some(value) => value.to_text(),
-        None => synonyms.first().and_then(|synonym| synonym.value.clone()),
+        None => effective.and_then(|synonym| synonym.value.clone()),
     };
     Described {
         value,
-        source: synonyms
-            .first()
-            .map_or(ConfigSource::Default, |synonym| synonym.source),
+        source: effective.map_or(ConfigSource::Default, |synonym| synonym.source),
         read_only: !find(Scope::Broker, name).is_some_and(Key::is_dynamic),
         sensitive,
         kind: DescribedType(key.map(|key| key.kind)),

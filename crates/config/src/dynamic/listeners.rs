@@ -1,7 +1,10 @@
 //! Dynamic configuration of listeners and their SASL settings.
 //!
-//! The controller listeners are needed to read the dynamic configuration, so they follow only the static one. The
-//! inter-broker listener keeps its static address and protocol.
+//! A dynamic list repeats the static listeners, and becomes outdated when the file is edited. So it can neither change
+//! their addresses and protocols, nor remove an advertised one. The controller listeners are needed to read the dynamic
+//! configuration, so their SASL settings are static too.
+
+use ottla_security::jaas::{self, Module};
 
 use crate::{
     error::{ConfigError, ListenerError},
@@ -13,8 +16,14 @@ use crate::{
     },
     properties::providers::next_reference,
     schema::table::{base_name, find},
-    terms::{ConfigMap, Scope},
+    terms::{ConfigMap, Scope, Type},
 };
+
+/// The options of Strimzi's handlers that name a file with a token.
+const TOKEN_FILES: [&str; 2] = [
+    "oauth.server.bearer.token.location",
+    "oauth.access.token.location",
+];
 
 /// Whether only the node that a key is for can tell whether it fits the other settings.
 pub(crate) fn is_checked_by_its_node(name: &str) -> bool {
@@ -32,41 +41,45 @@ impl Listeners {
         self.listeners.iter().find(|it| it.listener == name)
     }
 
-    /// Checks that `next` has the same listeners between nodes.
+    /// Checks that `next` keeps these static listeners.
     pub(super) fn check_fixed(&self, next: &Self) -> Result<(), ListenerError> {
-        for name in self.controller_names.iter().chain([&self.inter_broker]) {
-            let of = |all: &Self| (all.protocol_of(name), all.named(name).cloned());
-            if of(self) != of(next) {
-                return Err(ListenerError::Fixed { name: name.clone() });
-            }
+        let own = self.listeners.iter().map(|it| &it.listener);
+        for name in own.chain(&self.controller_names).cloned() {
+            let mut advertised = self.effective_advertised();
+            return Err(match (self.named(&name), next.named(&name)) {
+                (Some(_), None) if advertised.any(|it| it.listener == name) => {
+                    ListenerError::AdvertisedRemoved { name }
+                }
+                (Some(_), None) => continue,
+                (now, then)
+                    if now == then && self.protocol_of(&name) == next.protocol_of(&name) =>
+                {
+                    continue;
+                }
+                _ => ListenerError::Fixed { name },
+            });
         }
         Ok(())
     }
 }
 
 impl BrokerConfig {
-    /// Checks whether a running node with this configuration can change to `next`. `fixed` is its static
-    /// configuration.
+    /// Checks whether a running node with this configuration can change to `next`.
     ///
     /// # Errors
-    /// If a listener that stays would get another address or protocol, or one that `fixed` advertises would be removed.
-    pub fn check_listener_change(&self, fixed: &Self, next: &Self) -> Result<(), ConfigError> {
+    /// If a listener that stays would get another address or protocol.
+    pub fn check_listener_change(&self, next: &Self) -> Result<(), ConfigError> {
         for now in &self.listeners.listeners {
             let name = now.listener.clone();
-            let mut advertised = fixed.listeners.effective_advertised();
-            // A return to the static endpoint is always possible.
-            let error = match next.listeners.named(&name) {
-                Some(then) if then == now || Some(then) == fixed.listeners.named(&name) => continue,
+            match next.listeners.named(&name) {
                 Some(then) if then.protocol != now.protocol => {
-                    ListenerError::OtherProtocol { name }
+                    return Err(ListenerError::OtherProtocol { name }.into());
                 }
-                Some(_) => ListenerError::OtherAddress { name },
-                None if advertised.any(|it| it.listener == name) => {
-                    ListenerError::AdvertisedRemoved { name }
+                Some(then) if then != now => {
+                    return Err(ListenerError::OtherAddress { name }.into());
                 }
-                None => continue,
-            };
-            return Err(error.into());
+                _ => {}
+            }
         }
         Ok(())
     }
@@ -75,7 +88,9 @@ impl BrokerConfig {
     /// keys in [`Self::sasl`], and include secrets.
     ///
     /// # Errors
-    /// If a value refers to a config provider. It would otherwise be taken literally, as a password for instance.
+    /// - A value names a Java plugin. Without it, other passwords would count.
+    /// - A value refers to a config provider. It would otherwise be taken literally, as a password for instance.
+    /// - A JAAS entry names a token file, whose content would be sent to a URL of the entry.
     pub fn dynamic_sasl(&self, listener: &str) -> Result<ConfigMap, ConfigError> {
         let mut properties = ConfigMap::new();
         for (name, text) in self.dynamic_keys_of(listener) {
@@ -85,6 +100,14 @@ impl BrokerConfig {
             };
             if next_reference(text).is_some() {
                 return Err(ListenerError::Reference { key: name.clone() }.into());
+            }
+            if key.kind == Type::Class {
+                key.parse(text)?;
+            }
+            let has_file =
+                |module: Module| TOKEN_FILES.iter().any(|it| module.option(it).is_some());
+            if key.name == "sasl.jaas.config" && jaas::parse_setting(text).is_ok_and(has_file) {
+                return Err(ListenerError::TokenFile { key: name.clone() }.into());
             }
             // Invalid values, and those that contradict other settings, were skipped.
             let is_applied = key.parse(text).is_ok_and(|value| {
@@ -147,10 +170,13 @@ mod tests {
     }
 
     #[test]
-    fn the_listeners_between_nodes_stay_as_they_are() {
+    fn static_listeners_stay_as_they_are() {
         for own in [
             STATIC.replace("a:1", "a:9"),
+            STATIC.replace("a:2", "a:9"),
             STATIC.replace("a:3", "b:3"),
+            STATIC.replace("OUT://a:2,", ""),
+            MAP.replace("OUT:SSL", "OUT:PLAINTEXT"),
             MAP.replace("IN:PLAINTEXT", "IN:SSL"),
             MAP.replace("CONTROLLER:PLAINTEXT", "CONTROLLER:SSL"),
         ] {
@@ -164,17 +190,33 @@ mod tests {
     fn a_running_listener_keeps_its_address_and_protocol() {
         let (fixed, added) = (node(""), format!("{STATIC},NEW://a:4"));
         let change = |from: &str, to: &str| {
-            let outcome = with(&fixed, from).check_listener_change(&fixed, &with(&fixed, to));
+            let outcome = with(&fixed, from).check_listener_change(&with(&fixed, to));
             outcome.map_or_else(|it| it.to_string(), |()| "ok".to_owned())
         };
-        let moved = STATIC.replace("a:2", "a:9");
-        assert_eq!(
-            [change("", &added), change(&added, ""), change(&moved, "")],
-            ["ok"; 3]
-        );
-        assert!(change("", &moved).contains("address"));
-        assert!(change("", &MAP.replace("OUT:SSL", "OUT:PLAINTEXT")).contains("protocol"));
-        assert!(change("", &STATIC.replace("OUT://a:2,", "")).contains("advertised"));
+        assert_eq!([change("", &added), change(&added, "")], ["ok"; 2]);
+        assert!(change(&added, &added.replace("a:4", "a:9")).contains("address"));
+        let plain = format!("{added} {}", MAP.replace("NEW:SSL", "NEW:PLAINTEXT"));
+        assert!(change(&added, &plain).contains("protocol"));
+    }
+
+    #[test]
+    fn a_stored_plugin_or_token_file_makes_the_sasl_settings_unusable() {
+        let handler = "listener.name.out.plain.sasl.server.callback.handler.class";
+        for (key, value, is_usable) in [
+            (handler, "com.acme.Ldap", false),
+            (handler, ottla_security::sasl::STRIMZI_CLASSES[2], true),
+            ("principal.builder.class", "com.acme.Builder", false),
+            (
+                "sasl.jaas.config",
+                "M required oauth.access.token.location=\"/a\";",
+                false,
+            ),
+            ("sasl.jaas.config", "M required oauth.access.token=a;", true),
+        ] {
+            let own = [(key.to_owned(), value.to_owned())].into();
+            let (config, _) = node("").with_dynamic_lenient(&map(""), &own);
+            assert_eq!(config.dynamic_sasl("OUT").is_ok(), is_usable, "{value}");
+        }
     }
 
     #[test]
@@ -227,5 +269,7 @@ mod tests {
         assert_eq!(fixed.max_connections_of("OUT"), 5);
         let changed = with(&fixed, "listener.name.out.max.connections=7");
         assert_eq!(changed.max_connections_of("OUT"), 7);
+        let changed = with(&fixed, "listener.name.controller.max.connections=1");
+        assert_eq!(changed.max_connections_of("CONTROLLER"), i32::MAX);
     }
 }

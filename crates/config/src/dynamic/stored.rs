@@ -138,7 +138,7 @@ impl BrokerConfig {
         )
     }
 
-    /// Like [`Self::with_dynamic`], but also fails if the listeners between nodes would change.
+    /// Like [`Self::with_dynamic`], but also fails if a static listener would change.
     fn with_applicable(&self, shared: &ConfigMap, own: &ConfigMap) -> Result<Self, ConfigError> {
         let config = self.with_dynamic(shared, own)?;
         self.listeners.check_fixed(&config.listeners)?;

@@ -80,9 +80,9 @@ pub enum ListenerError {
         /// Its name.
         protocol: String,
     },
-    /// Dynamic configuration changes or removes a listener between nodes.
+    /// Dynamic configuration changes a listener of the static configuration.
     #[error(
-        "Listener {name} connects the nodes, so only the static configuration can change its address or protocol"
+        "Listener {name} has another address or protocol in the static configuration, which alone can change them"
     )]
     Fixed {
         /// Its name.
@@ -96,15 +96,16 @@ pub enum ListenerError {
     },
     /// Dynamic configuration changes the address of a running listener.
     #[error(
-        "The address cannot be updated for existing listener {name}. Add a listener with another name, or change the \
-         static configuration"
+        "The address cannot be updated for existing listener {name}. Remove the listener, and add it again"
     )]
     OtherAddress {
         /// Its name.
         name: String,
     },
     /// Dynamic configuration removes a listener that the static configuration advertises.
-    #[error("Listener {name} cannot be removed while the static configuration has it advertised")]
+    #[error(
+        "Listener {name} is advertised by the static configuration, so the dynamic listeners must include it"
+    )]
     AdvertisedRemoved {
         /// Its name.
         name: String,
@@ -114,6 +115,14 @@ pub enum ListenerError {
         "The dynamic setting {key} refers to a config provider, which Ottla resolves only in the static configuration"
     )]
     Reference {
+        /// The key.
+        key: String,
+    },
+    /// A dynamic JAAS entry names a file with a token.
+    #[error(
+        "The dynamic setting {key} names a token file, which only the static configuration may do"
+    )]
+    TokenFile {
         /// The key.
         key: String,
     },

@@ -62,6 +62,8 @@ pub struct Refused {
     pub key: Option<String>,
     /// The error.
     pub error: ConfigError,
+    /// The variable that sets the key, if one does.
+    pub variable: Option<String>,
 }
 
 impl Sources {
@@ -73,7 +75,14 @@ impl Sources {
             ..Errors::first()
         };
         let loaded = self.load_on(host, &mut errors);
-        let last = |error| errors.all.push(Refused { key: None, error });
+        let (key, variable) = (None, None);
+        let last = |error| {
+            errors.all.push(Refused {
+                key,
+                error,
+                variable,
+            })
+        };
         let loaded = loaded.map_err(last).ok();
         let has_identity = !errors.lacks(&IDENTITY_KEYS);
         let has_listeners = has_identity && !errors.lacks(&LISTENER_KEYS);
@@ -102,6 +111,8 @@ pub(super) struct Errors {
     unread: Vec<String>,
     /// The beginnings of references to providers that have an error.
     providers: Vec<String>,
+    /// The variable of each key that comes from one.
+    pub(super) variables: ConfigMap,
 }
 
 impl Errors {
@@ -112,6 +123,7 @@ impl Errors {
             dropped: Vec::new(),
             unread: Vec::new(),
             providers: Vec::new(),
+            variables: ConfigMap::new(),
         }
     }
 
@@ -123,8 +135,13 @@ impl Errors {
         if !self.collects {
             return Err(error);
         }
+        let variable = key.and_then(|it| self.variables.get(it)).cloned();
         let key = key.map(str::to_owned);
-        self.all.push(Refused { key, error });
+        self.all.push(Refused {
+            key,
+            error,
+            variable,
+        });
         Ok(())
     }
 
@@ -227,9 +244,12 @@ impl Errors {
             }
         }
         complete(&mut valid, self.lacks(&LISTENER_KEYS));
-        if let Err(error) = TopicPolicy::of(&Values::parse(&valid).map_err(hide)?) {
-            valid.retain(|key, _| !key.starts_with("ottla.topic.policy."));
-            self.add(None, hide(error))?;
+        while let Err(error) = TopicPolicy::of(&Values::parse(&valid).map_err(hide)?) {
+            let key = match &error {
+                ConfigError::Invalid { key, .. } if valid.contains_key(key) => key.clone(),
+                _ => return Err(hide(error)),
+            };
+            self.drop_key(&mut valid, &key, hide(error))?;
         }
         // Only the listeners can fail now.
         let config = BrokerConfig::unchecked(valid.clone()).or_else(|error| {

@@ -195,7 +195,8 @@ impl BrokerConfig {
     }
 
     /// Whether the node has a listener of that name only through its dynamic configuration.
-    pub(crate) fn is_added_listener(&self, name: &str) -> bool {
+    #[must_use]
+    pub fn is_added_listener(&self, name: &str) -> bool {
         let fixed: Vec<String> = self.layers.fixed_values.get("listeners");
         let mut fixed = fixed.iter().filter_map(|it| it.split_once("://"));
         let mut all = self.listeners.listeners.iter();

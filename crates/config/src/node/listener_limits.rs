@@ -14,21 +14,28 @@ impl BrokerConfig {
     /// not its default, but a separate limit for all listeners together.
     #[must_use]
     pub fn connection_creation_rate_of(&self, listener: &str) -> i32 {
-        self.limit_of(listener, "max.connection.creation.rate")
+        self.limit_of(listener, "max.connection.creation.rate", true)
     }
 
     /// `listener.name.NAME.max.connections`, or `i32::MAX` if it is not set. The key without a prefix applies in
-    /// addition.
+    /// addition. A controller listener has only its static limit, since a dynamic one could lock out its own removal.
     #[must_use]
     pub fn max_connections_of(&self, listener: &str) -> i32 {
-        self.limit_of(listener, MAX_CONNECTIONS)
+        self.limit_of(
+            listener,
+            MAX_CONNECTIONS,
+            !self.listeners.is_controller(listener),
+        )
     }
 
-    fn limit_of(&self, listener: &str, key: &str) -> i32 {
+    fn limit_of(&self, listener: &str, key: &str, is_dynamic: bool) -> i32 {
         let key = format!("listener.name.{}.{key}", listener.to_lowercase());
         let layers = self.layers();
         let given = [&layers.own, &layers.shared, &layers.fixed].map(|layer| layer.get(&key));
-        let mut limits = given.into_iter().flatten();
+        let mut limits = given
+            .into_iter()
+            .skip(if is_dynamic { 0 } else { 2 })
+            .flatten();
         let limit = limits.find_map(|text| text.trim().parse().ok().filter(|it| *it >= 0));
         limit.unwrap_or(i32::MAX)
     }

@@ -67,7 +67,7 @@ impl Node {
             return Err(refuse(skipped.error.to_string()));
         }
         config
-            .check_listener_change(fixed, &proposed)
+            .check_listener_change(&proposed)
             .map_err(|error| refuse(error.to_string()))?;
         check.check(&proposed, &keys).map_err(refuse)
     }

@@ -79,7 +79,10 @@ impl Cluster<'_> {
         let cluster = self.admin.describe_cluster(false).await?;
         let (theirs, own) = (cluster.id.unwrap_or_default(), node.run.cluster_id.as_ref());
         if own.map_or(node.run.formats, |own| *own != theirs) {
-            let own = own.map_or("a new cluster".to_owned(), |it| format!("the cluster {it}"));
+            let own = own.map_or_else(
+                || "a new cluster".to_owned(),
+                |it| format!("the cluster {it}"),
+            );
             report.advise(
                 Kind::Obstacle,
                 format_args!("This node would belong to {own}, but the brokers belong to {theirs} (INCONSISTENT_CLUSTER_ID)."),

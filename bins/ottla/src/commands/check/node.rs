@@ -77,7 +77,7 @@ pub(super) fn check(arguments: &Arguments, report: &mut Report) -> Option<Node> 
             Level::ERROR => report.advise(
                 Kind::Obstacle,
                 line,
-                "Correct the cause. The node would start, but log this error.",
+                "Correct the cause. Otherwise the start fails, or the node runs without this data.",
             ),
             _ => report.add(Kind::Warning, format_args!("The start would log: {line}")),
         }
@@ -88,26 +88,30 @@ pub(super) fn check(arguments: &Arguments, report: &mut Report) -> Option<Node> 
 
 fn report_errors(inspection: &Inspection, sources: &Sources, report: &mut Report) {
     for refused in &inspection.errors {
-        let is_elsewhere = |key: &str| {
-            let variables = sources.variable_settings();
-            sources.overrides.iter().any(|it| it.0 == key)
-                || variables.is_ok_and(|(keys, _)| keys.contains_key(key))
-        };
-        let line = |key| {
+        let line = |key: &str| {
+            let is_overridden = sources.overrides.iter().any(|it| it.0 == key);
             sources
                 .file
                 .as_ref()?
                 .line_of(key)
-                .filter(|_| !is_elsewhere(key))
+                .filter(|_| !is_overridden)
         };
-        let remedy = match (&refused.error, refused.key.as_deref()) {
-            (ConfigError::Missing { key }, _) => format!("Set {key}."),
-            (ConfigError::Variable { name, .. }, _) => format!("Correct or remove {name}."),
-            (_, Some(key)) => match line(key) {
+        let remedy = match (&refused.error, refused.key.as_deref(), &refused.variable) {
+            (ConfigError::Missing { key }, ..) => format!("Set {key}."),
+            (ConfigError::Provider { .. }, Some(key), _) if inspection.unread.iter().any(|it| it == key) => {
+                "Provide the variable, file or object that the reference names, or correct the reference.".to_owned()
+            }
+            (ConfigError::Variable { name, .. }, ..) | (.., Some(name)) => format!("Correct or remove {name}."),
+            // Its value is a copy.
+            (_, Some("broker.id"), _) if !sources.sets("broker.id") => "Correct node.id.".to_owned(),
+            (_, Some(key), _) => match line(key) {
                 Some(line) => format!("Correct or remove {key}, on line {line} of the file."),
                 None => format!("Correct or remove {key}."),
             },
-            (_, None) => "Correct the settings that the message names.".to_owned(),
+            (ConfigError::Listener(_), ..) => {
+                "Check listeners, advertised.listeners, listener.security.protocol.map and inter.broker.listener.name.".to_owned()
+            }
+            _ => "Correct the settings that the message names.".to_owned(),
         };
         report.advise(Kind::Obstacle, &refused.error, remedy);
     }
@@ -193,12 +197,21 @@ fn report_run(run: &DryRun, inspection: &Inspection, report: &mut Report) {
                 );
                 "Check log.dirs, metadata.log.dir and node.id, and that this user may write there. operate/disks.md covers lost and damaged files."
             }
+            _ if text.contains("dynamic configuration") => {
+                "Correct or delete the broker's dynamic settings with ottla configs. If the broker is stopped, use --bootstrap-controller."
+            }
             _ => "Correct the setting that the message names.",
         };
         report.advise(Kind::Obstacle, text, remedy);
     }
     for error in &run.in_use {
-        report.add(Kind::InUse, chain(error));
+        let remedy = match error {
+            StartError::Bind { .. } => {
+                "Stop that server before the start. Confirm that it has this port, with ss -ltnp for instance."
+            }
+            _ => "Stop that server before the start.",
+        };
+        report.advise(Kind::InUse, chain(error), remedy);
     }
     if run.formats {
         report.advise(

@@ -26,7 +26,7 @@ const KINDS: [(Kind, &str, &str); 6] = [
     (
         Kind::InUse,
         "in-use",
-        "In use: stop the running server before the start",
+        "In use, presumably by the running server",
     ),
     (Kind::Warning, "warning", "Warnings"),
     (Kind::NoEffect, "no-effect", "Settings without effect"),

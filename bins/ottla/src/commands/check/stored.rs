@@ -120,10 +120,13 @@ impl Stored {
                 false => "",
             };
             let text = format_args!("The dynamic broker setting {key} would be skipped{effect}.");
-            // ACLs for the builder's principals, including those that deny, would no longer match.
-            let is_unsafe = key.key.ends_with("principal.builder.class");
+            // The clients of the added listeners would be locked out.
+            let is_listener = matches!(
+                key.key.as_str(),
+                "listeners" | "listener.security.protocol.map"
+            );
             report.advise(
-                if is_unsafe {
+                if is_listener {
                     Kind::Obstacle
                 } else {
                     Kind::Warning
@@ -131,6 +134,15 @@ impl Stored {
                 text,
                 remedy,
             );
+        }
+        for fixed in config.listeners.broker_listeners() {
+            if !effective.listeners.listeners.contains(fixed) {
+                let text = format_args!(
+                    "Listener {} would not be served, since the dynamic setting listeners lacks it.",
+                    fixed.listener
+                );
+                report.advise(Kind::Warning, text, remedy);
+            }
         }
         for key in shared.keys().chain(own.keys()) {
             if let Some(reason) = effective.no_dynamic_effect(key) {
@@ -170,18 +182,24 @@ impl Stored {
         let setting = |key| config.text(key).unwrap_or_default();
         let prefix = setting("errors.deadletterqueue.topic.name.prefix");
         let creates = setting("errors.deadletterqueue.auto.create.topics.enable") == "true";
-        let is_broken = |settings: &ConfigMap| {
-            let name = settings.get("errors.deadletterqueue.topic.name");
-            name.map(|it| it.trim()).is_some_and(|name| {
-                let accepts = self.topics.get(name).map_or(creates, |it| {
-                    is_on(&it.settings, "errors.deadletterqueue.group.enable")
-                });
-                !(name.is_empty() || accepts && name.starts_with(&prefix))
-            })
+        let cause = |name: &str| match self.topics.get(name) {
+            _ if !name.starts_with(&prefix) => Some(format!("its name must begin with {prefix}")),
+            Some(topic) => (!is_on(&topic.settings, "errors.deadletterqueue.group.enable"))
+                .then(|| "it needs errors.deadletterqueue.group.enable=true".to_owned()),
+            None if !creates => Some("it does not exist".to_owned()),
+            None => config
+                .topic_policy()
+                .check_name(name)
+                .err()
+                .map(|it| it.to_string()),
         };
-        let groups = self.groups.iter().filter(|(_, it)| is_broken(it));
-        let groups: Vec<&String> = groups.map(|(name, _)| name).collect();
-        if !groups.is_empty()
+        let broken = self.groups.iter().filter_map(|(group, settings)| {
+            let topic = settings.get("errors.deadletterqueue.topic.name")?.trim();
+            let cause = cause(topic).filter(|_| !topic.is_empty())?;
+            Some(format!("{group} (topic {topic}: {cause})"))
+        });
+        let broken = Vec::from_iter(broken);
+        if !broken.is_empty()
             && self
                 .features
                 .get("share.version")
@@ -192,9 +210,9 @@ impl Stored {
                 format_args!(
                     "These share groups cannot write their dead letters: {}. Apache Kafka drops the letters. Ottla \
                      keeps the records waiting, which eventually stops their partitions.",
-                    some_of(&groups)
+                    some_of(&broken)
                 ),
-                "Create their topics as guide/dead-letters.md describes, or delete errors.deadletterqueue.topic.name.",
+                "Correct the topics as guide/dead-letters.md describes, or delete errors.deadletterqueue.topic.name.",
             );
         }
     }

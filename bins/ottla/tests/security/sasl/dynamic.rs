@@ -111,7 +111,7 @@ fn a_change_that_the_node_cannot_apply_is_refused() {
         ),
         (
             any.replace("PLAINTEXT:PLAINTEXT", "PLAINTEXT:SSL"),
-            "connects the nodes",
+            "in the static configuration",
         ),
         (
             "listeners=PLAINTEXT://127.0.0.1:0".to_owned(),
@@ -139,4 +139,83 @@ fn a_stored_listener_whose_port_is_taken_does_not_stop_the_start() {
     assert!(set(&server, "num.replica.fetchers=2").0);
     server.wait_for(&format!("Listening on NEW://{new}"));
     assert!(log_in(new, "alice").is_some());
+}
+
+#[test]
+fn stored_listeners_do_not_undo_an_edit_of_the_file() {
+    let (server, new) = (start(TempDir::new().unwrap()), server::free_address());
+    assert!(
+        set(
+            &server,
+            &(with_listener(&new.to_string()) + &users("user_alice=pencil"))
+        )
+        .0
+    );
+    let directory = server.stop();
+    let mut command = server::command(directory.path(), "127.0.0.1:0");
+    command.args(
+        super::settings(&[])
+            .iter()
+            .map(|it| format!("--override={it}")),
+    );
+    let (code, findings) = server::check(&command, &[]);
+    assert_eq!(code, 3, "{findings:#?}");
+    let server = Server::spawn(command, directory);
+    server.wait_for("Skipped invalid settings");
+    assert!(
+        !Peer::open(server.address()).is_served() && log_in(server.address(), "alice").is_some()
+    );
+}
+
+#[test]
+fn a_listener_whose_stored_settings_are_unusable_is_not_served_with_the_static_ones() {
+    let (directory, address) = (TempDir::new().unwrap(), server::free_address());
+    let fixed = with_listener(&address.to_string()) + &users("user_alice=pencil");
+    let command = |directory: &TempDir, more: &str| {
+        let mut command = server::command(directory.path(), "127.0.0.1:0");
+        command.args(
+            fixed
+                .lines()
+                .chain(more.lines())
+                .map(|it| format!("--override={it}")),
+        );
+        command
+    };
+    let scram = format!(
+        "listener.name.new.scram-sha-256.sasl.jaas.config={PACKAGE}.scram.ScramLoginModule required;"
+    );
+    let server = Server::spawn(command(&directory, &scram), directory);
+    let (is_done, said) = set(
+        &server,
+        "listener.name.new.sasl.enabled.mechanisms=SCRAM-SHA-256",
+    );
+    assert!(is_done, "{said}");
+    let directory = server.stop();
+    let without_scram = command(&directory, "");
+    assert_eq!(server::check(&without_scram, &[]).0, 3);
+    let server = Server::spawn(without_scram, directory);
+    server.wait_for("Listener NEW is not served");
+    assert!(TcpStream::connect(address).is_err());
+}
+
+#[test]
+fn a_broker_keeps_an_inter_broker_login_that_it_accepts() {
+    let server = super::start(&[]);
+    let login = format!("{PACKAGE}.plain.PlainLoginModule required username=alice");
+    let client = format!(
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config={login} password=pencil;"
+    );
+    write(server.directory(), "client.txt", &client);
+    let entry = format!(
+        "listener.name.plaintext.plain.sasl.jaas.config={login} password=typo user_alice=pencil;"
+    );
+    write(server.directory(), "change.txt", &entry);
+    let (is_done, said) = configs(
+        &server,
+        "--command-config client.txt --alter --add-config-file change.txt",
+    );
+    assert!(
+        !is_done && said.contains("own username and password"),
+        "{said}"
+    );
 }
