@@ -125,6 +125,14 @@ fn a_damaged_or_missing_partition_is_an_obstacle() {
         .0,
         Some(0)
     );
+    let produce = "--topic t --num-records 1 --record-size 1 --throughput -1";
+    assert_eq!(
+        ottla(&format!(
+            "producer-perf-test --bootstrap-server {address} {produce}"
+        ))
+        .0,
+        Some(0)
+    );
     let directory = server.stop();
     let (command, partition) = (
         server::command(directory.path(), "127.0.0.1:0"),

@@ -29,6 +29,23 @@ pub(super) fn check(node: &Node, image: &Image) -> Result<(), StartError> {
         return Ok(());
     }
     let strays = directories.mark_strays(image, node.node_id())?;
+    let (only, copied): (Vec<_>, Vec<_>) = directories
+        .find_lost(image)
+        .into_iter()
+        .partition(|it| it.1);
+    if let Some((first, _)) = only.first() {
+        error!(
+            "{} partition(s) would stay offline, such as {first}, since the files of their only replica are missing. \
+             Mount the disk or put the directories back; operate/disks.md covers a real loss",
+            only.len()
+        );
+    }
+    if let Some((first, _)) = copied.first() {
+        warn!(
+            "The files of {} replica(s) are missing, such as {first}. If a disk is not mounted, mount it",
+            copied.len()
+        );
+    }
     if let Some(first) = strays.first() {
         warn!(
             "{} directories belong to no partition of this node in its metadata log, and are set aside, such as {}",

@@ -195,7 +195,7 @@ fn report_run(run: &DryRun, inspection: &Inspection, report: &mut Report) {
                     Kind::NotChecked,
                     "The rest of the log directories, after their first obstacle.",
                 );
-                "Check log.dirs, metadata.log.dir and node.id, and that this user may write there. operate/disks.md covers lost and damaged files."
+                "Check log.dirs, metadata.log.dir, node.id and the permissions. For a damaged file, see reference/bad-input.md."
             }
             _ if text.contains("dynamic configuration") => {
                 "Correct or delete the broker's dynamic settings with ottla configs. If the broker is stopped, use --bootstrap-controller."

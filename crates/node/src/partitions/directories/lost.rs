@@ -67,6 +67,24 @@ impl Directories {
         }
     }
 
+    /// The replicas of the first `image` whose logs are lost, each with whether it is the only one. It takes the
+    /// decisions of a start, so call it only on directories that will not be served.
+    pub fn find_lost(&self, image: &Image) -> Vec<(TopicPartition, bool)> {
+        self.begin_image(image);
+        let partitions = image.topics().partitions();
+        let own = partitions.filter(|(.., record)| record.replicas.contains(&self.node));
+        let lost = own.filter_map(|(topic, partition, record)| {
+            let name = TopicPartition {
+                topic: topic.name.clone(),
+                partition,
+            };
+            let is_lost = !self.may_host(&name, topic.id, record)
+                && self.lost.lock().held.contains_key(&(topic.id, partition));
+            is_lost.then_some((name, record.replicas.len() == 1))
+        });
+        lost.collect()
+    }
+
     /// Whether the log of a replica may be opened or created now. If not, a later change of the partition or the next
     /// start decides again.
     pub(crate) fn may_host(
