@@ -81,8 +81,6 @@ causes! {
     Unassigned = "unassigned",
     /// A committed offset does not advance.
     Stalled = "stalled",
-    /// A share group stands still, and has a dead-letter topic.
-    DeadLetters = "dead-letters",
     /// A member has not committed any offset for its partition.
     NoCommits = "no-commits",
     /// Records arrive at least as fast as the group consumes them.
@@ -157,6 +155,8 @@ causes! {
     CertificateExpiring = "certificate-expiring",
     /// The group belongs to a mirror, whose lag it does not show.
     Mirror = "mirror",
+    /// A share group stands still, and has a dead-letter topic.
+    DeadLetters = "dead-letters",
 }
 
 impl Diagnosis {
