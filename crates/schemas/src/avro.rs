@@ -1,0 +1,9 @@
+//! The format avro.
+
+use std::sync::Arc;
+
+use crate::{Import, SchemaError, schema::Parsed};
+
+pub(crate) fn parse(_text: &str, _imports: &[Import<'_>]) -> Result<Arc<dyn Parsed>, SchemaError> {
+    Err(SchemaError::new("This format is not supported"))
+}

@@ -1,0 +1,30 @@
+//! Avro, JSON Schema and Protobuf, as Confluent's schema registry treats them.
+//!
+//! [`Schema`] parses, prints and compares schemas, and converts records to and from JSON. [`wire`] finds the schema id of a
+//! record. The crate does no I/O: a schema never causes a file or a URL to be read. Each format is a Cargo feature.
+//!
+//! ```
+//! # #[cfg(feature = "avro")] {
+//! use ottla_schemas::{Format, Schema};
+//!
+//! let text = r#"{"type": "record", "name": "Order", "fields": [{"name": "amount", "type": "int"}]}"#;
+//! let schema = Schema::parse(Format::Avro, text, &[])?;
+//! let data = schema.encode(&[], r#"{"amount": 3}"#)?;
+//! assert_eq!(schema.decode(&[], &data)?["amount"], 3);
+//! # }
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+
+#[cfg(feature = "avro")]
+mod avro;
+mod error;
+#[cfg(feature = "json")]
+mod json;
+pub mod limits;
+#[cfg(feature = "protobuf")]
+mod protobuf;
+mod schema;
+pub mod wire;
+
+pub use error::{DataError, SchemaError};
+pub use schema::{Format, Import, Policy, Schema};
