@@ -27,4 +27,6 @@ mod schema;
 pub mod wire;
 
 pub use error::{DataError, SchemaError};
+#[cfg(feature = "protobuf")]
+pub use protobuf::decode_protobuf_fields;
 pub use schema::{Format, Import, Policy, Schema};

@@ -1,6 +1,11 @@
 //! The format protobuf.
 
+mod binary;
+mod schemaless;
+
 use std::sync::Arc;
+
+pub use schemaless::decode_protobuf_fields;
 
 use crate::{Import, SchemaError, schema::Parsed};
 
