@@ -20,3 +20,29 @@ pub const DATA_DEPTH: usize = 100;
 
 /// The number of values in one record that is converted to or from JSON.
 pub const DATA_VALUES: usize = 1_000_000;
+
+/// The subschemas that a JSON schema can reach, including those of its references.
+pub const JSON_SUBSCHEMAS: usize = 100_000;
+
+/// The documents and the subschemas with their own `$id` in a JSON schema and its references.
+pub const JSON_IDS: usize = 10_000;
+
+/// The length of a resolved `$id` or `$ref`, without its fragment.
+pub const JSON_URI_BYTES: usize = 2_048;
+
+/// The total length of the different regular expressions in a JSON schema and its references.
+pub const JSON_PATTERN_BYTES: usize = 200_000;
+
+/// The incompatibilities that one comparison of JSON schemas reports.
+pub const JSON_FINDINGS: usize = 100;
+
+/// The steps that the check of any record against a JSON schema may take.
+///
+/// A step is one subschema applied to one value, 16 bytes of text, or 4 moves of a regular expression.
+pub const JSON_CHECK_STEPS: usize = 100_000;
+
+/// The further [steps](JSON_CHECK_STEPS) for each byte of the record.
+pub const JSON_CHECK_STEPS_PER_BYTE: usize = 50;
+
+/// The subschemas of a JSON schema that are applied within each other to one record. Each `$ref` counts.
+pub const JSON_CHECK_DEPTH: usize = 600;
