@@ -2,4 +2,5 @@
 //! through `ottla-client`, so it also works with Apache Kafka.
 
 pub mod records;
+pub mod schemas;
 pub mod units;

@@ -28,6 +28,7 @@
 
 mod batches;
 mod cursor;
+mod decoding;
 mod filter;
 mod lane;
 mod problems;

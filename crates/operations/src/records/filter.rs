@@ -6,9 +6,11 @@ use ottla_client::RecordView;
 use regex::bytes::{Regex, RegexBuilder};
 
 use super::{
+    decoding::Lazy,
     query::{Query, Seen},
     unexamined::Reason,
 };
+use crate::schemas::{DecodeError, Part};
 
 const MAX_QUERY_BYTES: usize = 1000;
 /// The most memory for a compiled expression. Matching takes time in proportion to it.
@@ -158,16 +160,33 @@ impl Filter {
         }
     }
 
-    pub(super) fn matches(&self, record: &RecordView<'_>, seen: &mut Seen) -> Result<bool, Reason> {
-        if (self.times.as_ref()).is_some_and(|times| !times.contains(&record.timestamp)) {
+    /// Whether the timestamp is within the filter's times.
+    pub(super) fn is_in_time(&self, record: &RecordView<'_>) -> bool {
+        (self.times.as_ref()).is_none_or(|times| times.contains(&record.timestamp))
+    }
+
+    pub(super) fn matches(&self, record: &Lazy<'_>, seen: &mut Seen) -> Result<bool, Reason> {
+        let view = record.view;
+        if !self.is_in_time(view) {
             return Ok(false);
         }
-        Ok(match &self.condition {
-            Condition::All => true,
-            Condition::ExactKey(key) => record.key == Some(key),
-            Condition::Json(query) => match record.value {
-                Some(value) => query.matches(value, seen)?,
-                None => false,
+        match &self.condition {
+            Condition::All => Ok(true),
+            Condition::ExactKey(key) if view.key == Some(key) => Ok(true),
+            Condition::ExactKey(key) => match record.get(Part::Key) {
+                Some(Ok(decoded)) => Ok(decoded.text.as_bytes() == key
+                    || serde_json::from_str::<String>(&decoded.text)
+                        .is_ok_and(|text| text.as_bytes() == key)),
+                Some(Err(error)) => Err(reason(error)),
+                None => Ok(false),
+            },
+            Condition::Json(query) => match (record.get(Part::Value), view.value) {
+                (Some(Ok(it)), _) => {
+                    query.matches_avro(it.text.as_bytes(), it.branches.as_deref(), seen)
+                }
+                (Some(Err(error)), _) => Err(reason(error)),
+                (None, Some(value)) => query.matches(value, seen),
+                (None, None) => Ok(false),
             },
             Condition::Pattern {
                 regex,
@@ -175,17 +194,33 @@ impl Filter {
                 in_value,
                 in_headers,
             } => {
-                let found = |bytes: Option<&[u8]>| bytes.is_some_and(|it| regex.is_match(it));
-                let mut headers = record.headers;
-                (*in_key && found(record.key))
-                    || (*in_value && found(record.value))
+                let mut failure = None;
+                let mut found = |part, bytes: Option<&[u8]>| {
+                    match record.get(part) {
+                        Some(Ok(decoded)) => return regex.is_match(decoded.text.as_bytes()),
+                        Some(Err(error)) => failure = Some(reason(error)),
+                        None => {}
+                    }
+                    bytes.is_some_and(|it| regex.is_match(it))
+                };
+                let mut headers = view.headers;
+                let is_found = (*in_key && found(Part::Key, view.key))
+                    || (*in_value && found(Part::Value, view.value))
                     || (*in_headers
                         && headers.any(|header| match header.value {
                             Some(value) => regex.is_match(&[header.key, value].join(&b'=')),
                             None => regex.is_match(header.key),
-                        }))
+                        }));
+                failure.filter(|_| !is_found).map_or(Ok(is_found), Err)
             }
-        })
+        }
+    }
+}
+
+const fn reason(error: &DecodeError) -> Reason {
+    match error.lacks_schema() {
+        true => Reason::NoSchema,
+        false => Reason::Undecodable,
     }
 }
 
@@ -278,7 +313,7 @@ mod tests {
         ] {
             let matches = new(kind, query)
                 .unwrap()
-                .matches(&record, &mut Seen::default());
+                .matches(&Lazy::new(&record, None), &mut Seen::default());
             assert_eq!(matches, Ok(expected), "{kind} {query}");
         }
     }

@@ -12,12 +12,13 @@ use tokio::time::Instant;
 
 use super::{
     batches::{self, MAX_BATCH_BYTES, Transactions},
+    decoding::{Lazy, Needed, Schemas},
     filter::Filter,
     problems::Problems,
     query::Seen,
     record::{Borrowed, Keep, Marks, Record, Transaction},
     source::{Fetched, Want},
-    unexamined::{Runs, Unexamined},
+    unexamined::{Reason, Runs, Unexamined},
 };
 
 const MAX_FETCH_BYTES: i32 = 2 << 20;
@@ -64,6 +65,9 @@ impl Range {
 pub(super) struct Shared {
     pub(super) direction: Direction,
     pub(super) filter: Filter,
+    pub(super) schemas: Option<Schemas>,
+    /// The schema for which a lane has stopped in the middle of a response.
+    pub(super) needed: Option<Needed>,
     pub(super) keep: Keep,
     pub(super) shows_aborted: bool,
     /// The most records, and bytes, that a lane holds. It can always hold one record.
@@ -85,12 +89,32 @@ impl Shared {
         self.deadline.is_some_and(|it| Instant::now() >= it)
     }
 
-    fn copy(&self, borrowed: Borrowed<'_>, partition: i32) -> Record {
-        let mut record = borrowed.to_record(partition, self.keep);
-        if let (Keep::Preview, Some(value)) = (self.keep, borrowed.view.value) {
-            record.marks = Marks::new(value, self.filter.marks_in_value(value));
+    /// A copy of `borrowed` if it matches.
+    fn select(&mut self, borrowed: Borrowed<'_>, partition: i32) -> Result<Option<Record>, Reason> {
+        let lazy = Lazy::new(&borrowed.view, self.schemas.as_ref());
+        if !self.filter.matches(&lazy, &mut self.seen)? {
+            return Ok(None);
         }
-        record
+        let mut record = borrowed.to_record(partition, self.keep);
+        (record.decoded_key, record.decoded_value) = lazy.finish();
+        if self.keep == Keep::Preview {
+            let value = match &record.decoded_value {
+                Some(Ok(decoded)) => Some(decoded.text.as_bytes()),
+                _ => borrowed.view.value,
+            };
+            if let Some(value) = value {
+                record.marks = Marks::new(value, self.filter.marks_in_value(value));
+            }
+            record.clip_decoded();
+        }
+        Ok(Some(record))
+    }
+
+    /// Notes the schema that `record` needs, and says whether the lane has to wait for it.
+    fn must_wait(&mut self, record: &Borrowed<'_>) -> bool {
+        let schemas = (self.schemas.as_ref()).filter(|_| self.filter.is_in_time(&record.view));
+        self.needed = schemas.and_then(|it| it.missing(&record.view));
+        self.needed.is_some()
     }
 }
 
@@ -103,7 +127,7 @@ struct Queue {
 
 impl Queue {
     fn push(&mut self, record: Record) {
-        self.bytes += record.content.weight();
+        self.bytes += record.weight();
         self.records.push_back(record);
     }
 
@@ -112,7 +136,7 @@ impl Queue {
             Direction::Forward => self.records.pop_front(),
             Direction::Backward => self.records.pop_back(),
         }?;
-        self.bytes -= record.content.weight();
+        self.bytes -= record.weight();
         Some(record)
     }
 }
@@ -228,6 +252,8 @@ impl Lane {
     }
 
     /// Takes the response to `want`, and says whether the lane has made progress.
+    ///
+    /// If it sets [`Shared::needed`], [`Self::resume`] takes the rest of the response.
     pub(super) fn take(&mut self, want: Want, fetched: &Fetched, shared: &mut Shared) -> bool {
         self.count_unexamined(shared.direction, &mut shared.unexamined);
         self.unexamined = Runs::default();
@@ -242,6 +268,11 @@ impl Lane {
                 bytes: 0,
             });
         }
+        self.resume(want, fetched, shared)
+    }
+
+    /// Takes the response to `want` from the lane's position on.
+    pub(super) fn resume(&mut self, want: Want, fetched: &Fetched, shared: &mut Shared) -> bool {
         let reached = match fetched {
             Fetched::Batches { bytes, aborted } => self.decode(want, bytes, aborted, shared),
             Fetched::GapUntil(offset) => *offset,
@@ -253,6 +284,13 @@ impl Lane {
                 return true;
             }
         };
+        if shared.needed.is_some() {
+            match &mut self.window {
+                Some(window) => window.at = reached,
+                None => self.rest.low = reached,
+            }
+            return true;
+        }
         if reached <= want.offset {
             // The next batch is larger than the request allowed, or the response was full.
             self.fetch_bytes = self.fetch_bytes.saturating_mul(4).min(MAX_FETCH_BYTES);
@@ -305,7 +343,8 @@ impl Lane {
         shared: &mut Shared,
     ) -> i64 {
         let mut transactions = Transactions::new(aborted, want.is_stable);
-        let (mut reached, mut decoded) = (want.offset, 0);
+        let start = self.want(shared.direction).offset;
+        let (mut reached, mut decoded) = (start, 0);
         for batch in any_batches(bytes) {
             let outcome = batch.and_then(|batch| {
                 let outcome = transactions.outcome(&batch, &mut shared.decompressor)?;
@@ -320,6 +359,10 @@ impl Lane {
                     break;
                 }
             };
+            if start > want.offset && batch.header().last_offset().0 < start {
+                // The batch was examined before the lane stopped for a schema.
+                continue;
+            }
             if let AnyBatch::V2(batch) = &batch {
                 let base = batch.base_offset().0;
                 if base >= self.rest.high {
@@ -356,7 +399,7 @@ impl Lane {
     }
 
     /// Examines the records of `batch` from offset `from`. Returns their size, and the offset at
-    /// which to continue if the lane became full.
+    /// which to continue if the lane became full or needs a schema.
     fn examine(
         &mut self,
         batch: &AnyBatch<'_>,
@@ -369,11 +412,15 @@ impl Lane {
         let result = batches::for_each(batch, transaction, &mut decompressor, |record| {
             size += record.view.size_in_bytes;
             let offset = record.view.offset.0;
-            if (from..self.rest.high).contains(&offset) && !self.offer(record, shared) {
-                stopped_at = Some(offset + 1);
-                return ControlFlow::Break(());
+            if !(from..self.rest.high).contains(&offset) {
+                return ControlFlow::Continue(());
             }
-            ControlFlow::Continue(())
+            if shared.must_wait(&record) {
+                stopped_at = Some(offset);
+            } else if !self.offer(record, shared) {
+                stopped_at = Some(offset + 1);
+            }
+            stopped_at.map_or(ControlFlow::Continue(()), |_| ControlFlow::Break(()))
         });
         shared.decompressor = decompressor;
         if let Err(reason) = result {
@@ -389,15 +436,16 @@ impl Lane {
     /// Keeps `record` if it matches, and says whether the lane takes more.
     fn offer(&mut self, record: Borrowed<'_>, shared: &mut Shared) -> bool {
         let timestamp = record.view.timestamp;
-        let matches = shared.filter.matches(&record.view, &mut shared.seen);
-        if let Err(reason) = matches {
+        let selected = shared.select(record, self.rest.partition);
+        if let Err(reason) = selected {
             let window = self.window.as_mut().map(|it| &mut it.unexamined);
             let runs = window.unwrap_or(&mut self.unexamined);
             runs.push(record.view.offset.0, reason);
         }
-        let kept = (matches == Ok(true)).then(|| shared.copy(record, self.rest.partition));
-        // A JSON query can take far longer on a response than the fetch did.
-        let has_time = shared.filter.query().is_none() || !shared.is_late();
+        let kept = selected.unwrap_or_default();
+        // A JSON query or a decoder can take far longer on a response than the fetch did.
+        let is_quick = shared.filter.query().is_none() && shared.schemas.is_none();
+        let has_time = is_quick || !shared.is_late();
         let Some(window) = &mut self.window else {
             self.frontier = Some(timestamp);
             kept.into_iter().for_each(|kept| self.ready.push(kept));

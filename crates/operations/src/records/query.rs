@@ -19,6 +19,7 @@ use serde_json::Value;
 
 use self::{document::Document, literal::Test, path::Path};
 use super::{filter::MAX_MARKS, unexamined::Reason};
+use crate::schemas::unions::Branches;
 
 /// A path, and the test that one of its values must pass.
 #[derive(Clone, Debug)]
@@ -101,10 +102,32 @@ impl Query {
     }
 
     pub(super) fn matches(&self, bytes: &[u8], seen: &mut Seen) -> Result<bool, Reason> {
+        self.matches_avro(bytes, None, seen)
+    }
+
+    /// Like [`Self::matches`], but a path without a filter may leave out the names of union `branches`.
+    pub(super) fn matches_avro(
+        &self,
+        bytes: &[u8],
+        branches: Option<&Branches>,
+        seen: &mut Seen,
+    ) -> Result<bool, Reason> {
         let document = Document::parse(bytes)?;
+        let stripped = branches.filter(|it| !it.is_empty()).map(|branches| {
+            let mut stripped = document.clone();
+            branches.strip(&mut stripped.wrapped);
+            stripped
+        });
+        let evaluate = |comparison: &Comparison| {
+            let stripped = stripped.as_ref().filter(|_| !comparison.path.has_filter());
+            match stripped.map(|it| comparison.evaluate(it, &mut |_| {})) {
+                None | Some(Ok(None)) => comparison.evaluate(&document, &mut |_| {}),
+                Some(result) => result,
+            }
+        };
         let mut results = 0;
         for (index, comparison) in self.comparisons.iter().enumerate() {
-            if let Some(result) = comparison.evaluate(&document, &mut |_| {})? {
+            if let Some(result) = evaluate(comparison)? {
                 seen.paths |= 1 << index;
                 results |= u64::from(result) << index;
             }
@@ -114,7 +137,7 @@ impl Query {
             return Ok(true);
         }
         if let Some(verbatim) = &self.verbatim
-            && verbatim.evaluate(&document, &mut |_| {})? == Some(true)
+            && evaluate(verbatim)? == Some(true)
         {
             seen.paths = u64::MAX;
             return Ok(true);

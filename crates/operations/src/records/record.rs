@@ -7,6 +7,8 @@ use ottla_client::{RecordView, TimestampType};
 use ottla_types::{Saturate, text::Escaped};
 use serde_json::{Value, json};
 
+use crate::schemas::{Decoded, Decoding, SchemaId};
+
 /// Bytes of a key or value that a list keeps.
 const PREVIEW_BYTES: usize = 1024;
 /// Bytes before and after the first match that a list keeps.
@@ -107,8 +109,12 @@ pub struct Record {
     pub value_len: usize,
     /// The full number of headers.
     pub header_count: usize,
-    /// The matches in the value, if the scan keeps previews.
+    /// The matches in the value, or in its decoded text if it has one, if the scan keeps previews.
     pub marks: Marks,
+    /// The key as a [`Decoder`](crate::schemas::Decoder) has read it.
+    pub decoded_key: Decoding,
+    /// The value as a [`Decoder`](crate::schemas::Decoder) has read it.
+    pub decoded_value: Decoding,
 }
 
 /// The places at which a value matches a search.
@@ -159,6 +165,33 @@ impl Record {
             header_count: content.headers.len(),
             content,
             marks: Marks::default(),
+            decoded_key: None,
+            decoded_value: None,
+        }
+    }
+
+    /// The approximate size in memory.
+    pub fn weight(&self) -> usize {
+        let weight = |decoding: &Decoding| match decoding {
+            Some(Ok(it)) => {
+                let name = it.schema.as_ref().and_then(|it| it.name.as_ref());
+                it.text.len() + name.map_or(0, String::len)
+            }
+            Some(Err(error)) => error.weight(),
+            None => 0,
+        };
+        self.content.weight() + weight(&self.decoded_key) + weight(&self.decoded_value)
+    }
+
+    /// Clips the decoded texts to the size of a preview.
+    pub(super) fn clip_decoded(&mut self) {
+        for decoding in [&mut self.decoded_key, &mut self.decoded_value] {
+            if let Some(Ok(Decoded { text, .. })) = decoding {
+                let is_end = |at: &usize| text.is_char_boundary(*at);
+                let end = (0..=PREVIEW_BYTES).rev().find(is_end);
+                text.truncate(end.unwrap_or_default());
+                text.shrink_to_fit();
+            }
         }
     }
 
@@ -186,12 +219,15 @@ impl Record {
 
     /// The record as a line of JSON, with its line end. A key, value or header is `null`, a string,
     /// or `{"base64": "..."}` if it is not UTF-8.
+    ///
+    /// A decoded key or value adds `decodedKey` or `decodedValue`, with the members `format` and `data`, and `schemaId` or
+    /// `schemaGuid` if it has a schema. If decoding has failed, the only member is `error`.
     pub fn json_line(&self, topic: &str) -> String {
         let content = &self.content;
         let headers = content.headers.iter().map(|(name, value)| {
             json!({"key": lossless(Some(name)), "value": lossless(value.as_deref())})
         });
-        let document = json!({
+        let mut document = json!({
             "topic": topic,
             "partition": self.partition,
             "offset": self.offset,
@@ -202,9 +238,33 @@ impl Record {
             "value": lossless(content.value.as_deref()),
             "headers": headers.collect::<Value>(),
         });
+        for (name, decoding) in [
+            ("decodedKey", &self.decoded_key),
+            ("decodedValue", &self.decoded_value),
+        ] {
+            match decoding {
+                Some(Ok(decoded)) => document[name] = decoded_json(decoded),
+                Some(Err(error)) => document[name] = json!({"error": error.to_string()}),
+                None => {}
+            }
+        }
         // The escapes are those of JSON, and keep a record from acting on a terminal.
         format!("{}\n", Escaped(document))
     }
+}
+
+fn decoded_json(decoded: &Decoded) -> Value {
+    let mut document = json!({"format": decoded.reading.name()});
+    if let Some(schema) = &decoded.schema {
+        document["format"] = schema.format.name().to_lowercase().into();
+        match schema.id {
+            SchemaId::Number(id) => document["schemaId"] = id.into(),
+            guid => document["schemaGuid"] = guid.to_string().into(),
+        }
+    }
+    let json = (decoded.is_json()).then(|| serde_json::from_str(&decoded.text).ok());
+    document["data"] = json.flatten().unwrap_or_else(|| json!(decoded.text));
+    document
 }
 
 fn lossless(bytes: Option<&[u8]>) -> Value {
@@ -250,6 +310,8 @@ impl Borrowed<'_> {
             value_len: view.value.map_or(0, <[u8]>::len),
             header_count: view.headers.count_left().saturate(),
             marks: Marks::default(),
+            decoded_key: None,
+            decoded_value: None,
         }
     }
 }

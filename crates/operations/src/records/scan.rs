@@ -14,14 +14,16 @@ use tokio::time::{Instant, timeout_at};
 use super::{
     batches::MAX_BATCH_BYTES,
     cursor::Cursor,
+    decoding::Schemas,
     filter::Filter,
     lane::{Direction, Lane, Range, Shared},
     problems::Problems,
     query::Seen,
     record::{Keep, Record},
-    source::{Source, Want},
+    source::{Fetched, Source, Want},
     unexamined::Unexamined,
 };
+use crate::schemas::Decoder;
 
 /// Once its lanes hold this many bytes, a scan returns records without waiting for the other lanes.
 const MAX_HELD_BYTES: usize = 32 << 20;
@@ -29,6 +31,8 @@ const MAX_HELD_BYTES: usize = 32 << 20;
 const MAX_ROUND_BYTES: u64 = 64 << 20;
 /// Attempts at a partition that keeps failing with retriable errors.
 const ATTEMPTS: u32 = 4;
+/// The most reasons that are kept for schemas that could not be loaded.
+const MAX_SCHEMA_FAILURES: usize = 3;
 
 /// The limits of a scan.
 #[derive(Clone, Copy, Debug)]
@@ -63,6 +67,8 @@ pub struct Plan {
     pub direction: Direction,
     /// The condition that they must meet.
     pub filter: Filter,
+    /// The decoder of keys and values. The filter sees the decoded text in place of the bytes.
+    pub decoder: Option<Decoder>,
     /// The part of each record to copy.
     pub keep: Keep,
     /// Whether to return the records of aborted transactions.
@@ -80,6 +86,7 @@ impl Plan {
             ranges,
             direction,
             filter: Filter::default(),
+            decoder: None,
             keep: Keep::Whole,
             shows_aborted: false,
             problems: Problems::default(),
@@ -130,6 +137,8 @@ pub struct Outcome {
     pub problems: Vec<String>,
     /// The records between `start` and `end` that were read, but could not be examined.
     pub unexamined: Unexamined,
+    /// Sentences about the first schemas that could not be loaded.
+    pub schema_failures: Vec<String>,
 }
 
 /// The place of a lane in the merge: the lowest comes first. At equal times, a lane with a record
@@ -150,6 +159,8 @@ pub struct Scan<S> {
     returned: usize,
     rounds: u64,
     offsets: u64,
+    /// The first reasons why schemas could not be loaded.
+    schema_failures: Vec<String>,
 }
 
 impl<S> fmt::Debug for Scan<S> {
@@ -180,6 +191,8 @@ impl<S: Source> Scan<S> {
             shared: Shared {
                 direction: plan.direction,
                 filter: plan.filter,
+                schemas: plan.decoder.map(Schemas::new),
+                needed: None,
                 keep: plan.keep,
                 shows_aborted: plan.shows_aborted,
                 depth,
@@ -198,6 +211,7 @@ impl<S: Source> Scan<S> {
             returned: 0,
             rounds: 0,
             offsets: 0,
+            schema_failures: Vec::new(),
         };
         scan.offsets = scan.offsets_left();
         scan.reorder();
@@ -242,7 +256,7 @@ impl<S: Source> Scan<S> {
         let Some(record) = record else {
             return Ok(Step::Progress);
         };
-        self.held_bytes -= record.content.weight();
+        self.held_bytes -= record.weight();
         self.returned += 1;
         if self.order.is_empty() {
             // Lanes may have been left out while the memory was full.
@@ -258,7 +272,7 @@ impl<S: Source> Scan<S> {
         let stop = loop {
             match self.step().await? {
                 Step::Record(record) => {
-                    bytes += record.content.weight();
+                    bytes += record.weight();
                     records.push(record);
                     if bytes >= max_bytes && self.offsets_left() > 0 {
                         break Stop::Bytes;
@@ -275,6 +289,7 @@ impl<S: Source> Scan<S> {
             end: self.cursor(),
             problems: self.problems(),
             unexamined: self.unexamined(),
+            schema_failures: self.schema_failures,
         })
     }
 
@@ -309,6 +324,11 @@ impl<S: Source> Scan<S> {
             lane.count_unexamined(self.shared.direction, &mut sum);
         }
         sum
+    }
+
+    /// Sentences about the first schemas that could not be loaded.
+    pub fn schema_failures(&self) -> &[String] {
+        &self.schema_failures
     }
 
     /// The paths of a JSON query that no record has had so far, which may be mistyped.
@@ -370,12 +390,12 @@ impl<S: Source> Scan<S> {
             }
             let lane = &mut self.lanes[index];
             self.held_bytes -= lane.held_bytes();
-            match result {
-                Ok(fetched) if lane.take(want, &fetched, &mut self.shared) => {
+            match &result {
+                Ok(fetched) if lane.take(want, fetched, &mut self.shared) => {
                     (lane.errors, lane.served, has_progress) = (0, self.rounds, true);
                 }
                 Ok(_) => {}
-                Err(error) if is_refusal(&error) => return Err(error),
+                Err(error) if is_refusal(error) => return result.map(drop),
                 Err(error) if error.is_retriable() && lane.errors + 1 < ATTEMPTS => {
                     lane.errors += 1;
                     must_recover = true;
@@ -387,6 +407,9 @@ impl<S: Source> Scan<S> {
                 }
             }
             self.held_bytes += lane.held_bytes();
+            if let Ok(fetched) = &result {
+                self.load_schemas(index, want, fetched).await;
+            }
             // Decoding takes long enough to delay the other requests on this thread.
             tokio::task::yield_now().await;
         }
@@ -394,6 +417,25 @@ impl<S: Source> Scan<S> {
             self.source.recover().await?;
         }
         Ok(())
+    }
+
+    /// Loads each schema for which a lane stops, and lets it take the rest of its response.
+    async fn load_schemas(&mut self, index: usize, want: Want, fetched: &Fetched) {
+        while let Some(needed) = self.shared.needed.take()
+            && let Some(schemas) = &mut self.shared.schemas
+        {
+            if let Some(failure) = schemas.load(needed).await.map(|it| it.to_string())
+                && self.schema_failures.len() < MAX_SCHEMA_FAILURES
+                && !self.schema_failures.contains(&failure)
+            {
+                self.schema_failures.push(failure);
+            }
+            let lane = &mut self.lanes[index];
+            self.held_bytes -= lane.held_bytes();
+            lane.resume(want, fetched, &mut self.shared);
+            self.held_bytes += lane.held_bytes();
+            tokio::task::yield_now().await;
+        }
     }
 }
 

@@ -136,6 +136,7 @@ impl Broker {
             ranges: ranges.collect(),
             direction,
             filter: Filter::default(),
+            decoder: None,
             keep: Keep::Whole,
             shows_aborted: false,
             problems: Problems::default(),

@@ -15,6 +15,8 @@ pub(super) enum Reason {
     OnlyMember,
     PartOfValue,
     DateAndNumber,
+    NoSchema,
+    Undecodable,
 }
 
 impl Reason {
@@ -32,6 +34,8 @@ impl Reason {
                 "the field equals a part of a value with \"and\" or \"or\"; write a whole condition after that word, or put the value in quotes"
             }
             Self::DateAndNumber => "the field is a number, which cannot be compared with a date",
+            Self::NoSchema => "the schema of the key or value is not available",
+            Self::Undecodable => "the key or value does not fit its schema or format",
             Self::Rounded => "whole numbers of more than 64 bits cannot be compared exactly",
         }
     }

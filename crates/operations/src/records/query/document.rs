@@ -13,6 +13,7 @@ pub(super) const MAX_VALUES: u64 = 500_000;
 /// The deepest nesting. The text of [`Reason::TooDeep`] repeats it.
 pub(super) const MAX_DEPTH: u64 = 100;
 
+#[derive(Clone)]
 pub(super) struct Document {
     /// An array whose only element is the value, so that a filter can test the value itself.
     pub(super) wrapped: Value,

@@ -1,0 +1,295 @@
+//! The keys and values of one topic as text.
+
+use std::sync::Arc;
+
+use ottla_client::RecordView;
+use ottla_schemas::{
+    Format,
+    wire::{Framed, KEY_HEADER, SchemaId, VALUE_HEADER},
+};
+use ottla_types::text::Escaped;
+
+use super::{Codec, LoadedSchema, Reading, reading::internal_reader, unions::Branches};
+use crate::records::{Content, Record};
+
+/// The key or the value of a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Part {
+    /// The key.
+    Key,
+    /// The value.
+    Value,
+}
+
+impl Part {
+    /// `key` or `value`.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Key => "key",
+            Self::Value => "value",
+        }
+    }
+
+    /// The name of the header that can hold the schema id.
+    pub const fn header(self) -> &'static str {
+        match self {
+            Self::Key => KEY_HEADER,
+            Self::Value => VALUE_HEADER,
+        }
+    }
+
+    /// The subject that serializers use by default, such as `orders-value`.
+    pub fn subject(self, topic: &str) -> String {
+        format!("{topic}-{}", self.name())
+    }
+}
+
+/// The schema with which data was decoded.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SchemaUse {
+    /// The id or GUID in the record.
+    pub id: SchemaId,
+    /// The schema's language.
+    pub format: Format,
+    /// The full name of the record or message, or the title of a JSON schema.
+    pub name: Option<String>,
+}
+
+/// A decoded key or value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Decoded {
+    /// The reading that was applied. It is never [`Reading::Auto`] or [`Reading::Text`].
+    pub reading: Reading,
+    /// Compact JSON, unless [`Self::is_json`] says otherwise. It is clipped if a scan keeps previews.
+    pub text: String,
+    /// The full length of the text.
+    pub len: usize,
+    /// The schema, for [`Reading::Schema`].
+    pub schema: Option<SchemaUse>,
+    pub(crate) branches: Option<Arc<Branches>>,
+}
+
+impl Decoded {
+    pub(super) const fn new(reading: Reading, text: String) -> Self {
+        Self {
+            reading,
+            len: text.len(),
+            text,
+            schema: None,
+            branches: None,
+        }
+    }
+
+    /// Whether the whole text is JSON. UUIDs and hexadecimal digits have no quotes.
+    pub const fn is_json(&self) -> bool {
+        !matches!(self.reading, Reading::Hex | Reading::Uuid)
+    }
+}
+
+/// The reason why a key or value could not be decoded. It is displayed on one line.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{}", Escaped(.message))]
+pub struct DecodeError {
+    lacks_schema: bool,
+    message: String,
+}
+
+impl DecodeError {
+    pub(super) fn data(message: impl Into<String>) -> Self {
+        Self {
+            lacks_schema: false,
+            message: message.into(),
+        }
+    }
+
+    pub(crate) fn schema(message: impl Into<String>) -> Self {
+        Self {
+            lacks_schema: true,
+            message: message.into(),
+        }
+    }
+
+    /// Whether the schema could not be had. Otherwise the data is at fault.
+    pub const fn lacks_schema(&self) -> bool {
+        self.lacks_schema
+    }
+
+    pub(crate) const fn weight(&self) -> usize {
+        self.message.len()
+    }
+}
+
+/// The result for a key or value. `None` means null, or bytes that are to be shown as they are.
+pub type Decoding = Option<Result<Decoded, DecodeError>>;
+
+/// A key or value, with the other parts of its record on which its meaning depends.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Raw<'a> {
+    pub(crate) part: Part,
+    data: Option<&'a [u8]>,
+    key: Option<&'a [u8]>,
+    /// The value of the last id header.
+    header: Option<&'a [u8]>,
+}
+
+impl<'a> Raw<'a> {
+    fn new(
+        part: Part,
+        [key, value]: [Option<&'a [u8]>; 2],
+        headers: impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)>,
+    ) -> Self {
+        let ids = headers.filter(|(name, _)| *name == part.header().as_bytes());
+        Self {
+            part,
+            data: if part == Part::Key { key } else { value },
+            key,
+            header: ids.last().and_then(|(_, value)| value),
+        }
+    }
+
+    pub(crate) fn of_view(part: Part, view: &RecordView<'a>) -> Self {
+        let headers = view.headers.map(|it| (it.key, it.value));
+        Self::new(part, [view.key, view.value], headers)
+    }
+
+    fn of_content(part: Part, content: &'a Content) -> Self {
+        let headers = (content.headers.iter()).map(|(name, value)| (&**name, value.as_deref()));
+        let parts = [content.key.as_deref(), content.value.as_deref()];
+        Self::new(part, parts, headers)
+    }
+}
+
+/// Decodes the keys and values of one topic. Clones share the cache of the codec.
+#[derive(Clone, Debug)]
+pub struct Decoder {
+    topic: String,
+    codec: Option<Codec>,
+    key: Reading,
+    value: Reading,
+}
+
+impl Decoder {
+    /// A decoder with [`Reading::Auto`] for both parts. Without a codec, data with a schema id is an error.
+    pub fn new(topic: impl Into<String>, codec: Option<Codec>) -> Self {
+        Self {
+            topic: topic.into(),
+            codec,
+            key: Reading::Auto,
+            value: Reading::Auto,
+        }
+    }
+
+    /// Sets the readings of keys and values.
+    #[must_use]
+    pub const fn reading(mut self, key: Reading, value: Reading) -> Self {
+        (self.key, self.value) = (key, value);
+        self
+    }
+
+    /// Decodes one part of a whole record.
+    pub async fn decode(&self, part: Part, content: &Content) -> Decoding {
+        self.decode_raw(Raw::of_content(part, content)).await
+    }
+
+    /// Decodes one part of a record in its batch.
+    pub async fn decode_view(&self, part: Part, view: &RecordView<'_>) -> Decoding {
+        self.decode_raw(Raw::of_view(part, view)).await
+    }
+
+    /// Sets the decoded key and value of a whole record.
+    pub async fn apply(&self, record: &mut Record) {
+        record.decoded_key = self.decode(Part::Key, &record.content).await;
+        record.decoded_value = self.decode(Part::Value, &record.content).await;
+    }
+
+    /// The schema id that decoding this part of a record would look up.
+    pub fn schema_id(&self, part: Part, content: &Content) -> Option<SchemaId> {
+        self.needs(Raw::of_content(part, content))
+    }
+
+    async fn decode_raw(&self, raw: Raw<'_>) -> Decoding {
+        let schema = match self.needs(raw) {
+            Some(id) => Some(self.load(raw.part, id).await),
+            None => None,
+        };
+        self.read(raw, schema.as_ref())
+    }
+
+    pub(crate) fn needs(&self, raw: Raw<'_>) -> Option<SchemaId> {
+        let framed = Framed::read(raw.header, raw.data?)?;
+        (self.resolve(raw) == Reading::Schema).then(|| framed.id())
+    }
+
+    pub(crate) async fn load(
+        &self,
+        part: Part,
+        id: SchemaId,
+    ) -> Result<Arc<LoadedSchema>, DecodeError> {
+        let Some(codec) = &self.codec else {
+            return Err(DecodeError::schema("No schema registry is configured."));
+        };
+        let schema = codec.schema(id, Some(&part.subject(&self.topic))).await;
+        schema.map_err(|error| match error.status() {
+            _ if error.code() == Some(40403) => {
+                DecodeError::schema(format!("The registry has no schema {id}."))
+            }
+            None if error.is_unreachable() => DecodeError::schema(error.to_string()),
+            _ => DecodeError::schema(format!("Schema {id} is not available. {error}")),
+        })
+    }
+
+    /// Decodes `raw`. `schema` is the result of loading the id that it [needs](Self::needs).
+    pub(crate) fn read(
+        &self,
+        raw: Raw<'_>,
+        schema: Option<&Result<Arc<LoadedSchema>, DecodeError>>,
+    ) -> Decoding {
+        let (data, reading) = (raw.data?, self.resolve(raw));
+        let text = match reading {
+            Reading::Schema => {
+                return Some(match (Framed::read(raw.header, data), schema) {
+                    (Some(framed), Some(Ok(schema))) => schema.decode(&framed),
+                    (_, Some(Err(error))) => Err(error.clone()),
+                    _ => Err(DecodeError::data("The data has no schema id.")),
+                });
+            }
+            Reading::Internal => self.internal(raw, data),
+            other => other.plain(data)?,
+        };
+        Some(text.map(|text| Decoded::new(reading, text)))
+    }
+
+    fn internal(&self, raw: Raw<'_>, data: &[u8]) -> Result<String, DecodeError> {
+        let read = internal_reader(&self.topic)
+            .ok_or_else(|| DecodeError::data("The topic is not one of Kafka's internal topics."))?;
+        match read(raw.part, raw.key.unwrap_or_default(), data) {
+            Ok(value) => Ok(value.to_string()),
+            Err(error) => Err(DecodeError::data(format!(
+                "The data is no record of {}: {error}.",
+                self.topic
+            ))),
+        }
+    }
+
+    fn resolve(&self, raw: Raw<'_>) -> Reading {
+        let reading = match raw.part {
+            Part::Key => self.key,
+            Part::Value => self.value,
+        };
+        if reading != Reading::Auto {
+            return reading;
+        }
+        if internal_reader(&self.topic).is_some() {
+            return Reading::Internal;
+        }
+        let framed = raw.data.and_then(|data| Framed::read(raw.header, data));
+        match framed.map(|it| it.id()) {
+            // Registries count from 1, and a small integer of 8 bytes looks like the id 0.
+            Some(SchemaId::Number(..=0)) | None if raw.header.is_none() => Reading::Text,
+            _ => Reading::Schema,
+        }
+    }
+}
