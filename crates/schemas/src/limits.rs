@@ -46,3 +46,15 @@ pub const JSON_CHECK_STEPS_PER_BYTE: usize = 50;
 
 /// The subschemas of a JSON schema that are applied within each other to one record. Each `$ref` counts.
 pub const JSON_CHECK_DEPTH: usize = 600;
+
+/// The length of a full name in a Protobuf schema, with its package and the enclosing messages.
+pub const PROTOBUF_NAME_BYTES: usize = 1_000;
+
+/// The total length of the full names that a Protobuf schema and its imports declare and use.
+pub const PROTOBUF_NAMES_BYTES: usize = 64_000_000;
+
+/// The number of incompatible changes that one comparison of Protobuf schemas lists.
+pub const PROTOBUF_FINDINGS: usize = 1_000;
+
+/// The size of the JSON text of one Protobuf record.
+pub const PROTOBUF_JSON_BYTES: usize = 128_000_000;
