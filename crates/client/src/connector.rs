@@ -1,6 +1,7 @@
 //! The settings with which a client opens its connections.
 
 mod properties;
+mod token;
 
 use ottla_security::sasl::{self, Mechanism};
 

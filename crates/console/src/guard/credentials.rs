@@ -1,14 +1,8 @@
 //! The credentials of the login form, and their verification by a broker.
 
-use std::{io, sync::Arc};
-
 use axum::http::StatusCode;
-use ottla_client::{
-    Admin, Connector, Secret,
-    sasl::{self, Host, HttpRequest, Mechanism},
-};
-use ottla_security::{kerberos::Gssapi, sasl::unverified_token_user};
-use ottla_types::WallMs;
+use ottla_client::{Admin, Connector, sasl::Mechanism};
+use ottla_security::sasl::unverified_token_user;
 
 use crate::{
     error::{Error, Result},
@@ -38,7 +32,8 @@ impl Credentials {
             mechanism.ok_or_else(|| Error::invalid("This SASL mechanism is not enabled."))?;
         let template = template.clone();
         if mechanism == Mechanism::OAuthBearer {
-            let connector = template.with_sasl(bearer(form.text("token"))?);
+            let connector = template.with_token(form.text("token"));
+            let connector = connector.map_err(|_| Error::invalid("This is not a bearer token."))?;
             return Ok(Self {
                 connector,
                 user: None,
@@ -84,73 +79,5 @@ impl Credentials {
             ),
             error => error,
         })
-    }
-}
-
-/// A SASL client that presents `token`.
-fn bearer(token: &str) -> Result<sasl::Client> {
-    let properties = [
-        ("sasl.mechanism", "OAUTHBEARER"),
-        (
-            "sasl.jaas.config",
-            "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;",
-        ),
-        (
-            "sasl.login.callback.handler.class",
-            "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler",
-        ),
-        ("sasl.oauthbearer.token.endpoint.url", TokenFile::URL),
-    ];
-    let properties = properties.map(|(key, value)| (key.to_owned(), value.to_owned()));
-    let host: Arc<dyn Host> = Arc::new(TokenFile(token.into()));
-    sasl::Client::new(&properties.into(), &host)
-        .map_err(|_| Error::invalid("This is not a bearer token."))
-}
-
-/// A host whose only file holds a token, in memory.
-#[derive(Debug)]
-struct TokenFile(Secret);
-
-impl TokenFile {
-    const URL: &str = "file:token";
-}
-
-impl Host for TokenFile {
-    fn system_property(&self, name: &str) -> Option<String> {
-        (name == "org.apache.kafka.sasl.oauthbearer.allowed.urls").then(|| Self::URL.to_owned())
-    }
-
-    fn read_file(&self, _: &str) -> io::Result<String> {
-        Ok(self.0.expose().to_owned())
-    }
-
-    fn now(&self) -> WallMs {
-        WallMs(crate::format::now_ms())
-    }
-
-    fn http(&self, _: &HttpRequest) -> io::Result<String> {
-        Err(io::ErrorKind::Unsupported.into())
-    }
-
-    fn gssapi(&self) -> io::Result<Arc<dyn Gssapi>> {
-        Err(io::ErrorKind::Unsupported.into())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_token_is_sent_as_it_was_pasted() {
-        let message = bearer(" a.b.c\n")
-            .expect("a token")
-            .exchange("broker")
-            .step(&[]);
-        assert_eq!(
-            message.expect("a step"),
-            Some(b"n,,\x01auth=Bearer a.b.c\x01\x01".to_vec())
-        );
-        assert!(bearer("a\x01b=c").is_err());
     }
 }
