@@ -1,7 +1,7 @@
 //! Avro, JSON Schema and Protobuf, as Confluent's schema registry treats them.
 //!
 //! [`Schema`] parses, prints and compares schemas, and converts records to and from JSON. [`wire`] finds the schema id of a
-//! record. The crate does no I/O: a schema never causes a file or a URL to be read. Each format is a Cargo feature.
+//! record, and [`subjects`] is the state of a registry. The crate does no I/O: a schema never causes a file or a URL to be read. Each format is a Cargo feature.
 //!
 //! ```
 //! # #[cfg(feature = "avro")] {
@@ -24,6 +24,7 @@ pub mod limits;
 #[cfg(feature = "protobuf")]
 mod protobuf;
 mod schema;
+pub mod subjects;
 pub mod wire;
 
 pub use error::{DataError, SchemaError};

@@ -1,5 +1,8 @@
 //! The limits of schemas and data. They bound the time, the memory and the stack that any input can take.
 
+/// The size of a subject's name, with its context.
+pub const SUBJECT_BYTES: usize = 1_000;
+
 /// The size of one schema's text.
 pub const SCHEMA_BYTES: usize = 1_000_000;
 
