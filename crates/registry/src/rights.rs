@@ -1,0 +1,141 @@
+//! The rights of a caller, as the cluster reports them to the caller's own connection.
+//!
+//! An answer is decided without I/O. It notes the rights that it has asked for in vain, and is decided again once they are known.
+
+use std::{
+    cell::{Cell, RefCell},
+    collections::{BTreeMap, BTreeSet},
+};
+
+use ottla_client::{Admin, ClientError, ErrorCode};
+use ottla_protocol::messages::{
+    DescribeClusterRequest, DescribeClusterResponse, MetadataRequest, MetadataResponse,
+    metadata_request::MetadataRequestTopic,
+};
+use ottla_schemas::subjects::{Caller, Right};
+use tokio::time::Instant;
+
+/// The number of topics in one Metadata request.
+const TOPICS_PER_REQUEST: usize = 1_000;
+
+// Kafka's codes of the ACL operations, which are the bits of `authorized_operations`.
+const READ: u8 = 3;
+const WRITE: u8 = 4;
+const DELETE: u8 = 6;
+const DESCRIBE: u8 = 8;
+const ALTER_CONFIGS: u8 = 11;
+
+/// The rights that one request has needed so far.
+#[derive(Debug)]
+pub(crate) struct Rights {
+    /// `None` if the cluster has no ACLs.
+    caller: Option<Admin>,
+    deadline: Instant,
+    topics: BTreeMap<String, i32>,
+    cluster: Option<i32>,
+    missing_topics: RefCell<BTreeSet<String>>,
+    is_cluster_missing: Cell<bool>,
+    /// The answer for an unknown right. It alternates, since either value can hide further questions.
+    guess: bool,
+}
+
+impl Rights {
+    pub(crate) fn new(caller: Option<Admin>, deadline: Instant) -> Self {
+        Self {
+            caller,
+            deadline,
+            topics: BTreeMap::new(),
+            cluster: None,
+            missing_topics: RefCell::default(),
+            is_cluster_missing: Cell::default(),
+            guess: false,
+        }
+    }
+
+    /// Asks for the rights that were missing. Returns false if there were none, so that the last answer is valid.
+    pub(crate) async fn complete(&mut self) -> Result<bool, ClientError> {
+        let (topics, needs_cluster) = (
+            Vec::from_iter(self.missing_topics.take()),
+            self.is_cluster_missing.take(),
+        );
+        let Some(caller) = self
+            .caller
+            .as_ref()
+            .filter(|_| needs_cluster || !topics.is_empty())
+        else {
+            return Ok(false);
+        };
+        let connection = caller.cluster().any(self.deadline, "metadata").await?;
+        for names in topics.chunks(TOPICS_PER_REQUEST) {
+            let named = |name: &'_ String| MetadataRequestTopic {
+                name: Some(name.clone().into()),
+                ..MetadataRequestTopic::default()
+            };
+            let request = MetadataRequest {
+                topics: Some(names.iter().map(named).collect()),
+                allow_auto_topic_creation: false,
+                include_topic_authorized_operations: true,
+                ..MetadataRequest::default()
+            };
+            let reply = connection.call(&request).await?;
+            self.topics.extend(names.iter().map(|it| (it.clone(), 0)));
+            for topic in reply.decode(MetadataResponse::decode)?.topics {
+                if let Some(name) = topic
+                    .name
+                    .filter(|_| topic.error_code != ErrorCode::TOPIC_AUTHORIZATION_FAILED)
+                {
+                    self.topics
+                        .insert(name.into_owned(), topic.topic_authorized_operations);
+                }
+            }
+        }
+        if needs_cluster {
+            let request = DescribeClusterRequest {
+                include_cluster_authorized_operations: true,
+                ..DescribeClusterRequest::default()
+            };
+            let reply = connection.call(&request).await?;
+            let response = reply.decode(DescribeClusterResponse::decode)?;
+            ClientError::check(response.error_code, response.error_message.as_deref())?;
+            self.cluster = Some(response.cluster_authorized_operations);
+        }
+        self.guess = !self.guess;
+        Ok(true)
+    }
+}
+
+impl Caller for Rights {
+    fn has(&self, right: Right, topic: &str) -> bool {
+        let operation = match right {
+            Right::Describe => DESCRIBE,
+            Right::Read => READ,
+            Right::Write => WRITE,
+            Right::Delete => DELETE,
+            Right::AlterConfigs => ALTER_CONFIGS,
+            _ => return false,
+        };
+        match self.topics.get(topic) {
+            _ if self.caller.is_none() => true,
+            Some(operations) => operations & 1 << operation != 0,
+            None => {
+                self.missing_topics.borrow_mut().insert(topic.to_owned());
+                self.guess
+            }
+        }
+    }
+
+    fn is_administrator(&self) -> bool {
+        match self.cluster {
+            _ if self.caller.is_none() => true,
+            Some(operations) => operations & 1 << ALTER_CONFIGS != 0,
+            None => {
+                self.is_cluster_missing.set(true);
+                self.guess
+            }
+        }
+    }
+
+    fn is_out_of_time(&self) -> bool {
+        Instant::now() >= self.deadline
+    }
+}

@@ -1,0 +1,203 @@
+//! The creation of the topic, and the checks before a write (G3).
+
+use std::sync::Arc;
+
+use ottla_client::{
+    ClientError, ConfigResource, ErrorCode, NewTopic, Uuid,
+    admin::groups::{GroupFilter, GroupKind, GroupState},
+};
+use ottla_protocol::messages::{
+    CreateTopicsRequest, CreateTopicsResponse, create_topics_request::CreatableTopic,
+};
+use ottla_types::{Saturate, text::Escaped};
+use tokio::time::Instant;
+use tracing::info;
+
+use super::{Failure, View, clients::Connections, sequence::Sequence};
+use crate::Settings;
+
+/// The group in which the instances of Confluent's registry and of Karapace elect their writer, and its protocol type.
+const USUAL_GROUP: &str = "schema-registry";
+const PROTOCOL_TYPE: &str = "sr";
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
+/// The results of checks that need not be repeated.
+#[derive(Debug, Default)]
+pub(super) struct Checks {
+    /// The topic whose cleanup policy is known to be right.
+    compacted: Option<Uuid>,
+    has_groups: bool,
+}
+
+impl Checks {
+    /// Checks that the topic of `view` may be written, and creates it if it does not exist.
+    pub(super) async fn run(
+        &mut self,
+        connections: &Connections,
+        settings: &Settings,
+        view: &View,
+    ) -> Result<(), Failure> {
+        let name = &settings.topic;
+        if !view.exists() {
+            return create(connections, name).await;
+        }
+        if view.has_foreign_format {
+            let message = format!(
+                "The topic {name} has Redpanda's format, so it is not written. Copy its schemas with `ottla schemas import`."
+            );
+            return Err(Failure::refusal(42205, message));
+        }
+        if self.compacted != Some(view.topic_id) {
+            check_policy(connections, name).await?;
+            self.compacted = Some(view.topic_id);
+        }
+        match self.other_registry(connections, settings, view).await? {
+            Some(group) => Err(Failure::refusal(
+                42205,
+                format_args!(
+                    "Another schema registry is active: its group '{group}' has members. This one is read-only until they stop. \
+                     If that registry does not use the topic {name}, set ottla.schema.registry.other.group.id to another name."
+                ),
+            )),
+            None => Ok(()),
+        }
+    }
+
+    async fn other_registry(
+        &mut self,
+        connections: &Connections,
+        settings: &Settings,
+        view: &View,
+    ) -> Result<Option<String>, Failure> {
+        // Describing a group would create the offsets topic.
+        if !self.has_groups {
+            let metadata = connections
+                .fetcher
+                .metadata(&[Arc::from(OFFSETS_TOPIC)])
+                .await?;
+            if metadata
+                .topics
+                .get(OFFSETS_TOPIC)
+                .is_some_and(|it| it.error == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+            {
+                return Ok(None);
+            }
+            self.has_groups = true;
+        }
+        let group = settings
+            .other_group
+            .as_deref()
+            .unwrap_or(USUAL_GROUP)
+            .to_owned();
+        for (id, result) in connections
+            .admin
+            .describe_groups(GroupKind::Classic, &[group])
+            .await
+        {
+            match result {
+                Ok(group) if group.protocol_type == PROTOCOL_TYPE && !group.members.is_empty() => {
+                    return Ok(Some(id));
+                }
+                Err(error) if error.code() != Some(ErrorCode::GROUP_ID_NOT_FOUND) => {
+                    return Err(error.into());
+                }
+                _ => {}
+            }
+        }
+        // This needs all brokers, so it is asked only after the record of another writer.
+        if settings.other_group.is_none()
+            && view.end > 0
+            && !matches!(view.sequence, Sequence::From(_))
+        {
+            let mut filter = GroupFilter::default();
+            filter.protocol_types.push(PROTOCOL_TYPE.to_owned());
+            let mut groups = connections.admin.list_groups(&filter).await?.into_iter();
+            return Ok(groups
+                .find(|it| !matches!(it.state, GroupState::Empty | GroupState::Dead))
+                .map(|it| it.id));
+        }
+        Ok(None)
+    }
+}
+
+async fn check_policy(connections: &Connections, name: &str) -> Result<(), Failure> {
+    let configs = connections
+        .admin
+        .describe_configs(&[ConfigResource::topic(name)])
+        .await?;
+    let policy = configs
+        .iter()
+        .flat_map(|it| &it.1)
+        .find(|it| it.name == "cleanup.policy");
+    match policy
+        .and_then(|it| it.value.as_deref())
+        .unwrap_or_default()
+    {
+        "compact" => Ok(()),
+        policy => Err(Failure::refusal(
+            50001,
+            format_args!(
+                "The topic {name} has cleanup.policy={policy}, so it would lose schemas. Set it to compact."
+            ),
+        )),
+    }
+}
+
+async fn create(connections: &Connections, name: &str) -> Result<(), Failure> {
+    // Brokers that are down count too, or an outage would leave the topic with fewer replicas for good.
+    let cluster = match connections.admin.describe_cluster(true).await {
+        Ok(cluster) => cluster,
+        Err(error) if error.is_retriable() => return Err(error.into()),
+        Err(_) => connections.admin.describe_cluster(false).await?,
+    };
+    let replicas: i16 = cluster.nodes.len().clamp(1, 3).saturate();
+    let topic = NewTopic::new(name)
+        .partitions(1)
+        .replication_factor(replicas)
+        .config("cleanup.policy", "compact")
+        .config("min.insync.replicas", if replicas == 3 { "2" } else { "1" })
+        .config("unclean.leader.election.enable", "false")
+        .config("max.message.bytes", (8 << 20).to_string())
+        .config("segment.bytes", (16 << 20).to_string());
+    for created in connections.admin.create_topics(&[topic]).await? {
+        match created.result {
+            Ok(_) => info!(
+                "Created the topic {} for the schema registry, with {replicas} replicas.",
+                Escaped(name)
+            ),
+            Err(error) if error.code() == Some(ErrorCode::TOPIC_ALREADY_EXISTS) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(())
+}
+
+/// Asks the controller whether the topic is missing, since a broker's metadata may lag. This creates nothing.
+pub(super) async fn is_absent(connections: &Connections, name: &str) -> Result<bool, Failure> {
+    let cluster = connections.admin.cluster();
+    let timeout = cluster.config().request_timeout;
+    let topic = CreatableTopic {
+        name: name.into(),
+        num_partitions: 1,
+        replication_factor: 1,
+        ..CreatableTopic::default()
+    };
+    let request = CreateTopicsRequest {
+        topics: vec![topic],
+        timeout_ms: i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX),
+        validate_only: true,
+        ..CreateTopicsRequest::default()
+    };
+    let reply = cluster
+        .any(Instant::now() + timeout, "createTopics")
+        .await?
+        .call(&request)
+        .await?;
+    let response = reply.decode(CreateTopicsResponse::decode)?;
+    match response.topics.first().map(|it| it.error_code) {
+        Some(ErrorCode::TOPIC_ALREADY_EXISTS) => Ok(false),
+        Some(code) if ClientError::api(code).is_retriable() => Err(ClientError::api(code).into()),
+        // The controller checks a policy only for a new name. Without the right to create topics, the broker's word counts.
+        _ => Ok(true),
+    }
+}
