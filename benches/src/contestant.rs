@@ -149,6 +149,7 @@ pub fn ottla_overrides(broker: u16, controller: u16, data: &Path) -> Vec<String>
         format!("log.dirs={}", data.display()),
         // On as by default, but not on the default port.
         "ottla.admin.listener=127.0.0.1:0".to_owned(),
+        "ottla.schema.registry.listener=127.0.0.1:0".to_owned(),
     ]
     .into_iter()
     .flat_map(|setting| ["--override".to_owned(), setting])

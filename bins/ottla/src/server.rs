@@ -24,11 +24,15 @@ use crate::{daemon, environment::Environment, log, signals::Signals};
 
 /// The address of the admin listener unless `ottla.admin.listener` is set.
 const ADMIN_ADDRESS: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 9644);
+/// The address of the schema registry without a configuration file, unless `ottla.schema.registry.listener` is set.
+const REGISTRY_ADDRESS: SocketAddr =
+    SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 8081);
 
 const USAGE: &str = "\
 USAGE: ottla server-start [-daemon] [server.properties] [--override property=value]*
 Without a configuration file the server listens on localhost:9092. Metrics, health checks and the console are at
 http://127.0.0.1:9644; ottla.admin.listener=HOST:PORT changes that, and an empty value turns them off.
+Without a file the schema registry is at http://127.0.0.1:8081; ottla.schema.registry.listener sets its address.
 
 The log goes to standard error. To see more of what the server does, start it with OTTLA_LOG=debug, or with
 OTTLA_LOG=info,ottla_net=debug for one of the loggers, which are named at the end of each line. In a running
@@ -99,7 +103,7 @@ fn start(
     let signals =
         Signals::catch().map_err(|error| format!("signals cannot be received: {error}"))?;
     let system = ottla_login::System::from_environment();
-    let defaults = admin_defaults(&system);
+    let defaults = admin_defaults(&system, arguments.file.is_some());
     let loaded = load(arguments, environment);
     if let Ok(loaded) = &loaded {
         log::set_format(loaded.config.text("ottla.log.format").as_deref());
@@ -128,9 +132,10 @@ fn start(
     Ok((broker, signals))
 }
 
-pub(crate) fn admin_defaults(system: &ottla_login::System) -> AdminDefaults {
+pub(crate) fn admin_defaults(system: &ottla_login::System, has_file: bool) -> AdminDefaults {
     let mut defaults = AdminDefaults::default();
     defaults.address = Some(ADMIN_ADDRESS);
+    defaults.registry_address = (!has_file).then_some(REGISTRY_ADDRESS);
     defaults.java_options = system.java_agents();
     defaults
 }

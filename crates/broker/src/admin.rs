@@ -1,11 +1,12 @@
-//! The admin listener: metrics, health checks and the console over HTTP.
+//! The admin listener: metrics, health checks and the console over HTTP, and the port of the schema registry.
 //!
 //! The listener has its own threads, so it answers while the node recovers its logs or shuts down, and its work never occupies
 //! a thread that serves Kafka's clients. The rest of the crate uses only [`AdminListener`].
 //!
 //! The thread of automatic balancing lives here too, since it is another client of the node. It needs no HTTP port.
 //!
-//! A1  the console uses neither the node's key nor its login, and admits only visitors whom a Kafka listener would
+//! A1  visitors of the console and the registry get neither the node's key nor its login, and only those are admitted
+//!     whom a Kafka listener would admit
 //! A2  the port of a JMX exporter agent serves only the node's own metrics, and is closed if they are turned off
 //! A3  the default address never keeps a node from starting
 
@@ -18,6 +19,8 @@ mod exposure;
 mod health;
 mod identity;
 mod in_sync;
+#[cfg_attr(not(feature = "schemas"), path = "admin/no_registry.rs")]
+mod registry;
 mod routes;
 mod sockets;
 mod visitors;
@@ -91,6 +94,7 @@ struct Shared {
     parts: Parts,
     node: OnceLock<Weak<Node>>,
     phase: Mutex<Phase>,
+    schemas: registry::Schemas,
 }
 
 impl Shared {
@@ -104,6 +108,7 @@ impl Shared {
 pub(crate) struct AdminListener {
     shared: Arc<Shared>,
     url: Option<String>,
+    registry_url: Option<String>,
     /// The thread ends when the sender is dropped.
     running: Option<(watch::Sender<()>, JoinHandle<()>)>,
     balancer: Option<balancer::Thread>,
@@ -115,17 +120,20 @@ impl AdminListener {
         defaults: &AdminDefaults,
         parts: Parts,
     ) -> Result<Self, StartError> {
-        let shared = Arc::new(Shared {
+        let agent = sockets::bind_agent(config, defaults, &sockets::listen)?;
+        let admin = sockets::bind_admin(config, defaults, &sockets::listen)?;
+        let registry = registry::bind(config, defaults, Some(&parts.sasl), &sockets::listen)?;
+        let shared = Arc::new_cyclic(|shared| Shared {
+            schemas: registry::Schemas::new(config, shared, registry.is_some()),
             config: config.clone(),
             parts,
             node: OnceLock::new(),
             phase: Mutex::new(Phase::Starting),
         });
-        let agent = sockets::bind_agent(config, defaults, &sockets::listen)?;
-        let admin = sockets::bind_admin(config, defaults, &sockets::listen)?;
         let mut listener = Self {
             shared: Arc::clone(&shared),
             url: None,
+            registry_url: None,
             running: None,
             balancer: None,
         };
@@ -133,24 +141,29 @@ impl AdminListener {
             let thread = balancer::Thread::start(&shared);
             listener.balancer = Some(thread.map_err(StartError::system("start the balancer"))?);
         }
-        if agent.is_none() && admin.is_none() {
-            return Ok(listener);
-        }
-        let metrics = Arc::new(routes::Metrics::new(&shared)?);
         let mut sites = Vec::new();
-        if let Some((socket, address)) = agent {
+        if let Some(port) = registry {
+            let (site, url) = registry::site(&shared, port);
+            sites.push(site);
+            listener.registry_url = Some(url);
+        }
+        let has_metrics = agent.is_some() || admin.is_some();
+        let metrics = has_metrics
+            .then(|| routes::Metrics::new(&shared).map(Arc::new))
+            .transpose()?;
+        if let (Some((socket, address)), Some(metrics)) = (agent, &metrics) {
             info!(
                 "Serving metrics at {}/metrics, in place of the JMX exporter agent.",
                 url(address, false)
             );
-            sites.push((socket, routes::for_agent(&metrics), options(None)));
+            sites.push((socket, routes::for_agent(metrics), options(None)));
         }
-        if let Some((socket, address)) = admin {
+        if let (Some((socket, address)), Some(metrics)) = (admin, &metrics) {
             let url = url(address, config.admin.tls);
             info!(
                 "The admin listener serves /metrics, /metrics/cluster, /livez, /readyz and /syncz at {url}"
             );
-            let router = routes::for_admin(&shared, &metrics);
+            let router = routes::for_admin(&shared, metrics);
             let router = router.merge(console::router(&shared, address, &url)?);
             sites.push((
                 socket,
@@ -158,6 +171,9 @@ impl AdminListener {
                 options(shared.parts.tls.client(ADMIN_LISTENER)),
             ));
             listener.url = Some(url);
+        }
+        if sites.is_empty() {
+            return Ok(listener);
         }
         let running = spawn(sites, shared.parts.failed.clone());
         listener.running = Some(running.map_err(StartError::system("start the admin listener"))?);
@@ -177,7 +193,14 @@ impl AdminListener {
         let styles = (has_agent || has_admin).then(|| routes::styles(config).err());
         let console = sasl.filter(|_| has_admin);
         let console = console.and_then(|sasl| console::choice(config, sasl).err());
-        let errors = [agent.err(), admin.err(), styles.flatten(), console];
+        let registry = registry::bind(config, defaults, sasl, probe).err();
+        let errors = [
+            agent.err(),
+            admin.err(),
+            styles.flatten(),
+            console,
+            registry,
+        ];
         errors.into_iter().flatten().collect()
     }
 
@@ -186,12 +209,17 @@ impl AdminListener {
         self.url.as_deref()
     }
 
+    pub(crate) fn registry_url(&self) -> Option<&str> {
+        self.registry_url.as_deref()
+    }
+
     pub(crate) fn attach(&self, node: &Arc<Node>) {
         self.shared.node.get_or_init(|| Arc::downgrade(node));
     }
 
     pub(crate) fn set_serving(&self) {
         *self.shared.phase.lock() = Phase::Serving;
+        self.shared.schemas.start();
     }
 
     pub(crate) fn set_stopping(&self) {

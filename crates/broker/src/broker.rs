@@ -248,6 +248,12 @@ impl Broker {
         self.admin.url()
     }
 
+    /// The URL of the schema registry, such as `http://127.0.0.1:8081`, if the node serves one.
+    #[must_use]
+    pub fn schema_registry_url(&self) -> Option<&str> {
+        self.admin.registry_url()
+    }
+
     /// Id of the cluster.
     #[must_use]
     pub fn cluster_id(&self) -> &str {

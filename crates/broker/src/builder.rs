@@ -95,6 +95,13 @@ impl Builder {
         self
     }
 
+    /// Serves the schema registry on a free port of each node. See [`EmbeddedCluster::schema_registry_url`].
+    #[cfg(feature = "schemas")]
+    pub const fn schema_registry(mut self) -> Self {
+        self.settings.has_registry = true;
+        self
+    }
+
     /// Creates a topic with the default replication factor, unless it exists.
     pub fn topic(self, name: impl Into<String>, partitions: i32) -> Self {
         self.topic_with(Topic::new(name, partitions))

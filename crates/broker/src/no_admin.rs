@@ -1,4 +1,4 @@
-//! Replaces `admin.rs` without the feature `console`: a configuration with an admin listener or
+//! Replaces `admin.rs` without the feature `console`: a configuration with an admin listener, a schema registry or
 //! automatic balancing is refused.
 
 use std::sync::Arc;
@@ -36,6 +36,19 @@ impl AdminListener {
         let wanted = match config.admin.listener.as_deref() {
             Some(address) if !address.is_empty() => "ottla.admin.listener",
             None if defaults.address.is_some() => "The default address of the admin listener",
+            _ if config
+                .admin
+                .registry_listener
+                .as_ref()
+                .is_some_and(|it| !it.is_empty()) =>
+            {
+                "ottla.schema.registry.listener"
+            }
+            _ if defaults.registry_address.is_some()
+                && config.admin.registry_listener.is_none() =>
+            {
+                "The default address of the schema registry"
+            }
             _ if defaults.java_options.contains("-javaagent:") => "The port of a Java agent",
             _ if config
                 .text("ottla.balance.mode")
@@ -61,6 +74,10 @@ impl AdminListener {
     }
 
     pub(crate) const fn url(&self) -> Option<&str> {
+        None
+    }
+
+    pub(crate) const fn registry_url(&self) -> Option<&str> {
         None
     }
 

@@ -6,6 +6,7 @@
 mod add;
 mod create;
 mod options;
+mod registry;
 mod secure;
 
 use std::{
@@ -218,7 +219,7 @@ fn node(options: &Options, id: u16) -> Result<Node, String> {
 
 fn up(options: &Options, io: &Io) -> Result<(), String> {
     if nodes(&options.directory).is_empty() {
-        create::create(options)?;
+        create::create(options, io)?;
     }
     let nodes = existing_nodes(options)?;
     let client_properties = secure::client_properties(&options.directory);
@@ -231,6 +232,7 @@ fn up(options: &Options, io: &Io) -> Result<(), String> {
     }
     report_ignored_options(options, &nodes, io);
     let stopped: Vec<&Node> = nodes.iter().filter(|it| it.process().is_none()).collect();
+    let registries = registry::urls(&nodes, client_properties.is_some(), io);
     start_all_or_none(&stopped)?;
     for node in &nodes {
         io.out
@@ -250,6 +252,10 @@ fn up(options: &Options, io: &Io) -> Result<(), String> {
         ));
         io.out
             .line(format_args!("Metrics: {}/metrics", urls.join("/metrics ")));
+    }
+    if !registries.is_empty() {
+        io.out
+            .line(format_args!("Schema registry: {}", registries.join(",")));
     }
     let addresses: Vec<String> = nodes.iter().map(Node::address).collect();
     let bootstrap = format!("--bootstrap-server {}", addresses.join(","));

@@ -207,6 +207,7 @@ pub(crate) fn command(directory: &Path, listener: &str) -> Command {
         format!("advertised.listeners=PLAINTEXT://{listener},CONTROLLER://127.0.0.1:0"),
         "controller.quorum.bootstrap.servers=localhost:0".to_owned(),
         "ottla.admin.listener=".to_owned(),
+        "ottla.schema.registry.listener=".to_owned(),
         "offsets.topic.num.partitions=2".to_owned(),
     ] {
         command.arg("--override").arg(setting);

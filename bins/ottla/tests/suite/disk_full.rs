@@ -124,6 +124,7 @@ impl Server {
             "advertised.listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0".to_owned(),
             "controller.quorum.bootstrap.servers=localhost:0".to_owned(),
             "ottla.admin.listener=".to_owned(),
+            "ottla.schema.registry.listener=".to_owned(),
             format!(
                 "log.flush.offset.checkpoint.interval.ms={}",
                 CHECKPOINTS.as_millis()

@@ -18,7 +18,7 @@ use tracing::{info, warn};
 use super::{
     Shared, certificates,
     clients::{self, PerCertificate},
-    exposure::{self, Choice, NoConsole},
+    exposure::{self, Choice, NoListener},
     health::Phase,
     identity,
     routes::Refusal,
@@ -37,18 +37,21 @@ pub(super) fn choice(
     config: &ottla_config::BrokerConfig,
     sasl: &crate::network::sasl::Sasl,
 ) -> Result<Result<Choice, String>, StartError> {
-    let logins = |listener: &str| {
-        let server = sasl.server(listener);
-        let offered = server.iter().flat_map(|it| it.mechanisms());
-        offered.filter(|it| Console::supports(*it)).collect()
-    };
     if config.admin.console_mode == "off" {
         return Ok(Err("ottla.console.mode is off".to_owned()));
     }
-    match exposure::choose(config, logins) {
+    if !config.identity.roles.broker {
+        return Ok(Err(
+            "this node is only a controller. Open the console of a broker".to_owned(),
+        ));
+    }
+    let named = config.admin.console_listener.as_deref();
+    match exposure::choose(config, named, |listener| exposure::logins(sasl, listener)) {
         Ok(choice) => Ok(Ok(choice)),
-        Err(NoConsole::Off(reason)) => Ok(Err(reason)),
-        Err(NoConsole::Invalid(reason)) => Err(StartError::Admin {
+        Err(NoListener::Off(reason)) => Ok(Err(format!(
+            "nobody can log in with a browser: {reason}. Run `ottla console` with your own credentials instead"
+        ))),
+        Err(NoListener::Invalid(reason)) => Err(StartError::Admin {
             reason: format!("ottla.console.listener.name: {reason}."),
         }),
     }

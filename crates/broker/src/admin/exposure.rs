@@ -1,9 +1,12 @@
-//! The security requirements of a node's listeners, and the choice of a listener for the console.
+//! The security requirements of a node's listeners, and the choice of a listener for the console or the registry.
 
 use ottla_config::{BrokerConfig, Endpoint, SecurityProtocol};
+use ottla_console::Console;
 use ottla_security::sasl::Mechanism;
 
-/// The listener through which the console acts.
+use crate::network::sasl::Sasl;
+
+/// The listener through which visitors act.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Choice {
     pub(super) listener: String,
@@ -14,10 +17,10 @@ pub(super) struct Choice {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum NoConsole {
-    /// No listener suits the console, for this reason.
+pub(super) enum NoListener {
+    /// No listener suits visitors, for this reason.
     Off(String),
-    /// `ottla.console.listener.name` is wrong, for this reason.
+    /// The named listener is wrong, for this reason.
     Invalid(&'static str),
 }
 
@@ -51,30 +54,34 @@ fn authenticates(config: &BrokerConfig, endpoint: &Endpoint) -> bool {
     endpoint.protocol.uses_sasl() || needs_certificate(config, endpoint)
 }
 
-/// Chooses the console's listener. `logins` returns the mechanisms of a SASL listener that a browser can use.
+/// The mechanisms of `listener` that work over HTTP.
+pub(super) fn logins(sasl: &Sasl, listener: &str) -> Vec<Mechanism> {
+    let server = sasl.server(listener);
+    let offered = server.iter().flat_map(|it| it.mechanisms());
+    offered.filter(|it| Console::supports(*it)).collect()
+}
+
+/// Chooses the listener for visitors, or checks the `named` one. `logins` returns the mechanisms of a SASL listener that
+/// work over HTTP.
 pub(super) fn choose(
     config: &BrokerConfig,
+    named: Option<&str>,
     logins: impl Fn(&str) -> Vec<Mechanism>,
-) -> Result<Choice, NoConsole> {
-    if !config.identity.roles.broker {
-        return Err(NoConsole::Off(
-            "this node is only a controller. Open the console of a broker".to_owned(),
-        ));
-    }
+) -> Result<Choice, NoListener> {
     let listeners = &config.listeners;
     let is_plain = |it: &Endpoint| it.protocol == SecurityProtocol::Plaintext;
     let clients = client_listeners(config);
-    let candidates = match &config.admin.console_listener {
+    let candidates = match named {
         Some(name) => {
             let named = listeners
                 .broker_listeners()
                 .find(|it| it.listener.eq_ignore_ascii_case(name));
-            let named = named.ok_or(NoConsole::Invalid(
+            let named = named.ok_or(NoListener::Invalid(
                 "the broker has no such listener for clients",
             ))?;
             let is_back_door = !clients.contains(&named) && !authenticates(config, named);
             if is_back_door && !clients.iter().copied().all(is_plain) {
-                return Err(NoConsole::Invalid(
+                return Err(NoListener::Invalid(
                     "that inter-broker listener has no authentication, while clients use secured listeners",
                 ));
             }
@@ -110,10 +117,7 @@ pub(super) fn choose(
             });
         }
     }
-    Err(NoConsole::Off(format!(
-        "nobody can log in with a browser: {}. Run `ottla console` with your own credentials instead",
-        reasons.join(", and ")
-    )))
+    Err(NoListener::Off(reasons.join(", and ")))
 }
 
 #[cfg(test)]
@@ -137,9 +141,7 @@ mod tests {
             ("listener.name.mtls.ssl.client.auth", "required"),
             ("listener.name.both.ssl.client.auth", "required"),
         ];
-        let settings = settings
-            .into_iter()
-            .chain(named.map(|it| ("ottla.console.listener.name", it)));
+        let settings = settings.into_iter();
         let sources = Sources {
             overrides: settings
                 .map(|(key, value)| (key.to_owned(), value.to_owned()))
@@ -150,10 +152,10 @@ mod tests {
         let logins = |name: &str| {
             Vec::from_iter(matches!(name, "LOGIN" | "BOTH").then_some(Mechanism::Plain))
         };
-        match choose(&sources.load().unwrap().config, logins) {
+        match choose(&sources.load().unwrap().config, named, logins) {
             Ok(choice) => format!("{} {}", choice.listener, choice.mechanisms.len()),
-            Err(NoConsole::Off(_)) => "off".to_owned(),
-            Err(NoConsole::Invalid(_)) => "invalid".to_owned(),
+            Err(NoListener::Off(_)) => "off".to_owned(),
+            Err(NoListener::Invalid(_)) => "invalid".to_owned(),
         }
     }
 

@@ -16,10 +16,10 @@ use crate::{
     network::sockets::{bind_with_any_ip, names},
 };
 
-type Bound = (TcpListener, SocketAddr);
+pub(super) type Bound = (TcpListener, SocketAddr);
 
 /// Binds an address, or only checks that it could be bound.
-type Listen<'a, T> = &'a dyn Fn(SocketAddr) -> io::Result<T>;
+pub(super) type Listen<'a, T> = &'a dyn Fn(SocketAddr) -> io::Result<T>;
 
 pub(super) fn bind_admin<T>(
     config: &BrokerConfig,
@@ -37,11 +37,7 @@ pub(super) fn bind_admin<T>(
     let invalid = |reason: String| StartError::Admin {
         reason: format!("ottla.admin.listener={}: {reason}", Escaped(text)),
     };
-    let parts = text
-        .rsplit_once(':')
-        .filter(|(host, _)| !host.contains('/'));
-    let (host, port) = parts
-        .and_then(|(host, port)| Some((host, port.parse().ok()?)))
+    let (host, port) = host_and_port(text)
         .ok_or_else(|| invalid("expected HOST:PORT, such as 127.0.0.1:9644, or nothing".into()))?;
     let bound = bind(host, port, listen).map_err(|error| {
         invalid(format!(
@@ -51,15 +47,31 @@ pub(super) fn bind_admin<T>(
     bound.map(Some)
 }
 
-fn bind_default<T>(config: &BrokerConfig, address: SocketAddr, listen: Listen<'_, T>) -> Option<T> {
+pub(super) fn host_and_port(text: &str) -> Option<(&str, u16)> {
+    let (host, port) = text
+        .rsplit_once(':')
+        .filter(|(host, _)| !host.contains('/'))?;
+    Some((host, port.parse().ok()?))
+}
+
+/// Binds `address`, unless a Kafka listener is going to need its port.
+pub(super) fn bind_unless_needed<T>(
+    config: &BrokerConfig,
+    address: SocketAddr,
+    listen: Listen<'_, T>,
+) -> io::Result<T> {
     let mut listeners = config.listeners.listeners.iter();
-    let bound = match listeners.find(|it| it.port == address.port() && it.port != 0) {
+    match listeners.find(|it| it.port == address.port() && it.port != 0) {
         Some(it) => Err(io::Error::other(format!(
             "the listener {} has that port",
             it.listener
         ))),
         None => listen(address),
-    };
+    }
+}
+
+fn bind_default<T>(config: &BrokerConfig, address: SocketAddr, listen: Listen<'_, T>) -> Option<T> {
+    let bound = bind_unless_needed(config, address, listen);
     let report = |error: &io::Error| {
         warn!(
             "Starting without metrics, health checks and console, since their default address {address} cannot be \
@@ -114,7 +126,7 @@ pub(super) fn bind_agent<T>(
 }
 
 /// An empty host means all interfaces.
-fn bind<T>(host: &str, port: u16, listen: Listen<'_, T>) -> io::Result<T> {
+pub(super) fn bind<T>(host: &str, port: u16, listen: Listen<'_, T>) -> io::Result<T> {
     let address = names::resolve_first(if host.is_empty() { "::" } else { host }, port)?;
     bind_with_any_ip(address, listen)
 }

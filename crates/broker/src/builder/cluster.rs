@@ -67,7 +67,7 @@ impl EmbeddedCluster {
         };
         let (mut reserved, mut voters, mut servers) = (Vec::new(), Vec::new(), Vec::new());
         for id in 1..=settings.nodes {
-            let ports = Ports::reserve(settings.protocol)?;
+            let ports = Ports::reserve(settings.protocol, settings.has_registry)?;
             voters.push(format!("{id}@{}", ports.controller));
             servers.push(ports.clients.to_string());
             reserved.push((id, ports));
@@ -111,6 +111,13 @@ impl EmbeddedCluster {
     pub fn node(&self, id: i32) -> Option<&Broker> {
         let member = self.members.iter().find(|member| member.id == id);
         member?.broker.as_ref()
+    }
+
+    /// The value of `schema.registry.url` for clients: the URL of the first running node that serves the registry.
+    #[must_use]
+    pub fn schema_registry_url(&self) -> Option<&str> {
+        let mut running = self.members.iter().filter_map(|it| it.broker.as_ref());
+        running.find_map(Broker::schema_registry_url)
     }
 
     /// The id of the cluster.

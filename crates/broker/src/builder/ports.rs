@@ -21,11 +21,15 @@ pub(super) struct Ports {
     pub(super) plaintext: SocketAddr,
     /// The same as `plaintext` if clients use that protocol.
     pub(super) clients: SocketAddr,
+    pub(super) registry: Option<SocketAddr>,
     _reservations: Vec<Socket>,
 }
 
 impl Ports {
-    pub(super) fn reserve(protocol: SecurityProtocol) -> Result<Self, StartError> {
+    pub(super) fn reserve(
+        protocol: SecurityProtocol,
+        has_registry: bool,
+    ) -> Result<Self, StartError> {
         let mut reservations = Vec::new();
         let mut next = || {
             let (socket, port) = reserve().map_err(StartError::system("reserve a port"))?;
@@ -37,7 +41,9 @@ impl Ports {
             SecurityProtocol::Plaintext => plaintext,
             _ => next()?,
         };
+        let registry = has_registry.then(next).transpose()?;
         Ok(Self {
+            registry,
             controller,
             plaintext,
             clients,
@@ -70,7 +76,7 @@ mod tests {
 
     #[test]
     fn a_port_is_held_but_refuses_connections_while_nobody_listens() {
-        let ports = Ports::reserve(SecurityProtocol::Plaintext).unwrap();
+        let ports = Ports::reserve(SecurityProtocol::Plaintext, false).unwrap();
         let listener = TcpListener::bind(ports.clients).unwrap();
         TcpStream::connect(ports.clients).unwrap();
         drop(listener);

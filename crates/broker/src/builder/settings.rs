@@ -51,6 +51,7 @@ const JOURNAL_BYTES: i32 = 4 << 20;
 pub(super) struct Settings {
     pub(super) nodes: i32,
     pub(super) protocol: SecurityProtocol,
+    pub(super) has_registry: bool,
     /// By node and key. The settings for all nodes have `None`, which sorts first.
     given: BTreeMap<(Option<i32>, String), String>,
 }
@@ -60,6 +61,7 @@ impl Default for Settings {
         Self {
             nodes: 1,
             protocol: SecurityProtocol::Plaintext,
+            has_registry: false,
             given: BTreeMap::new(),
         }
     }
@@ -71,6 +73,7 @@ impl fmt::Debug for Settings {
         f.debug_struct("Settings")
             .field("nodes", &self.nodes)
             .field("protocol", &self.protocol)
+            .field("has_registry", &self.has_registry)
             .field("keys", &self.given.keys())
             .finish()
     }
@@ -109,6 +112,10 @@ impl Settings {
         data: &Data,
     ) -> Result<BrokerConfig, StartError> {
         let mut all = self.defaults(id, data);
+        all.extend(
+            own.registry
+                .map(|it| ("ottla.schema.registry.listener", it.to_string())),
+        );
         for ((node, key), value) in &self.given {
             if node.is_none_or(|node| node == id) {
                 all.insert(key, value.clone());

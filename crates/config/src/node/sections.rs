@@ -37,13 +37,20 @@ macro_rules! sections {
 }
 
 sections! {
-    /// The admin listener, its console and its metrics.
+    /// The admin listener, its console and its metrics, and the schema registry.
     Admin {
         listener: Option<String> = "ottla.admin.listener",
         tls: bool = "ottla.admin.tls",
         console_mode: String = "ottla.console.mode",
         console_hosts: Vec<String> = "ottla.console.allowed.hosts",
         console_listener: Option<String> = "ottla.console.listener.name",
+        registry_listener: Option<String> = "ottla.schema.registry.listener",
+        registry_is_required: bool = "ottla.schema.registry.required",
+        registry_kafka_listener: Option<String> = "ottla.schema.registry.listener.name",
+        registry_tls: String = "ottla.schema.registry.tls",
+        registry_topic: String = "ottla.schema.registry.topic",
+        registry_other_group: Option<String> = "ottla.schema.registry.other.group.id",
+        registry_compatibility: String = "ottla.schema.registry.compatibility",
         metrics_access: String = "ottla.metrics.access",
         metrics_styles: Vec<String> = "ottla.metrics.styles",
         metrics_partitions: bool = "ottla.metrics.partitions",

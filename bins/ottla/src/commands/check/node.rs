@@ -69,7 +69,10 @@ pub(super) fn check(arguments: &Arguments, report: &mut Report) -> Option<Node> 
         config: loaded.config,
         loggers: Default::default(),
     };
-    let (scope, defaults) = (scope(&inspection, report), server::admin_defaults(&system));
+    let (scope, defaults) = (
+        scope(&inspection, report),
+        server::admin_defaults(&system, arguments.file.is_some()),
+    );
     let (run, lines) = log::capture(|| DryRun::of(&options, &defaults, scope));
     report_run(&run, &inspection, report);
     for (level, line) in lines {

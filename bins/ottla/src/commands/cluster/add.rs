@@ -12,12 +12,13 @@ use super::{
     existing_nodes, secure, start_all_or_none,
 };
 
-/// The settings that a user may have added to the first node, and that no other node can share.
-const NOT_INHERITED: [&str; 4] = [
+/// The settings of the first node that no other node can share.
+const NOT_INHERITED: [&str; 5] = [
     "advertised.listeners",
     "broker.id",
     "log.dir",
     "metadata.log.dir",
+    super::registry::SETTING,
 ];
 
 pub(super) fn add(options: &Options, io: &Io) -> Result<(), String> {

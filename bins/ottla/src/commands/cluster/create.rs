@@ -4,13 +4,12 @@ use std::{
     ffi::OsString,
     fs, io,
     net::{Ipv4Addr, TcpListener, TcpStream},
-    path::Path,
 };
 
 use ottla_cli::{Io, tool_for};
 
 use super::{
-    Node, Options,
+    Node, Options, registry,
     secure::{self, Credentials},
 };
 
@@ -28,7 +27,7 @@ const ADMIN_PORT_DISTANCE: u16 = 552;
 type Ports = Vec<(u16, u16, u16)>;
 
 /// Creates a cluster. After an error there is none.
-pub(super) fn create(options: &Options) -> Result<(), String> {
+pub(super) fn create(options: &Options, io: &Io) -> Result<(), String> {
     let nodes = options.nodes.unwrap_or(DEFAULT_NODES);
     let voters = options
         .voters()
@@ -50,7 +49,7 @@ pub(super) fn create(options: &Options) -> Result<(), String> {
     let ports =
         ports.map_err(|reason| format!("{reason}. No node was started; choose another --port."))?;
     let directory = &options.directory;
-    write_nodes(directory, &ports, voters, options.is_secure()).map_err(|error| {
+    write_nodes(options, &ports, voters, io).map_err(|error| {
         let mut reason = format!("{}: {error}", directory.display());
         for node in super::nodes(directory) {
             if let Err(error) = fs::remove_file(&node.config) {
@@ -92,17 +91,13 @@ pub(super) fn free_ports(first: u16, nodes: u16) -> Result<Ports, String> {
 
 /// Keeps the kernel from choosing the port of `listener` for another socket before a node binds it. A connection
 /// that the listener's side closes first stays in TIME_WAIT for a minute, which blocks all but explicit binds.
-fn reserve(listener: &TcpListener) -> io::Result<()> {
+pub(super) fn reserve(listener: &TcpListener) -> io::Result<()> {
     let _client = TcpStream::connect(listener.local_addr()?)?;
     listener.accept().map(drop)
 }
 
-fn write_nodes(
-    directory: &Path,
-    ports: &Ports,
-    voter_count: u16,
-    is_secure: bool,
-) -> io::Result<()> {
+fn write_nodes(options: &Options, ports: &Ports, voter_count: u16, io: &Io) -> io::Result<()> {
+    let (directory, is_secure) = (&options.directory, options.is_secure());
     fs::create_dir_all(directory)?;
     let directory = directory.canonicalize()?;
     let Some(path) = directory
@@ -138,6 +133,7 @@ fn write_nodes(
             ),
             false => ("broker", String::new()),
         };
+        let registry = registry::choose_address(id, options.port == Some(0), io)?;
         let text = format!(
             "\
 process.roles={roles}
@@ -146,6 +142,8 @@ controller.quorum.voters={voters}
 controller.listener.names=CONTROLLER
 listeners={listener}://localhost:{broker}{controller_listener}
 ottla.admin.listener=localhost:{admin}
+ottla.schema.registry.listener={registry}
+ottla.schema.registry.required=false
 log.dirs={path}/data-{id}
 offsets.topic.replication.factor={replicas}
 transaction.state.log.replication.factor={replicas}

@@ -33,6 +33,20 @@ rows! {
         "Further host names under which browsers may open the console. `localhost`, IP addresses and the node's advertised hosts are always allowed.";
     String "ottla.console.listener.name" = null, NonEmpty, Low ReadOnly hidden,
         "The Kafka listener to which the console connects. By default it is a client listener with a login, or else one without authentication if no client listener has any.";
+    String "ottla.schema.registry.listener" = null, Unchecked, High ReadOnly hidden,
+        "`HOST:PORT` of the schema registry. Empty turns it off. If it is not set, the `ottla` program uses `127.0.0.1:8081` when it starts without a configuration file, and otherwise opens none.";
+    Boolean "ottla.schema.registry.required" = "true", Unchecked, Low ReadOnly hidden,
+        "Whether the start fails if the address of `ottla.schema.registry.listener` is taken. With `false`, the node starts without the registry and logs a warning.";
+    String "ottla.schema.registry.listener.name" = null, NonEmpty, Low ReadOnly hidden,
+        "The Kafka listener whose login and TLS settings the schema registry uses. By default it is chosen as for `ottla.console.listener.name`.";
+    String "ottla.schema.registry.tls" = "auto", OneOf(&["auto", "off"]), Medium ReadOnly hidden,
+        "With `auto`, the schema registry uses HTTPS if its Kafka listener uses TLS. `off` is for a proxy that adds TLS.";
+    String "ottla.schema.registry.topic" = "_schemas", NonEmpty, Low ReadOnly hidden,
+        "The topic with the state of the schema registry, like `kafkastore.topic` of Confluent's server. Must be the same on all brokers.";
+    String "ottla.schema.registry.other.group.id" = null, NonEmpty, Low ReadOnly hidden,
+        "The group of another registry on the same topic. Nothing is written while it has members. By default this is `schema-registry` and, after a record from another writer, every group with the protocol type `sr`.";
+    String "ottla.schema.registry.compatibility" = "BACKWARD", OneOf(&["NONE", "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE"]), Low ReadOnly hidden,
+        "The compatibility level of subjects for which the registry has none, like `schema.compatibility.level` of Confluent's server. Should be the same on all brokers.";
     String "ottla.metrics.access" = "auto", OneOf(&["auto", "any", "none"]), Medium ReadOnly hidden,
         "Who may read the metrics on the admin listener, which name topics, groups and users. `auto` means anyone, but on a node with authentication or ACLs only local clients and those with a trusted certificate.";
     List "ottla.metrics.styles" = "jmx,confluent,reporter,bitnami,legacy,extra", AnyOf(&["jmx", "confluent", "reporter", "bitnami", "legacy", "extra"]), Low ReadOnly hidden,

@@ -1,0 +1,51 @@
+//! The schema registry ports of a local cluster.
+
+use std::{
+    io,
+    net::{Ipv4Addr, TcpListener},
+};
+
+use ottla_cli::Io;
+
+use super::{Node, create::reserve};
+
+pub(super) const SETTING: &str = "ottla.schema.registry.listener";
+/// The port of the first node.
+const FIRST_PORT: u16 = 8081;
+
+/// The address for node `id`. It has any free port if `is_any`, or with a warning if the usual one is taken.
+pub(super) fn choose_address(id: u16, is_any: bool, io: &Io) -> io::Result<String> {
+    let usual = FIRST_PORT + id - 1;
+    if !is_any {
+        match TcpListener::bind((Ipv4Addr::LOCALHOST, usual)) {
+            Ok(_) => return Ok(format!("127.0.0.1:{usual}")),
+            Err(error) => io.err.line(format_args!("Warning: port {usual} cannot be used: {error}. The schema registry of node {id} gets another one.")),
+        }
+    }
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+    reserve(&listener)?;
+    Ok(listener.local_addr()?.to_string())
+}
+
+/// The URLs of the registries once all `nodes` run. Warns about each stopped node whose port is taken.
+pub(super) fn urls(nodes: &[Node], is_secure: bool, io: &Io) -> Vec<String> {
+    let url = |node: &Node| {
+        let properties = node.properties()?;
+        let address = properties.get(SETTING).filter(|it| !it.is_empty())?;
+        if node.process().is_none()
+            && let Err(error) = TcpListener::bind(address)
+        {
+            io.err.line(format_args!(
+                "Warning: node {} gets no schema registry, since {address} cannot be used: {error}",
+                node.id
+            ));
+            return None;
+        }
+        let is_tls = is_secure && properties.get("ottla.schema.registry.tls") != Some("off");
+        Some(format!(
+            "{}://{address}",
+            if is_tls { "https" } else { "http" }
+        ))
+    };
+    nodes.iter().filter_map(url).collect()
+}
