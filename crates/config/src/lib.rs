@@ -78,4 +78,7 @@ pub use schema::{
     voters::Voter,
 };
 pub use terms::{AlterOp, ConfigMap, Scope, Type};
-pub use topic::{CleanupPolicy, CompressionPolicy, ThrottledReplicas, TimestampType, TopicConfig};
+pub use topic::{
+    CleanupPolicy, CompressionPolicy, SchemaRule, SchemaValidation, SubjectStrategy,
+    ThrottledReplicas, TimestampType, TopicConfig,
+};

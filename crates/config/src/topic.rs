@@ -1,9 +1,12 @@
 //! The configuration of a topic.
 
+mod schemas;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_types::{BrokerId, PartitionIndex};
 
+pub use self::schemas::{SchemaRule, SchemaValidation, SubjectStrategy};
 use crate::{
     error::ConfigError,
     node::{
@@ -88,6 +91,8 @@ pub struct TopicConfig {
     pub local_retention_bytes: i64,
     /// `errors.deadletterqueue.group.enable`
     pub accepts_dead_letters: bool,
+    /// `confluent.{key,value}.schema.validation`, and the settings that go with it
+    pub schema_validation: SchemaValidation,
 }
 
 impl TopicConfig {
@@ -141,6 +146,7 @@ impl TopicConfig {
             local_retention_ms: values.get("local.retention.ms"),
             local_retention_bytes: values.get("local.retention.bytes"),
             accepts_dead_letters: values.get("errors.deadletterqueue.group.enable"),
+            schema_validation: SchemaValidation::of(values),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! [`NodeContext`]: the identity, configuration and metadata that all parts of a node read.
 
 mod agent;
+mod schemas;
 
 use std::sync::{
     Arc, OnceLock,
@@ -17,6 +18,7 @@ use ottla_types::{BrokerEpoch, BrokerId, Offset, Saturate};
 
 pub(crate) use self::agent::Delegation;
 pub use self::agent::{PolicyAgent, PolicyQuery, PolicyVerdict};
+pub use self::schemas::{CatchUp, RecordValidator, SchemaFault, SchemaValidator};
 
 /// The state that all parts of a node share. Reading it takes no lock.
 #[derive(Debug)]

@@ -107,7 +107,7 @@ impl Node {
                         client_id: &client_id,
                         frame,
                     };
-                    let added = produces.add(origin, request, None);
+                    let added = produces.add(origin, request);
                     if added == Added::Plain && !is_muted {
                         continue;
                     }

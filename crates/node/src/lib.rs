@@ -39,7 +39,9 @@ mod topics;
 pub use admission::{
     Admission, Answered, Caller, ConnectionFacts, Operation, QuotaClass, Resource,
 };
-pub use context::{PolicyAgent, PolicyQuery, PolicyVerdict};
+pub use context::{
+    CatchUp, PolicyAgent, PolicyQuery, PolicyVerdict, RecordValidator, SchemaFault, SchemaValidator,
+};
 pub use loggers::{LogLevel, Loggers};
 pub use messages::Message;
 pub use node::{ConfigCheck, Node};

@@ -35,7 +35,7 @@ use self::{
 };
 use crate::{
     admission::{Access, Admission, Caller, ConnectionFacts, Quotas, Rights},
-    context::NodeContext,
+    context::{NodeContext, SchemaValidator},
     coordinators::{AllCoordinators, groups::GroupEvent, producer_ids::ProducerIds},
     fetch_session::FetchSessions,
     loggers::Loggers,
@@ -71,6 +71,7 @@ pub struct Node {
     quotas: Quotas,
     error_counts: ErrorCounts,
     config_check: OnceLock<Arc<dyn ConfigCheck>>,
+    schema_validator: OnceLock<Arc<dyn SchemaValidator>>,
 }
 
 impl Node {
@@ -106,6 +107,7 @@ impl Node {
             quotas,
             error_counts: ErrorCounts::default(),
             config_check: OnceLock::new(),
+            schema_validator: OnceLock::new(),
         }
     }
 
@@ -135,6 +137,16 @@ impl Node {
     /// Only the first call has an effect.
     pub fn set_admission(&self, admission: Arc<dyn Admission>) {
         self.admission.get_or_init(|| admission);
+    }
+
+    /// Sets the check for topics with schema validation, which refuse all batches until then. Only the first call has an
+    /// effect.
+    pub fn set_schema_validator(&self, validator: Arc<dyn SchemaValidator>) {
+        self.schema_validator.get_or_init(|| validator);
+    }
+
+    pub(crate) fn schema_validator(&self) -> Option<&dyn SchemaValidator> {
+        self.schema_validator.get().map(|validator| &**validator)
     }
 
     pub(crate) const fn quotas(&self) -> &Quotas {

@@ -70,7 +70,7 @@ pub use output::{CoordinatorTask, Output};
 pub(crate) use partition::{
     Acks, Append, BatchFormat, CommitWait, CopyError, Fetched, FirstBatch, FoundOffset,
     InternalRecords, OffsetQuery, ProduceRefusal, Produced, ProducerMarker, ReadBound, ReadOutcome,
-    ReadRequest, SharedRead, first_batch,
+    ReadRequest, SchemaOutcome, Schemas, SharedRead, first_batch,
 };
 pub use partition::{LeaderMetrics, Partition, ReplicaMetrics};
 pub use storage::{FormatError, OpenedStorage, open_storage};

@@ -6,7 +6,7 @@ use ottla_types::Offset;
 
 use crate::{
     BatchError, BatchHeader, RecordFault,
-    cursor::{Cursor, Input},
+    cursor::{Cursor, Input, widen},
 };
 
 /// A record, borrowed from its batch, or from the buffer into which the batch was decompressed.
@@ -102,17 +102,7 @@ impl<'a> Records<'a> {
         if self.index.wrapping_add(1) == self.count && !self.cursor.rest().is_empty() {
             return Err(RecordFault::TrailingBytes);
         }
-        Ok(RecordView {
-            offset: Offset(self.base_offset.wrapping_add(i64::from(raw.offset_delta))),
-            timestamp: self
-                .append_time
-                .unwrap_or_else(|| self.base_timestamp.wrapping_add(raw.timestamp_delta)),
-            key: raw.key,
-            value: raw.value,
-            headers: raw.headers,
-            size_in_bytes: raw.size_in_bytes,
-            attributes: raw.attributes,
-        })
+        Ok(raw.view(self.base_offset, self.base_timestamp, self.append_time))
     }
 }
 
@@ -137,17 +127,52 @@ impl<'a> Iterator for Records<'a> {
 impl FusedIterator for Records<'_> {}
 
 /// A record as it is encoded, with offset and timestamp relative to those of the batch.
-struct RawRecord<'a> {
+pub(crate) struct RawRecord<'a> {
     attributes: u8,
     timestamp_delta: i64,
     offset_delta: i32,
     key: Option<&'a [u8]>,
     value: Option<&'a [u8]>,
     headers: Headers<'a>,
+    /// Size of the record, without its length field.
+    length: usize,
     size_in_bytes: usize,
 }
 
-fn read_record<'a>(outer: &mut Cursor<'a>) -> Result<RawRecord<'a>, RecordFault> {
+impl<'a> RawRecord<'a> {
+    /// The record in a batch with this base offset, base timestamp and append time.
+    #[inline]
+    pub(crate) fn view(
+        &self,
+        base_offset: i64,
+        base_timestamp: i64,
+        append_time: Option<i64>,
+    ) -> RecordView<'a> {
+        RecordView {
+            offset: Offset(base_offset.wrapping_add(i64::from(self.offset_delta))),
+            timestamp: append_time
+                .unwrap_or_else(|| base_timestamp.wrapping_add(self.timestamp_delta)),
+            key: self.key,
+            value: self.value,
+            headers: self.headers,
+            size_in_bytes: self.size_in_bytes,
+            attributes: self.attributes,
+        }
+    }
+
+    #[inline]
+    pub(crate) fn skimmed(&self) -> Skimmed {
+        Skimmed {
+            length: widen(self.length),
+            timestamp_delta: self.timestamp_delta,
+            offset_delta: self.offset_delta,
+            has_key: self.key.is_some(),
+        }
+    }
+}
+
+#[inline]
+pub(crate) fn read_record<'a>(outer: &mut Cursor<'a>) -> Result<RawRecord<'a>, RecordFault> {
     let before = outer.rest().len();
     let length = read_length(outer)?;
     let body = usize::try_from(length)
@@ -162,10 +187,12 @@ fn read_record<'a>(outer: &mut Cursor<'a>) -> Result<RawRecord<'a>, RecordFault>
     if !cursor.rest().is_empty() {
         return Err(RecordFault::Remainder);
     }
+    record.length = body.len();
     record.size_in_bytes = before.wrapping_sub(outer.rest().len());
     Ok(record)
 }
 
+#[inline]
 fn read_body<'a>(cursor: &mut Cursor<'a>) -> Result<RawRecord<'a>, RecordFault> {
     let attributes = cursor.byte()?;
     let timestamp_delta = cursor.varlong()?;
@@ -173,7 +200,7 @@ fn read_body<'a>(cursor: &mut Cursor<'a>) -> Result<RawRecord<'a>, RecordFault> 
     let key = read_nullable(cursor)?;
     let value = read_nullable(cursor)?;
     let declared = cursor.varint()?;
-    let count = check_header_count(declared, crate::cursor::widen(cursor.rest().len()))?;
+    let count = check_header_count(declared, widen(cursor.rest().len()))?;
     let bytes = cursor.rest();
     for _ in 0..count {
         read_header(cursor)?;
@@ -189,11 +216,13 @@ fn read_body<'a>(cursor: &mut Cursor<'a>) -> Result<RawRecord<'a>, RecordFault> 
             bytes: bytes.get(..headers_len).unwrap_or_default(),
             count,
         },
+        length: 0,
         size_in_bytes: 0,
     })
 }
 
 /// Reads a byte array or null. Every negative length means null, as in Apache Kafka.
+#[inline]
 fn read_nullable<'a>(cursor: &mut Cursor<'a>) -> Result<Option<&'a [u8]>, RecordFault> {
     match usize::try_from(cursor.varint()?) {
         Ok(length) => cursor.take(length).map(Some).ok_or(RecordFault::Ended),

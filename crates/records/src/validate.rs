@@ -7,7 +7,7 @@
 //!
 //! - V1: checking an uncompressed batch allocates no memory.
 //! - V2: a compressed batch is decompressed in pieces. All of its records are in memory at once
-//!   only if it has to be compressed with another codec.
+//!   only if it has to be compressed with another codec, or for [`validate_and_visit`].
 //! - V3: an accepted batch is complete, its checksum is right, its last offset is the number of its
 //!   records less one, and its records can be read.
 //!
@@ -22,11 +22,11 @@ use ottla_types::{Offset, Saturate, WallMs};
 
 use crate::{
     BatchBuilder, BatchError, BatchHeader, BatchView, Compression, Decompressor, HEADER_LEN,
-    RecordFault, RecordView, TimestampType,
+    RecordFault, RecordView, Records, TimestampType,
     compression::Framing,
     cursor::{Cursor, Input},
     header::{MAGIC_OFFSET, SIZE_FIELD_END},
-    record::{Skimmed, skim_record},
+    record::{Skimmed, read_record, skim_record},
     stamp::{recompute_crc, set_max_timestamp},
 };
 
@@ -85,6 +85,16 @@ pub enum TargetCompression {
         /// The compression level, in the numbers of the codec; `None` for Kafka's default.
         level: Option<i32>,
     },
+}
+
+impl TargetCompression {
+    /// Whether a batch with the codec `sent` is stored as it is.
+    fn keeps(self, sent: Compression) -> bool {
+        match self {
+            Self::Producer => true,
+            Self::Codec { codec, .. } => codec == sent,
+        }
+    }
 }
 
 /// A batch that passed the checks and can be appended. Its header has its final content, except for
@@ -197,10 +207,6 @@ pub fn validate_with_record_limit<'a>(
 ) -> Result<ValidatedBatch<'a>, Refusal> {
     let batch = the_only_batch(bytes)?;
     let sent = check_envelope(&batch, rules)?;
-    let target = match rules.compression {
-        TargetCompression::Producer => sent,
-        TargetCompression::Codec { codec, .. } => codec,
-    };
     check_header(&batch)?;
     let mut walk = Walk::new(&batch, rules, now, sent);
     if sent == Compression::None {
@@ -212,10 +218,47 @@ pub fn validate_with_record_limit<'a>(
         walk.run(&mut stream, max_record_bytes)?;
     }
     let max_timestamp = walk.finish()?;
-    let validated = if target == sent {
+    let validated = if rules.compression.keeps(sent) {
         keep(&batch, rules, now, max_timestamp)
     } else {
-        rebuild(&batch, rules, now, decompressor)?
+        rebuild(&batch, rules, now, batch.records(decompressor)?)?
+    };
+    check_stored_size(&validated, rules)?;
+    Ok(validated)
+}
+
+/// Like [`validate_with_record_limit`], and passes each record with its index to `visit`. A compressed batch is
+/// decompressed once, as a whole.
+///
+/// All records of an accepted batch have been visited. Those of a refused batch may have been.
+///
+/// # Errors
+/// As [`validate_produce_batch`].
+pub fn validate_and_visit<'a>(
+    bytes: &'a [u8],
+    rules: &Rules,
+    max_record_bytes: u64,
+    now: WallMs,
+    decompressor: &mut Decompressor,
+    visit: impl FnMut(u32, &RecordView<'_>),
+) -> Result<ValidatedBatch<'a>, Refusal> {
+    let batch = the_only_batch(bytes)?;
+    let sent = check_envelope(&batch, rules)?;
+    check_header(&batch)?;
+    let (plain, limit) = if sent == Compression::None {
+        (batch.payload(), u64::MAX)
+    } else {
+        let plain = decompressor.decompress(sent, batch.payload());
+        (plain.map_err(BatchError::Compression)?, max_record_bytes)
+    };
+    let mut walk = Walk::new(&batch, rules, now, sent);
+    walk.run_visiting(Cursor::new(plain), limit, visit)?;
+    let max_timestamp = walk.finish()?;
+    let validated = if rules.compression.keeps(sent) {
+        keep(&batch, rules, now, max_timestamp)
+    } else {
+        let records = Records::new(&batch, Cursor::new(plain))?;
+        rebuild(&batch, rules, now, records)?
     };
     check_stored_size(&validated, rules)?;
     Ok(validated)
@@ -347,6 +390,32 @@ impl<'r> Walk<'r> {
         Ok(())
     }
 
+    /// Like [`Self::run`], for records in memory, which it passes to `visit`.
+    fn run_visiting(
+        &mut self,
+        mut input: Cursor<'_>,
+        limit: u64,
+        mut visit: impl FnMut(u32, &RecordView<'_>),
+    ) -> Result<(), Refusal> {
+        for index in 0..self.count {
+            let record = read_record(&mut input).map_err(|fault| self.place(fault, index))?;
+            let skimmed = record.skimmed();
+            if skimmed.length > limit {
+                let size = skimmed.length;
+                return Err(Refusal::RecordTooLarge { size, limit });
+            }
+            self.check(index, &skimmed);
+            visit(
+                index,
+                &record.view(0, self.base_timestamp, self.append_time),
+            );
+        }
+        if !input.rest().is_empty() {
+            return Err(RecordFault::TrailingBytes.at(self.count).into());
+        }
+        Ok(())
+    }
+
     /// The error for a malformed record. In Apache Kafka a record length that does not end causes
     /// an exception of its own, but not in compressed batches.
     #[cold]
@@ -448,7 +517,7 @@ fn rebuild<'a>(
     batch: &BatchView<'_>,
     rules: &Rules,
     now: WallMs,
-    decompressor: &mut Decompressor,
+    records: Records<'_>,
 ) -> Result<ValidatedBatch<'a>, Refusal> {
     let TargetCompression::Codec { codec, level } = rules.compression else {
         return Err(Refusal::Rebuild);
@@ -467,7 +536,7 @@ fn rebuild<'a>(
     if rules.timestamp_type == TimestampType::LogAppendTime {
         builder = builder.log_append_time(now.0);
     }
-    for (record, offset) in batch.records(decompressor)?.zip(0..) {
+    for (record, offset) in records.zip(0..) {
         // The records get consecutive offsets, which those of an uncompressed batch need not have
         // had.
         builder.append_view(&RecordView {

@@ -354,6 +354,12 @@ impl TestNode {
         assert!(faults.is_empty(), "{faults:?}");
     }
 
+    /// Wakes a parked request, as a thread outside the node does.
+    pub fn wake(&mut self, token: RequestToken) {
+        self.order(vec![Output::Wake(token)]);
+        self.settle();
+    }
+
     /// Creates the missing logs, and returns the errors.
     pub(crate) fn create_logs(&mut self) -> Vec<ApplyFault> {
         let mut out = Vec::new();

@@ -29,10 +29,16 @@ static TRAFFIC: [Column<Traffic, u64>; 9] = [
     (&topics::FETCH_CONVERSIONS, |_| 0),
 ];
 
-static FAILURES: [Column<Traffic, u64>; 3] = [
+static FAILURES: [Column<Traffic, u64>; 5] = [
     (&topics::BYTES_REJECTED, |it| it.bytes_rejected),
     (&topics::FAILED_PRODUCE_REQUESTS, |it| it.failed_appends),
     (&topics::FAILED_FETCH_REQUESTS, |it| it.failed_reads),
+    (&topics::SCHEMA_INVALID_BATCHES, |it| {
+        it.schema_invalid_batches
+    }),
+    (&topics::SCHEMA_UNCHECKED_BATCHES, |it| {
+        it.schema_unchecked_batches
+    }),
 ];
 
 static RATES: [Column<Traffic, u64>; 3] = [

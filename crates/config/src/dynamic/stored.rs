@@ -99,6 +99,9 @@ impl TopicConfig {
             let own = stored.get(key.name).and_then(|text| key.parse(text).ok());
             own.unwrap_or_else(|| inherited(node, key))
         }));
+        for setting in &skipped {
+            config.schema_validation.skip(&setting.key);
+        }
         let mut unknown = node.layers().unknown_defaults.iter();
         if skipped.iter().any(SkippedKey::suspends_deletion)
             || unknown.any(|key| !stored.contains_key(*key))

@@ -17,6 +17,7 @@ mod server;
 mod share;
 mod topic;
 mod transaction;
+mod validation;
 
 use std::sync::LazyLock;
 
@@ -66,7 +67,7 @@ impl Index {
 static INDEX: LazyLock<[Index; 4]> = LazyLock::new(|| {
     [
         Index::of(BROKER, ottla::DYNAMIC_ONLY),
-        Index::of(&[topic::KEYS, ottla::TOPIC], &[]),
+        Index::of(&[topic::KEYS, ottla::TOPIC, validation::KEYS], &[]),
         Index::of(&[group_override::KEYS], &[]),
         Index::of(&[client_metrics::KEYS], &[]),
     ]

@@ -33,6 +33,12 @@ declare! {
         Jmx "kafka_server_brokertopicmetrics_bytesrejected_total",
         Confluent "kafka_server_brokertopicmetrics_bytesrejectedpersec";
 
+    /// Batches that schema validation has refused with `INVALID_RECORD`.
+    SCHEMA_INVALID_BATCHES: Counter ["topic"] = Ottla "ottla_schema_validation_invalid_batches_total";
+
+    /// Batches that were refused with a retriable error, because their schemas could not be checked.
+    SCHEMA_UNCHECKED_BATCHES: Counter ["topic"] = Ottla "ottla_schema_validation_unchecked_batches_total";
+
     /// Bytes appended as a follower.
     REPLICATION_BYTES_IN: Counter [] =
         Jmx "kafka_server_brokertopicmetrics_replicationbytesin_total",

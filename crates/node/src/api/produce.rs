@@ -11,12 +11,13 @@
 //! batches are validated, without locks; then the batches of each partition are appended together, in the
 //! order of their requests; then each request is answered. With `acks=all`, a request is parked until the
 //! high watermark has passed its records on all partitions, unless it has by then. Before that, a request with the
-//! first batch of a transaction waits for the transaction coordinator. It holds up the requests after it, since
-//! batches of a producer must not overtake one another.
+//! first batch of a transaction waits for the transaction coordinator, and one with an unknown schema id for the schema
+//! registry. It holds up the requests after it, since batches of a producer must not overtake one another.
 
 mod request_checks;
 mod state;
 mod transaction;
+mod waiting;
 
 use std::{borrow::Cow, sync::Arc, time::Duration};
 
@@ -33,12 +34,13 @@ use ottla_types::{ErrorCode, Mono, Now, RequestToken, Saturate, TopicId};
 
 use self::{
     state::{ResponsePosition, refused, refused_by},
-    transaction::{Unverified, Verified, VerifiedBatches},
+    transaction::VerifiedBatches,
+    waiting::{Answers, Held},
 };
 use crate::{
     admission::{Access, Admitted, Caller, TopicKey},
     node::Node,
-    partitions::{Acks, Append, Output, Partition, ProduceRefusal},
+    partitions::{Acks, Append, Output, Partition, ProduceRefusal, SchemaOutcome, Schemas},
     request::{Call, Early, Reply, RequestContext},
     topics::is_internal_topic,
 };
@@ -88,8 +90,19 @@ struct CheckedRequest<'a> {
     acks: Option<Acks>,
     deadline: Mono,
     state: ProduceState<'a>,
-    /// Set if the request has to wait for its transaction coordinator. Then none of its batches is appended yet.
-    unverified: Option<Unverified>,
+    /// Set if the request has to wait for the schema registry or its transaction coordinator. Then none of its batches
+    /// is appended yet.
+    held: Option<Box<Held>>,
+}
+
+/// The findings about the batches of one request, while it is validated.
+struct Findings<'r> {
+    transaction: VerifiedBatches<'r>,
+    schemas: Schemas<'r>,
+    needs_catch_up: bool,
+    /// The batches that the schema check has refused. They are counted only if the request does not wait, since it is
+    /// validated again afterwards.
+    schema_refusals: Vec<(Arc<Partition>, ErrorCode)>,
 }
 
 /// A valid batch to append, and the position of its result in the responses.
@@ -113,37 +126,49 @@ impl<'a> ProduceRequests<'a> {
         }
     }
 
-    /// Validates the batches of a request, and adds it. `verified` has the answer of the transaction coordinator, if
-    /// the request has waited for it.
-    pub(crate) fn add(
+    /// Validates the batches of a request, and adds it.
+    pub(crate) fn add(&mut self, origin: RequestOrigin<'_>, request: ProduceRequest<'a>) -> Added {
+        self.add_answered(origin, request, &Answers::default())
+    }
+
+    /// Like [`Self::add`], for a request that may have waited.
+    fn add_answered(
         &mut self,
         origin: RequestOrigin<'_>,
         mut request: ProduceRequest<'a>,
-        verified: Option<&Verified>,
+        answers: &Answers,
     ) -> Added {
         let acks = Acks::from_wire(request.acks);
         let before = self.appends.len();
         let checked = request_checks::check(&request, self.access(origin));
         request_checks::keep_last(&mut request.topic_data);
         let transactional_id = request.transactional_id.take();
-        let mut transaction = VerifiedBatches::new(verified);
+        let mut findings = Findings {
+            transaction: VerifiedBatches::new(answers.verified.as_ref()),
+            schemas: Schemas {
+                validator: self.node.schema_validator(),
+                caught_up: answers.caught_up.as_ref(),
+            },
+            needs_catch_up: false,
+            schema_refusals: Vec::new(),
+        };
         let topics = request.topic_data.into_iter().enumerate();
         let responses = topics
             .map(|(index, topic)| match &checked {
-                Ok(()) => self.add_topic(origin, acks, index, topic, &mut transaction),
+                Ok(()) => self.add_topic(origin, acks, index, topic, &mut findings),
                 Err(refusal) => refuse_topic(topic, refusal),
             })
             .collect();
         let mut state = ProduceState::new(responses);
-        if transaction.is_mixed() {
+        if findings.transaction.is_mixed() {
             self.appends.truncate(before);
             state.refuse_all(ErrorCode::INVALID_PRODUCER_ID_MAPPING);
         }
-        let unverified = transactional_id.and_then(|id| transaction.unverified(origin, &id));
-        if unverified.is_some() {
+        let held = findings.conclude(origin, answers, transactional_id.as_deref());
+        let holds_others = held.is_some();
+        if holds_others {
             self.appends.truncate(before);
         }
-        let holds_others = unverified.is_some();
         let timeout_ms: u64 = request.timeout_ms.saturate();
         let added = self.appends.get(before..).unwrap_or_default();
         // The append may still refuse the batch of an idempotent producer for its sequence number.
@@ -157,7 +182,7 @@ impl<'a> ProduceRequests<'a> {
             acks,
             deadline: self.now.mono + Duration::from_millis(timeout_ms),
             state,
-            unverified,
+            held,
         });
         match acks {
             _ if holds_others => Added::HoldsOthers,
@@ -186,7 +211,7 @@ impl<'a> ProduceRequests<'a> {
                 acks,
                 deadline,
                 mut state,
-                unverified,
+                held,
             } = request;
             if closed {
                 state.stop_waiting(token);
@@ -202,7 +227,7 @@ impl<'a> ProduceRequests<'a> {
                 out,
             };
             let reply = match acks {
-                _ if let Some(unverified) = unverified => unverified.wait(&mut call, deadline),
+                _ if let Some(held) = held => held.park(&mut call, deadline),
                 Some(Acks::None) if state.has_errors() => Reply::Close,
                 Some(Acks::None) => call.end_without_response(),
                 _ => state.finish_or_park(&call, deadline),
@@ -231,7 +256,7 @@ impl<'a> ProduceRequests<'a> {
         acks: Option<Acks>,
         index: usize,
         topic: TopicProduceData<'a>,
-        transaction: &mut VerifiedBatches<'_>,
+        findings: &mut Findings<'_>,
     ) -> TopicProduceResponse<'a> {
         let mut partition_responses = Vec::with_capacity(topic.partition_data.len());
         for data in &topic.partition_data {
@@ -239,7 +264,7 @@ impl<'a> ProduceRequests<'a> {
                 topic: index,
                 partition: partition_responses.len(),
             };
-            let response = match self.check(origin, acks, (&topic, data), transaction) {
+            let response = match self.check(origin, acks, (&topic, data), findings) {
                 Ok((partition, append)) => {
                     self.appends.push(PendingAppend {
                         request: self.requests.len(),
@@ -271,7 +296,7 @@ impl<'a> ProduceRequests<'a> {
         origin: RequestOrigin<'_>,
         acks: Option<Acks>,
         (topic, data): (&TopicProduceData<'a>, &PartitionProduceData<'a>),
-        transaction: &mut VerifiedBatches<'_>,
+        findings: &mut Findings<'_>,
     ) -> Result<(Arc<Partition>, Append<'a>), PartitionProduceResponse<'static>> {
         let version = origin.context.version;
         let bare = |code| refused(ProduceRefusal::bare(code), None);
@@ -298,10 +323,30 @@ impl<'a> ProduceRequests<'a> {
         if is_internal_topic(partition.topic()) && origin.client_id != ADMIN_CLIENT_ID {
             return Err(bare(ErrorCode::INVALID_TOPIC_EXCEPTION));
         }
-        let batch = partition
-            .check(self.now, version, bytes_of(data), &mut self.decompressor)
+        let (batch, schemas) = partition
+            .check(
+                self.now,
+                version,
+                bytes_of(data),
+                findings.schemas,
+                &mut self.decompressor,
+            )
             .map_err(|refusal| refused_by(&partition, refusal))?;
-        let verification = transaction
+        let is_repeated = match schemas {
+            SchemaOutcome::Passed => false,
+            SchemaOutcome::Repeated => true,
+            SchemaOutcome::NeedsCatchUp => {
+                // The request waits, so this response is not sent.
+                findings.needs_catch_up = true;
+                return Err(bare(ErrorCode::REQUEST_TIMED_OUT));
+            }
+            SchemaOutcome::Refused(refusal) => {
+                findings.schema_refusals.push((partition, refusal.code));
+                return Err(refused(*refusal, None));
+            }
+        };
+        let verification = findings
+            .transaction
             .add(self.node, self.now, version, &partition, batch.header())
             .map_err(|refusal| refused_by(&partition, refusal))?;
         let append = Append {
@@ -310,6 +355,7 @@ impl<'a> ProduceRequests<'a> {
             acks,
             token: origin.token,
             verification,
+            is_repeated,
         };
         Ok((partition, append))
     }
@@ -345,6 +391,29 @@ impl<'a> ProduceRequests<'a> {
             }
         }
         self.appends.clear();
+    }
+}
+
+impl Findings<'_> {
+    /// Returns the request if it has to wait. Otherwise counts its refusals.
+    fn conclude(
+        self,
+        origin: RequestOrigin<'_>,
+        answers: &Answers,
+        transactional_id: Option<&str>,
+    ) -> Option<Box<Held>> {
+        if self.needs_catch_up {
+            return Some(Held::new(origin, answers, None));
+        }
+        let unverified = transactional_id.and_then(|id| self.transaction.unverified(origin, id));
+        if unverified.is_some() {
+            return Some(Held::new(origin, answers, unverified));
+        }
+        for (partition, code) in self.schema_refusals {
+            partition.count_refused_append(code);
+            partition.count_schema_refusal(code);
+        }
+        None
     }
 }
 

@@ -148,7 +148,8 @@ const fn remedy(code: ErrorCode) -> &'static str {
             "Raise max.message.bytes of the topic"
         }
         ErrorCode::INVALID_RECORD => {
-            "A compacted topic refuses letters without a key, so set cleanup.policy=delete on it"
+            "A compacted topic refuses letters without a key, so set cleanup.policy=delete on it. Turn its schema \
+             validation off, if it has any"
         }
         ErrorCode::INVALID_TIMESTAMP => {
             "Check the clocks of the brokers, and the topic's limits on timestamps"

@@ -52,6 +52,10 @@ traffic! {
     failed_appends,
     /// The bytes of batches that were too large.
     bytes_rejected,
+    /// Batches that schema validation has refused for invalid records.
+    schema_invalid_batches,
+    /// Batches that were refused because their schemas could not be checked.
+    schema_unchecked_batches,
     /// Bytes appended as a follower.
     replication_bytes_in,
     /// Reads of a leader for consumers.

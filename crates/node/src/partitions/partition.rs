@@ -30,6 +30,7 @@ mod produce_refusal;
 mod progress;
 mod read;
 mod role;
+mod schema_check;
 mod share_read;
 mod stalls;
 mod sync_turn;
@@ -73,6 +74,7 @@ pub(crate) use produce_refusal::{FirstBatch, ProduceRefusal, first_batch};
 pub(crate) use progress::CommitWait;
 pub(crate) use read::{FoundOffset, OffsetQuery, ReadBound, ReadOutcome, ReadRequest};
 pub(crate) use role::LeaderAndIsr;
+pub(crate) use schema_check::{SchemaOutcome, Schemas};
 pub(crate) use share_read::SharedRead;
 pub(crate) use stalls::{FollowerSample, WaitingWrites};
 

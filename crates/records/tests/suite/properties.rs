@@ -4,7 +4,10 @@
 use ottla_records::{
     BatchBuilder, BatchView, Compression, CompressionError, Decompressor, HEADER_LEN, Header,
     OutputLimit, RecordDraft, any_batches, stamp,
-    validate::{Refusal, Rules, TargetCompression, validate_produce_batch},
+    validate::{
+        Refusal, Rules, TargetCompression, validate_and_visit, validate_produce_batch,
+        validate_with_record_limit,
+    },
 };
 use ottla_types::{ErrorCode, LeaderEpoch, Offset, WallMs};
 use proptest::{collection::vec, option, prelude::*};
@@ -124,6 +127,35 @@ proptest! {
         prop_assert_eq!(batch.last_offset().0, 76 + i64::try_from(samples.len()).unwrap());
         prop_assert_eq!(batch.header().encode(), *built.first_chunk().unwrap());
         prop_assert_eq!(read(&batch, &mut decompressor), samples);
+    }
+
+    #[test]
+    fn visiting_the_records_does_not_change_the_outcome(
+        samples in vec(sample(), 1..10), from in codec(), to in codec(), compacted: bool,
+        limit in 0u64..20_000, damage in option::of(any::<(proptest::sample::Index, u8)>()),
+    ) {
+        let mut built = build(&samples, from);
+        if let Some((index, byte)) = damage {
+            *index.get_mut(&mut built[HEADER_LEN..]) = byte;
+        }
+        let (built, mut decompressor) = (resealed(built), Decompressor::new());
+        let compression = TargetCompression::Codec { codec: to, level: None };
+        let rules = Rules { compacted, compression, ..Rules::default() };
+        let skimmed = validate_with_record_limit(&built, &rules, limit, NOW, &mut decompressor);
+        let mut values = Vec::new();
+        let visited = validate_and_visit(&built, &rules, limit, NOW, &mut decompressor, |index, record| {
+            values.push((index, record.value.map(<[u8]>::to_vec)));
+        });
+        if visited.is_ok() {
+            let (batch, _) = BatchView::parse(&built).unwrap();
+            let stored = read(&batch, &mut decompressor).into_iter().map(|sample| sample.value);
+            prop_assert_eq!(values, (0..).zip(stored).collect::<Vec<_>>());
+        }
+        // Of several faults in a damaged batch, each function may find another one first.
+        match damage {
+            Some(_) => prop_assert_eq!(visited.ok(), skimmed.ok()),
+            None => prop_assert_eq!(visited, skimmed),
+        }
     }
 
     #[test]

@@ -251,6 +251,13 @@ impl Log {
         verifications.check(&producers, header, verification)
     }
 
+    /// The outcome of the earlier append that a batch with this header repeats, if the log remembers one.
+    #[must_use]
+    pub fn earlier_append(&self, header: &BatchHeader) -> Option<Appended> {
+        let earlier = self.duplicate_of(&Change::default(), header)?;
+        Some(Appended::from(earlier).timed_as(self.config().timestamp_type))
+    }
+
     /// The earlier batch that this one duplicates, assuming that `change` is applied.
     pub(super) fn duplicate_of(
         &self,
@@ -419,8 +426,12 @@ impl PlacedBatch {
 
 impl Appended {
     /// Adds the time of the append, if the log stamps its records with that.
-    pub(super) fn timed(mut self, writer: &Writer) -> Self {
-        if writer.config.timestamp_type == TimestampType::LogAppendTime {
+    pub(super) fn timed(self, writer: &Writer) -> Self {
+        self.timed_as(writer.config.timestamp_type)
+    }
+
+    fn timed_as(mut self, timestamp_type: TimestampType) -> Self {
+        if timestamp_type == TimestampType::LogAppendTime {
             self.log_append_time = WallMs(self.max_timestamp);
         }
         self

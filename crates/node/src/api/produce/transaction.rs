@@ -5,13 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use ottla_protocol::{messages::ProduceRequest, parse_request};
 use ottla_records::BatchHeader;
 use ottla_storage::{UnverifiedBatch, Verification, VerificationGuard};
 use ottla_transactions::Producer;
 use ottla_types::{ErrorCode, Mono, Now, TopicPartition};
 
-use super::{ProduceRequests, RequestOrigin};
+use super::RequestOrigin;
 use crate::{
     messages::{Question, Verdict},
     node::Node,
@@ -37,7 +36,7 @@ pub(super) struct VerifiedBatches<'v> {
 
 /// The answer of the transaction coordinator to a request that has waited for it.
 #[derive(Debug)]
-pub(crate) struct Verified {
+pub(super) struct Verified {
     guards: BTreeMap<TopicPartition, VerificationGuard>,
     verdict: Verdict,
 }
@@ -47,9 +46,6 @@ pub(crate) struct Verified {
 pub(super) struct Unverified {
     question: Question,
     guards: BTreeMap<TopicPartition, VerificationGuard>,
-    client_id: String,
-    /// The frame of the request, which is decoded again afterwards.
-    frame: Box<[u8]>,
 }
 
 impl<'v> VerifiedBatches<'v> {
@@ -132,54 +128,24 @@ impl<'v> VerifiedBatches<'v> {
                 tokens: Vec::new(),
             },
             guards: self.guards,
-            client_id: origin.client_id.to_owned(),
-            frame: origin.frame.into(),
         })
     }
 }
 
 impl Unverified {
-    /// Parks the request until the transaction coordinator has answered.
-    pub(super) fn wait(self, call: &mut Call<'_>, deadline: Mono) -> Reply {
-        let Self {
-            question,
-            guards,
-            client_id,
-            frame,
-        } = self;
+    /// Parks the request until the transaction coordinator has answered. Then `then` continues it.
+    pub(super) fn wait(
+        self,
+        call: &mut Call<'_>,
+        deadline: Mono,
+        then: impl FnOnce(&mut Call<'_>, Verified) -> Reply + Send + 'static,
+    ) -> Reply {
+        let Self { question, guards } = self;
         call.verify(question, deadline, move |call, verdict| {
-            let verified = Verified {
-                guards,
-                verdict: verdict.clone(),
-            };
-            produce(call, &frame, &client_id, &verified)
+            let verdict = verdict.clone();
+            then(call, Verified { guards, verdict })
         })
     }
-}
-
-/// Appends the batches of a request that has waited for the transaction coordinator.
-fn produce(call: &mut Call<'_>, frame: &[u8], client_id: &str, verified: &Verified) -> Reply {
-    let request = parse_request(frame).ok().and_then(|(_, mut body)| {
-        let decoded = ProduceRequest::decode(&mut body, call.version());
-        decoded.ok()
-    });
-    let Some(request) = request else {
-        return Reply::Close;
-    };
-    let origin = RequestOrigin {
-        token: call.token,
-        context: call.context,
-        client_id,
-        frame,
-    };
-    let mut requests = ProduceRequests::new(call.node, call.now, call.connection);
-    requests.add(origin, request, Some(verified));
-    let (mut replies, mut early) = (Vec::with_capacity(1), Vec::new());
-    requests.finish(call.out, &mut replies, &mut |outputs, _| {
-        early.extend(outputs);
-    });
-    call.out.extend(early);
-    replies.pop().unwrap_or(Reply::Close)
 }
 
 /// The error for a partition that the coordinator has not confirmed, with the messages of Apache Kafka.

@@ -5,9 +5,11 @@ use std::sync::Arc;
 
 use ottla_config::{CompressionPolicy, TopicConfig};
 use ottla_records::{
-    BatchBuilder, Compression, Decompressor, RecordDraft, TimestampType,
+    BatchBuilder, Compression, Decompressor, RecordDraft, RecordView, TimestampType,
     control::EndTxnMarker,
-    validate::{Rules, TargetCompression, ValidatedBatch, validate_with_record_limit},
+    validate::{
+        Rules, TargetCompression, ValidatedBatch, validate_and_visit, validate_with_record_limit,
+    },
 };
 use ottla_storage::{AppendError, Appended, Verification};
 use ottla_transactions::{Producer, TransactionVersion};
@@ -15,7 +17,12 @@ use ottla_types::{
     ErrorCode, LeaderEpoch, Now, Offset, ProducerEpoch, ProducerId, RequestToken, Saturate, WallMs,
 };
 
-use super::{CommitWait, Partition, produce_refusal::ProduceRefusal, progress::AppendTerms};
+use super::{
+    CommitWait, Partition,
+    produce_refusal::ProduceRefusal,
+    progress::AppendTerms,
+    schema_check::{SchemaCheck, SchemaOutcome, Schemas},
+};
 use crate::partitions::output::Output;
 
 /// The `acks` setting of a producer: when its request is answered.
@@ -51,6 +58,8 @@ pub(crate) struct Append<'a> {
     pub(crate) token: RequestToken,
     /// The proof that the transaction of the batch is open.
     pub(crate) verification: Verification,
+    /// Whether the batch only gets the outcome of the earlier append that it repeats, and must not be written.
+    pub(crate) is_repeated: bool,
 }
 
 /// The properties of an append that the leader state machine needs.
@@ -145,16 +154,29 @@ impl Partition {
         now: Now,
         produce_version: i16,
         records: &'a [u8],
+        schemas: Schemas<'_>,
         decompressor: &mut Decompressor,
-    ) -> Result<ValidatedBatch<'a>, ProduceRefusal> {
-        let (rules, record_limit) = {
+    ) -> Result<(ValidatedBatch<'a>, SchemaOutcome), ProduceRefusal> {
+        let (rules, limit, validation) = {
             let config = self.config.load();
             (
                 rules(&config, produce_version),
                 config.max_decompressed_message_bytes.saturate(),
+                config.schema_validation,
             )
         };
-        validate_with_record_limit(records, &rules, record_limit, now.wall, decompressor)
+        let checked = if validation.is_on() {
+            let mut check = SchemaCheck::new(schemas, self.topic(), validation);
+            let visit = |index, record: &RecordView<'_>| check.visit(index, record);
+            validate_and_visit(records, &rules, limit, now.wall, decompressor, visit).map(|batch| {
+                let outcome = check.finish(self, &batch);
+                (batch, outcome)
+            })
+        } else {
+            validate_with_record_limit(records, &rules, limit, now.wall, decompressor)
+                .map(|batch| (batch, SchemaOutcome::Passed))
+        };
+        checked
             .map_err(|refusal| ProduceRefusal::of_batch(&refusal, self))
             .inspect_err(|refusal| {
                 if refusal.code == ErrorCode::MESSAGE_TOO_LARGE {
@@ -327,7 +349,7 @@ impl Partition {
         };
         let batches = appends
             .clone()
-            .filter(|append| check(append).is_ok())
+            .filter(|append| check(append).is_ok() && !append.is_repeated)
             .map(|append| (&append.batch, append.verification));
         let mut written = self
             .log()
@@ -336,6 +358,11 @@ impl Partition {
         let mut take = |append: &Append<'_>| {
             check(append)
                 .map_err(|code| ProduceRefusal::by_log(code, self.log().log_start_offset()))?;
+            if append.is_repeated {
+                // If the log has forgotten the earlier append since the check, the outcome is unknown.
+                let earlier = self.log().earlier_append(append.batch.header());
+                return earlier.ok_or(ProduceRefusal::bare(ErrorCode::REQUEST_TIMED_OUT));
+            }
             written
                 .next()
                 .unwrap_or(Err(AppendError::Empty))
