@@ -61,3 +61,12 @@ pub const PROTOBUF_FINDINGS: usize = 1_000;
 
 /// The size of the JSON text of one Protobuf record.
 pub const PROTOBUF_JSON_BYTES: usize = 128_000_000;
+
+/// The nesting of Avro types when names are followed, in a comparison and in the form `resolved`.
+pub const AVRO_TYPE_DEPTH: usize = 300;
+
+/// The total size of the full names that an Avro schema and its references define or use.
+pub const AVRO_NAME_BYTES: usize = 20_000_000;
+
+/// The number of incompatibilities that a comparison of Avro schemas reports. Further ones are left out.
+pub const AVRO_FINDINGS: usize = 100;

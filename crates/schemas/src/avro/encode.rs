@@ -1,0 +1,333 @@
+//! Converts Avro's JSON encoding to the binary one.
+//!
+//! It accepts more than Java does: a union's value needs no wrapper if it fits only one branch, and a missing field takes its
+//! default.
+
+use ottla_types::Saturate;
+use serde_json::{Map, Value};
+
+use super::{
+    data::{Budget, Fault, descend},
+    model::{Graph, Id, Kind, Node, Record, Union},
+    quoted, syntax,
+};
+use crate::DataError;
+
+pub(super) fn encode(graph: &Graph, json: &str) -> Result<Vec<u8>, DataError> {
+    let value: Value = serde_json::from_str(json)
+        .map_err(|error| DataError::new(format!("The value is not JSON: {error}")))?;
+    // Confluent's serializers write no length if the whole schema is `bytes`.
+    if let (Kind::Bytes, Value::String(text)) = (&graph[graph.root].kind, &value) {
+        return Ok(to_bytes(text)?);
+    }
+    let mut writer = Writer {
+        graph,
+        out: Vec::new(),
+        budget: Budget::default(),
+        in_default: false,
+    };
+    writer.value(graph.root, &value, 0)?;
+    Ok(writer.out)
+}
+
+struct Writer<'a> {
+    graph: &'a Graph,
+    out: Vec<u8>,
+    /// Counts also the values of branches that were tried in vain.
+    budget: Budget,
+    /// Whether the value is from a default. There, a union has no wrapper and takes the first branch that fits.
+    in_default: bool,
+}
+
+impl Writer<'_> {
+    fn value(&mut self, id: Id, value: &Value, depth: usize) -> Result<(), Fault> {
+        let length = value.as_str().map_or(0, str::len);
+        let node = &self.graph[id];
+        if let Kind::Union(union) = &node.kind {
+            self.budget.spend(1)?;
+            return self.union(union, value, depth);
+        }
+        self.budget.spend(1 + Budget::weight(length))?;
+        match (&node.kind, value) {
+            (Kind::Record(record), Value::Object(members)) => {
+                self.record(record, members, descend(depth)?)
+            }
+            (Kind::Array(item), Value::Array(items)) => self.items(*item, items, descend(depth)?),
+            (Kind::Map(member), Value::Object(members)) => {
+                self.members(*member, members, descend(depth)?)
+            }
+            _ => self.scalar(node, value),
+        }
+    }
+
+    fn scalar(&mut self, node: &Node, value: &Value) -> Result<(), Fault> {
+        let mismatch = || mismatch(&expectation(node), value);
+        match (&node.kind, value) {
+            (Kind::Null, Value::Null) => {}
+            (Kind::Boolean, Value::Bool(truth)) => self.out.push(u8::from(*truth)),
+            (Kind::Int, _) => {
+                let number = value.as_i64().filter(|n| i32::try_from(*n).is_ok());
+                self.long(number.ok_or_else(mismatch)?);
+            }
+            (Kind::Long, _) => self.long(value.as_i64().ok_or_else(mismatch)?),
+            (Kind::Float, _) => {
+                let number = self.real(value).ok_or_else(mismatch)?;
+                let float = syntax::to_float(number);
+                if float.is_infinite() && number.is_finite() {
+                    return Err(mismatch());
+                }
+                self.out.extend(float.to_le_bytes());
+            }
+            (Kind::Double, _) => {
+                let number = self.real(value).ok_or_else(mismatch)?;
+                self.out.extend(number.to_le_bytes());
+            }
+            (Kind::String, Value::String(text)) => self.bytes(text.as_bytes()),
+            (Kind::Bytes, Value::String(text)) => self.bytes(&to_bytes(text)?),
+            (Kind::Fixed(size), Value::String(text)) if text.chars().count() == *size => {
+                self.out.extend(to_bytes(text)?);
+            }
+            (Kind::Enum(symbols), Value::String(text)) => {
+                self.count(*symbols.positions.get(text).ok_or_else(mismatch)?);
+            }
+            _ => return Err(mismatch()),
+        }
+        Ok(())
+    }
+
+    fn real(&self, value: &Value) -> Option<f64> {
+        match syntax::big_integer(value) {
+            Some(digits) if self.in_default => digits.parse().ok(),
+            _ => syntax::to_double(value),
+        }
+    }
+
+    fn record(
+        &mut self,
+        record: &Record,
+        members: &Map<String, Value>,
+        depth: usize,
+    ) -> Result<(), Fault> {
+        if !self.in_default {
+            self.refuse_unknown_fields(record, members)?;
+        }
+        for field in &record.fields {
+            let written = match (members.get(&field.name), &field.default) {
+                (Some(value), _) => self.value(field.schema, value, depth),
+                (None, Some(default)) => self.default(field.schema, default, depth),
+                (None, None) => Err(Fault::new("the field is missing, and has no default")),
+            };
+            self.budget.spend(Budget::weight(field.name.len()))?;
+            written.map_err(|fault| fault.in_field(&field.name))?;
+        }
+        Ok(())
+    }
+
+    fn refuse_unknown_fields(
+        &mut self,
+        record: &Record,
+        members: &Map<String, Value>,
+    ) -> Result<(), Fault> {
+        let mut examined = 0;
+        for key in members.keys() {
+            examined += 1 + Budget::weight(key.len());
+            if !record.positions.contains_key(key) {
+                self.budget.spend(examined)?;
+                return Err(Fault::new("the schema has no such field").in_field(key));
+            }
+        }
+        Ok(())
+    }
+
+    fn default(&mut self, id: Id, default: &Value, depth: usize) -> Result<(), Fault> {
+        let outer = std::mem::replace(&mut self.in_default, true);
+        let written = self.value(id, default, depth);
+        self.in_default = outer;
+        written
+    }
+
+    fn items(&mut self, item: Id, items: &[Value], depth: usize) -> Result<(), Fault> {
+        if !items.is_empty() {
+            self.count(items.len());
+        }
+        for (index, value) in items.iter().enumerate() {
+            let written = self.value(item, value, depth);
+            written.map_err(|fault| fault.at_index(index))?;
+        }
+        self.count(0);
+        Ok(())
+    }
+
+    fn members(&mut self, id: Id, members: &Map<String, Value>, depth: usize) -> Result<(), Fault> {
+        if !members.is_empty() {
+            self.count(members.len());
+        }
+        for (key, value) in members {
+            self.budget.spend(Budget::weight(key.len()))?;
+            self.bytes(key.as_bytes());
+            let written = self.value(id, value, depth);
+            written.map_err(|fault| fault.at_key(key))?;
+        }
+        self.count(0);
+        Ok(())
+    }
+
+    fn union(&mut self, union: &Union, value: &Value, depth: usize) -> Result<(), Fault> {
+        if let (Value::Null, Some(position)) = (value, union.positions.get("null")) {
+            self.count(*position);
+            return Ok(());
+        }
+        let depth = descend(depth)?;
+        let Some((position, inner)) = self.wrapped(union, value)? else {
+            return self.unwrapped(union, value, depth);
+        };
+        match self.branch(union, position, inner, depth) {
+            // The key may also be that of a map or record without a wrapper.
+            Err(fault) if !fault.is_limit() => {
+                let written = self.unwrapped(union, value, depth);
+                written.map_err(|other| if other.is_limit() { other } else { fault })
+            }
+            written => written,
+        }
+    }
+
+    /// The branch and the value of an object whose only key is the label of a branch.
+    fn wrapped<'v>(
+        &mut self,
+        union: &Union,
+        value: &'v Value,
+    ) -> Result<Option<(usize, &'v Value)>, Fault> {
+        let members = value.as_object().filter(|members| members.len() == 1);
+        match members.and_then(|members| members.iter().next()) {
+            Some((label, inner)) if !self.in_default => {
+                self.budget.spend(Budget::weight(label.len()))?;
+                Ok(union.positions.get(label).map(|at| (*at, inner)))
+            }
+            _ => Ok(None),
+        }
+    }
+
+    fn unwrapped(&mut self, union: &Union, value: &Value, depth: usize) -> Result<(), Fault> {
+        let graph = self.graph;
+        let start = self.out.len();
+        let mut fitting = None;
+        let mut faults = Vec::new();
+        self.budget.spend(Budget::weight(union.branches.len()))?;
+        for (position, id) in union.branches.iter().enumerate() {
+            if !self.may_fit(&graph[*id].kind, value) {
+                continue;
+            }
+            match self.branch(union, position, value, depth) {
+                Ok(()) if self.in_default => return Ok(()),
+                Ok(()) => {
+                    if let Some(first) = fitting.replace(*id) {
+                        self.out.truncate(start);
+                        return Err(ambiguous(&graph[first], &graph[*id]));
+                    }
+                }
+                Err(fault) if fault.is_limit() => return Err(fault),
+                Err(fault) => faults.push(fault),
+            }
+        }
+        match (fitting, faults.pop()) {
+            (Some(_), _) => Ok(()),
+            (None, Some(fault)) if faults.is_empty() => Err(fault),
+            (None, _) => Err(mismatch(&branch_list(graph, union), value)),
+        }
+    }
+
+    /// Whether `value` is of the JSON type that `kind` needs.
+    fn may_fit(&self, kind: &Kind, value: &Value) -> bool {
+        match kind {
+            Kind::Null | Kind::Union(_) => false,
+            Kind::Boolean => value.is_boolean(),
+            Kind::Int | Kind::Long => value.is_number(),
+            Kind::Float | Kind::Double => self.real(value).is_some(),
+            Kind::Bytes | Kind::String | Kind::Enum(_) | Kind::Fixed(_) => value.is_string(),
+            Kind::Array(_) => value.is_array(),
+            Kind::Map(_) | Kind::Record(_) => value.is_object(),
+        }
+    }
+
+    /// Writes the index and the value of a branch, or nothing if the value does not fit.
+    fn branch(
+        &mut self,
+        union: &Union,
+        position: usize,
+        value: &Value,
+        depth: usize,
+    ) -> Result<(), Fault> {
+        let start = self.out.len();
+        self.count(position);
+        let written = self.value(union.branches[position], value, depth);
+        written.inspect_err(|_| self.out.truncate(start))
+    }
+
+    fn bytes(&mut self, bytes: &[u8]) {
+        self.count(bytes.len());
+        self.out.extend_from_slice(bytes);
+    }
+
+    fn count(&mut self, count: usize) {
+        self.long(count.saturate());
+    }
+
+    fn long(&mut self, number: i64) {
+        let mut zigzag = ((number << 1) ^ (number >> 63)).cast_unsigned();
+        while zigzag >= 0x80 {
+            self.out.push(zigzag.to_le_bytes()[0] | 0x80);
+            zigzag >>= 7;
+        }
+        self.out.push(zigzag.to_le_bytes()[0]);
+    }
+}
+
+fn to_bytes(text: &str) -> Result<Vec<u8>, Fault> {
+    let byte = |character| {
+        u8::try_from(character).map_err(|_| {
+            Fault::new(format!(
+                "bytes are written as the characters U+0000 to U+00FF, but this has U+{:04X}",
+                u32::from(character)
+            ))
+        })
+    };
+    text.chars().map(byte).collect()
+}
+
+fn expectation(node: &Node) -> String {
+    match &node.kind {
+        Kind::Null => "null".to_owned(),
+        Kind::Bytes => "a string of bytes".to_owned(),
+        Kind::Fixed(size) => format!("a string of {size} bytes"),
+        Kind::Enum(_) => format!("a symbol of {}", quoted(node.label())),
+        Kind::Record(_) => format!("the record {}", quoted(node.label())),
+        kind @ (Kind::Int | Kind::Array(_)) => format!("an {}", kind.name()),
+        kind => format!("a {}", kind.name()),
+    }
+}
+
+fn branch_list(graph: &Graph, union: &Union) -> String {
+    let ids = union.branches.iter().take(10);
+    let mut labels: Vec<_> = ids.map(|id| quoted(graph[*id].label())).collect();
+    if union.branches.len() > labels.len() {
+        labels.push("...".to_owned());
+    }
+    format!("a value of the union [{}]", labels.join(", "))
+}
+
+fn mismatch(expected: &str, value: &Value) -> Fault {
+    let found = match value {
+        Value::String(text) => quoted(text),
+        Value::Array(_) => "an array".to_owned(),
+        Value::Object(_) => "an object".to_owned(),
+        _ => value.to_string(),
+    };
+    Fault::new(format!("expected {expected}, but found {found}"))
+}
+
+fn ambiguous(first: &Node, second: &Node) -> Fault {
+    let (first, second) = (quoted(first.label()), quoted(second.label()));
+    Fault::new(format!(
+        "the value fits both {first} and {second}, so it must name its branch, as in {{{first}: ...}}"
+    ))
+}
