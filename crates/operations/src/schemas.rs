@@ -1,7 +1,7 @@
 //! A client for schema registries with Confluent's REST API, and the conversion of keys and values to and from JSON.
 //!
 //! [`RegistryClient`] makes the calls, over any [`Transport`]. [`Codec`] caches the schemas that records name. [`Decoder`] reads
-//! the records of one topic as a [`Reading`] says, with or without a registry.
+//! the records of one topic as a [`Reading`] says, with or without a registry. [`Snapshot`] and [`ImportPlan`] copy a registry.
 //!
 //! ```no_run
 //! use ottla_operations::{
@@ -29,23 +29,29 @@ mod decoder;
 mod entry;
 mod error;
 mod http;
+mod import;
 mod reading;
 mod references;
 mod settings;
+mod snapshot;
 mod transport;
 pub(crate) mod unions;
 
-pub use client::RegistryClient;
+pub use client::{RegistryClient, optional};
 pub use codec::{Codec, Encoded, IdPlace, LoadedSchema};
 pub(crate) use decoder::Raw;
 pub use decoder::{DecodeError, Decoded, Decoder, Decoding, Part, SchemaUse};
-pub use entry::{Compatibility, Config, Definition, Entry, Reference, SubjectVersion, Version};
+pub use entry::{
+    Compatibility, Config, Definition, Entry, Reference, SubjectVersion, Version, qualified,
+};
 pub use error::RegistryError;
 pub use http::{Credentials, HttpTransport, MAX_RESPONSE_BYTES, REQUEST_TIMEOUT, TokenSource};
+pub use import::ImportPlan;
 pub use ottla_schemas::{
     Format,
     wire::{Guid, SchemaId},
 };
 pub use reading::Reading;
 pub use settings::{URL_PROPERTY, is_loopback, is_registry_property};
+pub use snapshot::Snapshot;
 pub use transport::{Method, Request, Response, ResponseFuture, Transport};

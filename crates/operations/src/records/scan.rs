@@ -112,6 +112,7 @@ pub enum Stop {
 /// An event of a scan.
 #[derive(Debug)]
 #[non_exhaustive]
+#[expect(clippy::large_enum_variant, reason = "most steps are records")]
 pub enum Step {
     /// The next matching record.
     Record(Record),

@@ -249,7 +249,7 @@ impl RegistryClient {
     ) -> Result<T> {
         let answer = self.send(method, path, body).await?;
         serde_json::from_slice(&answer).map_err(|error| {
-            RegistryError::invalid(format!(
+            RegistryError::unreachable(format!(
                 "The answer is not that of a schema registry (line {}, column {}).",
                 error.line(),
                 error.column()
@@ -259,7 +259,12 @@ impl RegistryClient {
 
     async fn send(&self, method: Method, path: String, body: Option<Value>) -> Result<Vec<u8>> {
         // A server or proxy would resolve such a segment, and the call would address something else.
-        let mut segments = path.split('?').next().unwrap_or_default().split('/').skip(1);
+        let mut segments = path
+            .split('?')
+            .next()
+            .unwrap_or_default()
+            .split('/')
+            .skip(1);
         if segments.any(|it| matches!(it, "" | "." | "..")) {
             return Err(RegistryError::invalid(
                 "A subject cannot be empty, \".\" or \"..\".",
@@ -275,7 +280,7 @@ impl RegistryClient {
 }
 
 /// `None` in place of the error for something that the registry lacks.
-pub(super) fn optional<T>(result: Result<T>) -> Result<Option<T>> {
+pub fn optional<T>(result: Result<T>) -> Result<Option<T>> {
     match result {
         Err(error) if error.is_not_found() => Ok(None),
         other => other.map(Some),

@@ -55,6 +55,7 @@ pub struct LoadedSchema {
     guid: Option<Guid>,
     schema: Schema,
     branches: Option<Arc<Branches>>,
+    has_rules: bool,
     text_bytes: usize,
 }
 
@@ -74,6 +75,8 @@ impl LoadedSchema {
     }
 
     /// Converts JSON to a key or value. `message` is the full name of a Protobuf message; the default is the first.
+    ///
+    /// A schema with rules for writers, such as the encryption of fields, is refused: they would not be applied.
     pub fn encode(
         &self,
         json: &str,
@@ -102,6 +105,12 @@ impl LoadedSchema {
         message: Option<&str>,
         place: IdPlace,
     ) -> Result<(Vec<i32>, SchemaId), RegistryError> {
+        if self.has_rules {
+            return Err(RegistryError::invalid(format!(
+                "Schema {} has a rule set, which only Confluent's serializers apply.",
+                self.id
+            )));
+        }
         let path = match message {
             Some(name) => self.schema.message(name).ok_or_else(|| {
                 RegistryError::invalid(format!("Schema {} has no message {name}.", self.id))
@@ -119,9 +128,8 @@ impl LoadedSchema {
 
     pub(super) fn decode(&self, framed: &Framed<'_>) -> Result<Decoded, DecodeError> {
         let format = self.schema.format();
-        let malformed = |error| {
-            DecodeError::data(format!("The data does not fit schema {}: {error}", self.id))
-        };
+        let malformed =
+            |error| DecodeError::data(format!("The data does not fit schema {}: {error}", self.id));
         let (path, data) = framed.content(format).map_err(malformed)?;
         let value = self.schema.decode(&path, data).map_err(malformed)?;
         let mut decoded = Decoded::new(Reading::Schema, value.to_string());
@@ -262,6 +270,10 @@ impl Codec {
             },
             schema,
             branches: is_avro.then(|| Arc::new(Branches::of(texts.clone()))),
+            has_rules: definition.rule_set.as_ref().is_some_and(|rules| {
+                let kinds = ["domainRules", "encodingRules"];
+                kinds.iter().any(|kind| !rules[kind][0].is_null())
+            }),
             text_bytes: texts.map(str::len).sum(),
         }))
     }

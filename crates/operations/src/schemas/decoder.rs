@@ -94,6 +94,7 @@ impl Decoded {
 #[error("{}", Escaped(.message))]
 pub struct DecodeError {
     lacks_schema: bool,
+    is_outage: bool,
     message: String,
 }
 
@@ -101,6 +102,7 @@ impl DecodeError {
     pub(super) fn data(message: impl Into<String>) -> Self {
         Self {
             lacks_schema: false,
+            is_outage: false,
             message: message.into(),
         }
     }
@@ -108,6 +110,7 @@ impl DecodeError {
     pub(crate) fn schema(message: impl Into<String>) -> Self {
         Self {
             lacks_schema: true,
+            is_outage: false,
             message: message.into(),
         }
     }
@@ -115,6 +118,11 @@ impl DecodeError {
     /// Whether the schema could not be had. Otherwise the data is at fault.
     pub const fn lacks_schema(&self) -> bool {
         self.lacks_schema
+    }
+
+    /// Whether the registry has failed or refused to answer, so that the record itself may be fine.
+    pub const fn is_outage(&self) -> bool {
+        self.is_outage
     }
 
     pub(crate) const fn weight(&self) -> usize {
@@ -232,12 +240,15 @@ impl Decoder {
             return Err(DecodeError::schema("No schema registry is configured."));
         };
         let schema = codec.schema(id, Some(&part.subject(&self.topic))).await;
-        schema.map_err(|error| match error.status() {
-            _ if error.code() == Some(40403) => {
-                DecodeError::schema(format!("The registry has no schema {id}."))
-            }
-            None if error.is_unreachable() => DecodeError::schema(error.to_string()),
-            _ => DecodeError::schema(format!("Schema {id} is not available. {error}")),
+        schema.map_err(|error| DecodeError {
+            lacks_schema: true,
+            is_outage: error.is_unreachable()
+                || (error.status().is_some() && !error.is_not_found()),
+            message: match error.code() {
+                Some(40403) => format!("The registry has no schema {id}."),
+                _ if error.is_unreachable() => error.to_string(),
+                _ => format!("Schema {id} is not available. {error}"),
+            },
         })
     }
 

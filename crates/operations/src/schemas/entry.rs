@@ -173,8 +173,8 @@ pub(super) fn context_of(subject: &str) -> &str {
     end.map_or("", |end| &subject[..end + 3])
 }
 
-/// `subject` as the schemas of `referrer` mean it.
-pub(super) fn qualified(subject: &str, referrer: &str) -> String {
+/// `subject` as the schemas of `referrer` mean it: with the context of `referrer`, unless it has its own.
+pub fn qualified(subject: &str, referrer: &str) -> String {
     match context_of(subject) {
         "" => format!("{}{subject}", context_of(referrer)),
         ":.:" => subject[3..].to_owned(),

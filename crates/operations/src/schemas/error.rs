@@ -53,7 +53,7 @@ impl RegistryError {
         let message = match (body, status) {
             (_, 401) => "The schema registry needs valid credentials (HTTP status 401).".to_owned(),
             (Some(body), _) => body.message.chars().take(MAX_MESSAGE_CHARS).collect(),
-            (None, 300..400) => format!(
+            (None, 300..=399) => format!(
                 "The schema registry answered with a redirect (HTTP status {status}), which is not followed."
             ),
             (None, _) => format!("The schema registry answered with HTTP status {status}."),

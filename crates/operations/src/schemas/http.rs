@@ -83,7 +83,11 @@ impl HttpTransport {
     /// A transport for `urls`, which are separated by commas and tried in turn until one answers.
     ///
     /// Without `credentials`, those in a URL are used.
-    pub fn new(urls: &str, tls: &Settings, credentials: Credentials) -> Result<Self, RegistryError> {
+    pub fn new(
+        urls: &str,
+        tls: &Settings,
+        credentials: Credentials,
+    ) -> Result<Self, RegistryError> {
         let server = |url: &str| Server::parse(url.trim(), &credentials);
         let servers = urls.split(',').map(server).collect::<Option<_>>();
         let servers = servers.ok_or_else(|| {

@@ -107,9 +107,15 @@ impl Reading {
     pub(super) fn plain(self, bytes: &[u8]) -> Option<Result<String, DecodeError>> {
         Some(match self {
             Self::Hex => Ok(hex(bytes)),
-            Self::Short => self.sized(bytes).map(|it| i16::from_be_bytes(it).to_string()),
-            Self::Int => self.sized(bytes).map(|it| i32::from_be_bytes(it).to_string()),
-            Self::Long => self.sized(bytes).map(|it| i64::from_be_bytes(it).to_string()),
+            Self::Short => self
+                .sized(bytes)
+                .map(|it| i16::from_be_bytes(it).to_string()),
+            Self::Int => self
+                .sized(bytes)
+                .map(|it| i32::from_be_bytes(it).to_string()),
+            Self::Long => self
+                .sized(bytes)
+                .map(|it| i64::from_be_bytes(it).to_string()),
             Self::Float => self.sized(bytes).map(|it| float(f32::from_be_bytes(it))),
             Self::Double => self.sized(bytes).map(|it| float(f64::from_be_bytes(it))),
             Self::Uuid => match str::from_utf8(bytes).ok().and_then(Guid::parse) {

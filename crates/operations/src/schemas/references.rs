@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use ottla_schemas::{Import, Schema, limits};
 
-use super::{Definition, Entry, Reference, RegistryClient, RegistryError, Version, entry::qualified};
+use super::{
+    Definition, Entry, Reference, RegistryClient, RegistryError, Version, entry::qualified,
+};
 
 /// The name of each reference with its text. Each comes after those that it needs.
 pub(super) type Imports = Vec<(String, String)>;

@@ -51,7 +51,8 @@ impl HttpTransport {
             name.starts_with("ssl.")
                 || ["url", BASIC_SOURCE, USER_INFO, BEARER_SOURCE, TOKEN].contains(&name)
         };
-        if let Some(key) = (properties.keys()).find(|it| is_registry_property(it) && !is_known(it)) {
+        if let Some(key) = (properties.keys()).find(|it| is_registry_property(it) && !is_known(it))
+        {
             return Err(RegistryError::invalid(format!(
                 "{key} is not supported. Remove the property."
             )));
@@ -132,7 +133,9 @@ fn inherited(properties: &Properties, needs_token: bool) -> Result<Credentials, 
     let lacking = || {
         RegistryError::invalid(match needs_token {
             true => "SASL_OAUTHBEARER_INHERIT needs sasl.mechanism=OAUTHBEARER.",
-            false => "SASL_INHERIT needs a Kafka user with a sasl.mechanism of PLAIN, SCRAM or OAUTHBEARER.",
+            false => {
+                "SASL_INHERIT needs a Kafka user with a sasl.mechanism of PLAIN, SCRAM or OAUTHBEARER."
+            }
         })
     };
     properties.get("sasl.mechanism").ok_or_else(lacking)?;
