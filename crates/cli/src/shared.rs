@@ -12,6 +12,7 @@ pub(crate) mod input;
 pub(crate) mod json_input;
 pub(crate) mod perf;
 pub(crate) mod random;
+pub(crate) mod registry;
 pub(crate) mod relocation;
 pub(crate) mod runtime;
 pub(crate) mod subscription;

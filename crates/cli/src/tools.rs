@@ -28,6 +28,7 @@ mod producer_perf_test;
 mod profile;
 mod reassign_partitions;
 mod replica_verification;
+mod schemas;
 mod search;
 mod share_consumer_perf_test;
 mod share_groups;
@@ -116,6 +117,7 @@ tools! {
     Records "console-consumer" console_consumer "print the records of topics",
     Records "console-share-consumer" console_share_consumer "print records as a member of a share group",
     Records "search" search "find records by text, key or JSON query, and print them as JSON",
+    Records "schemas" schemas "list, register, check and copy the schemas of a registry",
     Groups "consumer-groups" consumer_groups "show the members and lag of consumer groups, and reset their offsets",
     Groups "share-groups" share_groups "show, reset and delete share groups",
     Groups "streams-groups" streams_groups "show, reset and delete Kafka Streams groups",

@@ -15,6 +15,9 @@ use crate::{
     profiles::{ADDRESS, Profiles},
 };
 
+/// The address option of a tool that connects only to a schema registry.
+const REGISTRY: &str = "schema-registry";
+
 /// The arguments of `command`, with the options of the selected profile in place of `--profile`.
 ///
 /// # Errors
@@ -76,8 +79,12 @@ pub fn expand_profile(
             Escaped(&address)
         ));
     }
+    if line.address_option == REGISTRY && line.has_file && !line.has_address {
+        return Err("--profile has no effect beside a properties file.".to_owned());
+    }
     let mut options = Vec::new();
-    if !line.has_address {
+    // A registry's URL is read from the properties, since it may hold a password.
+    if !line.has_address && line.address_option != REGISTRY {
         options.extend([format!("--{}", line.address_option).into(), address.into()]);
     }
     if !line.has_file {
@@ -176,6 +183,8 @@ impl Line {
         };
         let address_option = if has(command, "bootstrap-server") {
             "bootstrap-server"
+        } else if has(command, REGISTRY) {
+            REGISTRY
         } else {
             "broker-list"
         };

@@ -1,15 +1,19 @@
 //! The formatters that print records (`--formatter`).
 
 mod coordinator;
+mod decoding;
 mod deserializer;
 
 use std::io::Write as _;
 
 use ottla_client::ConsumedRecord;
 use ottla_config::Properties;
-use ottla_operations::records::Record;
+use ottla_operations::{
+    records::Record,
+    schemas::{Decoded, Part},
+};
 use ottla_records::TimestampType;
-use ottla_types::TopicPartition;
+use ottla_types::{TopicPartition, text::Escaped};
 
 use crate::{
     args::options::Parsed,
@@ -22,25 +26,35 @@ use crate::{
     properties::{load_verbatim, pairs},
 };
 use coordinator::Family;
+pub(crate) use decoding::is_outage;
+use decoding::{Decoders, is_decoding_property, is_schema_deserializer, undecodable};
 use deserializer::Deserializer;
 
 const PACKAGE: &str = "org.apache.kafka.tools.consumer.";
 
 /// The options that shape the text on standard output, and so exclude `--output json`.
-const TEXT_OPTIONS: [&str; 7] = [
+const TEXT_OPTIONS: [&str; 4] = [
     "formatter",
-    "formatter-config",
-    "formatter-property",
-    "property",
     "key-deserializer",
     "value-deserializer",
     "enable-systest-events",
+];
+
+/// The options with properties. `--output json` allows only the properties for decoding.
+const PROPERTY_OPTIONS: [&str; 3] = ["formatter-config", "formatter-property", "property"];
+
+/// Confluent's formatters. Each of them stands for all three formats.
+const SCHEMA_FORMATTERS: [&str; 3] = [
+    "io.confluent.kafka.formatter.AvroMessageFormatter",
+    "io.confluent.kafka.formatter.json.JsonSchemaMessageFormatter",
+    "io.confluent.kafka.formatter.protobuf.ProtobufMessageFormatter",
 ];
 
 /// The kinds of formatters.
 #[derive(Clone, Copy, Debug)]
 enum Kind {
     Default,
+    Schema,
     Coordinator(Family, &'static [i16]),
     NoOp,
 }
@@ -86,22 +100,53 @@ pub(crate) enum Formatter {
         end: &'static str,
     },
     /// Each record as a line of JSON, as `ottla search` prints it.
-    Json,
+    Json(Option<Decoders>),
     /// Nothing.
     NoOp,
 }
 
 impl Formatter {
-    pub(crate) fn of(parsed: &Parsed, io: &Io) -> Result<Self, Exception> {
+    /// `client` has the properties of the Kafka client, which may name a schema registry.
+    pub(crate) fn of(parsed: &Parsed, client: &Properties, io: &Io) -> Result<Self, Exception> {
         if Format::parse(parsed.value("output")?)? == Format::Json {
-            return match TEXT_OPTIONS.iter().find(|it| parsed.has(it)) {
-                Some(other) => Err(Exception::illegal_argument(format!(
-                    "--output json cannot be used with --{other}"
-                ))),
-                None => Ok(Self::Json),
-            };
+            return Self::json(parsed, client, io);
         }
         let kind = kind_of(parsed.value("formatter")?.unwrap_or_default())?;
+        let properties = Self::properties(parsed)?;
+        Ok(match kind {
+            Kind::Default | Kind::Schema => {
+                let is_schema = matches!(kind, Kind::Schema);
+                let decoders = Decoders::of(&properties, client, is_schema, &io.err)?;
+                Self::Default(Box::new(DefaultFormatter::of(
+                    &properties,
+                    decoders,
+                    &io.err,
+                )))
+            }
+            Kind::Coordinator(family, types) => {
+                let end = if io.out.is_terminal() { "\n" } else { "" };
+                Self::Coordinator { family, types, end }
+            }
+            Kind::NoOp => Self::NoOp,
+        })
+    }
+
+    fn json(parsed: &Parsed, client: &Properties, io: &Io) -> Result<Self, Exception> {
+        let refuse = |options: &[&str]| match options.iter().find(|it| parsed.has(it)) {
+            Some(other) => Err(Exception::illegal_argument(format!(
+                "--output json cannot be used with --{other}"
+            ))),
+            None => Ok(()),
+        };
+        refuse(&TEXT_OPTIONS)?;
+        let properties = Self::properties(parsed)?;
+        if !properties.iter().all(|(key, _)| is_decoding_property(key)) {
+            refuse(&PROPERTY_OPTIONS)?;
+        }
+        Decoders::of(&properties, client, false, &io.err).map(Self::Json)
+    }
+
+    fn properties(parsed: &Parsed) -> Result<Properties, Exception> {
         let file = parsed.value("formatter-config")?;
         let mut properties = file.map(load_verbatim).transpose()?.unwrap_or_default();
         for (option, key) in [
@@ -117,14 +162,7 @@ impl Formatter {
         for (key, value) in pairs(&given)?.iter() {
             properties.set(key, value);
         }
-        Ok(match kind {
-            Kind::Default => Self::Default(Box::new(DefaultFormatter::of(&properties, &io.err))),
-            Kind::Coordinator(family, types) => {
-                let end = if io.out.is_terminal() { "\n" } else { "" };
-                Self::Coordinator { family, types, end }
-            }
-            Kind::NoOp => Self::NoOp,
-        })
+        Ok(properties)
     }
 
     /// Appends the record. `delivery` is its delivery count in a share group.
@@ -143,12 +181,16 @@ impl Formatter {
                 }
                 Ok(())
             }
-            Self::Json => {
-                let record = Record::from_view(
+            Self::Json(decoders) => {
+                let mut record = Record::from_view(
                     partition.partition.0,
                     &consumed.record,
                     consumed.timestamp_type,
                 );
+                if let Some(decoders) = decoders {
+                    record.decoded_key = decoders.decode(Part::Key, partition, consumed)?;
+                    record.decoded_value = decoders.decode(Part::Value, partition, consumed)?;
+                }
                 out.extend(record.json_line(&partition.topic).bytes());
                 Ok(())
             }
@@ -159,6 +201,9 @@ impl Formatter {
 
 /// The formatter of a class name. For a class of an earlier release, the error names its successor.
 fn kind_of(class: &str) -> Result<Kind, Exception> {
+    if SCHEMA_FORMATTERS.contains(&class) {
+        return Ok(Kind::Schema);
+    }
     let name = class.strip_prefix(PACKAGE);
     if let Some((_, kind)) = CLASSES.iter().find(|(known, _)| Some(*known) == name) {
         return Ok(*kind);
@@ -202,10 +247,13 @@ pub(crate) struct DefaultFormatter {
     key_deserializer: Option<Deserializer>,
     value_deserializer: Option<Deserializer>,
     headers_deserializer: Option<Deserializer>,
+    decoders: Option<Decoders>,
+    /// The text before the schema id of a key or value, if ids are printed.
+    id_separator: Option<Vec<u8>>,
 }
 
 impl DefaultFormatter {
-    fn of(properties: &Properties, err: &Sink) -> Self {
+    fn of(properties: &Properties, decoders: Option<Decoders>, err: &Sink) -> Self {
         let is_set = |key: &str, default: bool| match properties.get(key) {
             Some(value) => value.trim().eq_ignore_ascii_case("true"),
             None => default,
@@ -214,7 +262,11 @@ impl DefaultFormatter {
             let value = properties.get(key).unwrap_or(default);
             value.as_bytes().to_vec()
         };
-        let deserializer = |key: &str| deserializer(properties.get(key)?, err);
+        let deserializer = |key: &str| {
+            let class = properties.get(key)?;
+            let is_decoded = key != "headers.deserializer" && is_schema_deserializer(class);
+            deserializer(Some(class).filter(|_| !is_decoded)?, err)
+        };
         Self {
             timestamp: is_set("print.timestamp", false),
             partition: is_set("print.partition", false),
@@ -231,6 +283,9 @@ impl DefaultFormatter {
             key_deserializer: deserializer("key.deserializer"),
             value_deserializer: deserializer("value.deserializer"),
             headers_deserializer: deserializer("headers.deserializer"),
+            id_separator: (decoders.is_some() && is_set("print.schema.ids", false))
+                .then(|| bytes("schema.id.separator", "\t")),
+            decoders,
         }
     }
 
@@ -242,6 +297,9 @@ impl DefaultFormatter {
         out: &mut Vec<u8>,
     ) -> Result<(), Exception> {
         let record = &consumed.record;
+        // Decoding comes first, so that a failure leaves no part of a line.
+        let key = self.decode(Part::Key, self.key, partition, consumed)?;
+        let value = self.decode(Part::Value, self.value, partition, consumed)?;
         let mut first = true;
         if self.timestamp {
             self.separate(&mut first, out);
@@ -281,14 +339,51 @@ impl DefaultFormatter {
         }
         if self.key {
             self.separate(&mut first, out);
-            self.write_bytes(self.key_deserializer, record.key, out)?;
+            self.write_part(key, self.key_deserializer, record.key, out)?;
         }
         if self.value {
             self.separate(&mut first, out);
-            self.write_bytes(self.value_deserializer, record.value, out)?;
+            self.write_part(value, self.value_deserializer, record.value, out)?;
         }
         if !first {
             out.extend_from_slice(&self.line_separator);
+        }
+        Ok(())
+    }
+
+    fn decode(
+        &self,
+        part: Part,
+        is_printed: bool,
+        partition: &TopicPartition,
+        consumed: &ConsumedRecord<'_>,
+    ) -> Result<Option<Decoded>, Exception> {
+        let Some(decoders) = self.decoders.as_ref().filter(|_| is_printed) else {
+            return Ok(None);
+        };
+        let decoding = decoders.decode(part, partition, consumed)?.transpose();
+        decoding.map_err(|error| undecodable(part, partition, consumed, error))
+    }
+
+    /// Appends a key or value, and its schema id if ids are printed.
+    fn write_part(
+        &self,
+        decoded: Option<Decoded>,
+        deserializer: Option<Deserializer>,
+        bytes: Option<&[u8]>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), Exception> {
+        match &decoded {
+            // The escapes are those of JSON.
+            Some(decoded) => push(out, format_args!("{}", Escaped(&decoded.text))),
+            None => self.write_bytes(deserializer, bytes, out)?,
+        }
+        if let Some(separator) = &self.id_separator {
+            out.extend_from_slice(separator);
+            match decoded.and_then(|it| it.schema) {
+                Some(schema) => push(out, format_args!("{}", schema.id)),
+                None => out.extend_from_slice(&self.null_literal),
+            }
         }
         Ok(())
     }

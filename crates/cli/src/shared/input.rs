@@ -1,6 +1,6 @@
 //! Text files that users write, such as JSON plans and CSV offsets.
 
-use std::{fs::File, io::Read as _};
+use std::{fs::File, io::Read};
 
 use crate::java::exception::Exception;
 
@@ -10,9 +10,14 @@ const MAX_BYTES: u64 = 256 << 20;
 /// Reads a text file in UTF-8, or in UTF-16 with a byte order mark. The mark is removed, and each line ends
 /// with `\n`. Blank lines stay, so that line numbers are those of the file.
 pub(crate) fn read_text(path: &str) -> Result<String, Exception> {
+    let file = File::open(path).map_err(|error| Exception::of_file(path, &error))?;
+    read_all(file, path)
+}
+
+/// Like [`read_text`], for a stream that errors call `path`.
+pub(crate) fn read_all(stream: impl Read, path: &str) -> Result<String, Exception> {
     let mut bytes = Vec::new();
-    File::open(path)
-        .and_then(|file| file.take(MAX_BYTES + 1).read_to_end(&mut bytes))
+    (stream.take(MAX_BYTES + 1).read_to_end(&mut bytes))
         .map_err(|error| Exception::of_file(path, &error))?;
     if bytes.len() as u64 > MAX_BYTES {
         let limit = MAX_BYTES >> 20;

@@ -13,7 +13,7 @@ use crate::{
     java::exception::Exception,
     shared::{
         console::{self, Ended, printer::Printer, unknown_error, until_signal},
-        formatter::Formatter,
+        formatter::{Formatter, is_outage},
         runtime, subscription,
     },
 };
@@ -44,7 +44,8 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
 fn prepare(parsed: &Parsed, io: &Io) -> Result<(Settings, Formatter), i32> {
     options::check(parsed, &io.out, &io.err)?;
     let settings = Settings::of(parsed, io)?;
-    Ok((settings, console::settings::formatter(&USAGE, parsed, io)?))
+    let formatter = console::settings::formatter(&USAGE, parsed, &settings.properties, io)?;
+    Ok((settings, formatter))
 }
 
 async fn consume(
@@ -138,6 +139,11 @@ fn print(
         next = consumed.record.offset.next().0;
         match printer.print(partition, &consumed, None) {
             Ok(()) => {}
+            Err(exception) if is_outage(&exception) => {
+                (next, is_cut) = (consumed.record.offset.0, true);
+                result = Err(Ended::Failed(exception));
+                return ControlFlow::Break(());
+            }
             Err(exception) if parsed.has("skip-message-on-error") => {
                 printer.log_error("skipping this message", &exception);
             }

@@ -1,13 +1,17 @@
 //! `kafka-console-producer`: sends lines of standard input to a topic.
 
+mod encoding;
 mod lines;
 mod options;
 mod reader;
+mod schema;
 mod settings;
 
 use std::ffi::OsString;
 
 use ottla_client::{ClientError, ProduceRecord, Producer};
+use ottla_operations::schemas::Part;
+use ottla_records::Header;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::{
@@ -20,6 +24,7 @@ use crate::{
     print::{log::log_exception, report},
     shared::runtime::{self, INTERRUPTED, TERMINATED},
 };
+use encoding::{Encoder, Encoding};
 use lines::Lines;
 use options::USAGE;
 use reader::LineReader;
@@ -40,7 +45,7 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
         return code;
     }
     match start(&parsed, &io) {
-        Ok((settings, reader)) => produce(settings, reader, io),
+        Ok((settings, reader, encoding)) => produce(settings, reader, encoding, io),
         Err(Mistake::Option(error)) => report::failure(&io, &error.clone().into(), || {
             io.err.line(error);
             1
@@ -68,10 +73,12 @@ impl From<Exception> for Mistake {
     }
 }
 
-fn start(parsed: &Parsed, io: &Io) -> Result<(Settings, LineReader), Mistake> {
-    let reader = LineReader::configured(parsed)?;
+fn start(parsed: &Parsed, io: &Io) -> Result<(Settings, LineReader, Encoding), Mistake> {
+    let (properties, format) = LineReader::configuration(parsed)?;
+    let reader = LineReader::of(&properties)?;
     let settings = Settings::of(parsed, &io.err)?;
-    Ok((settings, reader))
+    let encoding = Encoding::of(&properties, format, &settings.properties, &io.err)?;
+    Ok((settings, reader, encoding))
 }
 
 fn die(io: &Io, exception: &Exception) -> i32 {
@@ -81,11 +88,15 @@ fn die(io: &Io, exception: &Exception) -> i32 {
     })
 }
 
-fn produce(settings: Settings, reader: LineReader, mut io: Io) -> i32 {
+fn produce(settings: Settings, reader: LineReader, encoding: Encoding, mut io: Io) -> i32 {
     let input = std::mem::replace(&mut io.input, Box::new(std::io::empty()));
     let prompt = io.interactive.then(|| io.out.clone());
-    let lines = Lines::spawn(input, prompt);
     let result = runtime::block_on(async {
+        let encoders = match encoding.load(&settings.topic).await {
+            Ok(encoders) => encoders,
+            Err(exception) => return die(&io, &exception),
+        };
+        let lines = Lines::spawn(input, prompt);
         let mut config = settings.producer;
         if !settings.sync {
             let hook = io.err.clone();
@@ -104,6 +115,7 @@ fn produce(settings: Settings, reader: LineReader, mut io: Io) -> i32 {
             producer: &producer,
             topic: &settings.topic,
             sync: settings.sync,
+            encoders,
             io: &io,
         };
         let interrupt = signal(SignalKind::interrupt());
@@ -129,6 +141,8 @@ struct Sending<'a> {
     producer: &'a Producer,
     topic: &'a str,
     sync: bool,
+    /// The encoders of keys and values.
+    encoders: [Encoder; 2],
     io: &'a Io,
 }
 
@@ -136,25 +150,43 @@ impl Sending<'_> {
     async fn all(&mut self, mut lines: Lines, mut reader: LineReader) -> i32 {
         while let Some(chunk) = lines.next().await {
             for line in lines::split(&chunk) {
-                let line = ottla_wire::text(line);
-                let record = match reader.record(&line) {
-                    Ok(record) => record,
-                    Err(exception) => return die(self.io, &exception),
-                };
-                let headers = record.headers();
-                let record = ProduceRecord {
-                    topic: self.topic,
-                    key: record.key.map(str::as_bytes),
-                    value: record.value.map(str::as_bytes),
-                    headers: &headers,
-                    ..ProduceRecord::default()
-                };
-                if let Err(exception) = self.one(&record).await {
+                if let Err(exception) = self.line(&ottla_wire::text(line), &mut reader).await {
                     return die(self.io, &exception);
                 }
             }
         }
         0
+    }
+
+    async fn line(&self, line: &str, reader: &mut LineReader) -> Result<(), Exception> {
+        let record = reader.record(line)?;
+        let encode = |part: Part, encoder: &Encoder, text| {
+            encoder.encode(text).map_err(|reason| {
+                let (part, number) = (part.name(), reader.line_number());
+                Exception::new(
+                    "org.apache.kafka.common.errors.SerializationException",
+                    format!("The {part} on line {number} cannot be encoded. {reason}"),
+                )
+            })
+        };
+        let [keys, values] = &self.encoders;
+        let key = encode(Part::Key, keys, record.key)?;
+        let value = encode(Part::Value, values, record.value)?;
+        let mut headers = record.headers();
+        for (part, bytes) in [(Part::Key, &key), (Part::Value, &value)] {
+            headers.extend(bytes.header.as_deref().map(|id| Header {
+                key: part.header().as_bytes(),
+                value: Some(id),
+            }));
+        }
+        let record = ProduceRecord {
+            topic: self.topic,
+            key: key.data.as_deref(),
+            value: value.data.as_deref(),
+            headers: &headers,
+            ..ProduceRecord::default()
+        };
+        self.one(&record).await
     }
 
     async fn one(&self, record: &ProduceRecord<'_>) -> Result<(), Exception> {

@@ -17,7 +17,7 @@ use crate::{
     },
     shared::{
         console::{Ended, printer::Printer, settings, unknown_error, until_signal},
-        formatter::Formatter,
+        formatter::{Formatter, is_outage},
         runtime,
     },
 };
@@ -55,7 +55,7 @@ fn prepare(arguments: &[String], io: &Io) -> Result<(Parsed, Properties, Formatt
         return Err(USAGE.refuse(&io.err, message));
     }
     let properties = settings::properties(&USAGE, &parsed, "consumer-config", io)?;
-    let formatter = settings::formatter(&USAGE, &parsed, io)?;
+    let formatter = settings::formatter(&USAGE, &parsed, &properties, io)?;
     Ok((parsed, properties, formatter))
 }
 
@@ -134,7 +134,7 @@ fn print(
         let outcome = match printer.print(partition, &record.consumed, Some(record.delivery_count))
         {
             Ok(()) => usual,
-            Err(exception) if parsed.has("reject-message-on-error") => {
+            Err(exception) if parsed.has("reject-message-on-error") && !is_outage(&exception) => {
                 printer.log_error("rejecting this message", &exception);
                 AcknowledgeType::Reject
             }

@@ -72,6 +72,7 @@ async fn execute(arguments: &Arguments, search: &Search, io: &Io) -> Result<i32,
     if properties.get("default.api.timeout.ms").is_none() {
         properties.set("default.api.timeout.ms", API_TIMEOUT_MS);
     }
+    let decoder = arguments.decoder(&properties, &io.err)?;
     let admin = connect::admin(
         Bootstrap::Brokers(&connection.bootstrap_server),
         &properties,
@@ -86,7 +87,8 @@ async fn execute(arguments: &Arguments, search: &Search, io: &Io) -> Result<i32,
             }
             _ => error.into(),
         })?;
-    let plan = plan(&topic, arguments, search).await?;
+    let mut plan = plan(&topic, arguments, search).await?;
+    plan.decoder = decoder;
     let records = arguments
         .max_messages
         .map_or(usize::MAX, Saturate::saturate);
@@ -144,6 +146,7 @@ fn conclude(scan: &Scan<Topic>, stop: Stop, search: &Search, matches: u64, io: &
     if stop == Stop::Records {
         note("More records match than --max-messages allows.");
     }
+    scan.schema_failures().iter().for_each(|it| note(it));
     let gaps = [scan.problems(), scan.unexamined().sentences()].concat();
     if gaps.is_empty() {
         return COMPLETE;

@@ -11,7 +11,7 @@ use crate::{
     io::Io,
     java::exception::Exception,
     print::{log::log_exception, report},
-    shared::formatter::Formatter,
+    shared::formatter::{Formatter, is_outage},
 };
 
 /// Output is buffered up to this number of bytes.
@@ -88,7 +88,8 @@ impl<'a> Printer<'a> {
     ) -> Result<(), Exception> {
         self.count += 1;
         self.formatter
-            .write(partition, consumed, delivery, &mut self.buffer)?;
+            .write(partition, consumed, delivery, &mut self.buffer)
+            .inspect_err(|exception| self.count -= u64::from(is_outage(exception)))?;
         if self.buffer.len() >= BUFFER_BYTES {
             self.flush();
         }

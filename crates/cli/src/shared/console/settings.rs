@@ -81,9 +81,14 @@ fn merge(
 }
 
 /// The formatter of the options. The error is the exit code, after an error message was printed.
-pub(crate) fn formatter(usage: &Usage, parsed: &Parsed, io: &Io) -> Result<Formatter, i32> {
+pub(crate) fn formatter(
+    usage: &Usage,
+    parsed: &Parsed,
+    client: &Properties,
+    io: &Io,
+) -> Result<Formatter, i32> {
     check_renamed(usage, parsed, &[("property", "formatter-property")], io)?;
-    Formatter::of(parsed, io).map_err(|exception| {
+    Formatter::of(parsed, client, io).map_err(|exception| {
         report::failure(io, &exception, || usage.refuse(&io.err, exception.text()))
     })
 }

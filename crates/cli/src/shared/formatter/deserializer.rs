@@ -77,7 +77,7 @@ impl Deserializer {
     }
 }
 
-fn serialization(text: String) -> Exception {
+pub(super) fn serialization(text: String) -> Exception {
     Exception::new(
         "org.apache.kafka.common.errors.SerializationException",
         text,

@@ -37,7 +37,7 @@ pub(super) enum Topics {
 pub(super) struct Settings {
     pub(super) topics: Topics,
     pub(super) timeout: Option<Duration>,
-    properties: Properties,
+    pub(super) properties: Properties,
 }
 
 impl Settings {

@@ -1,6 +1,7 @@
 //! Turns lines into records.
 
 use ottla_config::Properties;
+use ottla_operations::schemas::Format;
 use ottla_records::Header;
 use regex::Regex;
 
@@ -11,8 +12,24 @@ use crate::{
     properties::{load_verbatim, pairs},
 };
 
-/// The only class that `--line-reader` may name.
+/// The default of `--line-reader`.
 const DEFAULT_READER: &str = "org.apache.kafka.tools.LineMessageReader";
+
+/// Confluent's readers, which split lines in the same way, with the format of their schemas.
+const SCHEMA_READERS: [(&str, Format); 3] = [
+    (
+        "io.confluent.kafka.formatter.AvroMessageReader",
+        Format::Avro,
+    ),
+    (
+        "io.confluent.kafka.formatter.json.JsonSchemaMessageReader",
+        Format::Json,
+    ),
+    (
+        "io.confluent.kafka.formatter.protobuf.ProtobufMessageReader",
+        Format::Protobuf,
+    ),
+];
 
 /// Splits lines into headers, key and value.
 #[derive(Debug)]
@@ -47,7 +64,8 @@ impl<'a> LineRecord<'a> {
 }
 
 impl LineReader {
-    pub(super) fn configured(parsed: &Parsed) -> Result<Self, Mistake> {
+    /// The properties of the reader, and the schema format of its class.
+    pub(super) fn configuration(parsed: &Parsed) -> Result<(Properties, Option<Format>), Mistake> {
         let class = parsed.value("line-reader")?.unwrap_or(DEFAULT_READER);
         let mut properties = match parsed.value("reader-config")? {
             Some(path) => load_verbatim(path)?,
@@ -59,13 +77,14 @@ impl LineReader {
                 properties.set(key, value);
             }
         }
-        if class != DEFAULT_READER {
+        let format = SCHEMA_READERS.iter().find(|(known, _)| *known == class);
+        if class != DEFAULT_READER && format.is_none() {
             return Err(Exception::new("java.lang.ClassNotFoundException", class).into());
         }
-        Ok(Self::of(&properties)?)
+        Ok((properties, format.map(|(_, format)| *format)))
     }
 
-    fn of(properties: &Properties) -> Result<Self, Exception> {
+    pub(super) fn of(properties: &Properties) -> Result<Self, Exception> {
         let text = |key: &str, default: &str| properties.get(key).unwrap_or(default).to_owned();
         let is_set = |key: &str| {
             properties
@@ -116,6 +135,11 @@ impl LineReader {
             ))),
             None => Ok(()),
         }
+    }
+
+    /// The number of the last line, from 1.
+    pub(super) const fn line_number(&self) -> u64 {
+        self.line_number
     }
 
     /// The record of the next line.

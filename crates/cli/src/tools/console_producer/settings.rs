@@ -20,6 +20,7 @@ pub(super) struct Settings {
     pub(super) sync: bool,
     pub(super) client: Connector,
     pub(super) producer: ProducerConfig,
+    pub(super) properties: Properties,
 }
 
 /// Options that set a property. A given option takes precedence over the property, and its default holds if
@@ -49,6 +50,7 @@ impl Settings {
             sync: parsed.has("sync"),
             client,
             producer: config,
+            properties,
         })
     }
 }

@@ -2,11 +2,23 @@
 
 use std::ops::RangeInclusive;
 
-use clap::{ArgGroup, Parser, builder::NonEmptyStringValueParser, value_parser};
-use ottla_operations::records::{Filter, SearchKind, TIME_HINT, parse_time};
+use clap::{
+    ArgGroup, Parser,
+    builder::{NonEmptyStringValueParser, PossibleValuesParser, TypedValueParser},
+    value_parser,
+};
+use ottla_config::Properties;
+use ottla_operations::{
+    records::{Filter, SearchKind, TIME_HINT, parse_time},
+    schemas::{Codec, Decoder, Reading},
+};
 use ottla_types::{Saturate, text::Quoted};
 
-use crate::{java::exception::Exception, shared::connect};
+use crate::{
+    io::Sink,
+    java::exception::Exception,
+    shared::{connect, registry},
+};
 
 /// Find records by text, key or JSON query, and print them as JSON lines
 ///
@@ -58,6 +70,18 @@ pub(super) struct Arguments {
     /// Whether to leave out the records of aborted and open transactions
     #[arg(long, value_name = "LEVEL", default_value = "read_committed", value_parser = ["read_committed", "read_uncommitted"])]
     isolation_level: String,
+    /// Search keys and values as JSON if they have a schema id, or belong to an internal topic
+    #[arg(long)]
+    decode: bool,
+    /// The URLs of the registry; implies --decode [default: schema.registry.url of the properties, or SCHEMA_REGISTRY_URL]
+    #[arg(long, value_name = "URL")]
+    schema_registry: Option<String>,
+    /// The format in which keys are read [default: auto with --decode, otherwise text]
+    #[arg(long, value_name = "FORMAT", value_parser = reading())]
+    key_format: Option<Reading>,
+    /// The format in which values are read, like --key-format
+    #[arg(long, value_name = "FORMAT", value_parser = reading(), hide_possible_values = true)]
+    value_format: Option<Reading>,
     /// Begin with the newest records
     #[arg(long)]
     pub(super) newest_first: bool,
@@ -113,6 +137,29 @@ impl Arguments {
         })
     }
 
+    /// The decoder that the options ask for. `properties` are those of the Kafka client.
+    pub(super) fn decoder(
+        &self,
+        properties: &Properties,
+        err: &Sink,
+    ) -> Result<Option<Decoder>, Exception> {
+        let default = match self.decode || self.schema_registry.is_some() {
+            true => Reading::Auto,
+            false => Reading::Text,
+        };
+        let readings @ [key, value] =
+            [self.key_format, self.value_format].map(|it| it.unwrap_or(default));
+        let mut client = None;
+        if readings.contains(&Reading::Auto) || readings.contains(&Reading::Schema) {
+            client = registry::connect_to(self.schema_registry.as_deref(), properties, err)?;
+        }
+        if client.is_none() && readings.contains(&Reading::Schema) {
+            return Err(registry::unnamed("--schema-registry URL"));
+        }
+        let decoder = Decoder::new(&self.topic, client.map(Codec::new)).reading(key, value);
+        Ok((readings != [Reading::Text; 2]).then_some(decoder))
+    }
+
     pub(super) fn reads_uncommitted(&self) -> bool {
         self.isolation_level == "read_uncommitted"
     }
@@ -128,6 +175,11 @@ impl Arguments {
             |it: &i32| ranges.is_empty() || ranges.iter().any(|range| range.contains(it));
         Ok((0..count).filter(is_selected).collect())
     }
+}
+
+fn reading() -> impl TypedValueParser<Value = Reading> {
+    let names = PossibleValuesParser::new(Reading::ALL.iter().map(|it| it.name()));
+    names.try_map(|name| Reading::named(&name).ok_or("unknown format"))
 }
 
 fn partition_range(text: &str) -> Result<RangeInclusive<i32>, &'static str> {

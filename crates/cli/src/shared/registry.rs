@@ -1,0 +1,150 @@
+//! The connection to a schema registry, and the schemas that users give to the tools.
+
+use std::collections::BTreeMap;
+
+use ottla_config::Properties;
+use ottla_operations::schemas::{
+    Format, HttpTransport, Reading, RegistryClient, RegistryError, URL_PROPERTY,
+    is_registry_property,
+};
+use ottla_types::text::joined;
+use serde_json::Value;
+
+use crate::{
+    io::Sink,
+    java::exception::Exception,
+    properties::{invalid, resolve},
+};
+
+/// The environment variable with the URL for a command whose options and properties have none.
+pub(crate) const VARIABLE: &str = "SCHEMA_REGISTRY_URL";
+
+/// The client of the registry that a command names, if it names one.
+///
+/// The registry properties in `given` take precedence over those of the Kafka `client`. Those of a `client` that names another
+/// registry are left out, so that its credentials do not reach this one by accident.
+pub(crate) fn connect(
+    given: &Properties,
+    client: &Properties,
+    err: &Sink,
+) -> Result<Option<RegistryClient>, Exception> {
+    let properties = merge(&resolve(given.clone())?, client, err);
+    let default = || std::env::var(VARIABLE).ok().filter(|it| !it.is_empty());
+    let urls = properties.get(URL_PROPERTY).cloned().or_else(default);
+    let transport = urls.map(|urls| HttpTransport::from_properties(&urls, &properties));
+    Ok(transport.transpose()?.map(RegistryClient::new))
+}
+
+/// Like [`connect`], for a tool that has the URL as an option.
+pub(crate) fn connect_to(
+    urls: Option<&str>,
+    client: &Properties,
+    err: &Sink,
+) -> Result<Option<RegistryClient>, Exception> {
+    let given = Properties::from_pairs(urls.map(|urls| (URL_PROPERTY, urls)));
+    connect(&given, client, err)
+}
+
+fn merge(given: &Properties, client: &Properties, err: &Sink) -> BTreeMap<String, String> {
+    let urls = given.get(URL_PROPERTY).zip(client.get(URL_PROPERTY));
+    let is_other =
+        urls.is_some_and(|(one, other)| one.trim_end_matches('/') != other.trim_end_matches('/'));
+    let is_dropped = |key: &str| is_other && key != URL_PROPERTY && is_registry_property(key);
+    if client.iter().any(|(key, _)| is_dropped(key)) {
+        err.line("warning: The client properties name another schema registry, so their settings for it are not used.");
+    }
+    let inherited = client.iter().filter(|(key, _)| !is_dropped(key));
+    let own = given.iter().filter(|(key, _)| is_registry_property(key));
+    let pairs = inherited.chain(own);
+    (pairs.map(|(key, value)| (key.to_owned(), value.to_owned()))).collect()
+}
+
+/// The error of a command that needs a registry and names none. `how` is the command's own way to name one.
+pub(crate) fn unnamed(how: &str) -> Exception {
+    Exception::config(format!(
+        "No schema registry is named. Add {how}, put {URL_PROPERTY} in the client properties, or set {VARIABLE}."
+    ))
+}
+
+impl From<RegistryError> for Exception {
+    fn from(error: RegistryError) -> Self {
+        Self::kafka(error.to_string())
+    }
+}
+
+/// The reading that the property `key` names. It must be one of `allowed`.
+pub(crate) fn reading(
+    properties: &Properties,
+    key: &str,
+    allowed: &[Reading],
+) -> Result<Option<Reading>, Exception> {
+    let named = |name: &str| {
+        let reading = Reading::named(name.trim()).filter(|it| allowed.contains(it));
+        reading.ok_or_else(|| {
+            let names = joined(allowed.iter().map(|it| it.name()));
+            invalid(key, name, &format!("String must be one of: {names}"))
+        })
+    };
+    properties.get(key).map(named).transpose()
+}
+
+/// The format with this name, in any case.
+pub(crate) fn format_named(name: &str) -> Result<Format, &'static str> {
+    Format::from_name(&name.trim().to_ascii_uppercase()).ok_or("expected avro, json or protobuf")
+}
+
+/// The format that a schema appears to have. A text that is valid in both Avro and JSON Schema counts as Avro.
+pub(crate) fn guess_format(text: &str) -> Format {
+    const KEYWORDS: [&str; 7] = [
+        "$schema",
+        "$ref",
+        "properties",
+        "allOf",
+        "anyOf",
+        "oneOf",
+        "enum",
+    ];
+    if !text.trim_start().starts_with(['{', '[', '"']) {
+        return Format::Protobuf;
+    }
+    let schema = serde_json::from_str::<Value>(text).unwrap_or_default();
+    match schema["type"].as_str() {
+        Some("record" | "enum" | "fixed") => Format::Avro,
+        Some("object" | "integer" | "number") => Format::Json,
+        _ if KEYWORDS.iter().any(|it| schema.get(it).is_some()) => Format::Json,
+        _ => Format::Avro,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::io::Io;
+
+    #[test]
+    fn credentials_go_only_to_the_registry_that_their_file_names() {
+        let (io, captured) = Io::captured(b"");
+        let key = "basic.auth.user.info";
+        let client = Properties::from_pairs([(URL_PROPERTY, "https://a/"), (key, "u:p")]);
+        let has_credentials = |url| {
+            let given = Properties::from_pairs([(URL_PROPERTY, url)]);
+            merge(&given, &client, &io.err).contains_key(key)
+        };
+        assert!(has_credentials("https://a") && captured.err().is_empty());
+        assert!(!has_credentials("https://b") && captured.err().starts_with("warning"));
+    }
+
+    #[test]
+    fn formats_are_told_apart_by_their_text() {
+        for (text, format) in [
+            ("// An order\nmessage A {}", Format::Protobuf),
+            (r#" {"type": "object"}"#, Format::Json),
+            (r#"{"$schema": "", "type": "string"}"#, Format::Json),
+            (r#"{"type": "record", "properties": 1}"#, Format::Avro),
+            (r#"["null", "int"]"#, Format::Avro),
+            ("{", Format::Avro),
+        ] {
+            assert_eq!(guess_format(text), format, "{text}");
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! `ottla schemas config`: the compatibility level, the mode and the other settings of a subject, a context or the registry.
+
+use ottla_operations::schemas::{self, RegistryClient, RegistryError, optional};
+use ottla_types::text::Escaped;
+use serde_json::{Map, Value, json};
+
+use super::{Session, options::Config};
+use crate::java::exception::Exception;
+
+pub(super) async fn run(config: &Config, session: &Session<'_>) -> Result<(), Exception> {
+    let (client, scope) = (&session.client, config.subject.as_deref());
+    match scope.filter(|_| config.reset) {
+        Some(subject) => reset(client, subject).await?,
+        None => change(client, config).await?,
+    }
+    let current = client.config(scope).await?;
+    let mut settings = Map::new();
+    settings.insert("compatibility".to_owned(), json!(current.level));
+    settings.insert("mode".to_owned(), client.mode(scope).await?.into());
+    settings.extend(current.others);
+    let line = |(key, value): (&String, &Value)| match value {
+        Value::String(text) => format!("{}\n", Escaped(format_args!("{key}={text}"))),
+        other => format!("{}\n", Escaped(format_args!("{key}={other}"))),
+    };
+    let text = String::from_iter(settings.iter().map(line));
+    session.print(&text, &json!(settings));
+    // A registry ignores the settings that it does not know.
+    match (config.settings.iter()).find(|(key, _)| !settings.contains_key(key)) {
+        Some((key, _)) => Err(Exception::kafka(format!(
+            "The registry has not stored the setting {key}."
+        ))),
+        None => Ok(()),
+    }
+}
+
+async fn reset(client: &RegistryClient, subject: &str) -> Result<(), RegistryError> {
+    // The mode goes first, since it may forbid the other change.
+    optional(client.delete_mode(subject).await)?;
+    optional(client.delete_config(Some(subject)).await).map(drop)
+}
+
+async fn change(client: &RegistryClient, config: &Config) -> Result<(), RegistryError> {
+    let scope = config.subject.as_deref();
+    let mode = config.mode.as_deref().map(str::to_ascii_uppercase);
+    // Settings cannot be changed in a read-only mode, so it is left first, and entered last.
+    let (first, last) = match mode.as_deref() {
+        Some(mode) if mode.starts_with("READONLY") => (None, Some(mode)),
+        mode => (mode, None),
+    };
+    if let Some(mode) = first {
+        client.set_mode(scope, mode, false).await?;
+    }
+    let mut changes = schemas::Config::default();
+    changes.level = config.compatibility.as_deref().map(str::to_ascii_uppercase);
+    changes.others.extend(config.settings.iter().cloned());
+    if changes != schemas::Config::default() {
+        client.set_config(scope, &changes).await?;
+    }
+    match last {
+        Some(mode) => client.set_mode(scope, mode, false).await,
+        None => Ok(()),
+    }
+}

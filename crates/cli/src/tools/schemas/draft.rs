@@ -1,0 +1,164 @@
+//! `ottla schemas register` and `check`: the commands that take the text of a schema.
+
+use ottla_operations::schemas::{
+    Compatibility, Definition, RegistryClient, RegistryError, Version, optional, qualified,
+};
+use ottla_types::text::Escaped;
+use serde_json::json;
+
+use super::{DONE, REFUSED, Session, options::Draft};
+use crate::{java::exception::Exception, shared::registry::guess_format};
+
+/// The HTTP status for an incompatible schema.
+const CONFLICT: u16 = 409;
+
+pub(super) async fn register(
+    draft: &Draft,
+    text: &str,
+    session: &Session<'_>,
+) -> Result<i32, Exception> {
+    let (client, subject) = (&session.client, &*draft.subject);
+    let definition = definition(draft, text, client).await?;
+    let before = optional(client.versions(subject, false).await)?.unwrap_or_default();
+    let id = match client.register(subject, &definition, draft.normalize).await {
+        Err(error) if error.status() == Some(CONFLICT) => {
+            // The message of the error has the same findings, in one long line with the old schema.
+            let result = client.compatibility(subject, None, &definition, draft.normalize);
+            return match result.await {
+                Ok(result) if !result.is_compatible => Ok(print_result(subject, &result, session)),
+                _ => Err(error.into()),
+            };
+        }
+        id => id?,
+    };
+    let places = client.versions_of(id, Some(subject)).await?.into_iter();
+    let places = places.filter(|it| it.subject == qualified(subject, ""));
+    // The subject is missing if it is an alias.
+    let version = places.map(|it| it.version).max();
+    let line = match version {
+        Some(version) if before.contains(&version) => {
+            format!("The schema is already version {version} of {subject}, with id {id}.")
+        }
+        Some(version) => format!("Registered version {version} of {subject}, with id {id}."),
+        None => format!("The schema is registered with id {id}."),
+    };
+    let document = json!({"subject": subject, "version": version, "id": id, "schemaType": definition.schema_type});
+    session.print(&format!("{}\n", Escaped(line)), &document);
+    Ok(DONE)
+}
+
+pub(super) async fn check(
+    draft: &Draft,
+    text: &str,
+    version: Option<Version>,
+    session: &Session<'_>,
+) -> Result<i32, Exception> {
+    let (client, subject) = (&session.client, &*draft.subject);
+    let definition = definition(draft, text, client).await?;
+    let result = client.compatibility(subject, version, &definition, draft.normalize);
+    let result = result.await?;
+    if result.is_compatible && optional(client.versions(subject, false).await)?.is_none() {
+        session.err.line(format_args!(
+            "warning: The subject {} does not exist, so there is nothing to compare with.",
+            Escaped(subject)
+        ));
+    }
+    Ok(print_result(subject, &result, session))
+}
+
+/// The schema, with a version number in each reference.
+async fn definition(
+    draft: &Draft,
+    text: &str,
+    client: &RegistryClient,
+) -> Result<Definition, Exception> {
+    // A registry takes an empty schema as a request to repeat the latest one.
+    if text.trim().is_empty() {
+        return Err(Exception::illegal_argument("The schema is empty."));
+    }
+    let mut references = draft.references.clone();
+    for reference in references.iter_mut().filter(|it| it.version < 0) {
+        reference.version = latest(client, &qualified(&reference.subject, &draft.subject)).await?;
+    }
+    let format = draft.format.unwrap_or_else(|| guess_format(text));
+    Ok(Definition::new(format, text, references))
+}
+
+async fn latest(client: &RegistryClient, subject: &str) -> Result<i32, RegistryError> {
+    Ok(client.version(subject, Version::Latest).await?.version)
+}
+
+/// Prints the result of a check, and returns the exit code.
+fn print_result(subject: &str, result: &Compatibility, session: &Session<'_>) -> i32 {
+    let name = Escaped(subject);
+    let mut text = match result.is_compatible {
+        true => format!("The schema is compatible with {name}.\n"),
+        false => format!("The schema is not compatible with {name}:\n"),
+    };
+    for finding in result.messages.iter().filter_map(|it| finding(it)) {
+        text += &format!("  {}\n", Escaped(finding));
+    }
+    let document = json!({"subject": subject, "compatible": result.is_compatible, "messages": result.messages});
+    session.print(&text, &document);
+    if result.is_compatible { DONE } else { REFUSED }
+}
+
+/// A registry's message as a sentence. `None` for the text of the old schema.
+fn finding(message: &str) -> Option<String> {
+    let Some(inner) = message
+        .strip_prefix('{')
+        .and_then(|it| it.strip_suffix('}'))
+    else {
+        return Some(message.to_owned());
+    };
+    let unquoted = |text: &str| {
+        let text = text.trim();
+        let text = text.strip_prefix(['\'', '"']).unwrap_or(text);
+        text.strip_suffix(['\'', '"']).unwrap_or(text).to_owned()
+    };
+    if inner.starts_with("oldSchema:") {
+        None
+    } else if let Some(version) = inner.strip_prefix("oldSchemaVersion:") {
+        Some(format!("Compared with version {}.", version.trim()))
+    } else if let Some(rest) = inner.strip_prefix("errorType:")
+        && let Some((kind, rest)) = rest.split_once(", description:")
+    {
+        let (description, more) = rest.split_once(", additionalInfo:").unwrap_or((rest, ""));
+        let [kind, description, more] = [kind, description, more].map(unquoted);
+        Some(
+            match description.contains(&format!("'{more}'")) || more.is_empty() {
+                true => format!("{kind}: {description}"),
+                false => format!("{kind}: {description} ({more})"),
+            },
+        )
+    } else if let Some((_, level)) = inner.rsplit_once("compatibility:") {
+        Some(format!("The compatibility level is {}.", unquoted(level)))
+    } else {
+        Some(message.to_owned())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn findings_become_sentences() {
+        for (message, expected) in [
+            (
+                "{errorType:'A', description:'At '/'', additionalInfo:'int'}",
+                Some("A: At '/' (int)"),
+            ),
+            (r#"{errorType:"B", description:"Gone'}"#, Some("B: Gone")),
+            ("{oldSchemaVersion: 1}", Some("Compared with version 1.")),
+            ("{oldSchema: '{}'}", None),
+            (
+                "{validateFields: 'false', compatibility: 'FULL'}",
+                Some("The compatibility level is FULL."),
+            ),
+            ("{other}", Some("{other}")),
+        ] {
+            assert_eq!(finding(message).as_deref(), expected);
+        }
+    }
+}
