@@ -41,7 +41,8 @@ pub(crate) fn command(bootstrap: &str, line: &str) -> Command {
     let words = line.split_whitespace();
     command
         .args(words.map(|word| word.replace("{B}", bootstrap)))
-        .env_remove("KAFKA_BOOTSTRAP_SERVERS");
+        .env_remove("KAFKA_BOOTSTRAP_SERVERS")
+        .env_remove("SCHEMA_REGISTRY_URL");
     command
 }
 

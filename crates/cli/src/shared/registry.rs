@@ -29,8 +29,9 @@ pub(crate) fn connect(
     err: &Sink,
 ) -> Result<Option<RegistryClient>, Exception> {
     let properties = merge(&resolve(given.clone())?, client, err);
-    let default = || std::env::var(VARIABLE).ok().filter(|it| !it.is_empty());
-    let urls = properties.get(URL_PROPERTY).cloned().or_else(default);
+    let default = std::env::var_os(VARIABLE).filter(|it| !it.is_empty());
+    let default = default.map(|it| it.to_string_lossy().into_owned());
+    let urls = properties.get(URL_PROPERTY).cloned().or(default);
     let transport = urls.map(|urls| HttpTransport::from_properties(&urls, &properties));
     Ok(transport.transpose()?.map(RegistryClient::new))
 }

@@ -55,7 +55,7 @@ pub(super) struct SchemaChoice {
 enum Source {
     Id(i32),
     Version(Version),
-    Text(Definition, Action),
+    Text(Box<Definition>, Action),
 }
 
 /// The use of a schema whose text is given.
@@ -148,7 +148,7 @@ impl<'a> Own<'a> {
                 (_, Some(false)) => Action::LookUp,
                 _ => Action::Register,
             };
-            return Ok(Source::Text(definition, action));
+            return Ok(Source::Text(Box::new(definition), action));
         }
         if let Some(id) = typed.number(&self.key("schema.id"), Number::Int, 0)? {
             return Ok(Source::Id(id.saturate()));

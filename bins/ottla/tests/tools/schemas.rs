@@ -1,0 +1,158 @@
+//! `schemas`, and the tools that encode and decode records, against the registry of one node.
+
+use std::{fs, path::Path, process::Command};
+
+use serde_json::{Value, json};
+
+use crate::{
+    harness::{Cluster, Ran, finish},
+    page::{examples, matches},
+};
+
+/// A node, and the URL of its registry.
+struct Registry(Cluster, String);
+
+impl Registry {
+    fn start() -> Self {
+        let cluster = Cluster::start(1);
+        let out = cluster.control("up");
+        let url = out
+            .lines()
+            .find_map(|it| it.strip_prefix("Schema registry: "));
+        let url = url.unwrap_or_else(|| panic!("{out}")).to_owned();
+        Self(cluster, url)
+    }
+
+    /// Runs a line of bash, with this node as the default.
+    fn shell(&self, line: &str) -> Ran {
+        let binaries = Path::new(env!("CARGO_BIN_EXE_ottla")).parent().unwrap();
+        let script = format!("set -eo pipefail; PATH=$0:$PATH; {line}");
+        let mut shell = Command::new("bash");
+        shell.args(["-c", &script]).arg(binaries);
+        shell.env("KAFKA_BOOTSTRAP_SERVERS", self.0.bootstrap());
+        shell.env("SCHEMA_REGISTRY_URL", &self.1);
+        shell.env("XDG_CONFIG_HOME", self.0.directory());
+        finish(shell.current_dir(self.0.directory()), "")
+    }
+
+    #[track_caller]
+    fn fails(&self, line: &str, code: i32, text: &str) {
+        let ran = self.shell(line);
+        let has_text = ran.err.contains(text) || ran.out.contains(text);
+        assert!(ran.code == Some(code) && has_text, "{line}: {ran:?}");
+    }
+}
+
+const CONSUME: &str = "ottla console-consumer --partition 0 --from-beginning --topic";
+
+#[test]
+fn the_commands_of_the_guide_print_what_it_shows() {
+    let registry = Registry::start();
+    for (line, shown) in examples(include_str!("../../../../docs/guide/schema-tools.md")) {
+        let out = registry.shell(&format!("exec 2>&1; {line}")).ok();
+        assert!(matches(&shown, &out), "$ {line}\n{out}");
+    }
+}
+
+#[test]
+fn each_format_is_read_as_written_with_either_place_of_the_id() {
+    let registry = Registry::start();
+    let avro = r#"{"type":"record","name":"B","fields":[{"name":"n","type":"int"}]}"#;
+    let json = r#"{"type":"object","properties":{"n":{"type":"integer"}}}"#;
+    let protobuf = "syntax = \"proto3\"; message A {} message B { int32 n = 1; }";
+    for (topic, schema, more) in [
+        ("avro", avro, ""),
+        ("json", json, ""),
+        ("protobuf", protobuf, "value.schema.full.name=B"),
+    ] {
+        let properties = format!("value.schema={schema}\nparse.key=true\nkey.format=long\n{more}");
+        fs::write(registry.0.directory().join("reader"), properties).unwrap();
+        let produce = format!("ottla console-producer --topic {topic} --reader-config reader");
+        let header = "--reader-property value.schema.id.serializer=HeaderSchemaIdSerializer";
+        let script = format!(
+            r#"ottla topics --create --topic {topic} --partitions 1
+            printf '5\t{{"n":1}}' | {produce}; printf '6\t{{"n":2}}' | {produce} {header}"#
+        );
+        registry.shell(&script).ok();
+        let unfit = format!(r#"printf '7\t{{"n":"x"}}' | {produce}"#);
+        registry.fails(&unfit, 1, "The value on line 1 cannot be encoded.");
+
+        let decode = "--formatter-property schema.registry.url=$SCHEMA_REGISTRY_URL";
+        let keys = "--formatter-property print.key=true --formatter-property key.format=long";
+        let read = registry.shell(&format!(
+            "{CONSUME} {topic} --max-messages 2 {decode} {keys}"
+        ));
+        assert_eq!(read.ok(), "5\t{\"n\":1}\n6\t{\"n\":2}\n", "{topic}");
+        let first = format!("{CONSUME} {topic} --max-messages 1");
+        assert!(registry.shell(&first).ok().starts_with("\0\0\0\0"));
+        let record = registry
+            .shell(&format!("{first} --output json {decode}"))
+            .json();
+        assert_eq!(record["decodedValue"]["format"], topic);
+        let search = format!("ottla search {topic} --value-format schema --json n=2");
+        let found = registry.shell(&search).json();
+        assert_eq!(found["decodedValue"]["data"], json!({"n": 2}));
+        assert_eq!(found["headers"][0]["key"], "__value_schema_id");
+    }
+}
+
+#[test]
+fn a_bad_record_can_be_skipped_but_none_is_lost_to_a_failing_registry() {
+    let registry = Registry::start();
+    let script = r#"ottla topics --create --topic t --partitions 1
+        echo '"int"' | ottla schemas register t-value -
+        printf '61\n000000006302\n000000000102\n' | ottla console-producer --topic t --reader-property value.format=hex"#;
+    registry.shell(script).ok();
+    let unknown = "The registry has no schema 99.";
+    registry.fails("ottla search t --decode --json a=1", 3, unknown);
+    let consume = "ottla console-consumer --topic t --group g --from-beginning --skip-message-on-error --formatter-property schema.registry.url=$SCHEMA_REGISTRY_URL";
+    let failed = registry.shell(&format!("{consume}/wrong --max-messages 3"));
+    assert_eq!((failed.code, &*failed.out), (Some(1), "a\n"), "{failed:?}");
+    let resumed = registry.shell(&format!("{consume} --max-messages 2"));
+    assert!(resumed.err.contains(unknown), "{resumed:?}");
+    assert_eq!(resumed.ok(), "1\n");
+}
+
+#[test]
+fn an_import_keeps_ids_and_stops_at_conflicts() {
+    let (source, target) = (Registry::start(), Registry::start());
+    let script = r#"echo 'syntax = "proto3"; message Z {}' | ottla schemas register z -
+        echo 'syntax = "proto3"; import "z.proto"; message A { Z z = 1; }' | ottla schemas register a - --reference z.proto=z
+        echo '"int"' | ottla schemas register n -; echo '"long"' | ottla schemas register n -
+        echo '"string"' | ottla schemas register :.other:s -
+        ottla schemas delete n --version 1
+        ottla schemas config z --compatibility none --mode readonly --set normalize=true"#;
+    source.shell(script).ok();
+    let import = format!("ottla schemas import --from {}", source.1);
+    let export = |it: &Registry| it.shell("ottla schemas export").json();
+    assert!(
+        target
+            .shell(&import)
+            .ok()
+            .contains("add 5 versions of 4 subjects")
+    );
+    assert_eq!(export(&target)["versions"], Value::Array(Vec::new()));
+    target.shell(&format!("{import} --execute")).ok();
+    assert_eq!(export(&target), export(&source));
+
+    let register = |subject| format!(r#"echo '"{subject}"' | ottla schemas register {subject} -"#);
+    source.shell(&register("float")).ok();
+    target.shell(&register("bytes")).ok();
+    let before = export(&target);
+    target.fails(&format!("{import} --execute"), 3, "another schema of bytes");
+    assert_eq!(export(&target), before);
+    target.fails(
+        "ottla schemas delete bytes --permanent",
+        1,
+        "not soft-deleted",
+    );
+
+    let profile = format!(
+        "ottla profile add p --bootstrap-server {} --command-property schema.registry.url={}",
+        source.0.bootstrap(),
+        source.1
+    );
+    target.shell(&profile).ok();
+    let shown = target.shell("ottla schemas show float --profile p");
+    assert_eq!(shown.ok(), "\"float\"\n");
+}
