@@ -78,7 +78,7 @@ impl Mapping {
         let text = serializer.into_inner().0;
         check_json_size(&text)?;
         let mut value = serde_json::from_slice(&text).map_err(|error| failed(&error))?;
-        sort_maps(model, id, &mut value);
+        tidy(model, id, &mut value);
         Ok(value)
     }
 
@@ -235,8 +235,8 @@ fn check_json_size(json: &[u8]) -> Result<(), DataError> {
     Ok(())
 }
 
-/// Sorts the keys of all maps, which the library writes in a random order.
-fn sort_maps(model: &Model, id: Id, value: &mut Value) {
+/// Sorts the keys of all maps, which the library writes in a random order, and removes absent repeated extensions.
+fn tidy(model: &Model, id: Id, value: &mut Value) {
     let node = &model.nodes[id];
     match node.full_name.strip_prefix("google.protobuf.") {
         Some("Struct" | "Value" | "ListValue") => return value.sort_all_objects(),
@@ -250,9 +250,9 @@ fn sort_maps(model: &Model, id: Id, value: &mut Value) {
                 .full_name
                 .strip_prefix("google.protobuf.");
             if !matches!(name, Some("Struct" | "Value" | "ListValue" | "Any")) {
-                sort_maps(model, packed, value);
+                tidy(model, packed, value);
             } else if let Some(inner) = value.get_mut("value") {
-                sort_maps(model, packed, inner);
+                tidy(model, packed, inner);
             }
             return;
         }
@@ -262,6 +262,12 @@ fn sort_maps(model: &Model, id: Id, value: &mut Value) {
         let Some(member) = value.get_mut(&field.json_name) else {
             continue;
         };
+        if field.is_extension && member.as_array().is_some_and(Vec::is_empty) {
+            if let Value::Object(members) = value {
+                members.shift_remove(&field.json_name);
+            }
+            continue;
+        }
         let entry = model.map_entry(&field.kind).filter(|_| field.is_repeated());
         let (kind, elements): (_, Vec<_>) = match (entry, member) {
             (Some((_, kind)), Value::Object(map)) => {
@@ -274,7 +280,7 @@ fn sort_maps(model: &Model, id: Id, value: &mut Value) {
             (_, single) => (&field.kind, vec![single]),
         };
         if let Kind::Message(id) | Kind::Group(id) = kind {
-            elements.into_iter().for_each(|e| sort_maps(model, *id, e));
+            elements.into_iter().for_each(|e| tidy(model, *id, e));
         }
     }
 }
