@@ -213,6 +213,12 @@ impl AdminListener {
         self.registry_url.as_deref()
     }
 
+    /// The node's copy of the schema registry, which exists also without the registry's port.
+    #[cfg(feature = "schemas")]
+    pub(crate) fn catalog(&self) -> ottla_registry::Catalog {
+        self.shared.schemas.catalog.clone()
+    }
+
     pub(crate) fn attach(&self, node: &Arc<Node>) {
         self.shared.node.get_or_init(|| Arc::downgrade(node));
     }

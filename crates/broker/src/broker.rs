@@ -198,6 +198,8 @@ impl Broker {
             failed,
             owns_process,
         };
+        #[cfg(feature = "schemas")]
+        crate::validation::attach(&dispatch, admin.catalog());
         let inboxes = Inboxes {
             timers: TimerInbox {
                 deadlines: deadline_receiver,

@@ -61,6 +61,8 @@ mod running;
 mod runtime;
 mod service;
 mod threads;
+#[cfg(feature = "schemas")]
+mod validation;
 
 pub use admin_defaults::AdminDefaults;
 pub use broker::{Broker, Options, Stopped};

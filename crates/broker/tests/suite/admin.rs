@@ -4,4 +4,4 @@ mod cluster_metrics;
 mod health;
 mod ports;
 mod security;
-mod support;
+pub(crate) mod support;

@@ -11,3 +11,5 @@ mod compat_node;
 mod embedded;
 mod hanging_disk;
 mod metrics;
+#[cfg(feature = "schemas")]
+mod validation;
