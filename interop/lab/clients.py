@@ -70,8 +70,13 @@ def kafka_python(cache):
     return _pip(cache, ["kafka-python[crc32c,lz4,snappy,zstd]==3.0.12"])
 
 
-def _pip(cache, wanted):
-    home = cache / ("python-" + wanted[0].split("[")[0].split("=")[0])
+def registry_python(cache):
+    """A Python that has confluent-kafka's serializers, and the Protobuf compiler."""
+    return _pip(cache, ["confluent-kafka[avro,json,protobuf]==2.16.1", "grpcio-tools==1.86.0"], "registry")
+
+
+def _pip(cache, wanted, name=None):
+    home = cache / ("python-" + (name or wanted[0].split("[")[0].split("=")[0]))
     stamp = home / "complete"
     if not stamp.exists() or stamp.read_text() != " ".join(wanted):
         shutil.rmtree(home, ignore_errors=True)

@@ -50,6 +50,8 @@ class Place:
     data: Path
     # The command that runs a program on the node's host. It must become that program, not start it.
     enter: Sequence[str] = ()
+    # Lines of the properties file that only this node has.
+    settings: Sequence[str] = ()
 
 
 class Cluster:
@@ -63,7 +65,7 @@ class Cluster:
         home.mkdir(parents=True, exist_ok=True)
         for id, place in places.items():
             text = PROPERTIES.format(id=id, voters=voters, place=place, metadata=self.metadata_directory(id))
-            self._properties(id).write_text(text + "".join(f"{line}\n" for line in settings))
+            self._properties(id).write_text(text + "".join(f"{line}\n" for line in [*settings, *place.settings]))
 
     def metadata_directory(self, id: int) -> Path:
         return self.home / f"metadata-{id}"

@@ -1,0 +1,1 @@
+"""The scenarios registry-clients and registry-faults."""
