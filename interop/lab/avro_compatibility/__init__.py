@@ -1,0 +1,1 @@
+"""The scenario avro-compatibility: generated schemas and data under Avro for Java and under Ottla."""
