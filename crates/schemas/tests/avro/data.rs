@@ -1,0 +1,89 @@
+//! Checking, decoding and encoding records.
+
+use serde_json::json;
+
+use crate::{parse, record};
+
+#[test]
+fn values_have_the_bytes_of_the_specification() {
+    for (schema, value, bytes) in [
+        (r#""int""#, json!(-65), &b"\x81\x01"[..]),
+        (
+            r#""long""#,
+            json!(i64::MIN),
+            b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01",
+        ),
+        (r#""float""#, json!("-Infinity"), b"\0\0\x80\xff"),
+        (r#""string""#, json!("é"), b"\x04\xc3\xa9"),
+        (
+            r#"["null","bytes"]"#,
+            json!({"bytes": "ÿ"}),
+            b"\x02\x02\xff",
+        ),
+        (
+            r#"{"type":"map","values":"boolean"}"#,
+            json!({"k": true}),
+            b"\x02\x02k\x01\0",
+        ),
+    ] {
+        let schema = parse(schema);
+        assert_eq!(schema.decode(&[], bytes).unwrap(), value);
+        assert_eq!(schema.encode(&[], &value.to_string()).unwrap(), bytes);
+    }
+}
+
+#[test]
+fn the_schema_bytes_has_no_length() {
+    assert_eq!(parse(r#""bytes""#).decode(&[], b"ab").unwrap(), "ab");
+    assert_eq!(parse(r#""bytes""#).encode(&[], r#""ab""#).unwrap(), b"ab");
+}
+
+#[test]
+fn blocks_may_state_their_size() {
+    let schema = parse(r#"{"type":"array","items":"int"}"#);
+    assert_eq!(
+        schema.decode(&[], b"\x03\x04\x02\x04\x02\x06\0").unwrap(),
+        json!([1, 2, 3])
+    );
+    assert!(schema.check(&[], b"\x03\x06\x02\x04\0").is_err());
+}
+
+#[test]
+fn damaged_data_is_refused_with_its_path() {
+    let schema = parse(&record(
+        r#"{"name":"a","type":{"type":"array","items":["boolean","string","int"]}}"#,
+    ));
+    for (bytes, expected) in [
+        (&b""[..], "At $.a: the data ends too early"),
+        (b"\0\0", "At $: 1 byte follows"),
+        (b"\x02\0\x02\0", "At $.a[0]: the byte 2 is not a boolean"),
+        (b"\x02\x06", "At $.a[0]: the union has no branch"),
+        (b"\x02\x02\x01", "At $.a[0]: -1 is not a length"),
+        (b"\x02\x02\x02\xff\0", "At $.a[0]: a string is not UTF-8"),
+        (
+            b"\x02\x04\xff\xff\xff\xff\x7f\0",
+            "At $.a[0]: -17179869184 is too large",
+        ),
+    ] {
+        let error = schema.check(&[], bytes).unwrap_err();
+        assert!(error.to_string().starts_with(expected), "{error}");
+        assert_eq!(schema.decode(&[], bytes), Err(error));
+    }
+}
+
+#[test]
+fn json_may_leave_out_defaults_and_needless_wrappers() {
+    let schema = parse(&record(
+        r#"{"name":"a","type":["string","int","long"],"default":1}"#,
+    ));
+    assert_eq!(schema.encode(&[], "{}").unwrap(), b"\x02\x02");
+    assert_eq!(schema.encode(&[], r#"{"a":"x"}"#).unwrap(), b"\0\x02x");
+    for (json, reason) in [
+        (r#"{"a":1}"#, "must name its branch"),
+        (r#"{"a":true}"#, "expected a value of the union"),
+        (r#"{"b":1}"#, "no such field"),
+    ] {
+        let error = schema.encode(&[], json).unwrap_err();
+        assert!(error.to_string().contains(reason), "{error}");
+    }
+}
