@@ -7,4 +7,5 @@ pub(crate) mod console;
 pub(crate) mod links;
 pub(crate) mod manual;
 pub(crate) mod mirror;
+pub(crate) mod registry;
 pub(crate) mod retired;

@@ -16,7 +16,7 @@ use ottla_cli::{Io, expand_profile, tool_for};
 use ottla_types::text::Escaped;
 
 use crate::{
-    commands::{catalog, check, cluster, console, links, manual, mirror, retired},
+    commands::{catalog, check, cluster, console, links, manual, mirror, registry, retired},
     server::stop,
 };
 
@@ -88,6 +88,8 @@ fn run(typed: &str, script: Option<&str>, mut arguments: Vec<OsString>) -> ExitC
         }
         "console" => expand_profile(&console::Arguments::command(), arguments, &io.err)
             .and_then(|arguments| console::run(&parse(arguments), &io)),
+        "schema-registry" => expand_profile(&registry::Arguments::command(), arguments, &io.err)
+            .and_then(|arguments| registry::run(&parse(arguments), &io)),
         mirror::NAME if typed.starts_with("kafka-") || mirror::legacy::is_meant(&arguments) => {
             mirror::legacy::run(&parse(arguments), &io)
         }

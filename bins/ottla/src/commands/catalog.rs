@@ -6,7 +6,7 @@ use clap::{Arg, ArgAction, Command, CommandFactory as _, ValueHint, builder::sty
 use ottla_cli::{TOOLS, closest};
 
 use crate::{
-    commands::{check, cluster, console, links, manual, mirror},
+    commands::{check, cluster, console, links, manual, mirror, registry},
     server::stop,
 };
 
@@ -45,6 +45,7 @@ fn commands() -> Vec<(&'static str, Command)> {
         ("Server", stop::Arguments::command()),
         ("Server", check::Arguments::command()),
         ("Server", console::Arguments::command()),
+        ("Server", registry::Arguments::command()),
         ("Mirroring", mirror::Arguments::command()),
         ("Mirroring", mirror::legacy::Arguments::command()),
     ];

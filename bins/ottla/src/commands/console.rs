@@ -61,7 +61,7 @@ pub(crate) struct Arguments {
     use_file_credentials: bool,
 }
 
-fn mechanism(name: &str) -> Result<Mechanism, &'static str> {
+pub(super) fn mechanism(name: &str) -> Result<Mechanism, &'static str> {
     let mechanism = Mechanism::named(name).filter(|it| Console::supports(*it));
     mechanism.ok_or("people can log in with PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER")
 }
@@ -177,14 +177,15 @@ pub(super) fn properties(
 }
 
 fn server_tls(arguments: &Arguments) -> Result<Option<SharedContext>, String> {
-    let Some(certificate) = &arguments.tls_certificate else {
-        return Ok(None);
-    };
+    let certificate = arguments.tls_certificate.as_deref();
+    let context = certificate.map(|it| tls_context(it, arguments.tls_key.as_deref()));
+    context.transpose()
+}
+
+/// The TLS context for `--tls-certificate` and `--tls-key`.
+pub(super) fn tls_context(certificate: &Path, key: Option<&Path>) -> Result<SharedContext, String> {
     let text = |path: &Path| read(path).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-    let (chain, key) = (
-        text(certificate)?,
-        text(arguments.tls_key.as_ref().unwrap_or(certificate))?,
-    );
+    let (chain, key) = (text(certificate)?, text(key.unwrap_or(certificate))?);
     let settings = ottla_login::System::from_environment().tls_settings(
         ottla_login::TlsRole::Server,
         |name| match name {
@@ -197,5 +198,5 @@ fn server_tls(arguments: &Arguments) -> Result<Option<SharedContext>, String> {
     let context = settings.and_then(|it| Context::load_server(&it));
     let context = context
         .map_err(|error| format!("--tls-certificate or --tls-key cannot be used: {error}"))?;
-    Ok(Some(SharedContext::new(context)))
+    Ok(SharedContext::new(context))
 }

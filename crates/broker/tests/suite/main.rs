@@ -13,3 +13,5 @@ mod hanging_disk;
 mod metrics;
 #[cfg(feature = "schemas")]
 mod validation;
+#[cfg(feature = "schemas")]
+mod registry;
