@@ -29,6 +29,8 @@ mod name;
 mod record;
 mod state;
 mod stored;
+#[cfg(all(test, feature = "json"))]
+mod tests;
 
 pub use api::{Answer, Caller, Request, Right, Unrestricted};
 pub use config::Compatibility;
