@@ -27,12 +27,19 @@ function shown({ pieces, note, is_json }) {
   return note ? [...nodes, element("i", "remark", note)] : nodes;
 }
 
+// The nodes of a `Note`.
+function note({ text, link }) {
+  if (link) return [Object.assign(element("a", "", text), { href: link })];
+  return text ? [element("span", "text-warn", text)] : [];
+}
+
 function row(data) {
   const node = byId("row").content.firstElementChild.cloneNode(true);
   const fill = (name, ...children) => node.querySelector(`[data-part=${name}]`).replaceChildren(...children);
   node.querySelector("a").href = data.link;
   for (const name of ["partition", "offset", "time", "badge"]) node.querySelector(`[data-part=${name}]`).textContent = data[name];
   for (const name of ["key", "value", "excerpt"]) fill(name, ...shown(data[name]));
+  for (const name of ["key_note", "value_note"]) fill(name, ...note(data[name]));
   fill("headers", ...data.headers.map((header) => element("li", "", ...shown(header))));
   node.classList.toggle("keyed", data.has_key);
   colourJson(node);
@@ -203,6 +210,8 @@ byId("selection")?.addEventListener("formdata", ({ formData, target: form }) => 
     if (!field.value || field.selectedIndex === 0 || isUnused) formData.delete(field.name);
   }
 });
+
+byId("views")?.addEventListener("change", ({ currentTarget: form }) => form.requestSubmit());
 
 // A null key or value has no text, and a double click must not write the record twice.
 const produce = byId("produce");

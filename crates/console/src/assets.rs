@@ -32,6 +32,8 @@ const ASSETS: &[(&str, &str)] = assets![
     "record-times.js",
     "records.css",
     "records.js",
+    "schemas.css",
+    "schemas.js",
     "settings.css",
     "theme.js",
     "topic-summary.js",

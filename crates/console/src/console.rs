@@ -3,7 +3,8 @@
 use std::{sync::Arc, time::Duration};
 
 use axum::{Router, extract::DefaultBodyLimit, middleware};
-use ottla_client::{Connector, admin::health::Expiring, sasl::Mechanism};
+use ottla_client::{Admin, Connector, admin::health::Expiring, sasl::Mechanism};
+use ottla_operations::schemas::Transport;
 
 use crate::{
     NodeIdentity, assets,
@@ -11,6 +12,7 @@ use crate::{
     exporter::Exporter,
     guard::{self, Gate},
     pages,
+    registry::Source,
     settings::Settings,
     verdicts::Certificates,
 };
@@ -52,6 +54,7 @@ impl Console {
                 https: false,
                 needs_command_config: false,
                 certificates: None,
+                registry: None,
             },
             serves_metrics: false,
         }
@@ -124,6 +127,26 @@ impl Console {
     /// `source` is called for each check, and should not block.
     pub fn expiring(mut self, source: impl Fn() -> Vec<Expiring> + Send + Sync + 'static) -> Self {
         self.settings.certificates = Some(Certificates(Arc::new(source)));
+        self
+    }
+
+    /// Uses the schema registry behind `transport` for all visitors. It never gets their credentials.
+    ///
+    /// With a [`login`](Self::login), the console applies each person's ACLs: the subjects `TOPIC-key` and `TOPIC-value` need
+    /// `Describe` on the topic, and `Write` for registering. `Describe` and `Alter` on the cluster allow that for all subjects.
+    pub fn schema_registry(mut self, transport: impl Transport + 'static) -> Self {
+        self.settings.registry = Some(Source::Shared(Arc::new(transport)));
+        self
+    }
+
+    /// Uses a schema registry that checks rights itself, in place of [`schema_registry`](Self::schema_registry). `connect`
+    /// gets a visitor's connections to the cluster. It is called for each request, and should not block.
+    pub fn schema_registry_per_visitor<T: Transport + 'static>(
+        mut self,
+        connect: impl Fn(&Admin) -> T + Send + Sync + 'static,
+    ) -> Self {
+        let connect = move |admin: &Admin| Arc::new(connect(admin)) as Arc<dyn Transport>;
+        self.settings.registry = Some(Source::PerVisitor(Arc::new(connect)));
         self
     }
 

@@ -57,6 +57,8 @@ impl Error {
             StatusCode::TOO_MANY_REQUESTS => "Too many requests",
             StatusCode::UNPROCESSABLE_ENTITY => "The cluster refused the request",
             StatusCode::BAD_GATEWAY | StatusCode::GATEWAY_TIMEOUT => "The cluster does not answer",
+            StatusCode::FAILED_DEPENDENCY => "The schema registry refused the request",
+            StatusCode::SERVICE_UNAVAILABLE => "The schema registry is not available",
             _ => "Something went wrong",
         }
     }

@@ -23,6 +23,7 @@ use tokio::{sync::OnceCell, time::timeout};
 use crate::{
     error::{Error, Result},
     form::Fields,
+    pages,
     session::Session,
     settings::Settings,
     ui::{Frame, Section, Verdict, render},
@@ -160,7 +161,9 @@ async fn run(
 ) -> Result<Response> {
     let is_change = !matches!(*request.method(), Method::GET | Method::HEAD);
     if is_change {
-        visit.check_writable()?;
+        if !pages::only_reads(&visit.path) {
+            visit.check_writable()?;
+        }
         request = token::check(request, &visit.session.csrf, MAX_BODY_BYTES).await?;
         if let Some(login) = login {
             login.verify().await?;

@@ -32,6 +32,7 @@ mod mirrors;
 mod node_identity;
 mod outcomes;
 mod pages;
+mod registry;
 mod sampler;
 mod session;
 mod settings;

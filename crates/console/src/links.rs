@@ -1,6 +1,6 @@
 //! Names in URLs.
 
-use std::fmt::Write as _;
+use std::fmt::{Display, Write as _};
 
 use axum::{
     extract::{FromRequestParts, Path},
@@ -37,6 +37,21 @@ pub(crate) fn topic(name: impl AsRef<str>) -> String {
 /// The path of a group.
 pub(crate) fn group(id: impl AsRef<str>) -> String {
     format!("/groups/{}", segment(id))
+}
+
+/// The path of a subject, which shows its latest version.
+pub(crate) fn subject(name: impl AsRef<str>) -> String {
+    format!("/schemas/subjects/{}", segment(name))
+}
+
+/// The link to a version of a subject.
+pub(crate) fn version(name: impl AsRef<str>, version: impl Display) -> String {
+    format!("{}?version={version}", subject(name))
+}
+
+/// The path of the schema with a numeric id or a GUID.
+pub(crate) fn schema(id: impl Display) -> String {
+    format!("/schemas/ids/{id}")
 }
 
 /// `path` with a query string.

@@ -14,8 +14,8 @@
 //!    [`Change`](crate::change::Change). A script sends the header `x-csrf-token`, from `<meta name="csrf">`.
 //!
 //! The guard has checked the host, the origin, the session, the CSRF token and read-only mode before a handler runs.
-//! It refuses every POST in read-only mode, so anything that only reads is a GET. A handler has 60 seconds to return;
-//! a streamed body may go on, until `visit.ended()`.
+//! It refuses every POST in read-only mode, so anything that only reads is a GET, unless its input is too long for a
+//! URL and [`only_reads`] lists it. A handler has 60 seconds to return; a streamed body may go on, until `visit.ended()`.
 //!
 //! Tables use [`Listing`](crate::ui::Listing), charts [`Chart`](crate::ui::Chart) with `visit.history()`, links
 //! [`links`](crate::links), and numbers [`format`](crate::format). `assets/components.css` shows the markup of each
@@ -31,11 +31,17 @@ mod mirrors;
 mod overview;
 mod reassignments;
 mod records;
+mod schemas;
 mod security;
 mod topics;
 mod transactions;
 
-use axum::Router;
+use axum::{Extension, Router};
+
+/// Whether a POST to `path` changes nothing, so that read-only mode allows it.
+pub(crate) fn only_reads(path: &str) -> bool {
+    path == schemas::CHECK_PATH
+}
 
 pub(crate) fn routes() -> Router {
     Router::new()
@@ -46,6 +52,8 @@ pub(crate) fn routes() -> Router {
         .merge(mirrors::routes())
         .merge(reassignments::routes())
         .merge(records::routes())
+        .merge(schemas::routes())
         .merge(security::routes())
         .merge(transactions::routes())
+        .layer(Extension(records::Slots::new()))
 }

@@ -12,6 +12,7 @@ use crate::{
     command::CommandLine,
     error::{Error, Result},
     mirrors::KnownReports,
+    registry::SchemaCache,
     sampler::Sampler,
     time_lag::Timestamps,
     verdicts::{Certificates, Verdicts},
@@ -47,6 +48,7 @@ pub(crate) struct Session {
     pub(crate) sampler: Arc<Sampler>,
     pub(crate) timestamps: Timestamps,
     pub(crate) reports: KnownReports,
+    pub(crate) schemas: SchemaCache,
     receipts: Mutex<VecDeque<(String, Receipt)>>,
     has_ended: watch::Sender<bool>,
 }
@@ -66,6 +68,7 @@ impl Session {
             csrf: random_token()?,
             timestamps: Timestamps::default(),
             reports: KnownReports::default(),
+            schemas: SchemaCache::default(),
             receipts: Mutex::default(),
             has_ended: watch::Sender::new(false),
         })

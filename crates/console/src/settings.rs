@@ -2,7 +2,7 @@
 
 use ottla_client::{Connector, sasl::Mechanism};
 
-use crate::{NodeIdentity, verdicts::Certificates};
+use crate::{NodeIdentity, registry::Source, verdicts::Certificates};
 
 /// The values that [`Console`](crate::Console) collects.
 #[derive(Clone, Debug)]
@@ -19,6 +19,7 @@ pub(crate) struct Settings {
     pub(crate) https: bool,
     pub(crate) needs_command_config: bool,
     pub(crate) certificates: Option<Certificates>,
+    pub(crate) registry: Option<Source>,
 }
 
 impl Settings {

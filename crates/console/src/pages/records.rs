@@ -1,7 +1,7 @@
 //! The Records tab of a topic: browse, search, live tail, export, produce and resend.
 //!
 //! Every view parses a [`Selection`](selection::Selection) from its URL, and runs a
-//! [`Scan`](ottla_operations::records::Scan) with a budget of its own. The console keeps nothing between requests: the
+//! [`Scan`](ottla_operations::records::Scan) with a budget of its own. The console keeps no records between requests: the
 //! position of a page, a search or a tail is a cursor in the next URL.
 
 mod browse;
@@ -10,8 +10,10 @@ mod context;
 mod dead_letter;
 mod dead_letter_list;
 mod detail;
+mod encoding;
 mod export;
 mod export_format;
+mod latest_ids;
 mod live;
 mod marks;
 mod originals;
@@ -23,9 +25,17 @@ mod selection;
 mod stream;
 mod syntax;
 mod text;
+mod views;
 mod write;
 
-use axum::{Extension, Router, routing::get};
+use axum::{Router, routing::get};
+
+pub(super) use self::{
+    context::{Context, Slots},
+    latest_ids::{LATEST_RECORDS, LatestIds},
+    syntax::json::indent,
+    text::Shown,
+};
 
 pub(super) fn routes() -> Router {
     let path = |rest: &str| format!("/topics/{{name}}/records{rest}");
@@ -43,7 +53,6 @@ pub(super) fn routes() -> Router {
         .route(&path("/{partition}/{offset}/key"), get(detail::key))
         .route(&path("/{partition}/{offset}/value"), get(detail::value))
         .route(&path("/{partition}/{offset}/skip"), get(detail::skip))
-        .layer(Extension(context::Slots::new()))
 }
 
 /// A record at partition 2, offset 7.

@@ -14,6 +14,7 @@ pub(crate) enum Section {
     Overview,
     Brokers,
     Topics,
+    Schemas,
     Groups,
     Mirrors,
     Reassignments,
@@ -53,6 +54,13 @@ const NAVIGATION: &[Entry] = &[
         path: "/topics",
         key: 't',
         icon: "M3 5h14M3 10h9M3 15h12",
+    },
+    Entry {
+        section: Section::Schemas,
+        label: "Schemas",
+        path: "/schemas",
+        key: 'c',
+        icon: "M7.5 3.5c-2 0-2 1-2 3s0 3.5-2.5 3.5c2.5 0 2.5 1.5 2.5 3.5s0 3 2 3M12.5 3.5c2 0 2 1 2 3s0 3.5 2.5 3.5c-2.5 0-2.5 1.5-2.5 3.5s0 3-2 3",
     },
     Entry {
         section: Section::Groups,

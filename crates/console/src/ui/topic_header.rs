@@ -11,6 +11,7 @@ pub(crate) enum TopicTab {
     Partitions,
     Consumers,
     Producers,
+    Schemas,
     Settings,
     Manage,
 }
@@ -42,6 +43,7 @@ impl TopicHeader {
             (TopicTab::Partitions, "Partitions", "partitions"),
             (TopicTab::Consumers, "Consumers", "consumers"),
             (TopicTab::Producers, "Producers", "producers"),
+            (TopicTab::Schemas, "Schemas", "schemas"),
             (TopicTab::Settings, "Settings", "settings"),
             (TopicTab::Manage, "Manage", "manage"),
         ];

@@ -17,7 +17,7 @@ use super::{
     dead_letter::has_error_headers,
     row::Row,
     selection::{ISOLATIONS, KINDS, Resolved, STARTS, Selection, Start},
-    text::VIEWS,
+    views::VIEWS,
 };
 use crate::{
     command::CommandLine,
@@ -118,7 +118,7 @@ fn tail(context: &Context, selection: &Selection) -> List {
 
 async fn read(context: &Context, selection: &Selection) -> Result<List> {
     let _slot = context.slots.short().await?;
-    let Resolved { plan, bounds } = selection.resolve(&context.topic, Keep::Preview).await?;
+    let Resolved { plan, bounds } = selection.resolve_decoded(context, Keep::Preview).await?;
     let budget = Budget::new(selection.limit, MAX_BYTES, MAX_TIME);
     let scan = Scan::new(context.topic.clone(), plan, budget);
     let mut outcome = scan.collect(usize::MAX).await?;
@@ -159,7 +159,7 @@ async fn read(context: &Context, selection: &Selection) -> Result<List> {
             format::plural(count, "partition")
         ),
     };
-    let row = |record| Row::new(&context.base, record, selection.view, &selection.filter);
+    let row = |record| Row::new(context.topic.name(), record, selection);
     Ok(List {
         rows: records.iter().map(row).collect(),
         source: None,
@@ -230,7 +230,7 @@ impl Page<'_> {
             "from" => &STARTS,
             "kind" => &KINDS,
             "isolation" => &ISOLATIONS,
-            "view" => &VIEWS,
+            "view" | "keys" => &VIEWS,
             _ => &[],
         };
         let mut options: Vec<_> = fixed
@@ -239,6 +239,9 @@ impl Page<'_> {
             .collect();
         if name == "partition" {
             options = partition_options(self.context.topic.partition_count());
+        }
+        if name == "keys" {
+            options.insert(0, (String::new(), "Default".to_owned()));
         }
         let chosen = self.field(name);
         if !chosen.is_empty() && options.iter().all(|(value, _)| value != chosen) {

@@ -29,24 +29,24 @@ const PATIENCE: Duration = Duration::from_secs(3);
 
 /// The limit on concurrent scans, which bounds their memory.
 #[derive(Clone)]
-pub(super) struct Slots {
+pub(in crate::pages) struct Slots {
     long: Arc<Semaphore>,
     short: Arc<Semaphore>,
 }
 
 impl Slots {
-    pub(super) fn new() -> Self {
+    pub(in crate::pages) fn new() -> Self {
         Self {
             long: Arc::new(Semaphore::new(LONG_SCANS)),
             short: Arc::new(Semaphore::new(SHORT_SCANS)),
         }
     }
 
-    pub(super) async fn long(&self) -> Result<OwnedSemaphorePermit> {
+    pub(in crate::pages) async fn long(&self) -> Result<OwnedSemaphorePermit> {
         acquire(&self.long, LONG_SCANS, "searches, exports or resends").await
     }
 
-    pub(super) async fn short(&self) -> Result<OwnedSemaphorePermit> {
+    pub(in crate::pages) async fn short(&self) -> Result<OwnedSemaphorePermit> {
         acquire(&self.short, SHORT_SCANS, "other reads").await
     }
 }
@@ -60,16 +60,16 @@ async fn acquire(slots: &Arc<Semaphore>, count: usize, what: &str) -> Result<Own
 }
 
 /// A request for a page of an existing topic that the visitor may describe.
-pub(super) struct Context {
-    pub(super) visit: Visit,
-    pub(super) topic: Topic,
-    pub(super) slots: Slots,
+pub(in crate::pages) struct Context {
+    pub(in crate::pages) visit: Visit,
+    pub(in crate::pages) topic: Topic,
+    pub(in crate::pages) slots: Slots,
     /// The path of the tab.
     pub(super) base: String,
 }
 
 impl Context {
-    pub(super) fn frame(&self, title: &str) -> Frame {
+    pub(in crate::pages) fn frame(&self, title: &str) -> Frame {
         let title = format!("{title} · {}", self.topic.name());
         self.visit.frame(Section::Topics, title)
     }

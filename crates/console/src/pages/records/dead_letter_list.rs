@@ -41,7 +41,7 @@ struct Page<'a> {
 pub(super) async fn page(context: Context) -> Result<Response> {
     let selection = Selection::parse(&context.visit.query)?;
     let _slot = context.slots.short().await?;
-    let Resolved { plan, bounds } = selection.resolve(&context.topic, Keep::Whole).await?;
+    let Resolved { plan, bounds } = selection.resolve_whole(&context).await?;
     let budget = Budget::new(selection.limit, MAX_READ_BYTES, MAX_TIME);
     let mut outcome = Scan::new(context.topic.clone(), plan, budget)
         .collect(MAX_KEPT_BYTES)

@@ -1,6 +1,6 @@
 //! The page of one record, its downloads, and the choice of a group that should skip it.
 
-use std::{ops::Range, time::Duration};
+use std::time::Duration;
 
 use askama::Template;
 use axum::{
@@ -9,7 +9,10 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use ottla_client::{TopicPartition, admin::groups::GroupFilter};
-use ottla_operations::records::{Budget, Filter, Keep, Record, Scan, Stop, Transaction};
+use ottla_operations::{
+    records::{Budget, Filter, Keep, Record, Scan, Stop, Transaction},
+    schemas::Part,
+};
 
 use super::{
     commands,
@@ -18,7 +21,8 @@ use super::{
     export_format::attachment,
     marks, row,
     selection::{self, Resolved, Selection},
-    text::{Shown, VIEWS},
+    text::Shown,
+    views::{GENERAL_VIEWS, Note, VIEWS, Views, displayed},
 };
 use crate::{
     command::CommandLine,
@@ -105,7 +109,7 @@ struct Page<'a> {
     header: TopicHeader,
     base: &'a str,
     place: Place,
-    view: &'static str,
+    views: Views,
     detail: Result<Detail>,
 }
 
@@ -113,18 +117,49 @@ struct Detail {
     record: Record,
     /// The time in UTC, and its type and number.
     time: Option<(String, String)>,
-    /// Name, path of the download, length and text of the key and the value.
-    parts: [(&'static str, &'static str, Option<usize>, Shown); 2],
+    parts: [Section; 2],
     headers: Vec<(Shown, Shown)>,
     origin: Option<Origin>,
     resend: String,
     command: CommandLine,
 }
 
+/// The key or the value.
+struct Section {
+    part: Part,
+    /// The number of bytes; `None` for null.
+    len: Option<usize>,
+    shown: Shown,
+    note: Note,
+}
+
+impl Section {
+    fn new(topic: &str, record: &Record, part: Part, views: Views, filter: &Filter) -> Self {
+        let (bytes, decoding) = match part {
+            Part::Key => (record.content.key.as_deref(), &record.decoded_key),
+            _ => (record.content.value.as_deref(), &record.decoded_value),
+        };
+        let (text, _) = displayed(bytes, 0, decoding);
+        let places = match part {
+            Part::Key => filter.marks_in_key(text.unwrap_or_default()),
+            _ => filter.marks_in_value(text.unwrap_or_default()),
+        };
+        Self {
+            part,
+            len: bytes.map(<[u8]>::len),
+            shown: Shown::whole(text, views.layout(part), &places),
+            note: Note::new(topic, part, decoding),
+        }
+    }
+}
+
 pub(super) async fn page(context: Context, place: Place) -> Result<Response> {
-    let view = selection::choice(&context.visit.query, "view", &VIEWS)?;
+    let views = Views::parse(&context.visit.query)?;
     let filter = selection::filter(&context.visit.query)?;
-    let detail = fetch(&context, place).await;
+    let mut detail = fetch(&context, place).await;
+    if let Ok(record) = &mut detail {
+        views.decoder(&context).apply(record).await;
+    }
     let status = match &detail {
         Err(error) if error.status == StatusCode::UNAUTHORIZED => return Err(error.clone()),
         Err(error) => error.status,
@@ -135,15 +170,19 @@ pub(super) async fn page(context: Context, place: Place) -> Result<Response> {
         header: context.header(),
         base: &context.base,
         place,
-        view,
-        detail: detail.map(|record| Detail::new(&context, record, view, &filter)),
+        views,
+        detail: detail.map(|record| Detail::new(&context, record, views, &filter)),
     })?;
     Ok((status, page).into_response())
 }
 
 impl Page<'_> {
     fn is_view(&self, view: &str) -> bool {
-        self.view == view
+        self.views.value == view && self.views.key.is_none_or(|it| it == view)
+    }
+
+    fn is_view_of(&self, section: &Section, view: &str) -> bool {
+        self.views.of(section.part) == view
     }
 
     /// A record that cannot be decoded is the one that most needs skipping.
@@ -153,18 +192,13 @@ impl Page<'_> {
 }
 
 impl Detail {
-    fn new(context: &Context, record: Record, view: &str, filter: &Filter) -> Self {
+    fn new(context: &Context, record: Record, views: Views, filter: &Filter) -> Self {
         let content = &record.content;
-        let part =
-            |name, path, bytes: Option<&[u8]>, find: fn(&Filter, &[u8]) -> Vec<Range<usize>>| {
-                (
-                    name,
-                    path,
-                    bytes.map(<[u8]>::len),
-                    Shown::whole(bytes, view, &find(filter, bytes.unwrap_or_default())),
-                )
-            };
-        let header_view = if view == "json" { "auto" } else { view };
+        let section = |part| Section::new(context.topic.name(), &record, part, views, filter);
+        let header_view = match views.general() {
+            "json" => "auto",
+            view => view,
+        };
         let headers = content
             .headers
             .iter()
@@ -187,15 +221,7 @@ impl Detail {
                 (-1, _) | (_, None) => None,
                 (time, Some(kind)) => Some((row::time(time), format!("{kind}, {time}"))),
             },
-            parts: [
-                part("Key", "key", content.key.as_deref(), Filter::marks_in_key),
-                part(
-                    "Value",
-                    "value",
-                    content.value.as_deref(),
-                    Filter::marks_in_value,
-                ),
-            ],
+            parts: [Part::Key, Part::Value].map(section),
             headers: headers.collect(),
             origin: Origin::of(content),
             resend: links::with_query(&context.path("resend"), fields),

@@ -35,7 +35,7 @@ pub(super) async fn next(context: Context) -> Result<Json<Poll>> {
     (selection.start, selection.before) = (Start::Newest, None);
     let is_first = selection.after.is_none();
     let _slot = context.slots.short().await?;
-    let mut plan = selection.resolve(&context.topic, Keep::Preview).await?.plan;
+    let mut plan = selection.resolve_decoded(&context, Keep::Preview).await?.plan;
     plan.direction = Direction::Backward;
     let ranges = plan.ranges.clone();
     let records = if is_first {
@@ -48,7 +48,7 @@ pub(super) async fn next(context: Context) -> Result<Json<Poll>> {
     let outcome = scan.collect(usize::MAX).await?;
     let unread = ranges.iter().filter(|_| !is_first);
     let unread = unread.filter_map(|it| Some(outcome.end.get(it.partition)? - it.low));
-    let row = |record| Row::new(&context.base, record, selection.view, &selection.filter);
+    let row = |record| Row::new(context.topic.name(), record, &selection);
     let after = outcome.start.to_string();
     Ok(Json(Poll {
         rows: outcome.records.iter().map(row).collect(),

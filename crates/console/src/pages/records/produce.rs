@@ -5,12 +5,13 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Response},
 };
-use ottla_operations::records::Content;
+use ottla_operations::{records::Content, schemas::Part};
 
 use super::{
     commands,
     context::{self, Context},
     detail::{self, Place},
+    encoding::{ENCODINGS, Input},
     syntax::input,
     write,
 };
@@ -20,14 +21,9 @@ use crate::{
     form::Fields,
     format,
     ui::{Frame, Section, TopicHeader, render},
+    visit::Visit,
 };
 
-const ENCODINGS: [(&str, &str); 4] = [
-    ("text", "Text"),
-    ("hex", "Hex"),
-    ("base64", "Base64"),
-    ("null", "Null"),
-];
 /// The most text that a copy may put into the form. Percent-encoded, it still fits in a request.
 const MAX_EDITED_BYTES: usize = 1 << 20;
 
@@ -36,9 +32,8 @@ const MAX_EDITED_BYTES: usize = 1 << 20;
 struct Draft {
     topic: String,
     partition: String,
-    /// Text and encoding.
-    key: (String, String),
-    value: (String, String),
+    key: Input,
+    value: Input,
     headers: String,
 }
 
@@ -59,7 +54,8 @@ pub(super) async fn form(context: Context) -> Result<Response> {
     let mut draft = Draft::default();
     if query.has("offset") {
         let place = Place::parse(query.text("partition"), query.text("offset"))?;
-        draft = Draft::copy(&detail::fetch(&context, place).await?.content)?;
+        let record = detail::fetch(&context, place).await?;
+        draft = Draft::decoded_copy(&context, &record.content).await?;
     }
     draft.topic = context.topic.name().to_owned();
     show(&context, draft, None)
@@ -88,9 +84,9 @@ fn show(context: &Context, draft: Draft, error: Option<Error>) -> Result<Respons
 
 async fn produce(context: &Context, form: &Fields) -> Result<Response> {
     let visit = &context.visit;
-    let content = Draft::posted(form).content()?;
     let name = form.get("topic").unwrap_or_else(|| context.topic.name());
     let topic = context::open(visit, name).await?;
+    let content = Draft::posted(form).content(visit, name).await?;
     let chosen: Option<i32> = form.optional("partition")?;
     let count = topic.partition_count();
     if chosen.is_some_and(|it| !usize::try_from(it).is_ok_and(|it| it < count)) {
@@ -121,57 +117,65 @@ impl Draft {
         Self {
             topic: text("topic"),
             partition: text("partition"),
-            key: (text("key"), text("key_encoding")),
-            value: (text("value"), text("value_encoding")),
+            key: Input::posted(form, Part::Key),
+            value: Input::posted(form, Part::Value),
             headers: text("headers"),
         }
     }
 
     fn copy(content: &Content) -> Result<Self> {
-        let too_large = || {
-            let limit = format::bytes(MAX_EDITED_BYTES);
-            Error::invalid(format!(
-                "The record takes more than {limit} as text. It can be sent again only unchanged."
-            ))
-        };
         if content.weight() > MAX_EDITED_BYTES {
             return Err(too_large());
         }
-        let (key, key_encoding) = match content.key.as_deref() {
-            Some([]) => (String::new(), "hex"),
-            key => input::encode(key),
-        };
-        let (value, value_encoding) = input::encode(content.value.as_deref());
-        let draft = Self {
-            key: (key, key_encoding.to_owned()),
-            value: (value, value_encoding.to_owned()),
+        Ok(Self {
+            key: Input::plain(Part::Key, content.key.as_deref()),
+            value: Input::plain(Part::Value, content.value.as_deref()),
             headers: input::format_headers(&content.headers),
             ..Self::default()
-        };
-        let len = draft.key.0.len() + draft.value.0.len() + draft.headers.len();
-        Some(draft)
-            .filter(|_| len <= MAX_EDITED_BYTES)
-            .ok_or_else(too_large)
+        })
     }
 
-    /// A key that is left blank as text is null, as most test records have none. An empty key is
-    /// blank hexadecimal or Base64.
-    fn content(&self) -> Result<Content> {
-        let decode = |name: &str, (text, encoding): &(String, String)| {
-            let encoding = match encoding.as_str() {
-                "" | "text" if name == "key" && text.is_empty() => "null",
-                "" => "text",
-                encoding => encoding,
-            };
-            input::decode(text, encoding)
-                .map_err(|fault| Error::invalid(format!("The {name} {fault}.")))
-        };
-        Ok(Content::new(
-            decode("key", &self.key)?,
-            decode("value", &self.value)?,
-            input::parse_headers(&self.headers).map_err(Error::invalid)?,
-        ))
+    /// A copy in which a key or value with a schema is JSON, if that loses nothing.
+    async fn decoded_copy(context: &Context, content: &Content) -> Result<Self> {
+        let (mut draft, mut headers) = (Self::copy(content)?, content.headers.clone());
+        for (part, input) in [(Part::Key, &mut draft.key), (Part::Value, &mut draft.value)] {
+            if let Some(decoded) = Input::decoded(context, part, content).await {
+                *input = decoded;
+                headers.retain(|(name, _)| name != part.header().as_bytes());
+            }
+        }
+        draft.headers = input::format_headers(&headers);
+        let len = draft.key.text.len() + draft.value.text.len() + draft.headers.len();
+        (len <= MAX_EDITED_BYTES).then_some(draft).ok_or_else(too_large)
     }
+
+    async fn content(&self, visit: &Visit, topic: &str) -> Result<Content> {
+        let mut content = Content::default();
+        let headers = &mut content.headers;
+        *headers = input::parse_headers(&self.headers).map_err(Error::invalid)?;
+        for (part, input, bytes) in [
+            (Part::Key, &self.key, &mut content.key),
+            (Part::Value, &self.value, &mut content.value),
+        ] {
+            if input.encoding != "schema" {
+                *bytes = input.without_schema(part)?;
+                continue;
+            }
+            let encoded = input.with_schema(visit, topic, part).await?;
+            // Deserializers would prefer a leftover header to the prefix.
+            headers.retain(|(name, _)| name != part.header().as_bytes());
+            headers.extend(encoded.header.map(|id| (part.header().into(), Some(id))));
+            *bytes = Some(encoded.data);
+        }
+        Ok(content)
+    }
+}
+
+fn too_large() -> Error {
+    let limit = format::bytes(MAX_EDITED_BYTES);
+    Error::invalid(format!(
+        "The record takes more than {limit} as text. It can be sent again only unchanged."
+    ))
 }
 
 #[cfg(test)]
@@ -182,10 +186,11 @@ mod tests {
     fn a_copy_keeps_null_and_empty_apart() {
         for key in [None, Some(Vec::new())] {
             for value in [None, Some(Vec::new())] {
-                let content = Content::new(key.clone(), value, Vec::new());
-                assert_eq!(Draft::copy(&content).unwrap().content().unwrap(), content);
+                let draft = Draft::copy(&Content::new(key.clone(), value.clone(), Vec::new())).unwrap();
+                assert_eq!(draft.key.without_schema(Part::Key).unwrap(), key);
+                assert_eq!(draft.value.without_schema(Part::Value).unwrap(), value);
             }
         }
-        assert_eq!(Draft::default().content().unwrap().key, None);
+        assert_eq!(Input::default().without_schema(Part::Key).unwrap(), None);
     }
 }

@@ -141,7 +141,7 @@ pub(super) async fn submit(context: Context, form: Fields) -> Result<Response> {
 }
 
 async fn read(context: &Context, selection: &Selection, factor: u8) -> Result<Outcome> {
-    let plan = selection.resolve(&context.topic, Keep::Whole).await?.plan;
+    let plan = selection.resolve_whole(context).await?.plan;
     let bytes = BUDGET.bytes * u64::from(factor);
     let budget = Budget::new(BUDGET.records, bytes, BUDGET.time * factor.into());
     let scan = Scan::new(context.topic.clone(), plan, budget);

@@ -1,9 +1,12 @@
 //! A record in a list. `records/list.html` renders it on the server, and `records.js` in the browser.
 
-use ottla_operations::records::{Filter, Record, Transaction};
+use ottla_operations::{
+    records::{Record, Transaction},
+    schemas::Part,
+};
 use serde::Serialize;
 
-use super::{export_format::iso_time, marks, text::Shown};
+use super::{context::tab, export_format::iso_time, marks, selection::Selection, text::Shown, views::{Note, displayed}};
 
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Row {
@@ -14,7 +17,9 @@ pub(super) struct Row {
     pub(super) time: String,
     pub(super) key: Shown,
     pub(super) has_key: bool,
+    pub(super) key_note: Note,
     pub(super) value: Shown,
+    pub(super) value_note: Note,
     /// The text around the first match, if `value` ends before it.
     pub(super) excerpt: Shown,
     pub(super) headers: Vec<Shown>,
@@ -23,9 +28,8 @@ pub(super) struct Row {
 }
 
 impl Row {
-    /// `base` is the path of the topic's Records tab.
-    pub(super) fn new(base: &str, record: &Record, view: &str, filter: &Filter) -> Self {
-        let content = &record.content;
+    pub(super) fn new(topic: &str, record: &Record, selection: &Selection) -> Self {
+        let (content, views, filter) = (&record.content, selection.views, &selection.filter);
         let line = |bytes: &[u8]| Shown::marked_line(bytes, &filter.marks_in_header(bytes));
         let headers = content.headers.iter().map(|(name, value)| match value {
             Some(value) => line(&[name.as_slice(), value].join(&b'=')),
@@ -36,14 +40,11 @@ impl Row {
             note: format!("{more} more"),
             ..Shown::default()
         });
-        let query = if view == "auto" {
-            String::new()
-        } else {
-            format!("?view={view}")
-        };
-        let in_key = filter.marks_in_key(content.key.as_deref().unwrap_or_default());
+        let (key, key_len) = displayed(content.key.as_deref(), record.key_len, &record.decoded_key);
+        let in_key = filter.marks_in_key(key.unwrap_or_default());
         let places = &record.marks.places;
-        let value = Shown::preview(content.value.as_deref(), record.value_len, view, places);
+        let (value, value_len) = displayed(content.value.as_deref(), record.value_len, &record.decoded_value);
+        let value = Shown::preview(value, value_len, views.layout(Part::Value), places);
         let excerpt = match &record.marks.context {
             Some((start, bytes)) if !value.pieces.iter().any(|it| it.is_match) => {
                 Shown::marked_line(bytes, &marks::shifted(places, *start))
@@ -51,13 +52,15 @@ impl Row {
             _ => Shown::default(),
         };
         Self {
-            link: format!("{base}/{}/{}{query}", record.partition, record.offset),
+            link: views.link(&format!("{}/{}/{}", tab(topic), record.partition, record.offset)),
             partition: record.partition,
             offset: record.offset.to_string(),
             time: time(record.timestamp),
-            key: Shown::preview(content.key.as_deref(), record.key_len, view, &in_key),
+            key: Shown::preview(key, key_len, views.layout(Part::Key), &in_key),
+            key_note: Note::new(topic, Part::Key, &record.decoded_key),
             has_key: content.key.is_some(),
             value,
+            value_note: Note::new(topic, Part::Value, &record.decoded_value),
             excerpt,
             headers: headers.chain(more).collect(),
             badge: match record.transaction {
@@ -76,16 +79,19 @@ pub(super) fn time(millis: i64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use ottla_operations::records::{Content, SearchKind};
+    use ottla_operations::records::{Content, Filter, SearchKind};
 
     use super::*;
-    use crate::pages::records::sample;
+    use crate::{form::Fields, pages::records::sample};
 
     fn row(value: &str, view: &str, kind: SearchKind, query: &str) -> Row {
         let filter = Filter::new(kind, query).unwrap();
         let mut record = sample(Content::new(None, Some(value.into()), Vec::new()));
         record.marks.places = filter.marks_in_value(value.as_bytes());
-        Row::new("", &record, view, &filter)
+        let fields = Fields::decode(format!("view={view}").as_bytes());
+        let mut selection = Selection::parse(&fields).unwrap();
+        selection.filter = filter;
+        Row::new("", &record, &selection)
     }
 
     #[test]

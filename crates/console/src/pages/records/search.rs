@@ -27,7 +27,7 @@ const MAX_TIME: Duration = Duration::from_secs(30);
 pub(super) async fn events(context: Context) -> Result<Response> {
     let selection = Selection::parse(&context.visit.query)?;
     let slot = context.slots.long().await?;
-    let Resolved { mut plan, bounds } = selection.resolve(&context.topic, Keep::Preview).await?;
+    let Resolved { mut plan, bounds } = selection.resolve_decoded(&context, Keep::Preview).await?;
     // A search that continues backward has reported the end of the log already.
     if !selection.shows_aborted && selection.before.is_none() {
         for (partition, bounds) in bounds {
@@ -53,12 +53,7 @@ async fn run(
     loop {
         let (stop, error) = match scan.step().await {
             Ok(Step::Record(record)) => {
-                rows.push(Row::new(
-                    &context.base,
-                    &record,
-                    selection.view,
-                    &selection.filter,
-                ));
+                rows.push(Row::new(context.topic.name(), &record, &selection));
                 continue;
             }
             Ok(Step::Stopped(stop)) => (Some(stop), None),
@@ -66,12 +61,16 @@ async fn run(
             Err(error) => (None, Some(error.to_string())),
         };
         let (passed, total) = scan.progress();
+        let mut problems = scan.problems();
+        if !scan.unexamined().counts().is_empty() {
+            problems.extend_from_slice(scan.schema_failures());
+        }
         let event = json!({
             "rows": std::mem::take(&mut rows),
             "passed": passed,
             "total": total,
             "bytes": scan.bytes(),
-            "problems": scan.problems(),
+            "problems": problems,
             "unexamined": scan.unexamined().counts(),
             "missing": scan.missing_fields(),
             "next": selection.continuation(&context.path("search"), &scan.cursor()),

@@ -9,7 +9,10 @@ use ottla_operations::records::{
 };
 use ottla_types::Saturate;
 
-use super::text::VIEWS;
+use super::{
+    context::Context,
+    views::{VIEWS, Views},
+};
 use crate::{
     error::{Error, Result},
     form::Fields,
@@ -83,7 +86,7 @@ pub(super) struct Selection {
     pub(super) start: Start,
     pub(super) shows_aborted: bool,
     pub(super) filter: Filter,
-    pub(super) view: &'static str,
+    pub(super) views: Views,
     pub(super) limit: usize,
     /// Only records from these offsets on. It takes the place of `start`.
     pub(super) after: Option<Cursor>,
@@ -150,6 +153,7 @@ impl Selection {
             ("q", ""),
             ("kind", KINDS[0].0),
             ("view", VIEWS[0].0),
+            ("keys", ""),
             ("limit", &DEFAULT_LIMIT.to_string()),
         ];
         let kept = kept
@@ -160,7 +164,7 @@ impl Selection {
             start,
             shows_aborted: choice(fields, "isolation", &ISOLATIONS)? == "all",
             filter: filter(fields)?,
-            view: choice(fields, "view", &VIEWS)?,
+            views: Views::parse(fields)?,
             limit,
             after: cursor(fields, "after")?,
             before: cursor(fields, "before")?,
@@ -183,7 +187,7 @@ impl Selection {
             start: Start::Beginning,
             shows_aborted: true,
             filter: Filter::default(),
-            view: VIEWS[0].0,
+            views: Views::AUTOMATIC,
             limit: 1,
             after: at(first),
             before: at(last.saturating_add(1)),
@@ -285,6 +289,21 @@ impl Selection {
             )));
         }
         Ok(range.clone().collect())
+    }
+
+    /// Like [`resolve`](Self::resolve), with keys and values that are decoded as the views say.
+    pub(super) async fn resolve_decoded(&self, context: &Context, keep: Keep) -> Result<Resolved> {
+        let mut resolved = self.resolve(&context.topic, keep).await?;
+        resolved.plan.decoder = Some(self.views.decoder(context));
+        Ok(resolved)
+    }
+
+    /// Like [`resolve`](Self::resolve), for a use of the bytes alone. It selects the same records as a list.
+    pub(super) async fn resolve_whole(&self, context: &Context) -> Result<Resolved> {
+        match self.is_search() {
+            true => self.resolve_decoded(context, Keep::Whole).await,
+            false => self.resolve(&context.topic, Keep::Whole).await,
+        }
     }
 
     /// Looks up the offsets of the selected partitions. Fails only if none of them can be read.

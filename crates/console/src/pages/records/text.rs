@@ -12,14 +12,6 @@ use super::{
 };
 use crate::format;
 
-/// The views of keys and values: the value in links, and the label.
-pub(super) const VIEWS: [(&str, &str); 4] = [
-    ("auto", "Automatic"),
-    ("text", "Text"),
-    ("json", "JSON"),
-    ("hex", "Hex"),
-];
-
 /// The most bytes that a record's page shows of a key or value. The download has all of them.
 const MAX_SHOWN_TEXT: usize = 2 << 20;
 const MAX_SHOWN_HEX: usize = 256 << 10;
@@ -44,12 +36,12 @@ pub(super) struct Piece {
 /// A key, value or header, ready for a template.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Template)]
 #[template(path = "records/shown.html")]
-pub(super) struct Shown {
+pub(in crate::pages) struct Shown {
     pub(super) pieces: Vec<Piece>,
     /// `null`, `empty`, or a remark such as the full size of clipped text.
     pub(super) note: String,
     /// Whether the text is JSON or the beginning of it, which `record-json.js` colours.
-    pub(super) is_json: bool,
+    pub(in crate::pages) is_json: bool,
 }
 
 impl askama::filters::HtmlSafe for Shown {}
@@ -87,7 +79,7 @@ impl Shown {
     }
 
     /// All of `bytes`, as far as a page can hold them.
-    pub(super) fn whole(bytes: Option<&[u8]>, view: &str, places: &Places) -> Self {
+    pub(in crate::pages) fn whole(bytes: Option<&[u8]>, view: &str, places: &Places) -> Self {
         let Some(bytes) = bytes.filter(|bytes| !bytes.is_empty()) else {
             return Self::absent(bytes);
         };
@@ -110,6 +102,14 @@ impl Shown {
             shown.note = "Only the beginning is shown. The download has all bytes.".into();
         }
         shown
+    }
+
+    /// `text` with its line breaks, such as a schema or one of its lines.
+    pub(in crate::pages) fn source(text: &str) -> Self {
+        let mut shown = Self::default();
+        let head = clip(text.as_bytes(), 4 * MAX_SHOWN_TEXT, text.len());
+        let used = shown.add(head, true, MAX_PIECES, &[]);
+        shown.noting_rest(used, text.len())
     }
 
     /// Up to `limit` bytes of a header's value, with its line breaks.
