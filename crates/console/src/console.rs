@@ -132,8 +132,8 @@ impl Console {
 
     /// Uses the schema registry behind `transport` for all visitors. It never gets their credentials.
     ///
-    /// With a [`login`](Self::login), the console applies each person's ACLs: the subjects `TOPIC-key` and `TOPIC-value` need
-    /// `Describe` on the topic, and `Write` for registering. `Describe` and `Alter` on the cluster allow that for all subjects.
+    /// With a [`login`](Self::login), the console applies each person's ACLs on the topic that has the subject's name,
+    /// without `-key` or `-value`: `Describe` lists the subject, `Read` or `Write` shows its schemas, and `Write` registers one.
     pub fn schema_registry(mut self, transport: impl Transport + 'static) -> Self {
         self.settings.registry = Some(Source::Shared(Arc::new(transport)));
         self

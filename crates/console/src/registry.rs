@@ -17,7 +17,7 @@ use ottla_operations::schemas::{
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
-pub(crate) use self::rights::Rights;
+pub(crate) use self::rights::{Right, Rights};
 use crate::{
     error::{Error, Result},
     visit::Visit,
@@ -105,15 +105,15 @@ impl Visit {
         self.settings.registry.is_some()
     }
 
-    pub(crate) async fn registry(&self) -> Result<Registry> {
+    pub(crate) fn registry(&self) -> Result<Registry> {
         let source = self.settings.registry.as_ref().ok_or_else(|| {
             Error::not_found(
                 "This console has no schema registry. The page Schemas says how to turn one on.",
             )
         })?;
         let rights = match (source, &self.session.user) {
-            (Source::Shared(_), Some(_)) => Rights::of(self.admin()).await?,
-            _ => Rights::unrestricted(),
+            (Source::Shared(_), Some(_)) => Rights(Some(self.admin().clone())),
+            _ => Rights(None),
         };
         let client = source.client(&self.session.admin, CALL_TIMEOUT);
         Ok(Registry { client, rights })
@@ -139,6 +139,12 @@ impl From<RegistryError> for Error {
         };
         Self::new(status, error.to_string())
     }
+}
+
+/// The prefix `:.context:` of a subject; empty if it has none.
+pub(crate) fn context_of(subject: &str) -> &str {
+    let end = subject.strip_prefix(":.").and_then(|rest| rest.find(':'));
+    end.map_or("", |end| &subject[..end + 3])
 }
 
 /// `None` in place of the error for something that the registry lacks.

@@ -1,103 +1,112 @@
-//! The subjects of an external registry that a person with a login may see and change.
+//! The rights of a person with a login on the subjects of an external registry.
 //!
-//! Such a registry knows only the console's credentials, so the console applies the person's ACLs.
+//! Such a registry knows only the console's credentials, so the console applies the rule of the built-in one: a subject has
+//! the ACLs of the topic with its name, without `-key` or `-value`.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use ottla_client::{
-    Admin, ClientError,
+    Admin, ClientError, ErrorCode,
     protocol::messages::{
-        DescribeClusterRequest, DescribeClusterResponse, MetadataRequest, MetadataResponse,
+        MetadataRequest, MetadataResponse, metadata_request::MetadataRequestTopic,
     },
 };
 use tokio::time::Instant;
 
+use super::context_of;
 use crate::error::{Error, Result};
 
-// The bits of `authorized_operations`.
-const WRITE: i32 = 1 << 4;
-const ALTER: i32 = 1 << 7;
-const DESCRIBE: i32 = 1 << 8;
+const TOPICS_PER_REQUEST: usize = 1000;
 
-/// The operations that the visitor's ACLs allow.
-#[derive(Debug)]
-pub(crate) struct Rights {
-    cluster: i32,
-    /// The topics that the visitor may describe. It is empty if the rights on the cluster allow everything.
-    topics: BTreeMap<String, i32>,
+/// A use of a subject.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Right {
+    /// Seeing its name and its version numbers.
+    Describe,
+    /// Seeing its schemas.
+    Read,
+    /// Registering a version.
+    Write,
 }
 
+impl Right {
+    /// The bits of `authorized_operations` of which one is enough, and their names.
+    const fn operations(self) -> (i32, &'static str) {
+        match self {
+            Self::Describe => (1 << 8, "Describe"),
+            Self::Read => (1 << 3 | 1 << 4, "Read or Write"),
+            Self::Write => (1 << 4, "Write"),
+        }
+    }
+}
+
+/// The connections whose ACLs apply. `None` without a login, and for a registry that checks rights itself.
+pub(crate) struct Rights(pub(super) Option<Admin>);
+
 impl Rights {
-    /// For a console without a login, and for a registry that checks the visitor's rights itself.
-    pub(super) const fn unrestricted() -> Self {
-        Self {
-            cluster: ALTER | DESCRIBE,
-            topics: BTreeMap::new(),
-        }
+    pub(crate) const fn are_checked(&self) -> bool {
+        self.0.is_some()
     }
 
-    pub(super) async fn of(admin: &Admin) -> Result<Self, ClientError> {
-        let cluster = admin.cluster();
-        let deadline = Instant::now() + cluster.config().api_timeout;
-        let connection = cluster.any(deadline.into(), "describeCluster").await?;
-        let request = DescribeClusterRequest {
-            include_cluster_authorized_operations: true,
-            ..DescribeClusterRequest::default()
-        };
-        let reply = connection.call(&request).await?;
-        let response = reply.decode(DescribeClusterResponse::decode)?;
-        ClientError::check(response.error_code, response.error_message.as_deref())?;
-        let mut rights = Self {
-            cluster: response.cluster_authorized_operations,
-            topics: BTreeMap::new(),
-        };
-        if rights.cluster & (ALTER | DESCRIBE) == ALTER | DESCRIBE {
-            return Ok(rights);
-        }
-        let request = MetadataRequest {
-            topics: None,
-            allow_auto_topic_creation: false,
-            include_topic_authorized_operations: true,
-            ..MetadataRequest::default()
-        };
-        let reply = connection.call(&request).await?;
-        for topic in &reply.decode(MetadataResponse::decode)?.topics {
-            let name = topic.name.as_deref().unwrap_or_default();
-            (rights.topics).insert(name.to_owned(), topic.topic_authorized_operations);
-        }
-        Ok(rights)
-    }
-
-    pub(crate) const fn may_see_all(&self) -> bool {
-        self.cluster & DESCRIBE != 0
-    }
-
-    pub(crate) fn may_see(&self, subject: &str) -> bool {
-        self.allows(subject, DESCRIBE, DESCRIBE)
-    }
-
-    pub(crate) fn check_see(&self, subject: &str) -> Result<()> {
-        self.may_see(subject).then_some(()).ok_or_else(|| {
-            Error::forbidden(format!(
-                "The subject {subject} needs Describe on its topic or on the cluster."
-            ))
+    pub(crate) async fn check(&self, right: Right, subject: &str) -> Result<()> {
+        let allowed = self.filter(right, vec![subject], |it| it).await?;
+        allowed.first().map(drop).ok_or_else(|| {
+            let (operations, topic) = (right.operations().1, topic_of(subject));
+            Error::forbidden(format!("This needs {operations} on the topic {topic}."))
         })
     }
 
-    pub(crate) fn check_register(&self, subject: &str) -> Result<()> {
-        let is_allowed = self.allows(subject, ALTER, WRITE);
-        is_allowed.then_some(()).ok_or_else(|| {
-            Error::forbidden(format!(
-                "Registering under {subject} needs Write on its topic, or Alter on the cluster."
-            ))
-        })
+    /// The `items` on whose subjects the visitor has `right`.
+    pub(crate) async fn filter<T>(
+        &self,
+        right: Right,
+        mut items: Vec<T>,
+        subject: fn(&T) -> &str,
+    ) -> Result<Vec<T>> {
+        let Some(admin) = &self.0 else {
+            return Ok(items);
+        };
+        let topics = BTreeSet::from_iter(items.iter().map(|it| topic_of(subject(it)).to_owned()));
+        let mut allowed = BTreeSet::new();
+        for topics in Vec::from_iter(topics).chunks(TOPICS_PER_REQUEST) {
+            allowed.extend(allowed_topics(admin, right, topics).await?);
+        }
+        items.retain(|it| allowed.contains(topic_of(subject(it))));
+        Ok(items)
     }
+}
 
-    fn allows(&self, subject: &str, on_cluster: i32, on_topic: i32) -> bool {
-        let topic = (subject.strip_suffix("-key")).or_else(|| subject.strip_suffix("-value"));
-        let operations = topic.and_then(|topic| self.topics.get(topic));
-        self.cluster & on_cluster != 0 || operations.is_some_and(|it| it & on_topic != 0)
-    }
+fn topic_of(subject: &str) -> &str {
+    let name = &subject[context_of(subject).len()..];
+    let topic = (name.strip_suffix("-key")).or_else(|| name.strip_suffix("-value"));
+    topic.unwrap_or(name)
+}
+
+/// The `topics` on which `admin` has `right`. They need not exist.
+async fn allowed_topics(
+    admin: &Admin,
+    right: Right,
+    topics: &[String],
+) -> Result<Vec<String>, ClientError> {
+    let deadline = Instant::now() + admin.cluster().config().api_timeout;
+    let connection = admin.cluster().any(deadline, "metadata").await?;
+    let topics = topics.iter().map(|name| MetadataRequestTopic {
+        name: Some(name.as_str().into()),
+        ..MetadataRequestTopic::default()
+    });
+    let request = MetadataRequest {
+        topics: Some(topics.collect()),
+        allow_auto_topic_creation: false,
+        include_topic_authorized_operations: true,
+        ..MetadataRequest::default()
+    };
+    let reply = connection.call(&request).await?;
+    let topics = reply.decode(MetadataResponse::decode)?.topics.into_iter();
+    let allowed = topics.filter(|it| {
+        it.error_code != ErrorCode::TOPIC_AUTHORIZATION_FAILED
+            && it.topic_authorized_operations & right.operations().0 != 0
+    });
+    Ok(Vec::from_iter(allowed.filter_map(|it| Some(it.name?.into_owned()))))
 }
 
 #[cfg(test)]
@@ -105,18 +114,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_subject_follows_its_topic_or_the_cluster() {
-        let mut rights = Rights {
-            // Brokers send this number if they do not reveal the operations.
-            cluster: i32::MIN,
-            topics: [("a".into(), DESCRIBE), ("b".into(), DESCRIBE | WRITE)].into(),
-        };
-        let subjects = ["a-key", "b-value", "b-secret-value", "b", ":.x:b-value"];
-        let seen = subjects.map(|it| rights.may_see(it));
-        assert_eq!(seen, [true, true, false, false, false]);
-        let written = subjects.map(|it| rights.check_register(it).is_ok());
-        assert_eq!(written, [false, true, false, false, false]);
-        rights.cluster = DESCRIBE;
-        assert!(rights.may_see("b") && rights.check_register("b").is_err());
+    fn a_subject_has_the_rights_of_one_topic() {
+        let subjects = ["a-key", "a-value-value", ":.eu:a-value", "shop.Order"];
+        assert_eq!(subjects.map(topic_of), ["a", "a-value", "a", "shop.Order"]);
     }
 }

@@ -10,6 +10,7 @@ use crate::{
     error::{Error, Result},
     form::Fields,
     pages::schemas::versions_with,
+    registry::Right,
     visit::Visit,
 };
 
@@ -75,7 +76,7 @@ impl Input {
         let decoder = Decoder::new(topic, Some(visit.codec()?));
         let decoded = decoder.decode(part, content).await?.ok()?;
         let (schema, own) = (decoded.schema?, part.subject(topic));
-        let registry = visit.registry().await.ok()?;
+        let registry = visit.registry().ok()?;
         let versions = versions_with(&registry, schema.id, Some(&own)).await.ok()?;
         let version = (versions.iter().find(|it| it.subject == own)).or(versions.first())?;
         let is_protobuf = schema.format.name() == "PROTOBUF";
@@ -128,8 +129,8 @@ impl Input {
             text => Version::parse(text)
                 .ok_or_else(|| Error::invalid("A version is a whole number from 1, or latest."))?,
         };
-        let registry = visit.registry().await?;
-        registry.rights.check_see(&subject)?;
+        let registry = visit.registry()?;
+        registry.rights.check(Right::Read, &subject).await?;
         let schema = Codec::new(registry.client).version(&subject, version).await?;
         let message = Some(&*self.message).filter(|it| !it.is_empty());
         let place = match self.has_id_in_header {

@@ -14,7 +14,7 @@ use crate::{
     error::{Error, Result},
     form::Fields,
     links,
-    registry::{Registry, optional},
+    registry::{Registry, Right, optional},
     ui::{Frame, Section, render},
     visit::Visit,
 };
@@ -53,10 +53,10 @@ struct Page {
 
 /// With `subject` in the URL, the form starts with the latest version of that subject.
 pub(super) async fn form(visit: Visit) -> Result<Response> {
-    let registry = visit.registry().await?;
+    let registry = visit.registry()?;
     let mut draft = Draft::default();
     if let Some(subject) = Some(visit.query.text("subject")).filter(|it| !it.is_empty()) {
-        registry.rights.check_see(subject)?;
+        registry.rights.check(Right::Read, subject).await?;
         if let Some(entry) = optional(registry.client.version(subject, Version::Latest).await)? {
             draft = Draft::copy(&entry.definition);
         }
@@ -66,20 +66,20 @@ pub(super) async fn form(visit: Visit) -> Result<Response> {
 }
 
 pub(super) async fn check(visit: Visit, form: Fields) -> Result<Response> {
-    let (registry, draft) = (visit.registry().await?, Draft::posted(&form));
+    let (registry, draft) = (visit.registry()?, Draft::posted(&form));
     let verdict = draft.judge(&registry).await;
     show(&visit, draft, Some(verdict))
 }
 
 pub(super) async fn register(visit: Visit, form: Fields) -> Result<Response> {
-    let (registry, draft) = (visit.registry().await?, Draft::posted(&form));
+    let (registry, draft) = (visit.registry()?, Draft::posted(&form));
     let verdict = match draft.judge(&registry).await {
         Ok(verdict) if verdict.is_compatible && verdict.existing.is_none() => verdict,
         obstacle => return show(&visit, draft, Some(obstacle)),
     };
     let (subject, definition) = (&draft.subject, draft.definition()?);
     let mut change = draft.change(&visit, &definition, &verdict);
-    if let Err(error) = registry.rights.check_register(subject) {
+    if let Err(error) = registry.rights.check(Right::Write, subject).await {
         change = change.refused(error);
     }
     let action = async {
@@ -141,7 +141,7 @@ impl Draft {
 
     async fn judge(&self, registry: &Registry) -> Result<Verdict> {
         let (client, subject, definition) = (&registry.client, &self.subject, self.definition()?);
-        registry.rights.check_see(subject)?;
+        registry.rights.check(Right::Read, subject).await?;
         let (existing, latest, compatibility, level) = tokio::join!(
             client.look_up(subject, &definition, self.normalizes),
             client.version(subject, Version::Latest),
@@ -198,7 +198,7 @@ impl Draft {
     }
 
     fn command(&self, visit: &Visit, definition: &Definition) -> CommandLine {
-        COMMAND
+        visit.command("schemas").stdin(&definition.schema)
     }
 }
 

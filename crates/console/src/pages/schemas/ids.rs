@@ -9,7 +9,7 @@ use crate::{
     error::{Error, Result},
     format,
     links::{self, Name},
-    registry::Registry,
+    registry::{Registry, Right},
     ui::{Frame, Listing, Section, render},
     visit::Visit,
 };
@@ -33,13 +33,13 @@ pub(super) async fn page(visit: Visit, Name(id): Name) -> Result<Response> {
     let number = id.parse().ok().map(SchemaId::Number);
     let id = number.or_else(|| Guid::parse(&id).map(SchemaId::Guid));
     let id = id.ok_or_else(|| Error::invalid("A schema has a whole number as its id, or a GUID."))?;
-    let (registry, subject) = (visit.registry().await?, visit.query.get("subject"));
+    let (registry, subject) = (visit.registry()?, visit.query.get("subject"));
     let versions = versions_with(&registry, id, subject).await?;
     let named = versions.iter().rfind(|it| Some(&*it.subject) == subject);
     if let Some(it) = named.or_else(|| versions.first().filter(|_| versions.len() == 1)) {
         return Ok(Redirect::to(&links::version(&it.subject, it.version)).into_response());
     }
-    if versions.is_empty() && !registry.rights.may_see_all() {
+    if versions.is_empty() && registry.rights.are_checked() {
         let message = format!("No subject that you may see has the schema {id}.");
         return Err(Error::forbidden(message));
     }
@@ -70,7 +70,6 @@ pub(in crate::pages) async fn versions_with(
         }
         _ => return Err(Error::invalid("This kind of schema id is unknown.")),
     }
-    versions.retain(|it| registry.rights.may_see(&it.subject));
     versions.sort_by(|a, b| (&a.subject, a.version).cmp(&(&b.subject, b.version)));
-    Ok(versions)
+    (registry.rights.filter(Right::Read, versions, |it| &it.subject)).await
 }

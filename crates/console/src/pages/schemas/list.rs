@@ -9,6 +9,7 @@ use super::{CONCURRENT_CALLS, format_label};
 use crate::{
     error::Result,
     format, links,
+    registry::Right,
     ui::{Frame, Listing, Section, SortKey, render},
     visit::Visit,
 };
@@ -34,10 +35,11 @@ pub(super) async fn page(visit: Visit) -> Result<Response> {
     if !visit.has_registry() {
         return render(&OffPage { frame });
     }
-    let registry = visit.registry().await?;
+    let registry = visit.registry()?;
     let mut list = visit.listing("name");
     let mut subjects = registry.client.subjects(false).await?;
-    subjects.retain(|subject| list.matches(subject) && registry.rights.may_see(subject));
+    subjects.retain(|subject| list.matches(subject));
+    let mut subjects = (registry.rights.filter(Right::Describe, subjects, |it| it)).await?;
     list.sort(&mut subjects, |subject, _| SortKey::Text(subject));
     let matches = subjects.len();
     let rows = stream::iter(list.page(subjects)).map(|subject| row(&registry.client, subject));

@@ -2,7 +2,7 @@
 
 use askama::Template;
 use axum::response::Response;
-use ottla_operations::schemas::{Entry, Reference, RegistryClient, Version, qualified};
+use ottla_operations::schemas::{Entry, Reference, RegistryClient, Version};
 
 use super::{diff::Diff, format_label, text};
 use crate::{
@@ -10,7 +10,7 @@ use crate::{
     format,
     links::{self, Name},
     pages::records::Shown,
-    registry::Registry,
+    registry::{Registry, Right, context_of},
     ui::{Frame, Options, Section, render},
     visit::Visit,
 };
@@ -48,8 +48,8 @@ impl Header {
 
 impl Subject {
     pub(super) async fn open(visit: &Visit, name: String) -> Result<Self> {
-        let registry = visit.registry().await?;
-        registry.rights.check_see(&name)?;
+        let registry = visit.registry()?;
+        registry.rights.check(Right::Read, &name).await?;
         let mut versions = registry.client.versions(&name, false).await?;
         versions.sort_unstable();
         Ok(Self {
@@ -143,8 +143,11 @@ impl Page {
     }
 
     fn reference_link(&self, reference: &Reference) -> String {
-        let subject = qualified(&reference.subject, &self.entry.subject);
-        links::version(subject, reference.version)
+        let context = match context_of(&reference.subject) {
+            "" => context_of(&self.entry.subject),
+            _ => "",
+        };
+        links::version(format!("{context}{}", reference.subject), reference.version)
     }
 
     fn referrer_link(&self, id: &i32) -> String {

@@ -11,7 +11,7 @@ use crate::{
     error::Result,
     format, links,
     pages::records::{Context, LATEST_RECORDS, LatestIds},
-    registry::{Registry, optional},
+    registry::{Registry, Right, optional},
     ui::{Frame, TopicHeader, TopicTab, render},
 };
 
@@ -52,10 +52,7 @@ struct Found {
 
 pub(super) async fn page(context: Context) -> Result<Response> {
     let (visit, topic) = (&context.visit, context.topic.name());
-    let registry = match visit.has_registry() {
-        true => Some(visit.registry().await?),
-        false => None,
-    };
+    let registry = visit.has_registry().then(|| visit.registry()).transpose()?;
     let (subjects, validation, latest) = tokio::join!(
         subjects(registry.as_ref(), topic),
         validation(&context),
@@ -81,7 +78,7 @@ async fn subjects(
     };
     let row = async |part: Part| {
         let subject = part.subject(topic);
-        let latest = match registry.rights.check_see(&subject) {
+        let latest = match registry.rights.check(Right::Read, &subject).await {
             Ok(()) => optional(registry.client.version(&subject, Version::Latest).await),
             Err(error) => Err(error),
         };

@@ -8,7 +8,7 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_client::Admin;
 use ottla_operations::{
     records::Topic,
-    schemas::{Codec, Entry, Guid, Part, SchemaId, Version, context_of},
+    schemas::{Codec, Entry, Guid, Part, SchemaId, Version},
 };
 use tokio::time::{Instant, timeout_at};
 
@@ -21,6 +21,7 @@ use crate::{
     format,
     links::{self, Name},
     pages::records::{LATEST_RECORDS, LatestIds, Slots},
+    registry::context_of,
     ui::{Frame, render},
     visit::Visit,
 };
