@@ -1,6 +1,7 @@
 //! `ottla console`: the web console for any Kafka cluster, as a process of its own.
 
 mod access;
+mod registry;
 
 use std::{
     net::SocketAddr,
@@ -59,6 +60,12 @@ pub(crate) struct Arguments {
     /// Ask for no login, and let everybody on this machine act as the file's principal. Only on a loopback address
     #[arg(long, requires = "command_config", conflicts_with_all = ["login", "allowed_host", "present_client_certificate"])]
     use_file_credentials: bool,
+    /// The schema registry with which records are decoded; several URLs are separated by commas [default: the file's schema.registry.url]
+    #[arg(long, value_name = "URL")]
+    schema_registry: Option<String>,
+    /// Use the file's credentials for the schema registry on behalf of all visitors
+    #[arg(long, requires = "command_config")]
+    use_registry_credentials: bool,
 }
 
 pub(super) fn mechanism(name: &str) -> Result<Mechanism, &'static str> {
@@ -79,10 +86,9 @@ fn host_name(name: &str) -> Result<String, &'static str> {
 pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<(), String> {
     let environment = Environment::read();
     log::start(&environment);
-    let access = Access::of(
-        arguments,
-        &properties(arguments.command_config.as_deref(), environment)?,
-    )?;
+    let file = properties(arguments.command_config.as_deref(), environment)?;
+    let mut access = Access::of(arguments, &file)?;
+    let registry = registry::transport(arguments, &file, &mut access.warnings)?;
     let mut options = ottla_http::Options::default();
     options.tls = server_tls(arguments)?;
     let scheme = if options.tls.is_some() {
@@ -126,6 +132,9 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<(), String> {
         }
         if let Some(claim) = access.token_user_claim {
             console = console.token_user_claim(claim);
+        }
+        if let Some(registry) = registry {
+            console = console.schema_registry(registry);
         }
         ottla_http::serve(listener, console.router(), options, signals.received()).await;
         Ok(())

@@ -2,6 +2,7 @@
 
 use ottla_client::{ClientConfig, Connector, sasl::Mechanism};
 use ottla_config::Properties;
+use ottla_operations::schemas::is_registry_property;
 use ottla_types::text::Quoted;
 
 use super::Arguments;
@@ -30,6 +31,7 @@ impl Access {
         };
         let is_read = |key: &str| {
             matches!(key, "security.protocol" | "client.id")
+                || is_registry_property(key)
                 || ["ssl.", "ottla.ssl.", "sasl.", "config.providers"]
                     .iter()
                     .any(|it| key.starts_with(it))
