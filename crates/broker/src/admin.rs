@@ -15,6 +15,7 @@ mod balancer;
 mod certificates;
 mod clients;
 mod console;
+mod console_registry;
 mod exposure;
 mod health;
 mod identity;
@@ -192,7 +193,7 @@ impl AdminListener {
         let [has_agent, has_admin] = [&agent, &admin].map(|it| !matches!(it, Ok(None)));
         let styles = (has_agent || has_admin).then(|| routes::styles(config).err());
         let console = sasl.filter(|_| has_admin);
-        let console = console.and_then(|sasl| console::choice(config, sasl).err());
+        let console = console.and_then(|sasl| console::check(config, sasl).err());
         let registry = registry::bind(config, defaults, sasl, probe).err();
         let errors = [
             agent.err(),

@@ -11,6 +11,7 @@ use axum::{
 use ottla_config::SecurityProtocol;
 use ottla_console::Console;
 use ottla_http::Peer;
+use ottla_operations::schemas::HttpTransport;
 use tokio::task::spawn_blocking;
 use tower::ServiceExt as _;
 use tracing::{info, warn};
@@ -18,6 +19,7 @@ use tracing::{info, warn};
 use super::{
     Shared, certificates,
     clients::{self, PerCertificate},
+    console_registry,
     exposure::{self, Choice, NoListener},
     health::Phase,
     identity,
@@ -29,11 +31,23 @@ use crate::error::StartError;
 struct Site {
     shared: Arc<Shared>,
     choice: Choice,
+    external_registry: Option<HttpTransport>,
     router: PerCertificate<Router>,
 }
 
+/// The error that [`router`] would have.
+pub(super) fn check(
+    config: &ottla_config::BrokerConfig,
+    sasl: &crate::network::sasl::Sasl,
+) -> Result<(), StartError> {
+    if choice(config, sasl)?.is_ok() {
+        console_registry::external(config)?;
+    }
+    Ok(())
+}
+
 /// The listener of the console, or the reason why the console is off.
-pub(super) fn choice(
+fn choice(
     config: &ottla_config::BrokerConfig,
     sasl: &crate::network::sasl::Sasl,
 ) -> Result<Result<Choice, String>, StartError> {
@@ -87,6 +101,7 @@ pub(super) fn router(
     let site = Site {
         shared: Arc::clone(shared),
         choice,
+        external_registry: console_registry::external(config)?,
         router: PerCertificate::default(),
     };
     Ok(Router::new().fallback(visit).with_state(Arc::new(site)))
@@ -119,14 +134,14 @@ async fn visit(
         drop(node);
     }
     let own = Arc::clone(&site);
-    let create = move |shared: &Shared| create(shared, &own.choice);
+    let create = move |shared: &Shared| create(shared, &own);
     let router = site.router.get(shared, &site.choice.listener, create).await;
     let Ok(response) = router.map_err(Refusal::unavailable)?.oneshot(request).await;
     Ok(response)
 }
 
-fn create(shared: &Shared, choice: &Choice) -> Result<Router, String> {
-    let config = &shared.config;
+fn create(shared: &Shared, site: &Site) -> Result<Router, String> {
+    let (config, choice) = (&shared.config, &site.choice);
     let mut console = Console::new(clients::anonymous(shared, &choice.listener)?)
         .read_only(config.admin.console_mode == "read-only")
         .allowed_hosts(clients::host_names(shared))
@@ -143,5 +158,5 @@ fn create(shared: &Shared, choice: &Choice) -> Result<Router, String> {
     if let Some(claim) = server.as_ref().and_then(|it| it.token_user_claim()) {
         console = console.token_user_claim(claim);
     }
-    Ok(console.router())
+    Ok(console_registry::attach(console, site.external_registry.clone(), shared).router())
 }

@@ -106,7 +106,9 @@ async fn allowed_topics(
         it.error_code != ErrorCode::TOPIC_AUTHORIZATION_FAILED
             && it.topic_authorized_operations & right.operations().0 != 0
     });
-    Ok(Vec::from_iter(allowed.filter_map(|it| Some(it.name?.into_owned()))))
+    Ok(Vec::from_iter(
+        allowed.filter_map(|it| Some(it.name?.into_owned())),
+    ))
 }
 
 #[cfg(test)]

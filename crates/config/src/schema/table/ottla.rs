@@ -33,6 +33,16 @@ rows! {
         "Further host names under which browsers may open the console. `localhost`, IP addresses and the node's advertised hosts are always allowed.";
     String "ottla.console.listener.name" = null, NonEmpty, Low ReadOnly hidden,
         "The Kafka listener to which the console connects. By default it is a client listener with a login, or else one without authentication if no client listener has any.";
+    String "ottla.console.schema.registry.url" = null, Unchecked, Low ReadOnly hidden,
+        "URLs of a schema registry that the console uses instead of the node's own, separated by commas.";
+    Password "ottla.console.schema.registry.basic.auth.user.info" = null, Unchecked, Low ReadOnly hidden,
+        "`USER:PASSWORD` with which the console logs in to the registry in `ottla.console.schema.registry.url`, for all visitors.";
+    String "ottla.console.schema.registry.ssl.truststore.location" = null, Unchecked, Low ReadOnly hidden,
+        "Trust store for the registry in `ottla.console.schema.registry.url`. By default the system's authorities are trusted.";
+    Password "ottla.console.schema.registry.ssl.truststore.password" = null, Unchecked, Low ReadOnly hidden,
+        "Password of `ottla.console.schema.registry.ssl.truststore.location`.";
+    String "ottla.console.schema.registry.ssl.truststore.type" = null, Unchecked, Low ReadOnly hidden,
+        "Format of `ottla.console.schema.registry.ssl.truststore.location`: `JKS`, which is the default, `PKCS12` or `PEM`.";
     String "ottla.schema.registry.listener" = null, Unchecked, High ReadOnly hidden,
         "`HOST:PORT` of the schema registry. Empty turns it off. If it is not set, the `ottla` program uses `127.0.0.1:8081` when it starts without a configuration file, and otherwise opens none.";
     Boolean "ottla.schema.registry.required" = "true", Unchecked, Low ReadOnly hidden,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use askama::Template;
 use axum::response::Response;
-use ottla_operations::records::{Budget, Direction, Keep, Record, Scan, Stop};
+use ottla_operations::records::{Budget, Direction, Record, Scan, Stop};
 
 use super::{
     browse::pager,

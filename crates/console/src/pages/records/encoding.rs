@@ -78,7 +78,8 @@ impl Input {
         let (schema, own) = (decoded.schema?, part.subject(topic));
         let registry = visit.registry().ok()?;
         let versions = versions_with(&registry, schema.id, Some(&own)).await.ok()?;
-        let version = (versions.iter().find(|it| it.subject == own)).or(versions.first())?;
+        let version =
+            (versions.iter().find(|it| it.subject == own)).or_else(|| versions.first())?;
         let is_protobuf = schema.format.name() == "PROTOBUF";
         let input = Self {
             text: super::indent(decoded.text.as_bytes()).unwrap_or(decoded.text),
@@ -131,7 +132,9 @@ impl Input {
         };
         let registry = visit.registry()?;
         registry.rights.check(Right::Read, &subject).await?;
-        let schema = Codec::new(registry.client).version(&subject, version).await?;
+        let schema = Codec::new(registry.client)
+            .version(&subject, version)
+            .await?;
         let message = Some(&*self.message).filter(|it| !it.is_empty());
         let place = match self.has_id_in_header {
             true => IdPlace::Header,

@@ -35,7 +35,10 @@ pub(super) async fn next(context: Context) -> Result<Json<Poll>> {
     (selection.start, selection.before) = (Start::Newest, None);
     let is_first = selection.after.is_none();
     let _slot = context.slots.short().await?;
-    let mut plan = selection.resolve_decoded(&context, Keep::Preview).await?.plan;
+    let mut plan = selection
+        .resolve_decoded(&context, Keep::Preview)
+        .await?
+        .plan;
     plan.direction = Direction::Backward;
     let ranges = plan.ranges.clone();
     let records = if is_first {

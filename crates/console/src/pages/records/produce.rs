@@ -146,7 +146,9 @@ impl Draft {
         }
         draft.headers = input::format_headers(&headers);
         let len = draft.key.text.len() + draft.value.text.len() + draft.headers.len();
-        (len <= MAX_EDITED_BYTES).then_some(draft).ok_or_else(too_large)
+        (len <= MAX_EDITED_BYTES)
+            .then_some(draft)
+            .ok_or_else(too_large)
     }
 
     async fn content(&self, visit: &Visit, topic: &str) -> Result<Content> {
@@ -186,7 +188,8 @@ mod tests {
     fn a_copy_keeps_null_and_empty_apart() {
         for key in [None, Some(Vec::new())] {
             for value in [None, Some(Vec::new())] {
-                let draft = Draft::copy(&Content::new(key.clone(), value.clone(), Vec::new())).unwrap();
+                let draft =
+                    Draft::copy(&Content::new(key.clone(), value.clone(), Vec::new())).unwrap();
                 assert_eq!(draft.key.without_schema(Part::Key).unwrap(), key);
                 assert_eq!(draft.value.without_schema(Part::Value).unwrap(), value);
             }

@@ -16,9 +16,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use ottla_client::partition_for_key;
-use ottla_operations::records::{
-    Budget, Cursor, Keep, Outcome, Record, Scan, Stop, Topic, Transaction,
-};
+use ottla_operations::records::{Budget, Cursor, Outcome, Record, Scan, Stop, Topic, Transaction};
 use ottla_types::{
     Saturate,
     text::{Escaped, Quoted},

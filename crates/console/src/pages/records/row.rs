@@ -6,7 +6,14 @@ use ottla_operations::{
 };
 use serde::Serialize;
 
-use super::{context::tab, export_format::iso_time, marks, selection::Selection, text::Shown, views::{Note, displayed}};
+use super::{
+    context::tab,
+    export_format::iso_time,
+    marks,
+    selection::Selection,
+    text::Shown,
+    views::{Note, displayed},
+};
 
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Row {
@@ -43,7 +50,11 @@ impl Row {
         let (key, key_len) = displayed(content.key.as_deref(), record.key_len, &record.decoded_key);
         let in_key = filter.marks_in_key(key.unwrap_or_default());
         let places = &record.marks.places;
-        let (value, value_len) = displayed(content.value.as_deref(), record.value_len, &record.decoded_value);
+        let (value, value_len) = displayed(
+            content.value.as_deref(),
+            record.value_len,
+            &record.decoded_value,
+        );
         let value = Shown::preview(value, value_len, views.layout(Part::Value), places);
         let excerpt = match &record.marks.context {
             Some((start, bytes)) if !value.pieces.iter().any(|it| it.is_match) => {
@@ -52,7 +63,12 @@ impl Row {
             _ => Shown::default(),
         };
         Self {
-            link: views.link(&format!("{}/{}/{}", tab(topic), record.partition, record.offset)),
+            link: views.link(&format!(
+                "{}/{}/{}",
+                tab(topic),
+                record.partition,
+                record.offset
+            )),
             partition: record.partition,
             offset: record.offset.to_string(),
             time: time(record.timestamp),

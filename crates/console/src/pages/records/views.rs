@@ -82,7 +82,10 @@ impl Views {
     /// `path` with the fields that differ from their defaults.
     pub(super) fn link(self, path: &str) -> String {
         let value = (self.value != "auto").then_some(("view", self.value));
-        links::with_query(path, value.into_iter().chain(self.key.map(|it| ("keys", it))))
+        links::with_query(
+            path,
+            value.into_iter().chain(self.key.map(|it| ("keys", it))),
+        )
     }
 }
 

@@ -119,6 +119,9 @@ mod tests {
     fn a_long_difference_is_cut_but_counted() {
         let diff = Diff::new("", &numbered(MAX_LINES + 1));
         assert!(diff.is_cut);
-        assert_eq!((diff.added, diff.hunks[0].len()), (MAX_LINES + 1, MAX_LINES));
+        assert_eq!(
+            (diff.added, diff.hunks[0].len()),
+            (MAX_LINES + 1, MAX_LINES)
+        );
     }
 }

@@ -154,7 +154,10 @@ impl Draft {
             Some(mut it) => {
                 // A draft inherits these parts.
                 (it.definition.metadata, it.definition.rule_set) = (None, None);
-                Some((it.version, Diff::between(&it.definition, &definition).await?))
+                Some((
+                    it.version,
+                    Diff::between(&it.definition, &definition).await?,
+                ))
             }
             None => None,
         };
@@ -198,19 +201,33 @@ impl Draft {
     }
 
     fn command(&self, visit: &Visit, definition: &Definition) -> CommandLine {
-        visit.command("schemas").stdin(&definition.schema)
+        let mut command = CommandLine::verbatim("ottla schemas register")
+            .option("--type", self.format.to_lowercase());
+        if visit.settings.needs_command_config {
+            command = command.option("--command-config", "client.properties");
+        }
+        for reference in &definition.references {
+            command = command.option("--reference", reference_line(reference));
+        }
+        if self.normalizes {
+            command = command.arg("--normalize");
+        }
+        if self.subject.starts_with('-') {
+            command = command.arg("--");
+        }
+        (command.arg(&self.subject).arg("-")).stdin(&definition.schema)
     }
 }
 
 fn reference_line(reference: &Reference) -> String {
     let (name, subject) = (&reference.name, &reference.subject);
-    format!("{name}={subject}:{}", reference.version)
+    format!("{name}={subject}@{}", reference.version)
 }
 
 fn parse_reference(line: &str) -> Result<Reference> {
     let parts = || {
         let (name, rest) = line.split_once('=')?;
-        let (subject, version) = rest.rsplit_once(':')?;
+        let (subject, version) = rest.rsplit_once('@')?;
         let version = match Version::parse(version.trim())? {
             Version::Number(number) => number,
             _ => -1,
@@ -219,7 +236,7 @@ fn parse_reference(line: &str) -> Result<Reference> {
     };
     parts().ok_or_else(|| {
         Error::invalid(format!(
-            "The reference \"{line}\" must have the form NAME=SUBJECT:VERSION."
+            "The reference \"{line}\" must have the form NAME=SUBJECT@VERSION."
         ))
     })
 }
@@ -238,7 +255,7 @@ mod tests {
         let mut draft = Draft::copy(&definition);
         draft.subject = "orders-value".into();
         assert_eq!(draft.definition().unwrap(), definition);
-        for line in ["a", "a=b", "a=b:0", "a:1"] {
+        for line in ["a", "a=b", "a=b@0", "a@1"] {
             assert!(parse_reference(line).is_err(), "{line}");
         }
     }

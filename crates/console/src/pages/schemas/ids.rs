@@ -32,7 +32,8 @@ struct Page {
 pub(super) async fn page(visit: Visit, Name(id): Name) -> Result<Response> {
     let number = id.parse().ok().map(SchemaId::Number);
     let id = number.or_else(|| Guid::parse(&id).map(SchemaId::Guid));
-    let id = id.ok_or_else(|| Error::invalid("A schema has a whole number as its id, or a GUID."))?;
+    let id =
+        id.ok_or_else(|| Error::invalid("A schema has a whole number as its id, or a GUID."))?;
     let (registry, subject) = (visit.registry()?, visit.query.get("subject"));
     let versions = versions_with(&registry, id, subject).await?;
     let named = versions.iter().rfind(|it| Some(&*it.subject) == subject);
@@ -71,5 +72,8 @@ pub(in crate::pages) async fn versions_with(
         _ => return Err(Error::invalid("This kind of schema id is unknown.")),
     }
     versions.sort_by(|a, b| (&a.subject, a.version).cmp(&(&b.subject, b.version)));
-    (registry.rights.filter(Right::Read, versions, |it| &it.subject)).await
+    (registry
+        .rights
+        .filter(Right::Read, versions, |it| &it.subject))
+    .await
 }

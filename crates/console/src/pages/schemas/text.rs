@@ -71,7 +71,9 @@ fn finding(message: &str) -> Option<String> {
     }
     let members = message.strip_prefix("{errorType:")?.strip_suffix('}')?;
     let (kind, rest) = members.split_once(", description:")?;
-    let (text, detail) = rest.rsplit_once(", additionalInfo:").unwrap_or((rest, "''"));
+    let (text, detail) = rest
+        .rsplit_once(", additionalInfo:")
+        .unwrap_or((rest, "''"));
     let (kind, text, detail) = (unquoted(kind)?, unquoted(text)?, unquoted(detail)?);
     let text = text.trim_end_matches('.');
     Some(match text.contains(detail) {

@@ -1,0 +1,105 @@
+//! The schema registry that the console of a node uses: another server, or the node's own.
+
+use ottla_config::{BrokerConfig, Value};
+use ottla_console::Console;
+use ottla_operations::schemas::HttpTransport;
+use ottla_security::sasl::Properties;
+
+use super::Shared;
+use crate::error::StartError;
+
+/// The settings are the properties of a registry client, after this prefix.
+const PREFIX: &str = "ottla.console.";
+const URL: &str = "ottla.console.schema.registry.url";
+const PROPERTIES: [&str; 4] = [
+    "schema.registry.basic.auth.user.info",
+    "schema.registry.ssl.truststore.location",
+    "schema.registry.ssl.truststore.password",
+    "schema.registry.ssl.truststore.type",
+];
+
+/// The registry in `ottla.console.schema.registry.url`, if it is set.
+pub(super) fn external(config: &BrokerConfig) -> Result<Option<HttpTransport>, StartError> {
+    let property = |name: &str| {
+        let value = match config.value(&format!("{PREFIX}{name}"))? {
+            Value::Secret(secret) => secret.expose().to_owned(),
+            other => other.to_text()?,
+        };
+        Some((name.to_owned(), value))
+    };
+    let properties: Properties = PROPERTIES.into_iter().filter_map(property).collect();
+    let invalid = |reason| StartError::Admin { reason };
+    let Some(urls) = config.text(URL).filter(|it| !it.is_empty()) else {
+        return match properties.keys().next() {
+            Some(name) => Err(invalid(format!("{PREFIX}{name} needs {URL}."))),
+            None => Ok(None),
+        };
+    };
+    if urls.contains('@') {
+        return Err(invalid(format!(
+            "{URL} is no secret, and must not have credentials. Put them in {PREFIX}{}.",
+            PROPERTIES[0]
+        )));
+    }
+    let transport = HttpTransport::from_properties(&urls, &properties);
+    let unusable = |error| invalid(format!("{URL} cannot be used: {error}"));
+    transport.map(Some).map_err(unusable)
+}
+
+/// Gives `console` the `external` registry, or else the node's own if it has one.
+pub(super) fn attach(
+    console: Console,
+    external: Option<HttpTransport>,
+    shared: &Shared,
+) -> Console {
+    match external {
+        Some(transport) => console.schema_registry(transport),
+        None => own::attach(console, shared),
+    }
+}
+
+#[cfg(not(feature = "schemas"))]
+mod own {
+    use super::{Console, Shared};
+
+    pub(super) const fn attach(console: Console, _: &Shared) -> Console {
+        console
+    }
+}
+
+#[cfg(feature = "schemas")]
+mod own {
+    use ottla_client::Admin;
+    use ottla_operations::schemas::{Request, Response, ResponseFuture, Transport};
+    use ottla_registry::Registry;
+
+    use super::{Console, Shared};
+
+    /// The node's registry, with the rights of one visitor's connections.
+    #[derive(Debug)]
+    struct AsVisitor {
+        registry: Registry,
+        visitor: Admin,
+    }
+
+    impl Transport for AsVisitor {
+        fn send(&self, request: Request) -> ResponseFuture<'_> {
+            Box::pin(async move {
+                let (method, body) = (request.method.name(), request.body.as_deref());
+                let call = (self.registry).call(&self.visitor, method, &request.path, body);
+                let (status, body) = call.await;
+                Ok(Response::new(status, body.into_bytes()))
+            })
+        }
+    }
+
+    pub(super) fn attach(console: Console, shared: &Shared) -> Console {
+        let Some(registry) = shared.schemas.registry.clone() else {
+            return console;
+        };
+        console.schema_registry_per_visitor(move |visitor| AsVisitor {
+            registry: registry.clone(),
+            visitor: visitor.clone(),
+        })
+    }
+}
