@@ -12,6 +12,6 @@ mod embedded;
 mod hanging_disk;
 mod metrics;
 #[cfg(feature = "schemas")]
-mod validation;
-#[cfg(feature = "schemas")]
 mod registry;
+#[cfg(feature = "schemas")]
+mod validation;
