@@ -89,8 +89,8 @@ impl Log {
     /// lines were left out in periods that have ended.
     fn admits(&self, metadata: &'static Metadata<'static>, text: impl FnOnce() -> String) -> bool {
         // Lines of lower levels are written only if an operator asks for them, and are not limited.
-        // Nor are the console's changes, since their line may be the only record of who has made them.
-        if *metadata.level() > Level::INFO || metadata.target() == CONSOLE_CHANGES {
+        // Nor are users' changes, since their line may be the only record of who has made them.
+        if *metadata.level() > Level::INFO || CHANGES.contains(&metadata.target()) {
             return true;
         }
         let callsite = Callsite {
@@ -129,8 +129,8 @@ impl Log {
     }
 }
 
-/// The logger of the changes that users make in the console.
-const CONSOLE_CHANGES: &str = "ottla_console::change";
+/// The loggers of the changes that users make in the console and in the schema registry.
+const CHANGES: [&str; 2] = ["ottla_console::change", "ottla_registry::change"];
 
 impl Subscriber for Log {
     /// Asked once for each place in the code that logs, and again when levels were changed.

@@ -118,6 +118,7 @@ impl Registry {
         let answer = result.unwrap_or_else(|failure| Answer::error(failure.code, &failure.message));
         if !answer.records.is_empty() {
             info!(
+                target: "ottla_registry::change",
                 "The schema registry has applied {method} {} for {}.",
                 Escaped(target),
                 Escaped(sender)

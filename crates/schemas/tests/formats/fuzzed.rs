@@ -1,10 +1,13 @@
-//! The bodies of the fuzz targets. An input is a schema, an older schema and a record, with `~` between them.
+//! The bodies of the fuzz targets. The input for a format is a schema, an older schema and a record, with `~` between them.
 #![allow(dead_code, reason = "each fuzz target uses one function")]
 
 use std::hint::black_box;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use ottla_schemas::{Format, Policy, Schema, decode_protobuf_fields};
+use ottla_schemas::{
+    Format, Policy, Schema, decode_protobuf_fields,
+    subjects::{Request, Subjects, Unrestricted},
+};
 
 fn parts(data: &[u8]) -> [&[u8]; 3] {
     let mut parts = data.splitn(3, |byte| *byte == b'~');
@@ -44,4 +47,24 @@ fn exercise(format: Format, text: &str, old: &[u8], record: &[u8]) {
         black_box(schema.encode(&[], &value.to_string()).is_ok());
     }
     black_box(schema.encode(&[], &String::from_utf8_lossy(record)).is_ok());
+}
+
+/// Each line is a request (`METHOD PATH BODY`), or a record of `_schemas` (`RECORD KEY VALUE`).
+pub(crate) fn subjects(data: &[u8]) {
+    let mut subjects = Subjects::default();
+    for line in String::from_utf8_lossy(data).lines() {
+        let mut words = line.splitn(3, ' ');
+        let (first, second) = (words.next().unwrap_or(""), words.next().unwrap_or(""));
+        let rest = words.next().map(str::as_bytes);
+        if first == "RECORD" {
+            let count = subjects.version_count();
+            let is_refused = subjects.apply(second.as_bytes(), rest, 0).is_err();
+            assert!(!is_refused || subjects.version_count() == count);
+        } else if let Ok(request) = Request::parse(first, second, rest.unwrap_or_default()) {
+            for record in subjects.answer(&request, &Unrestricted).records {
+                let applied = subjects.apply(&record.key, record.value.as_deref(), 0);
+                assert!(applied.is_ok(), "the registry reads its own records");
+            }
+        }
+    }
 }

@@ -30,3 +30,8 @@ fn corpus_of_protobuf() {
 fn corpus_of_json_schema() {
     replay::replay("json_schema", fuzzed::json_schema);
 }
+
+#[test]
+fn corpus_of_subjects() {
+    replay::replay("subjects", fuzzed::subjects);
+}
