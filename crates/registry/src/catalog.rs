@@ -15,6 +15,7 @@ use ottla_schemas::{
     subjects::{Compatibility, Stored},
     wire::SchemaId,
 };
+use ottla_types::text::Escaped;
 use tokio::{
     runtime::{Builder, Runtime},
     time::{Instant, sleep},
@@ -177,7 +178,15 @@ async fn follow(store: Arc<Store>, is_followed: Arc<AtomicBool>) {
     loop {
         let now = Instant::now();
         let is_due = last_read.is_none_or(|it| store.view().exists() && now - it >= IDLE_INTERVAL);
-        if is_due || is_followed.load(Relaxed) {
+        if !store.view().subjects.repair().is_empty() {
+            // The write of a proof repairs the topic first.
+            if let Err(failure) = store.confirm(now, now + REFRESH_TIMEOUT).await {
+                tracing::warn!(
+                    "The schema registry cannot replace a skipped record yet. {}",
+                    Escaped(&failure.message)
+                );
+            }
+        } else if is_due || is_followed.load(Relaxed) {
             last_read = store
                 .catch_up(now, now + REFRESH_TIMEOUT)
                 .await

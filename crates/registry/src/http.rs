@@ -152,6 +152,9 @@ fn accepted(headers: &HeaderMap) -> Option<&'static str> {
 /// Whether a page in a browser has sent the request: across origins, or under a host name that resolves to the loopback
 /// address. Either would let any web site use a registry on a developer's machine.
 fn is_from_web_page(headers: &HeaderMap, peer: Option<&Peer>) -> bool {
+    if headers.contains_key(header::ORIGIN) {
+        return true;
+    }
     if !text(headers, &header::USER_AGENT)
         .is_some_and(|it| it.starts_with("Mozilla/") && !it.contains("PowerShell"))
     {
@@ -163,8 +166,7 @@ fn is_from_web_page(headers: &HeaderMap, peer: Option<&Peer>) -> bool {
         .filter(|it| !it.1.ends_with(']'))
         .map_or(host, |it| it.0);
     let is_literal = name == "localhost" || name.trim_matches(['[', ']']).parse::<IpAddr>().is_ok();
-    headers.contains_key(header::ORIGIN)
-        || !is_literal && peer.is_some_and(|it| it.address.ip().is_loopback() && !it.is_tls)
+    !is_literal && peer.is_some_and(|it| it.address.ip().is_loopback() && !it.is_tls)
 }
 
 fn respond(answer: Answer, media_type: &'static str) -> Response {
@@ -231,7 +233,7 @@ mod tests {
             ("host", "rebound.example:8081")
         ]));
         assert!(is_page(&[
-            ("user-agent", "Mozilla/5.0"),
+            ("user-agent", "chosen by the page"),
             ("host", "localhost:8081"),
             ("origin", "http://a.example")
         ]));

@@ -256,7 +256,23 @@ impl Store {
     }
 
     /// Appends `records` at the end of `view` (G1). Returns false if something else has come first, and nothing was changed.
+    /// That may be the repair of a misplaced batch, which takes precedence.
     pub(crate) async fn append(
+        &self,
+        writer: &mut Writer,
+        view: &View,
+        records: &[Record],
+        deadline: Instant,
+    ) -> Result<bool, Failure> {
+        let repair = view.subjects.repair();
+        if repair.is_empty() {
+            return self.append_at(writer, view, records, deadline).await;
+        }
+        self.append_at(writer, view, &repair, deadline).await?;
+        Ok(false)
+    }
+
+    async fn append_at(
         &self,
         writer: &mut Writer,
         view: &View,

@@ -18,12 +18,15 @@
 //! # }
 //! ```
 //!
-//! - R1 An id never gets a second schema, even after a permanent deletion and the compaction of the topic.
+//! - R1 An id never gets a second schema, even after a permanent deletion and the compaction of the topic. Only an
+//!   import, which names its ids, can use one again.
 //! - R2 Stored text keeps every byte, since records hold its hash.
 //! - R3 An answer contains only subjects and schemas that the [`Caller`] may see.
+//! - R4 The compaction of the topic does not change the state.
 
 mod api;
 mod cache;
+mod compaction;
 mod config;
 mod name;
 mod record;

@@ -306,6 +306,9 @@ impl Reader {
         let mut hasher = DefaultHasher::new();
         if sequence == Sequence::Misplaced {
             self.skip(header.base_offset().0, "Another writer has come before it");
+            for key in records.iter().filter_map(|it| it.key) {
+                self.state.subjects.skip_void(key);
+            }
         } else if !header.is_control() {
             let position = self.state.end;
             for record in records.iter().filter(|it| it.offset.0 >= position) {

@@ -5,7 +5,8 @@
 //! order. Of several batches that were decided from the same records, at most one is appended.
 //!
 //! The batch of another kind of writer does not advance the sequence. Our next batch then starts a new producer id. One that
-//! was already under way lands behind its stated offset, and readers skip it.
+//! was already under way lands behind its stated offset, and readers skip it. Its keys are then written again, so
+//! that compaction does not keep it in place of a valid record.
 
 use ottla_records::{BatchBuilder, BatchHeader, RecordDraft};
 use ottla_schemas::subjects::Record;

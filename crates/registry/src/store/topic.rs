@@ -157,6 +157,8 @@ async fn create(connections: &Connections, name: &str) -> Result<(), Failure> {
         .config("cleanup.policy", "compact")
         .config("min.insync.replicas", if replicas == 3 { "2" } else { "1" })
         .config("unclean.leader.election.enable", "false")
+        // The time for repairing a misplaced batch, even if all instances stop after it.
+        .config("min.compaction.lag.ms", "86400000")
         .config("max.message.bytes", (8 << 20).to_string())
         .config("segment.bytes", (16 << 20).to_string());
     for created in connections.admin.create_topics(&[topic]).await? {

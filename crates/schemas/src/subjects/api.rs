@@ -135,13 +135,14 @@ impl Subjects {
     /// Decides a request. This changes nothing: a change is in the [records](Answer::records) of the answer.
     #[must_use]
     pub fn answer(&self, request: &Request, caller: &dyn Caller) -> Answer {
-        Call {
+        let call = Call {
             subjects: self,
             request,
             caller,
-        }
-        .route()
-        .unwrap_or_else(|error| error)
+        };
+        let mut answer = call.route().unwrap_or_else(|error| error);
+        answer.records = self.completed(answer.records);
+        answer
     }
 }
 
@@ -180,15 +181,7 @@ impl<'a> Call<'a> {
 
     /// The subject that requests for `subject` go to. Rights are checked on that one.
     fn unalias(&self, subject: &Name) -> Name {
-        match self
-            .subjects
-            .configs
-            .get(subject)
-            .and_then(|it| it.text("alias"))
-        {
-            Some(alias) => name::qualify(name::context_of(subject), alias),
-            None => Name::clone(subject),
-        }
+        self.subjects.unalias(subject)
     }
 
     fn has(&self, right: Right, subject: &str) -> bool {

@@ -12,8 +12,9 @@ const GENERATION_BYTES: usize = 8 << 20;
 /// The size that each schema counts in addition to its text.
 const ENTRY_BYTES: usize = 1024;
 
-/// The hashes of a schema and of all that it refers to. An import can replace the target of a reference.
-type Key = (Format, Vec<Guid>);
+/// The GUID, the text's length and the name of a schema and of all that it refers to. The GUID alone does not identify a
+/// text, since its hash does not mark where the text ends.
+type Key = (Format, Vec<(Guid, usize, String)>);
 type Parsed = Result<Schema, SchemaError>;
 
 /// Two generations: when the newer one is full, the older one is dropped.

@@ -52,14 +52,13 @@ pub(super) fn is_within(name: &str, scope: &str) -> bool {
     }
 }
 
-/// The topic whose ACLs apply to a subject.
+/// The topic whose ACLs apply to a subject, in any context.
 pub(super) fn topic_of(subject: &str) -> &str {
+    let subject = split(subject).1;
     let topic = ["-value", "-key"]
         .iter()
         .find_map(|it| subject.strip_suffix(it));
-    topic
-        .filter(|it| !split(it).1.is_empty())
-        .unwrap_or(subject)
+    topic.filter(|it| !it.is_empty()).unwrap_or(subject)
 }
 
 #[cfg(test)]
@@ -85,7 +84,7 @@ mod tests {
         ];
         assert_eq!(
             subjects.map(topic_of),
-            ["t", "t-key", "a.B", "-key", ":.c:t", ":.c:-key"]
+            ["t", "t-key", "a.B", "-key", "t", "-key"]
         );
     }
 }

@@ -47,6 +47,13 @@ impl Record {
         Self::new(&json!({"keytype": "NOOP", "magic": 0}), None)
     }
 
+    pub(super) fn tombstone(key: &[u8]) -> Self {
+        Self {
+            key: key.to_vec(),
+            value: None,
+        }
+    }
+
     fn new(key: &Value, value: Option<Value>) -> Self {
         Self {
             key: key.to_string().into_bytes(),
@@ -121,7 +128,7 @@ pub(super) enum Change {
     Version {
         subject: Name,
         version: i32,
-        value: Option<VersionValue>,
+        value: Option<Result<VersionValue, Unreadable>>,
     },
     Config(Name, Option<Config>),
     Mode(Name, Option<Mode>),
@@ -133,6 +140,9 @@ pub(super) enum Change {
     HighestIds(BTreeMap<String, i32>),
     Nothing,
 }
+
+/// The value of a version that cannot be used, and its id if that can be read.
+pub(super) struct Unreadable(pub(super) InvalidRecord, pub(super) Option<i32>);
 
 #[derive(Deserialize)]
 struct Key {
@@ -176,7 +186,28 @@ fn json<T: DeserializeOwned>(part: &str, bytes: &[u8]) -> Result<T, InvalidRecor
         .map_err(|error| InvalidRecord(format!("The {part} is malformed: {error}")))
 }
 
+fn version_value(bytes: &[u8]) -> Result<VersionValue, Unreadable> {
+    json("value", bytes).map_err(|error| {
+        let members = serde_json::from_slice::<Value>(bytes).unwrap_or_default();
+        Unreadable(error, i32::deserialize(&members["id"]).ok())
+    })
+}
+
 impl Change {
+    /// The key under which this registry would replace or delete the record.
+    pub(super) fn usual_key(&self) -> Option<Vec<u8>> {
+        let tombstone = match self {
+            Self::Version {
+                subject, version, ..
+            } => Record::version(subject, *version, None),
+            Self::Config(scope, _) => Record::config(scope, None),
+            Self::Mode(scope, _) => Record::mode(scope, None),
+            Self::Context(context, _) => Record::context(context, false),
+            _ => return None,
+        };
+        Some(tombstone.key)
+    }
+
     pub(super) fn read(key: &[u8], value: Option<&[u8]>) -> Result<Self, InvalidRecord> {
         let key: Key = json("key", key)?;
         if key.seq.is_some() {
@@ -194,7 +225,7 @@ impl Change {
             "SCHEMA" => Self::Version {
                 subject,
                 version: key.version.ok_or_else(|| missing("version"))?,
-                value: value.map(|it| json("value", it)).transpose()?,
+                value: value.map(version_value),
             },
             "CONFIG" => {
                 let mut members = object()?;
@@ -219,7 +250,7 @@ impl Change {
                         .and_then(|it| i32::deserialize(it).ok());
                     Self::DeleteSubject(subject, version.ok_or_else(|| missing("version"))?)
                 }
-                None => Self::Nothing,
+                None => Self::DeleteSubject(subject, i32::MIN),
             },
             "CLEAR_SUBJECT" if value.is_some() => Self::Clear(subject),
             "CONTEXT" => Self::Context(

@@ -6,9 +6,10 @@ use ottla_types::shared_map::SharedMap;
 
 use super::{
     cache::Cache,
+    compaction::Leftovers,
     config::{Compatibility, Config, LEVEL, Mode},
     name::{self, DEFAULT_CONTEXT, GLOBAL, Name},
-    record::{Change, InvalidRecord, Record, VersionValue},
+    record::{Change, InvalidRecord, Record, Unreadable, VersionValue},
     stored::{Reference, Stored},
 };
 use crate::{
@@ -50,12 +51,15 @@ pub struct Subjects {
     guids: SharedMap<(Guid, Place), ()>,
     /// Pairs of a version and a version that refers to it.
     referrers: SharedMap<(Place, Place), ()>,
-    highest_ids: SharedMap<Name, i32>,
+    pub(super) highest_ids: SharedMap<Name, i32>,
+    /// The versions whose records could not be applied. Their numbers stay taken.
+    unreadable: SharedMap<Place, ()>,
     /// The contexts other than the default one.
     pub(super) contexts: SharedMap<Name, ()>,
     pub(super) configs: SharedMap<Name, Arc<Config>>,
     pub(super) modes: SharedMap<Name, Mode>,
     pub(super) default_level: Compatibility,
+    pub(super) leftovers: Leftovers,
     cache: Arc<Cache>,
 }
 
@@ -95,12 +99,22 @@ impl Subjects {
         value: Option<&[u8]>,
         timestamp: i64,
     ) -> Result<(), InvalidRecord> {
-        match Change::read(key, value)? {
+        let change = Change::read(key, value)?;
+        self.leftovers.note(key, value.is_some(), &change);
+        match change {
             Change::Version {
                 subject,
                 version,
                 value: Some(value),
-            } => return self.put((subject, version), value, timestamp),
+            } => {
+                let place = (subject, version);
+                let result = value.map_err(|Unreadable(error, id)| {
+                    self.note_id(name::context_of(&place.0), id.unwrap_or_default());
+                    error
+                });
+                let result = result.and_then(|value| self.put(place.clone(), value, timestamp));
+                return result.inspect_err(|_| self.unreadable.insert(place, ()));
+            }
             Change::Version {
                 subject,
                 version,
@@ -204,6 +218,7 @@ impl Subjects {
     }
 
     fn remove(&mut self, place: &Place) {
+        self.unreadable.remove(place);
         let Some(version) = self.versions.remove(place) else {
             return;
         };
@@ -216,10 +231,12 @@ impl Subjects {
             .remove(&(version.id, version.context().into(), place.clone()));
     }
 
-    /// The schema with this id, if it is a version of `subject` in the default context. Soft-deleted versions count.
+    /// The schema with this id, if it is a version of `subject` in the default context, or of the subject that this is an
+    /// alias of. Soft-deleted versions count.
     #[must_use]
     pub fn find(&self, subject: &str, id: SchemaId) -> Option<Arc<Stored>> {
-        let from = (Name::from(subject), i32::MIN);
+        let subject = self.unalias(&subject.into());
+        let from = (Name::clone(&subject), i32::MIN);
         let place = match id {
             SchemaId::Number(id) => {
                 let (key, ()) = self
@@ -235,8 +252,16 @@ impl Subjects {
         };
         let version = self
             .version(place)
-            .filter(|it| &*it.subject == subject && it.context() == DEFAULT_CONTEXT)?;
+            .filter(|it| it.subject == subject && it.context() == DEFAULT_CONTEXT)?;
         Some(Arc::clone(&version.stored))
+    }
+
+    /// The subject that requests for `subject` go to.
+    pub(super) fn unalias(&self, subject: &Name) -> Name {
+        match self.configs.get(subject).and_then(|it| it.text("alias")) {
+            Some(alias) => name::qualify(name::context_of(subject), alias),
+            None => Name::clone(subject),
+        }
     }
 
     /// The schema with this id in the default context.
@@ -259,18 +284,18 @@ impl Subjects {
     pub(super) fn parse(&self, context: &str, stored: &Stored) -> Result<Schema, SchemaError> {
         let imports = self.imports(context, &stored.references)?;
         let all = || {
-            [stored]
+            [("", stored)]
                 .into_iter()
-                .chain(imports.iter().map(|it| &*it.1.stored))
+                .chain(imports.iter().map(|it| (it.0, &*it.1.stored)))
         };
-        let key = (stored.format, all().map(|it| it.guid).collect());
-        self.cache
-            .get(key, all().map(|it| it.text.len()).sum(), || {
-                let imports = imports
-                    .iter()
-                    .map(|(name, it)| Import::new(name, &it.stored.text));
-                Schema::parse(stored.format, &stored.text, &imports.collect::<Vec<_>>())
-            })
+        let texts = all().map(|(name, it)| (it.guid, it.text.len(), name.to_owned()));
+        let bytes = all().map(|(name, it)| name.len() + it.text.len()).sum();
+        self.cache.get((stored.format, texts.collect()), bytes, || {
+            let imports = imports
+                .iter()
+                .map(|(name, it)| Import::new(name, &it.stored.text));
+            Schema::parse(stored.format, &stored.text, &imports.collect::<Vec<_>>())
+        })
     }
 
     /// The targets of `references` and of their references, each after those that it needs. The first use of a name wins.
@@ -359,6 +384,15 @@ impl Subjects {
         let keys = self.referrers.iter_from(&from).map(|it| it.0);
         keys.take_while(move |it| it.0 == from.0)
             .filter_map(|it| self.version(&it.1))
+    }
+
+    /// The highest version number that the subject has taken, or 0.
+    pub(super) fn highest_number(&self, subject: &Name) -> i32 {
+        let from = (Name::clone(subject), i32::MIN);
+        let unreadable = self.unreadable.iter_from(&from).map(|it| it.0);
+        let unreadable = unreadable.take_while(|it| it.0 == *subject).map(|it| it.1);
+        let numbers = self.versions_of(subject).map(|it| it.number);
+        numbers.chain(unreadable).fold(0, i32::max)
     }
 
     pub(super) fn highest_id(&self, context: &str) -> i32 {

@@ -27,6 +27,7 @@ pub struct Stored {
 pub(super) struct Reference {
     pub(super) name: String,
     pub(super) subject: String,
+    #[serde(default, deserialize_with = "number")]
     pub(super) version: i32,
 }
 
@@ -64,6 +65,14 @@ pub(super) fn or_empty<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>
     Option::deserialize(input).map(Option::unwrap_or_default)
 }
 
+/// A number, which may be written as a string. Null is 0.
+pub(super) fn number<'de, D: Deserializer<'de>>(input: D) -> Result<i32, D::Error> {
+    match Value::deserialize(input)? {
+        Value::String(text) => text.parse().map_err(serde::de::Error::custom),
+        value => or_empty(value).map_err(serde::de::Error::custom),
+    }
+}
+
 /// A map of strings, in which numbers and booleans count as their text.
 fn texts<'de, D: Deserializer<'de>>(input: D) -> Result<BTreeMap<String, String>, D::Error> {
     let values: BTreeMap<String, Value> = or_empty(input)?;
@@ -94,7 +103,8 @@ impl Stored {
             metadata.hash(&mut hash);
         }
         if let Some(rules) = &extras.rules {
-            rules.hash(&mut hash);
+            hash.update([1]);
+            rules.parts().iter().for_each(|it| hash.update(it.1));
         }
         let guid = Guid::new(hash.finalize().into());
         Self {
@@ -153,11 +163,14 @@ impl Extras {
         self
     }
 
+    /// Rules are compared by their parts, since clients spell out different defaults.
+    pub(super) fn has_rules_of(&self, other: &Self) -> bool {
+        self.rules.as_deref().map(RuleSet::parts) == other.rules.as_deref().map(RuleSet::parts)
+    }
+
     /// Whether a request with these extras means `stored`. It need not repeat the version property.
     pub(super) fn selects(&self, stored: &Stored) -> bool {
-        if self.rules.as_deref().map(RuleSet::digest)
-            != stored.extras.rules.as_deref().map(RuleSet::digest)
-        {
+        if !self.has_rules_of(&stored.extras) {
             return false;
         }
         if self.metadata == stored.extras.metadata {
@@ -203,7 +216,7 @@ impl RuleSet {
             .any(|rule| rule["type"] == kind)
     }
 
-    /// Checks that each list holds rules with distinct names, and removes null members and empty lists.
+    /// Checks that each list holds well-formed rules with distinct names, and removes null members and empty lists.
     pub(super) fn check(&mut self) -> Result<(), String> {
         self.0.retain(|_, value| {
             !value.is_null() && value.as_array().is_none_or(|it| !it.is_empty())
@@ -219,6 +232,10 @@ impl RuleSet {
             {
                 let rule = rule.as_object_mut().ok_or("A rule must be an object")?;
                 rule.retain(|_, value| !value.is_null());
+                for (key, value) in &mut *rule {
+                    check_member(key, value)
+                        .ok_or_else(|| format!("A rule has an invalid {key}"))?;
+                }
                 let name = rule
                     .get("name")
                     .and_then(Value::as_str)
@@ -250,33 +267,66 @@ impl RuleSet {
         }
     }
 
-    /// Rules are compared by their hash, since clients spell out different defaults.
-    fn digest(&self) -> [u8; 16] {
-        let mut hash = Md5::new();
-        self.hash(&mut hash);
-        hash.finalize().into()
+    /// The texts that the GUID covers, in its order, each with the name of its member.
+    fn parts(&self) -> Vec<(&'static str, &str)> {
+        let mut parts = Vec::new();
+        for list in RULE_LISTS {
+            for rule in self.list(list) {
+                let text = |key| Some((key, rule[key].as_str().filter(|it| !it.is_empty())?));
+                parts.push((list, ""));
+                parts.extend(
+                    ["name", "doc", "kind", "mode", "type"]
+                        .into_iter()
+                        .filter_map(text),
+                );
+                let tags = rule["tags"].as_array().into_iter().flatten();
+                let tags: BTreeSet<_> = tags.filter_map(Value::as_str).collect();
+                parts.extend(tags.into_iter().map(|it| ("tags", it)));
+                let parameters = rule["params"].as_object().into_iter().flatten();
+                for (key, value) in parameters.collect::<BTreeMap<_, _>>() {
+                    let texts = [key, value.as_str().unwrap_or_default()];
+                    parts.extend(texts.map(|it| ("params", it)));
+                }
+                parts.extend(
+                    ["expr", "onSuccess", "onFailure"]
+                        .into_iter()
+                        .filter_map(text),
+                );
+                let flag = if rule["disabled"] == true {
+                    "\x01"
+                } else {
+                    "\0"
+                };
+                parts.push(("disabled", flag));
+            }
+        }
+        let place = self.0.get("enableAt").and_then(Value::as_str);
+        parts.extend(place.map(|it| ("enableAt", it)));
+        parts
     }
+}
 
-    fn hash(&self, hash: &mut Md5) {
-        hash.update([1]);
-        for rule in RULE_LISTS.iter().flat_map(|it| self.list(it)) {
-            let texts = |keys: &'static [&str]| keys.iter().filter_map(|key| rule[key].as_str());
-            let tags = rule["tags"].as_array().into_iter().flatten();
-            let tags: BTreeSet<_> = tags.filter_map(Value::as_str).collect();
-            let parameters: BTreeMap<_, _> =
-                rule["params"].as_object().into_iter().flatten().collect();
-            let parameters = parameters
-                .into_iter()
-                .flat_map(|(key, value)| [key, value.as_str().unwrap_or_default()]);
-            texts(&["name", "doc", "kind", "mode", "type"])
-                .chain(tags)
-                .chain(parameters)
-                .chain(texts(&["expr", "onSuccess", "onFailure"]))
-                .for_each(|text| hash.update(text));
-            hash.update([u8::from(rule["disabled"] == true)]);
+/// Checks the type of a rule's member, and converts its parameters to strings.
+fn check_member(key: &str, value: &mut Value) -> Option<()> {
+    const MODES: [&str; 6] = [
+        "UPGRADE",
+        "DOWNGRADE",
+        "UPDOWN",
+        "WRITE",
+        "READ",
+        "WRITEREAD",
+    ];
+    let is_valid = match key {
+        "name" | "doc" | "type" | "expr" | "onSuccess" | "onFailure" => value.is_string(),
+        "kind" => matches!(value.as_str()?, "TRANSFORM" | "CONDITION"),
+        "mode" => MODES.contains(&value.as_str()?),
+        "tags" => value.as_array()?.iter().all(Value::is_string),
+        "disabled" => value.is_boolean(),
+        "params" => {
+            *value = json!(texts(&*value).ok()?);
+            true
         }
-        if let Some(place) = self.0.get("enableAt").and_then(Value::as_str) {
-            hash.update(place);
-        }
-    }
+        _ => true,
+    };
+    is_valid.then_some(())
 }

@@ -7,7 +7,13 @@ use serde_json::{Value, json};
 
 use super::{Answer, Caller, Record, Request, Right, Subjects, Unrestricted};
 
-const SUBJECTS: [&str; 4] = ["a-value", "b-value", "secret-value", ":.c:a-value"];
+const SUBJECTS: [&str; 5] = [
+    "a-value",
+    "b-value",
+    "secret-value",
+    ":.c:a-value",
+    ":.c:secret-value",
+];
 
 /// A method, a path and a body.
 type Call = (&'static str, String, String);
@@ -34,10 +40,8 @@ fn call() -> impl Strategy<Value = Call> {
 }
 
 fn answer(subjects: &Subjects, (method, path, body): &Call, caller: &dyn Caller) -> Answer {
-    subjects.answer(
-        &Request::parse(method, path, body.as_bytes()).unwrap(),
-        caller,
-    )
+    Request::parse(method, path, body.as_bytes())
+        .map_or_else(|error| error, |it| subjects.answer(&it, caller))
 }
 
 fn get(subjects: &Subjects, path: &str, caller: &dyn Caller) -> String {
@@ -47,11 +51,35 @@ fn get(subjects: &Subjects, path: &str, caller: &dyn Caller) -> String {
 fn read<'a>(log: impl IntoIterator<Item = &'a Record>) -> Subjects {
     let mut subjects = Subjects::default();
     for record in log {
-        subjects
-            .apply(&record.key, record.value.as_deref(), 0)
-            .unwrap();
+        apply(&mut subjects, record);
     }
     subjects
+}
+
+fn apply(subjects: &mut Subjects, record: &Record) {
+    let applied = subjects.apply(&record.key, record.value.as_deref(), 0);
+    applied.expect("a valid record");
+}
+
+/// Answers a request, and applies its records.
+fn post(subjects: &mut Subjects, path: &str, body: Value) -> Value {
+    let answered = answer(
+        subjects,
+        &("POST", path.to_owned(), body.to_string()),
+        &Unrestricted,
+    );
+    answered.records.iter().for_each(|it| apply(subjects, it));
+    serde_json::from_str(&answered.body).expect("JSON")
+}
+
+/// All versions and settings.
+fn everything(subjects: &Subjects) -> String {
+    let configs = SUBJECTS.map(|it| format!("/config/{it}"));
+    let paths = configs
+        .iter()
+        .map(|it| &**it)
+        .chain(["/schemas?deleted=true"]);
+    paths.map(|it| get(subjects, it, &Unrestricted)).collect()
 }
 
 /// The last record of each key, without tombstones.
@@ -87,7 +115,6 @@ proptest! {
         let (mut log, mut ids) = (Vec::new(), BTreeMap::new());
         for call in &calls {
             let (whole, fresh) = (read(&log), read(compacted(&log)));
-            let everything = |subjects| get(subjects, "/schemas?deleted=true", &Unrestricted);
             prop_assert_eq!(everything(&whole), everything(&fresh));
             let answered = answer(&fresh, call, &Unrestricted);
             prop_assert_eq!(&answered, &answer(&whole, call, &Unrestricted));
@@ -97,6 +124,45 @@ proptest! {
                 prop_assert_eq!(&*ids.entry(id).or_insert(&call.2), &&call.2);
             }
             log.extend(answered.records);
+        }
+    }
+
+    /// The first requests go to a registry that spells its keys differently, and does not save the highest ids.
+    #[test]
+    fn compaction_does_not_undo_changes_after_a_takeover(
+        theirs in prop::collection::vec(call(), 1..30),
+        ours in prop::collection::vec(call(), 1..30),
+    ) {
+        let mut log = Vec::new();
+        for call in &theirs {
+            log.extend(answer(&read(&log), call, &Unrestricted).records);
+        }
+        log.retain(|it| !it.key.starts_with(br#"{"keytype":"NOOP""#));
+        log.iter_mut().for_each(|it| it.key.push(b' '));
+        let taken_over = log.len();
+        for call in &ours {
+            log.extend(answer(&read(&log), call, &Unrestricted).records);
+            let (whole, fresh) = (read(&log), read(compacted(&log)));
+            prop_assert_eq!(everything(&whole), everything(&fresh));
+            prop_assert!(log.len() == taken_over || whole.highest_id(".") == fresh.highest_id("."));
+        }
+    }
+
+    #[test]
+    fn a_repair_supersedes_void_records(calls in prop::collection::vec((call(), any::<bool>()), 1..40)) {
+        let (mut subjects, mut log) = (Subjects::default(), Vec::new());
+        for (call, is_void) in &calls {
+            let before = everything(&subjects);
+            for record in answer(&subjects, call, &Unrestricted).records {
+                if *is_void { subjects.skip_void(&record.key) } else { apply(&mut subjects, &record) }
+                log.push(record);
+            }
+            while let repair @ [_, ..] = &subjects.repair()[..] {
+                repair.iter().for_each(|it| apply(&mut subjects, it));
+                log.extend_from_slice(repair);
+            }
+            prop_assert!(!is_void || everything(&subjects) == before);
+            prop_assert_eq!(everything(&subjects), everything(&read(compacted(&log))));
         }
     }
 
@@ -148,4 +214,83 @@ fn keys_have_the_bytes_of_confluents() {
             r#"{"keytype":"DELETE_SUBJECT","subject":":.c:s","magic":0}"#,
         ]
     );
+}
+
+fn with(members: Value) -> Value {
+    let mut body = json!({"schemaType": "JSON", "schema": "{}"});
+    for (key, value) in members.as_object().into_iter().flatten() {
+        body[key] = value.clone();
+    }
+    body
+}
+
+#[test]
+fn a_text_with_the_guid_of_another_schema_does_not_affect_it() {
+    let subjects = &mut Subjects::default();
+    let value = with(json!({"id": 1, "metadata": {"properties": {"k": "v"}}}));
+    let key = br#"{"keytype":"SCHEMA","subject":"s","version":1,"magic":1}"#;
+    subjects
+        .apply(key, Some(value.to_string().as_bytes()), 0)
+        .unwrap();
+    let check = "/compatibility/subjects/s/versions";
+    assert_eq!(
+        post(subjects, check, with(json!({"schema": "{}\x01kv"})))["error_code"],
+        42201
+    );
+    assert_eq!(
+        post(subjects, check, with(json!({})))["is_compatible"],
+        true
+    );
+    let twin = with(json!({"metadata": {"properties": {"kv": ""}}}));
+    assert_eq!(
+        post(subjects, "/subjects/t/versions", twin)["error_code"],
+        42205
+    );
+}
+
+#[test]
+fn an_unreadable_record_keeps_its_id_and_version() {
+    let subjects = &mut Subjects::default();
+    let key = br#"{"keytype":"SCHEMA","subject":"s","version":4,"magic":1}"#;
+    assert!(
+        subjects
+            .apply(key, Some(br#"{"id":7,"schema":[]}"#), 0)
+            .is_err()
+    );
+    let registered = post(subjects, "/subjects/s/versions", with(json!({})));
+    assert_eq!([&registered["id"], &registered["version"]], [8, 5]);
+}
+
+#[test]
+fn a_repeated_registration_adds_no_version_but_a_changed_rule_does() {
+    let subjects = &mut Subjects::default();
+    let mut register = |members| post(subjects, "/subjects/s/versions", with(members));
+    let numbered = json!({"metadata": {"properties": {"confluent:version": "0"}}});
+    assert_eq!(register(numbered.clone())["version"], 1);
+    assert_eq!(register(numbered)["version"], 1);
+    let ruled = |rule| json!({"ruleSet": {"domainRules": [rule]}});
+    for (parameter, version) in [(json!(1), 2), (json!("1"), 2), (json!(2), 3)] {
+        let rule = json!({"name": "r", "params": {"n": parameter}});
+        assert_eq!(register(ruled(rule))["version"], version);
+    }
+    assert_eq!(
+        register(ruled(json!({"name": "r", "mode": 7})))["error_code"],
+        42210
+    );
+}
+
+#[test]
+fn an_id_is_found_under_an_alias() {
+    let subjects = &mut Subjects::default();
+    post(subjects, "/subjects/real/versions", with(json!({})));
+    let id = crate::wire::SchemaId::Number(1);
+    assert!(subjects.find("other", id).is_none());
+    let call = (
+        "PUT",
+        "/config/other".to_owned(),
+        r#"{"alias": "real"}"#.to_owned(),
+    );
+    let records = answer(subjects, &call, &Unrestricted).records;
+    apply(subjects, &records[0]);
+    assert!(subjects.find("other", id).is_some());
 }

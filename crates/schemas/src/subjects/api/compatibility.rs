@@ -25,6 +25,7 @@ impl Call<'_> {
             },
         };
         let config = self.subjects.config_in_effect(subject);
+        require_supported(&config)?;
         let is_verbose = self.request.flag("verbose");
         let findings = self.draft(subject, body, &config).and_then(|draft| {
             validate(&draft, &config)?;
@@ -120,13 +121,18 @@ impl Call<'_> {
     }
 }
 
-pub(super) fn validate(draft: &Draft, config: &Config) -> Result<()> {
+/// Refuses a setting that another registry has stored, and that would have no effect.
+pub(super) fn require_supported(config: &Config) -> Result<()> {
     if config.flag("validateFields") == Some(true) {
         return Err(Answer::error(
             42205,
             "The subject's config has validateFields, which is not supported. Set it to false.",
         ));
     }
+    Ok(())
+}
+
+pub(super) fn validate(draft: &Draft, config: &Config) -> Result<()> {
     match config.flag("validateNewSchemas") {
         Some(false) => Ok(()),
         _ => draft

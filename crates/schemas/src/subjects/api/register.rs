@@ -5,7 +5,11 @@ use std::{borrow::Cow, sync::Arc};
 use serde_json::json;
 
 use super::{
-    Answer, Call, Result, Right, compatibility::validate, draft::Draft, errors, request::Body,
+    Answer, Call, Result, Right,
+    compatibility::{require_supported, validate},
+    draft::Draft,
+    errors,
+    request::Body,
 };
 use crate::subjects::{
     config::{Config, Mode},
@@ -36,6 +40,16 @@ impl Call<'_> {
         if known.is_none() && extras != draft.extras {
             known = self.find_draft(&wanted, &draft, &extras)?;
         }
+        // A version property gets the next number, so with any other value the request may be a repeat.
+        let mut unnumbered = extras.clone();
+        if known.is_none()
+            && !is_import
+            && let Some(metadata) = &mut unnumbered.metadata
+            && let Some(number) = metadata.properties.remove(VERSION_PROPERTY)
+            && number != self.next_number(subject)?.to_string()
+        {
+            known = self.find_draft(&wanted, &draft, &unnumbered)?;
+        }
         if let Some(version) = known {
             return Ok(self.registered(version, Vec::new())?.stable_if(true));
         }
@@ -46,6 +60,12 @@ impl Call<'_> {
             (true, None) => return Err(errors::wrong_mode(subject, "is not in read-write mode")),
             (false, Some(_)) => return Err(errors::wrong_mode(subject, "is not in import mode")),
         };
+        let mut namesakes = self.subjects.uses_of_guid(version.stored.guid);
+        if namesakes.any(|it| !is_same(&it.stored, &version.stored)) {
+            return Err(errors::not_permitted(
+                "Another schema has the same GUID. Change this one's text or metadata.",
+            ));
+        }
         self.registered(&version, self.records_of(&version))
     }
 
@@ -79,10 +99,8 @@ impl Call<'_> {
     }
 
     fn next_number(&self, subject: &Name) -> Result<i32> {
-        let highest = self
-            .select(subject, None, |_| true)
-            .map_or(0, |it| it.number);
-        highest
+        self.subjects
+            .highest_number(subject)
             .checked_add(1)
             .ok_or_else(|| errors::not_permitted("The subject has used the highest version number"))
     }
@@ -95,6 +113,7 @@ impl Call<'_> {
         live: &[&Version],
         config: &Config,
     ) -> Result<Version> {
+        require_supported(config)?;
         validate(&draft, config)?;
         let number = self.next_number(subject)?;
         if !matches!(body.version, 0 | -1) && body.version != number {
@@ -167,6 +186,12 @@ impl Call<'_> {
         } else {
             self.next_number(subject)?
         };
+        if let Some(old) = self.subjects.version(&(Name::clone(subject), number))
+            && !is_same(&old.stored, &stored)
+            && self.subjects.referrers(old).next().is_some()
+        {
+            return Err(errors::referenced(old));
+        }
         Ok(new_version(subject, number, id, stored))
     }
 
@@ -232,6 +257,7 @@ fn is_same(a: &Stored, b: &Stored) -> bool {
         && a.text == b.text
         && a.references == b.references
         && a.extras.metadata == b.extras.metadata
+        && a.extras.has_rules_of(&b.extras)
 }
 
 fn new_version(subject: &Name, number: i32, id: i32, stored: Stored) -> Version {

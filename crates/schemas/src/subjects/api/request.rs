@@ -10,7 +10,7 @@ use crate::{
     subjects::{
         config::Mode,
         name::{self, ANY_CONTEXT, DEFAULT_CONTEXT, GLOBAL, Name},
-        stored::{Metadata, Reference, RuleSet, or_empty},
+        stored::{Metadata, Reference, RuleSet, number, or_empty},
     },
     wire::Guid,
 };
@@ -74,7 +74,7 @@ pub(super) struct Body {
     pub(super) metadata: Option<Box<Metadata>>,
     pub(super) rule_set: Option<Box<RuleSet>>,
     /// 0 if the request names none, and -1 for the next one.
-    #[serde(deserialize_with = "or_empty")]
+    #[serde(deserialize_with = "number")]
     pub(super) version: i32,
     pub(super) id: Option<i32>,
     #[serde(deserialize_with = "or_empty")]

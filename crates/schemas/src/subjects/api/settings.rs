@@ -160,6 +160,7 @@ impl Call<'_> {
 fn checked<'a>(scope: &str, key: &'a str, value: &Value) -> Result<Option<(&'a str, Value)>> {
     let malformed = || Answer::error(400, &format!("The value of {key} has the wrong type"));
     let text = || value.as_str().ok_or_else(malformed);
+    let flag = value.as_bool().or_else(|| value.as_str()?.parse().ok());
     let checked = |check: &dyn Fn() -> Result<Value>| {
         if value.is_null() {
             Ok(Value::Null)
@@ -176,11 +177,11 @@ fn checked<'a>(scope: &str, key: &'a str, value: &Value) -> Result<Option<(&'a s
                 "Invalid compatibility policy. Valid values are strict and lenient",
             )),
         }),
-        "validateFields" | "validateRules" if *value == true => {
+        "validateFields" | "validateRules" if flag == Some(true) => {
             Err(errors::not_permitted(&format!("{key} is not supported")))
         }
         "normalize" | "validateFields" | "validateRules" | "validateNewSchemas" => {
-            checked(&|| value.as_bool().map(Value::from).ok_or_else(malformed))
+            checked(&|| flag.map(Value::from).ok_or_else(malformed))
         }
         "alias" => checked(&|| match text()? {
             "" => Ok(Value::Null),
