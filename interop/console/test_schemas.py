@@ -94,6 +94,7 @@ def test_three_formats_are_written_read_and_searched(page: Page, own: OwnConsole
     screenshot(page, "schemas-records")
     page.goto("/topics/mixed/records?from=beginning&kind=json&q=size>2")
     expect(cells(page, "offset")).to_have_text(["0", "2"])
+    assert "--decode" in page.content()
     screenshot(page, "schemas-search")
     follow(page, "shop.Parcel · Avro · id 2")
     expect(page.locator("h1")).to_have_text("parcels-value")
@@ -147,6 +148,7 @@ def test_subjects_differences_and_topics(page: Page, screenshot: Screenshot) -> 
     screenshot(page, "schemas-usage")
     page.goto("/topics/archive/schemas")
     expect(page.locator("#latest")).to_contain_text("parcels-value, version 1")
+    expect(page.locator("#validation .badge")).to_have_text(["Off"] * 4)
     screenshot(page, "schemas-topic")
     page.set_viewport_size({"width": 390, "height": 800})
     assert not overflows(page)
@@ -172,6 +174,8 @@ def test_a_draft_is_checked_and_registered(page: Page, own: OwnConsole, screensh
     screenshot(page, "schemas-register")
     assert "Registered schema" in confirm(page)
     expect(page.get_by_role("heading", name="Version 2")).to_be_visible()
+    register(own.cluster, ":.other:twin", avro(CITY))
+    assert "The subject is new" in post(page, "/schemas/check", subject="twin", format="AVRO", schema=avro(CITY)).text()
 
 
 def test_an_external_registry_may_be_read_only_or_away(
@@ -213,6 +217,7 @@ def test_each_user_has_the_rights_of_the_acls(
         draft = {"subject": "parcels-value", "format": "AVRO", "schema": avro(CITY, doc="By Alice")}
         assert "Compatible." in post(page, "/schemas/check", **draft).text()
         assert post(page, "/schemas/register", **draft).status == 403
+        assert post(page, "/schemas/check", **draft, references=f"Secret={secret}@1").status == 403
         page.close()
 
     page = visit(secure, "admin")

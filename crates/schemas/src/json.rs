@@ -23,7 +23,7 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-use serde_json::Value;
+use serde_json::{Value, value::RawValue};
 
 use self::{
     graph::Graph,
@@ -84,6 +84,10 @@ impl Parsed for JsonSchema {
         Ok(Json::parse(&self.text)?.print(Order::Sorted))
     }
 
+    fn resolve(&self) -> Result<(), SchemaError> {
+        self.graph().map(drop)
+    }
+
     fn formatted(&self, _format: &str) -> Result<Option<String>, SchemaError> {
         Ok(None)
     }
@@ -117,10 +121,16 @@ impl Parsed for JsonSchema {
         data::parse(data)
     }
 
+    fn decode_to_text(&self, _message: &[i32], data: &[u8]) -> Result<String, DataError> {
+        let value: &RawValue = serde_json::from_slice(data)
+            .map_err(|error| DataError::new(format!("Invalid JSON: {error}")))?;
+        Ok(data::compact(value.get()))
+    }
+
     fn encode(&self, message: &[i32], json: &str) -> Result<Vec<u8>, DataError> {
         // The text is checked before it is compacted, since `1 2` must not become `12`.
         self.check(message, json.as_bytes())?;
-        Ok(data::compact(json))
+        Ok(data::compact(json).into_bytes())
     }
 }
 

@@ -178,6 +178,10 @@ impl Parsed for Protobuf {
         normalize::normalize(&self.file, &self.linked()?.model).map(drop)
     }
 
+    fn resolve(&self) -> Result<(), SchemaError> {
+        self.linked().map(drop)
+    }
+
     fn text(&self) -> &str {
         &self.text
     }

@@ -70,6 +70,9 @@ pub enum Policy {
 /// The operations of one format. [`Schema`] documents them.
 pub(crate) trait Parsed: fmt::Debug + Send + Sync + std::any::Any {
     fn validate(&self) -> Result<(), SchemaError>;
+    fn resolve(&self) -> Result<(), SchemaError> {
+        Ok(())
+    }
     fn text(&self) -> &str;
     fn normalized(&self) -> Result<String, SchemaError>;
     fn formatted(&self, format: &str) -> Result<Option<String>, SchemaError>;
@@ -85,6 +88,9 @@ pub(crate) trait Parsed: fmt::Debug + Send + Sync + std::any::Any {
     ) -> Result<Vec<String>, SchemaError>;
     fn check(&self, message: &[i32], data: &[u8]) -> Result<(), DataError>;
     fn decode(&self, message: &[i32], data: &[u8]) -> Result<Value, DataError>;
+    fn decode_to_text(&self, message: &[i32], data: &[u8]) -> Result<String, DataError> {
+        Ok(self.decode(message, data)?.to_string())
+    }
     fn encode(&self, message: &[i32], json: &str) -> Result<Vec<u8>, DataError>;
 }
 
@@ -132,6 +138,11 @@ impl Schema {
     /// Checks what a registry requires of a new schema, such as the types of Avro's defaults.
     pub fn validate(&self) -> Result<(), SchemaError> {
         self.parsed.validate()
+    }
+
+    /// Checks that the schema can be applied to data. A registry may have stored one that cannot.
+    pub fn resolve(&self) -> Result<(), SchemaError> {
+        self.parsed.resolve()
     }
 
     /// The text as Confluent's registry prints and stores it.
@@ -186,6 +197,11 @@ impl Schema {
     /// Converts `data`, without a prefix, to the JSON that Confluent's console consumers print.
     pub fn decode(&self, message: &[i32], data: &[u8]) -> Result<Value, DataError> {
         self.parsed.decode(message, data)
+    }
+
+    /// Like [`Self::decode`], as compact text. The numbers of a JSON record keep all their digits.
+    pub fn decode_to_text(&self, message: &[i32], data: &[u8]) -> Result<String, DataError> {
+        self.parsed.decode_to_text(message, data)
     }
 
     /// Converts JSON to data without a prefix. It accepts everything that [`Self::decode`] returns.

@@ -125,6 +125,7 @@ fn an_import_keeps_ids_and_stops_at_conflicts() {
         echo 'syntax = "proto3"; import "z.proto"; message A { Z z = 1; }' | ottla schemas register a - --reference z.proto=z
         echo '"int"' | ottla schemas register n -; echo '"long"' | ottla schemas register n -
         echo '"string"' | ottla schemas register :.other:s -
+        echo '"null"' | ottla schemas register gone -; ottla schemas delete gone; ottla schemas delete gone --permanent
         ottla schemas delete n --version 1
         ottla schemas config z --compatibility none --mode readonly --set normalize=true"#;
     source.shell(script).ok();
@@ -142,6 +143,22 @@ fn an_import_keeps_ids_and_stops_at_conflicts() {
 
     let register = |subject| format!(r#"echo '"{subject}"' | ottla schemas register {subject} -"#);
     source.shell(&register("float")).ok();
+    for (setting, conflict) in [
+        (
+            "float --set alias=n",
+            "float is an alias of n in the target",
+        ),
+        ("--mode readonly_override", "is READONLY_OVERRIDE"),
+    ] {
+        target
+            .shell(&format!("ottla schemas config {setting}"))
+            .ok();
+        target.fails(&format!("{import} --execute"), 3, conflict);
+    }
+    target.fails("ottla schemas delete float", 1, "float is an alias of n");
+    target
+        .shell("ottla schemas config --mode readwrite; ottla schemas config float --reset")
+        .ok();
     target.shell(&register("bytes")).ok();
     let before = export(&target);
     target.fails(&format!("{import} --execute"), 3, "another schema of bytes");

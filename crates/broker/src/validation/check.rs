@@ -140,7 +140,15 @@ impl<L: Lookup> PartCheck<'_, L> {
         if self.rule.strategy == Some(SubjectStrategy::Topic) && !self.rule.checks_data {
             return Ok(None);
         }
-        self.lookup.schema(&stored).map(Some).map_err(|error| {
+        let schema = self.lookup.schema(&stored);
+        let schema = schema.and_then(|it| {
+            if self.rule.checks_data {
+                it.resolve().map(|()| it)
+            } else {
+                Ok(it)
+            }
+        });
+        schema.map(Some).map_err(|error| {
             SchemaFault::Unchecked(format!("The schema {id} cannot be parsed: {error}"))
         })
     }

@@ -173,7 +173,11 @@ impl Sending<'_> {
         let key = encode(Part::Key, keys, record.key)?;
         let value = encode(Part::Value, values, record.value)?;
         let mut headers = record.headers();
-        for (part, bytes) in [(Part::Key, &key), (Part::Value, &value)] {
+        for (part, encoder, bytes) in [(Part::Key, keys, &key), (Part::Value, values, &value)] {
+            // A reader would prefer such a header to the id that this record gets.
+            if matches!(encoder, Encoder::Schema { .. }) {
+                headers.retain(|it| it.key != part.header().as_bytes());
+            }
             headers.extend(bytes.header.as_deref().map(|id| Header {
                 key: part.header().as_bytes(),
                 value: Some(id),

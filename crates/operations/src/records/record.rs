@@ -5,6 +5,7 @@ use std::ops::Range;
 use base64::{Engine, engine::general_purpose::STANDARD};
 use ottla_client::{RecordView, TimestampType};
 use ottla_types::{Saturate, text::Escaped};
+use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 
 use crate::schemas::{Decoded, Decoding, SchemaId};
@@ -227,7 +228,7 @@ impl Record {
         let headers = content.headers.iter().map(|(name, value)| {
             json!({"key": lossless(Some(name)), "value": lossless(value.as_deref())})
         });
-        let mut document = json!({
+        let document = json!({
             "topic": topic,
             "partition": self.partition,
             "offset": self.offset,
@@ -238,22 +239,31 @@ impl Record {
             "value": lossless(content.value.as_deref()),
             "headers": headers.collect::<Value>(),
         });
+        let mut text = document.to_string();
         for (name, decoding) in [
             ("decodedKey", &self.decoded_key),
             ("decodedValue", &self.decoded_value),
         ] {
             match decoding {
-                Some(Ok(decoded)) => document[name] = decoded_json(decoded),
-                Some(Err(error)) => document[name] = json!({"error": error.to_string()}),
+                Some(Ok(decoded)) => add_member(&mut text, name, decoded_json(decoded)),
+                Some(Err(error)) => {
+                    add_member(&mut text, name, json!({"error": error.to_string()}))
+                }
                 None => {}
             }
         }
         // The escapes are those of JSON, and keep a record from acting on a terminal.
-        format!("{}\n", Escaped(document))
+        format!("{}\n", Escaped(text))
     }
 }
 
-fn decoded_json(decoded: &Decoded) -> Value {
+/// Extends the text of an object that is not empty. A `Value` would round the numbers in `json`.
+fn add_member(object: &mut String, name: &str, json: impl std::fmt::Display) {
+    object.pop();
+    object.push_str(&format!(",\"{name}\":{json}}}"));
+}
+
+fn decoded_json(decoded: &Decoded) -> String {
     let mut document = json!({"format": decoded.reading.name()});
     if let Some(schema) = &decoded.schema {
         document["format"] = schema.format.name().to_lowercase().into();
@@ -262,9 +272,12 @@ fn decoded_json(decoded: &Decoded) -> Value {
             guid => document["schemaGuid"] = guid.to_string().into(),
         }
     }
-    let json = (decoded.is_json()).then(|| serde_json::from_str(&decoded.text).ok());
-    document["data"] = json.flatten().unwrap_or_else(|| json!(decoded.text));
-    document
+    let mut text = document.to_string();
+    match decoded.is_json() && serde_json::from_str::<IgnoredAny>(&decoded.text).is_ok() {
+        true => add_member(&mut text, "data", &decoded.text),
+        false => add_member(&mut text, "data", json!(decoded.text)),
+    }
+    text
 }
 
 fn lossless(bytes: Option<&[u8]>) -> Value {

@@ -92,6 +92,18 @@ impl RegistryClient {
         .await
     }
 
+    /// The highest id that the context of `entry` has given out. `None` if the registry does not say.
+    pub(super) async fn highest_id(&self, entry: &Entry) -> Result<Option<i32>> {
+        #[derive(Deserialize)]
+        #[serde(rename_all = "camelCase")]
+        struct Answer {
+            max_id: Option<i32>,
+        }
+        let query = subject_query(Some(&entry.subject));
+        let path = format!("/schemas/ids/{}{query}&fetchMaxId=true", entry.id);
+        Ok(optional(self.get::<Answer>(path).await)?.and_then(|it| it.max_id))
+    }
+
     /// The ids of the schema with a GUID, each with its context in the form `:.name:`.
     pub async fn ids_of(&self, guid: super::Guid) -> Result<Vec<(String, i32)>> {
         #[derive(Deserialize)]

@@ -131,8 +131,8 @@ impl LoadedSchema {
         let malformed =
             |error| DecodeError::data(format!("The data does not fit schema {}: {error}", self.id));
         let (path, data) = framed.content(format).map_err(malformed)?;
-        let value = self.schema.decode(&path, data).map_err(malformed)?;
-        let mut decoded = Decoded::new(Reading::Schema, value.to_string());
+        let text = self.schema.decode_to_text(&path, data).map_err(malformed)?;
+        let mut decoded = Decoded::new(Reading::Schema, text);
         decoded.schema = Some(SchemaUse {
             id: framed.id(),
             format,

@@ -167,6 +167,16 @@ pub struct Config {
     pub others: Map<String, Value>,
 }
 
+impl Config {
+    /// The subject that requests for this one go to.
+    pub fn alias(&self) -> Option<&str> {
+        self.others
+            .get("alias")?
+            .as_str()
+            .filter(|it| !it.is_empty())
+    }
+}
+
 /// The prefix `:.context:` of a qualified subject; empty for the default context.
 pub(super) fn context_of(subject: &str) -> &str {
     let end = subject.strip_prefix(":.").and_then(|rest| rest.find(':'));

@@ -10,14 +10,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    Config, Entry, RegistryClient, RegistryError, Snapshot,
+    Config, Definition, Entry, Format, RegistryClient, RegistryError, Snapshot,
     client::optional,
     entry::{context_of, qualified},
     references::parse,
-    snapshot::{Settings, read_settings, read_versions},
+    snapshot::{Settings, read_highest_ids, read_settings, read_versions},
 };
 
 const IMPORT: &str = "IMPORT";
+/// The subject that holds an id for a moment, so that the registry continues above it.
+const PLACEHOLDER: &str = "ottla-reserved-id";
 
 type Name<'a> = (&'a str, i32);
 type Versions<'a> = BTreeMap<Name<'a>, &'a Entry>;
@@ -30,6 +32,8 @@ pub struct ImportPlan<'a> {
     pub additions: Vec<&'a Entry>,
     /// The versions to soft-delete, each before those that it refers to.
     pub deletions: Vec<&'a Entry>,
+    /// The ids of permanently deleted schemas above which the registry must continue, each with the prefix of its context.
+    pub reservations: Vec<(String, i32)>,
     /// The configs to replace, by scope.
     pub configs: Vec<(Option<String>, Config)>,
     /// The modes that differ, by scope. `None` removes the mode.
@@ -70,13 +74,19 @@ impl<'a> ImportPlan<'a> {
             }
         }
         plan.deletions.reverse();
+        plan.compare_highest_ids(source, &existing, target).await?;
         plan.compare_settings(source, target).await?;
+        plan.find_overrides(target).await?;
         Ok(plan)
     }
 
     /// The number of changes.
     pub const fn changes(&self) -> usize {
-        self.additions.len() + self.deletions.len() + self.configs.len() + self.modes.len()
+        self.additions.len()
+            + self.deletions.len()
+            + self.reservations.len()
+            + self.configs.len()
+            + self.modes.len()
     }
 
     /// Makes the changes, unless there are conflicts. `progress` is called after each version.
@@ -102,6 +112,10 @@ impl<'a> ImportPlan<'a> {
         for entry in &self.deletions {
             let deleted = target.delete_version(&entry.subject, entry.version, false);
             deleted.await.map_err(about(entry))?;
+        }
+        for (context, id) in &self.reservations {
+            let reserved = reserve(target, context, *id).await;
+            reserved.map_err(|error| error.during(format_args!("Reserving the id {id}")))?;
         }
         for (scope, config) in &self.configs {
             let scope = scope.as_deref();
@@ -219,6 +233,54 @@ impl<'a> ImportPlan<'a> {
         Ok(())
     }
 
+    async fn compare_highest_ids(
+        &mut self,
+        source: &Snapshot,
+        existing: &[Entry],
+        target: &RegistryClient,
+    ) -> Result<(), RegistryError> {
+        let own = read_highest_ids(target, existing).await?;
+        for (context, &id) in &source.highest_ids {
+            let has_id = |it: &Entry| it.id == id && context_of(&it.subject) == context;
+            let is_missing = own.get(context) < Some(&id) && !source.versions.iter().any(has_id);
+            let placeholder = format!("{context}{PLACEHOLDER}");
+            if is_missing
+                || existing
+                    .iter()
+                    .any(|it| has_id(it) && it.subject == placeholder)
+            {
+                self.reservations.push((context.clone(), id));
+            }
+        }
+        Ok(())
+    }
+
+    /// Finds the contexts that must change, and in which the mode of a subject has no effect.
+    async fn find_overrides(&mut self, target: &RegistryClient) -> Result<(), RegistryError> {
+        let subjects = self
+            .additions
+            .iter()
+            .chain(&self.deletions)
+            .map(|it| &*it.subject);
+        let configured = self
+            .configs
+            .iter()
+            .map(|it| it.0.as_deref().unwrap_or_default());
+        let reserved = self.reservations.iter().map(|it| &*it.0);
+        for context in
+            BTreeSet::from_iter(subjects.chain(configured).chain(reserved).map(context_of))
+        {
+            let scope = Some(context).filter(|it| !it.is_empty());
+            if target.mode(scope).await? == "READONLY_OVERRIDE" {
+                self.conflicts.push(format!(
+                    "The mode of {} in the target is READONLY_OVERRIDE. Change it first.",
+                    scope.unwrap_or("the registry")
+                ));
+            }
+        }
+        Ok(())
+    }
+
     async fn compare_settings(
         &mut self,
         source: &Snapshot,
@@ -227,12 +289,20 @@ impl<'a> ImportPlan<'a> {
         let wanted = BTreeMap::from_iter(source.settings.iter().map(|it| (&it.scope, it)));
         let subjects = source.versions.iter().map(|it| Some(it.subject.clone()));
         let scopes = subjects.chain(source.settings.iter().map(|it| it.scope.clone()));
+        let changed = self.additions.iter().chain(&self.deletions);
+        let changed = BTreeSet::from_iter(changed.map(|it| it.subject.clone()));
         for own in read_settings(target, scopes.collect()).await? {
             let Settings {
                 scope,
                 config,
                 mode,
             } = own;
+            if let Some(subject) = scope.as_ref().filter(|it| changed.contains(*it))
+                && let Some(alias) = config.as_ref().and_then(Config::alias)
+            {
+                self.conflicts
+                    .push(format!("{subject} is an alias of {alias} in the target."));
+            }
             let wanted = wanted.get(&scope);
             if let Some(new) = wanted.and_then(|it| it.config.as_ref())
                 && Some(new) != config.as_ref()
@@ -255,6 +325,26 @@ impl<'a> ImportPlan<'a> {
         self.conflicts
             .push(format!("Version {version} of {subject} {predicate}."));
     }
+}
+
+/// Makes a context continue above `id`. The API has no call for that, so a schema with this id is imported and deleted.
+async fn reserve(target: &RegistryClient, context: &str, id: i32) -> Result<(), RegistryError> {
+    let subject = format!("{context}{PLACEHOLDER}");
+    let text = format!(r#"{{"type":"fixed","name":"ReservedId{id}","size":1}}"#);
+    target.set_mode(Some(&subject), IMPORT, true).await?;
+    let entry = Entry {
+        subject: subject.clone(),
+        version: 1,
+        id,
+        guid: None,
+        definition: Definition::new(Format::Avro, &text, Vec::new()),
+        timestamp: None,
+        deleted: false,
+    };
+    target.import(&entry).await?;
+    target.delete_subject(&subject, false).await?;
+    target.delete_subject(&subject, true).await?;
+    optional(target.delete_mode(&subject).await).map(drop)
 }
 
 /// Whether two versions have the same schema. A registry prints the text that it is given in its own way.

@@ -84,12 +84,24 @@ impl Reading {
     /// `None` if `text` is no such value, or the reading is another one.
     pub fn encode(self, text: &str) -> Option<Vec<u8>> {
         let text = text.trim();
+        // A number beyond the range is parsed as infinity.
+        let is_meant = |it: f64| it.is_finite() || !text.contains(|c: char| c.is_ascii_digit());
         Some(match self {
             Self::Short => text.parse::<i16>().ok()?.to_be_bytes().into(),
             Self::Int => text.parse::<i32>().ok()?.to_be_bytes().into(),
             Self::Long => text.parse::<i64>().ok()?.to_be_bytes().into(),
-            Self::Float => text.parse::<f32>().ok()?.to_be_bytes().into(),
-            Self::Double => text.parse::<f64>().ok()?.to_be_bytes().into(),
+            Self::Float => text
+                .parse::<f32>()
+                .ok()
+                .filter(|it| is_meant((*it).into()))?
+                .to_be_bytes()
+                .into(),
+            Self::Double => text
+                .parse::<f64>()
+                .ok()
+                .filter(|it| is_meant(*it))?
+                .to_be_bytes()
+                .into(),
             Self::Uuid => Self::Hex.encode(&Guid::parse(text)?.to_string().replace('-', ""))?,
             Self::Hex => {
                 let digit = |byte: u8| u8::try_from(char::from(byte).to_digit(16)?).ok();

@@ -1,11 +1,13 @@
 //! The whole content of a registry, as far as its API shows it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use serde::{Deserialize, Serialize};
 
-use super::{Config, Entry, RegistryClient, RegistryError, Version, client::optional};
+use super::{
+    Config, Entry, RegistryClient, RegistryError, Version, client::optional, entry::context_of,
+};
 
 /// The number of calls that are in flight at once.
 const CONCURRENCY: usize = 8;
@@ -34,6 +36,9 @@ pub struct Snapshot {
     format: String,
     pub(super) settings: Vec<Settings>,
     pub(super) versions: Vec<Entry>,
+    /// The highest id of each context. It may be that of a permanently deleted schema, which records still name.
+    #[serde(default, rename = "highestIds")]
+    pub(super) highest_ids: BTreeMap<String, i32>,
 }
 
 impl Snapshot {
@@ -52,6 +57,7 @@ impl Snapshot {
         Ok(Self {
             format: FORMAT.to_owned(),
             settings,
+            highest_ids: read_highest_ids(client, &versions).await?,
             versions,
         })
     }
@@ -101,6 +107,22 @@ pub(super) async fn read_versions(client: &RegistryClient) -> Result<Vec<Entry>,
         versions.map_err(|error| error.during(format_args!("Reading {subject}")))
     });
     read.buffered(CONCURRENCY).try_concat().await
+}
+
+/// The highest id of each context that has one of `versions`, by the prefix of its subjects.
+pub(super) async fn read_highest_ids(
+    client: &RegistryClient,
+    versions: &[Entry],
+) -> Result<BTreeMap<String, i32>, RegistryError> {
+    let mut ordered = Vec::from_iter(versions);
+    ordered.sort_by_key(|it| it.id);
+    let newest = BTreeMap::from_iter(ordered.iter().map(|it| (context_of(&it.subject), it)));
+    let mut ids = BTreeMap::new();
+    for (context, entry) in newest {
+        let id = client.highest_id(entry).await?.unwrap_or_default();
+        ids.insert(context.to_owned(), id.max(entry.id));
+    }
+    Ok(ids)
 }
 
 async fn read_subject(client: &RegistryClient, subject: &str) -> Result<Vec<Entry>, RegistryError> {

@@ -61,7 +61,7 @@ impl<'a, const BUILD: bool> Reader<'a, BUILD> {
             Kind::Boolean => self.boolean(),
             Kind::Int => self.int().map(Value::from),
             Kind::Long => self.long().map(Value::from),
-            Kind::Float => Ok(Self::real(f32::from_le_bytes(self.array()?).into())),
+            Kind::Float => Ok(Self::float(f32::from_le_bytes(self.array()?))),
             Kind::Double => Ok(Self::real(f64::from_le_bytes(self.array()?))),
             Kind::Bytes => self.length().and_then(|length| self.bytes(length)),
             Kind::Fixed(size) => self.bytes(*size),
@@ -181,6 +181,17 @@ impl<'a, const BUILD: bool> Reader<'a, BUILD> {
             [byte @ (0 | 1)] => Ok(Value::Bool(byte == 1)),
             [byte] => Err(Fault::new(format!("the byte {byte} is not a boolean"))),
         }
+    }
+
+    /// A float with its shortest digits, such as 19.99 for 19.989999771118164.
+    fn float(number: f32) -> Value {
+        #[expect(
+            clippy::cast_possible_truncation,
+            reason = "this is how the value is encoded again"
+        )]
+        let is_same = |it: &f64| (*it as f32).to_bits() == number.to_bits();
+        let short = BUILD.then(|| format!("{number:e}").parse().ok()).flatten();
+        Self::real(short.filter(is_same).unwrap_or_else(|| number.into()))
     }
 
     fn real(number: f64) -> Value {

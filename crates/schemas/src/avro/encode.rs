@@ -14,6 +14,12 @@ use super::{
 use crate::DataError;
 
 pub(super) fn encode(graph: &Graph, json: &str) -> Result<Vec<u8>, DataError> {
+    // The library would replace an object with such a member by the member's value.
+    if json.contains("\"$serde_json::private::") {
+        return Err(DataError::new(
+            "Strings that start with $serde_json::private:: are not supported",
+        ));
+    }
     let value: Value = serde_json::from_str(json)
         .map_err(|error| DataError::new(format!("The value is not JSON: {error}")))?;
     // Confluent's serializers write no length if the whole schema is `bytes`.

@@ -21,14 +21,14 @@ pub(super) fn parse(data: &[u8]) -> Result<Value, DataError> {
 }
 
 /// Removes the white space from valid JSON. Numbers keep their digits.
-pub(super) fn compact(json: &str) -> Vec<u8> {
+pub(super) fn compact(json: &str) -> String {
     let (mut quoted, mut escaped) = (false, false);
-    let keep = |byte: &u8| {
-        quoted ^= *byte == b'"' && !escaped;
-        escaped = *byte == b'\\' && !escaped;
-        quoted || !byte.is_ascii_whitespace()
+    let keep = |character: &char| {
+        quoted ^= *character == '"' && !escaped;
+        escaped = *character == '\\' && !escaped;
+        quoted || !character.is_ascii_whitespace()
     };
-    json.bytes().filter(keep).collect()
+    json.chars().filter(keep).collect()
 }
 
 /// A text that two values share exactly if JSON Schema counts them as equal: 1 equals 1.0, and members have no order.
@@ -162,7 +162,13 @@ impl<'de> Visitor<'de> for Reader<'_> {
         self.check_depth()?;
         let mut members = Map::new();
         while let Some(name) = access.next_key()? {
-            members.insert(name, access.next_value_seed(self.inner())?);
+            // Parsers disagree on which of the values counts.
+            if members
+                .insert(name, access.next_value_seed(self.inner())?)
+                .is_some()
+            {
+                return Err(A::Error::custom("a member's name is repeated"));
+            }
         }
         Ok(Value::Object(members))
     }

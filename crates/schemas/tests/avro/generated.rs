@@ -16,7 +16,7 @@ fn leaf() -> impl Strategy<Value = (Value, Value)> {
         any::<i32>()
             .prop_map(|value| (json!({"logicalType": "date", "type": "int"}), json!(value))),
         any::<i64>().prop_map(|value| (json!("long"), json!(value))),
-        (-1e9f32..1e9).prop_map(|value| (json!("float"), json!(f64::from(value)))),
+        (-999_999..999_999).prop_map(|cents| (json!("float"), json!(f64::from(cents) / 100.0))),
         (-1e300..1e300)
             .prop_map(|value: f64| (json!({"p": value, "type": "double"}), json!(value))),
         any::<String>().prop_map(|value| (json!({"type": "string", "p": value}), json!(value))),

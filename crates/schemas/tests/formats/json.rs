@@ -163,3 +163,13 @@ proptest! {
         prop_assert_eq!(error_types(&schema, &normal, Policy::Strict), "");
     }
 }
+
+#[test]
+fn a_record_is_shown_with_its_own_digits_and_is_invalid_with_a_repeated_member() {
+    let schema = Schema::parse(Format::Json, "{}", &[]).unwrap();
+    let data = br#"{"n": 1.000000000000000001, "n": "a b"}"#;
+    let text = schema.decode_to_text(&[], data).unwrap();
+    assert_eq!(text, r#"{"n":1.000000000000000001,"n":"a b"}"#);
+    assert!(schema.check(&[], data).is_err());
+    assert!(schema.decode_to_text(&[], b"1 2").is_err());
+}

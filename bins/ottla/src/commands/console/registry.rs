@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ottla_config::Properties;
-use ottla_operations::schemas::{HttpTransport, URL_PROPERTY};
+use ottla_operations::schemas::{HttpTransport, URL_PROPERTY, is_registry_property};
 
 use super::Arguments;
 
@@ -30,7 +30,16 @@ pub(super) fn transport(
         }
         (Some(urls), _) | (None, Some(urls)) => urls,
     };
+    let is_other = in_file.is_some_and(|it| it.trim_end_matches('/') != urls.trim_end_matches('/'));
+    let is_dropped = |key: &str| is_other && key != URL_PROPERTY && is_registry_property(key);
+    if file.iter().any(|(key, _)| is_dropped(key)) {
+        warnings.push(
+            "The file names another schema registry, so its settings for it are not used"
+                .to_owned(),
+        );
+    }
     let (used, withheld): (BTreeMap<_, _>, _) = (file.iter())
+        .filter(|(key, _)| !is_dropped(key))
         .map(|(key, value)| (key.to_owned(), value.to_owned()))
         .partition(|(key, _)| lends || !is_credential(key));
     if !withheld.is_empty() {
@@ -76,6 +85,8 @@ mod tests {
             let (withheld, lent) = (outcome(&[], file)?, outcome(&flag, file)?);
             assert_eq!((withheld.0.contains("Basic("), withheld.1), (false, 1));
             assert_eq!((lent.0.contains("Basic("), lent.1), (true, 0));
+            let other = outcome(&[flag[0], "--schema-registry=http://localhost:2"], file)?;
+            assert!(!other.0.contains("Basic("), "{other:?}");
         }
         assert!(outcome(&flag, "").is_err());
         Ok(())

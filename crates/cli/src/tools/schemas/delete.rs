@@ -1,6 +1,6 @@
 //! `ottla schemas delete`.
 
-use ottla_operations::schemas::RegistryError;
+use ottla_operations::schemas::{Config, RegistryError};
 use ottla_types::text::{Escaped, joined};
 use serde_json::json;
 
@@ -9,6 +9,18 @@ use crate::java::exception::Exception;
 
 pub(super) async fn run(delete: &Delete, session: &Session<'_>) -> Result<(), Exception> {
     let (client, subject, permanent) = (&session.client, &*delete.subject, delete.permanent);
+    let config = match client.own_config(Some(subject)).await {
+        // Other registries grant the right to delete without that to read settings.
+        Err(error) if error.status() == Some(403) => None,
+        config => config?,
+    };
+    if let Some(alias) = config.as_ref().and_then(Config::alias) {
+        return Err(Exception::kafka(format!(
+            "{} is an alias of {}. Name that subject to delete it, or remove the alias with `ottla schemas config --reset`.",
+            Escaped(subject),
+            Escaped(alias)
+        )));
+    }
     let versions = match delete.version {
         Some(version) => {
             (client.delete_version(subject, version, permanent).await).map(|()| vec![version])

@@ -130,6 +130,13 @@ fn changes(plan: &ImportPlan<'_>, is_executed: bool) -> Vec<String> {
             ));
         }
     }
+    for (context, id) in &plan.reservations {
+        let place = if context.is_empty() { "" } else { " in " };
+        let verb = verb("reserve", "reserved");
+        lines.push(format!(
+            "{verb} the ids up to {id}{place}{context}, which the source has used"
+        ));
+    }
     // The settings of the registry affect other subjects too, so they are spelled out.
     for (_, config) in plan.configs.iter().filter(|it| it.0.is_none()) {
         lines.push(format!("set the registry's config to {}", json!(config)));
@@ -160,12 +167,15 @@ fn document(plan: &ImportPlan<'_>, is_executed: bool) -> Value {
     };
     let configs = (plan.configs.iter()).map(|(scope, it)| json!({"scope": scope, "config": it}));
     let modes = (plan.modes.iter()).map(|(scope, it)| json!({"scope": scope, "mode": it}));
+    let reservations =
+        (plan.reservations.iter()).map(|(context, id)| json!({"context": context, "id": id}));
     json!({
         "executed": is_executed,
         "present": plan.present,
         "additions": names(&plan.additions),
         "deletions": names(&plan.deletions),
         "skipped": names(&plan.superseded),
+        "reservations": Value::from_iter(reservations),
         "configs": Value::from_iter(configs),
         "modes": Value::from_iter(modes),
         "conflicts": plan.conflicts,

@@ -104,6 +104,7 @@ fn tail(context: &Context, selection: &Selection) -> List {
         context.topic.name(),
         selection.shows_aborted,
     );
+    command = commands::decoding(command, context, selection.views, None);
     let partition = context.visit.query.text("partition");
     if !partition.is_empty() {
         command = command.option("--partition", partition);
@@ -214,6 +215,7 @@ fn read_commands(context: &Context, selection: &Selection, records: &[Record]) -
         context.topic.name(),
         selection.shows_aborted,
     );
+    let follow = commands::decoding(follow, context, selection.views, Some(records));
     let command =
         |(partition, (first, count))| commands::at(follow.clone(), partition, first, count);
     runs.into_iter().map(command).collect()

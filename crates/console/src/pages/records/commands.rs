@@ -1,11 +1,15 @@
 //! The command lines that read and write the same records as the console.
 
-use ottla_operations::records::{Content, Topic};
+use ottla_operations::{
+    records::{Content, Record, Topic},
+    schemas::{Part, Reading},
+};
 
 use super::{
     context::Context,
     selection::{Selection, Start},
     syntax::input::is_invisible,
+    views::Views,
     write::choose_partition,
 };
 use crate::{command::CommandLine, visit::Visit};
@@ -28,6 +32,41 @@ pub(super) fn follow(visit: &Visit, topic: &str, shows_aborted: bool) -> Command
         .option("--topic", topic)
         .option("--isolation-level", isolation)
         .option("--formatter-property", "print.key=true")
+}
+
+/// The parts that `views` decode, each with its format for the tools. `records` are those on the page, if they are known.
+fn formats(
+    context: &Context,
+    views: Views,
+    records: Option<&[Record]>,
+) -> Vec<(&'static str, &'static str)> {
+    let is_decoded = |part| match records {
+        Some(records) if part == Part::Key => records.iter().any(|it| it.decoded_key.is_some()),
+        Some(records) => records.iter().any(|it| it.decoded_value.is_some()),
+        None => context.visit.has_registry() || context.topic.name().starts_with("__"),
+    };
+    let format = |part: Part| match views.reading(part) {
+        Reading::Text => None,
+        Reading::Auto if !is_decoded(part) => None,
+        reading => Some((part.name(), reading.name())),
+    };
+    [Part::Key, Part::Value]
+        .into_iter()
+        .filter_map(format)
+        .collect()
+}
+
+/// Makes the command of [`follow`] decode as `views` do. It takes the registry from a profile or the environment.
+pub(super) fn decoding(
+    follow: CommandLine,
+    context: &Context,
+    views: Views,
+    records: Option<&[Record]>,
+) -> CommandLine {
+    let formats = formats(context, views, records).into_iter();
+    formats.fold(follow, |command, (part, format)| {
+        command.option("--formatter-property", format!("{part}.format={format}"))
+    })
 }
 
 /// Makes the command of [`follow`] print `count` records from `offset`.
@@ -64,6 +103,14 @@ pub(super) fn search(context: &Context, selection: &Selection) -> Option<Command
     }
     if selection.shows_aborted {
         command = command.option("--isolation-level", "read_uncommitted");
+    }
+    match formats(context, selection.views, None)[..] {
+        [(_, "auto"), (_, "auto")] => command = command.arg("--decode"),
+        ref formats => {
+            for (part, format) in formats {
+                command = command.option(&format!("--{part}-format"), format);
+            }
+        }
     }
     // A topic's name may begin with a hyphen.
     let name = context.topic.name();

@@ -216,6 +216,8 @@ impl Detail {
         let fields = Selection::single(record.partition, record.offset).fields();
         let fields = fields.iter().map(|(name, value)| (*name, value.as_str()));
         let follow = commands::follow(&context.visit, context.topic.name(), true);
+        let follow =
+            commands::decoding(follow, context, views, Some(std::slice::from_ref(&record)));
         Self {
             time: match (record.timestamp, record.timestamp_type_name()) {
                 (-1, _) | (_, None) => None,

@@ -39,7 +39,7 @@ fn place_of(origin: &Origin) -> Option<Place> {
 /// The result of looking for a record.
 #[derive(Clone, Debug)]
 enum Found {
-    Record(Record),
+    Record(Box<Record>),
     Gone,
     /// The reason why it cannot be read.
     Unreadable(String),
@@ -147,7 +147,7 @@ impl Originals {
                 .get_or_insert_with(|| format!("{}: {reason}", topic.name()));
         }
         let original = match found {
-            Some(Found::Record(record)) => Some(record),
+            Some(Found::Record(record)) => Some(&**record),
             _ => None,
         };
         let mut treatment = treatment(letter, original);
@@ -213,8 +213,10 @@ impl Originals {
             let record = records.remove(&place.2);
             let weight = record.as_ref().map_or(0, |it| it.content.weight());
             self.bytes_left = self.bytes_left.saturating_sub(weight);
-            self.found
-                .insert(place, record.map_or_else(|| absent.clone(), Found::Record));
+            self.found.insert(
+                place,
+                record.map_or_else(|| absent.clone(), |it| Found::Record(Box::new(it))),
+            );
         }
         Ok(())
     }

@@ -5,7 +5,7 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Response},
 };
-use ottla_operations::schemas::{Definition, Entry, Format, Reference, Version};
+use ottla_operations::schemas::{Definition, Entry, Format, Reference, Version, qualified};
 
 use super::{diff::Diff, format_label, subject, text};
 use crate::{
@@ -14,7 +14,7 @@ use crate::{
     error::{Error, Result},
     form::Fields,
     links,
-    registry::{Registry, Right, optional},
+    registry::{Registry, Right, context_of, optional},
     ui::{Frame, Section, render},
     visit::Visit,
 };
@@ -142,15 +142,34 @@ impl Draft {
     async fn judge(&self, registry: &Registry) -> Result<Verdict> {
         let (client, subject, definition) = (&registry.client, &self.subject, self.definition()?);
         registry.rights.check(Right::Read, subject).await?;
-        let (existing, latest, compatibility, level) = tokio::join!(
+        for reference in &definition.references {
+            registry
+                .rights
+                .check(Right::Read, &qualified(&reference.subject, subject))
+                .await?;
+        }
+        let (existing, latest, compatibility, level, mode) = tokio::join!(
             client.look_up(subject, &definition, self.normalizes),
             client.version(subject, Version::Latest),
             client.compatibility(subject, None, &definition, self.normalizes),
             subject::level(client, subject),
+            client.mode(Some(subject)),
         );
         // The look-up refuses an invalid schema, which the comparison would only call incompatible.
         let (existing, compatibility) = (optional(existing)?, compatibility?);
-        let latest = match optional(latest)? {
+        // A registry answers with a subject of another context if this one has none of that name.
+        let context = context_of(subject).trim_start_matches(":.:");
+        let is_own = |it: &Entry| context_of(&it.subject) == context;
+        let mode = match mode {
+            Err(error) if matches!(error.status(), Some(403..=405)) => None,
+            mode => Some(mode?).filter(|it| it != "READWRITE"),
+        };
+        let mut reasons = text::reasons(&compatibility.messages);
+        reasons.extend(
+            mode.iter()
+                .map(|it| format!("The subject is in the mode {it}.")),
+        );
+        let latest = match optional(latest)?.filter(is_own) {
             Some(mut it) => {
                 // A draft inherits these parts.
                 (it.definition.metadata, it.definition.rule_set) = (None, None);
@@ -162,14 +181,14 @@ impl Draft {
             None => None,
         };
         Ok(Verdict {
-            existing,
+            existing: existing.filter(is_own),
             latest,
             level: match level {
                 Err(error) if error.is_forbidden() => None,
                 level => Some(level?.0),
             },
-            is_compatible: compatibility.is_compatible,
-            reasons: text::reasons(&compatibility.messages),
+            is_compatible: compatibility.is_compatible && mode.is_none(),
+            reasons,
         })
     }
 

@@ -34,10 +34,9 @@ struct Page<'a> {
 /// The checks that the brokers apply to one part of each record.
 struct Validation {
     part: Part,
-    /// `None` if the brokers do not have the setting.
-    checks_id: Option<bool>,
-    checks_data: Option<bool>,
-    strategy: Option<String>,
+    checks_id: bool,
+    checks_data: bool,
+    strategy: String,
 }
 
 /// A schema id in the latest records.
@@ -96,18 +95,28 @@ async fn validation(context: &Context) -> Result<Vec<Validation>> {
 }
 
 impl Validation {
+    const fn is_on(&self) -> bool {
+        self.checks_id
+    }
+
     fn new(part: Part, entries: &[ConfigEntry]) -> Self {
         let value = |prefix: &str, suffix: &str| {
             let key = format!("{prefix}.{}.{suffix}", part.name());
             entries.iter().find(|it| it.name == key)?.value.as_deref()
         };
-        let is_on = |value: &str| value.trim().eq_ignore_ascii_case("true");
+        // Ottla reports these settings only if the topic has them, and Apache Kafka has none.
+        let is_on =
+            |value: Option<&str>| value.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"));
+        let checks_data = is_on(value("ottla", "schema.data.validation"));
         let strategy = value("confluent", "subject.name.strategy");
         Self {
             part,
-            checks_id: value("confluent", "schema.validation").map(is_on),
-            checks_data: value("ottla", "schema.data.validation").map(is_on),
-            strategy: strategy.and_then(|it| Some(it.rsplit('.').next()?.to_owned())),
+            checks_id: checks_data || is_on(value("confluent", "schema.validation")),
+            checks_data,
+            strategy: strategy
+                .and_then(|it| it.rsplit('.').next())
+                .unwrap_or("TopicNameStrategy")
+                .to_owned(),
         }
     }
 }
