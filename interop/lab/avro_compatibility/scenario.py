@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import ctypes
 import hashlib
 import json
 import os
@@ -104,11 +105,20 @@ def findings(_: Object, java: Object, ottla: Object) -> Iterator[Outcome]:
         yield java["findings"][0][0] if java["findings"] else "compatible", java["findings"], parts
 
 
+def single(value: object) -> object:
+    """`value` with single precision, since Java widens a float and Ottla shows its shortest digits. The encoding checks all bits."""
+    if isinstance(value, dict):
+        return {key: single(member) for key, member in value.items()}
+    if isinstance(value, list):
+        return [single(item) for item in value]
+    return ctypes.c_float(value).value if isinstance(value, float) else value
+
+
 def data(asked: Object, java: Object, ottla: Object) -> Iterator[Outcome]:
     for encoded, first, second in zip(asked["data"], java.get("data", ()), ottla.get("data", ())):
         yield "encoded again", encoded, second.get("encoded", second)
         if "json" in first:
-            yield "decoded", json.loads(first["json"])[0], second.get("json", second)
+            yield "decoded", single(json.loads(first["json"])[0]), single(second.get("json", second))
         else:
             # Java cannot build a grammar for a record that contains itself, even in a branch that the value does not take.
             yield "beyond Java's stack", first["error"], "java.lang.StackOverflowError"
