@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use ottla_client::Admin;
 use ottla_schemas::subjects::{Answer, Request};
 use ottla_types::text::Escaped;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::{
     sync::Semaphore,
     task::spawn_blocking,
@@ -119,13 +119,24 @@ impl Registry {
         if !answer.records.is_empty() {
             info!(
                 target: "ottla_registry::change",
-                "The schema registry has applied {method} {} for {}.",
+                "The schema registry has applied {method} {} for {}{}.",
                 Escaped(target),
-                Escaped(sender)
+                Escaped(sender),
+                Escaped(outcome(&answer.body))
             );
         }
         answer
     }
+}
+
+/// The members of a change's answer that belong in the log, such as `, id 3, version 1`.
+fn outcome(body: &str) -> String {
+    let members: Value = serde_json::from_str(body).unwrap_or_default();
+    let shown = |key| Some(format!(", {key} {}", members.get(key)?));
+    ["id", "version", "compatibility", "alias", "mode"]
+        .into_iter()
+        .filter_map(shown)
+        .collect()
 }
 
 struct Call {

@@ -5,6 +5,7 @@
 
 mod compare;
 mod data;
+mod decimal;
 mod decode;
 mod encode;
 mod model;

@@ -194,7 +194,8 @@ impl Schema {
         self.parsed.check(message, data)
     }
 
-    /// Converts `data`, without a prefix, to the JSON that Confluent's console consumers print.
+    /// Converts `data`, without a prefix, to the JSON that Confluent's console consumers print. An Avro decimal becomes a
+    /// string with its digits.
     pub fn decode(&self, message: &[i32], data: &[u8]) -> Result<Value, DataError> {
         self.parsed.decode(message, data)
     }
@@ -204,7 +205,7 @@ impl Schema {
         self.parsed.decode_to_text(message, data)
     }
 
-    /// Converts JSON to data without a prefix. It accepts everything that [`Self::decode`] returns.
+    /// Converts JSON to data without a prefix. It accepts what [`Self::decode`] returns for valid data.
     pub fn encode(&self, message: &[i32], json: &str) -> Result<Vec<u8>, DataError> {
         self.parsed.encode(message, json)
     }

@@ -115,6 +115,11 @@ impl Server {
         self.status("VmHWM:")
     }
 
+    /// [`Self::peak_memory`] without the pages of the executable, which are most of a debug build's memory.
+    pub(crate) fn peak_data(&self) -> u64 {
+        self.peak_memory() - self.status("RssFile:")
+    }
+
     fn status(&self, field: &str) -> u64 {
         let status = fs::read_to_string(format!("/proc/{}/status", self.process.id())).unwrap();
         let line = status.lines().find(|line| line.starts_with(field)).unwrap();

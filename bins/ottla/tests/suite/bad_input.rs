@@ -83,9 +83,9 @@ fn every_bad_input_gets_apaches_answer_and_harms_nobody() {
     );
     let sent = healthy.stop();
     assert!(
-        server.peak_memory() < MEMORY_MAX,
+        server.peak_data() < MEMORY_MAX,
         "{} bytes",
-        server.peak_memory()
+        server.peak_data()
     );
 
     let before = fetch_all(&address, inputs::TOPIC);

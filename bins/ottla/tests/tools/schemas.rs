@@ -1,6 +1,13 @@
 //! `schemas`, and the tools that encode and decode records, against the registry of one node.
 
-use std::{fs, path::Path, process::Command};
+use std::{
+    fs,
+    io::{BufRead, BufReader, Write},
+    net::TcpListener,
+    path::Path,
+    process::Command,
+    thread,
+};
 
 use serde_json::{Value, json};
 
@@ -177,4 +184,28 @@ fn an_import_keeps_ids_and_stops_at_conflicts() {
     target.shell(&profile).ok();
     let shown = target.shell("ottla schemas show float --profile p");
     assert_eq!(shown.ok(), "\"float\"\n");
+}
+
+#[test]
+fn the_next_url_is_tried_after_a_server_error() {
+    let registry = Registry::start();
+    registry
+        .shell(r#"echo '"int"' | ottla schemas register n -"#)
+        .ok();
+    let failing = TcpListener::bind("127.0.0.1:0").unwrap();
+    let urls = format!("http://{},{}", failing.local_addr().unwrap(), registry.1);
+    let served = thread::spawn(move || {
+        let (mut socket, _) = failing.accept().unwrap();
+        BufReader::new(&socket)
+            .lines()
+            .find(|it| it.as_ref().unwrap().is_empty());
+        socket
+            .write_all(b"HTTP/1.1 500 Error\r\nContent-Length: 0\r\n\r\n")
+            .unwrap();
+    });
+    let shown = registry.shell(&format!(
+        "ottla schemas show --id 1 --schema-registry {urls}"
+    ));
+    assert_eq!(shown.ok(), "\"int\"\n");
+    served.join().unwrap();
 }

@@ -12,20 +12,20 @@ use crate::error::StartError;
 const PREFIX: &str = "ottla.console.";
 const URL: &str = "ottla.console.schema.registry.url";
 const PROPERTIES: [&str; 4] = [
-    "schema.registry.basic.auth.user.info",
-    "schema.registry.ssl.truststore.location",
-    "schema.registry.ssl.truststore.password",
-    "schema.registry.ssl.truststore.type",
+    "ottla.console.schema.registry.basic.auth.user.info",
+    "ottla.console.schema.registry.ssl.truststore.location",
+    "ottla.console.schema.registry.ssl.truststore.password",
+    "ottla.console.schema.registry.ssl.truststore.type",
 ];
 
 /// The registry in `ottla.console.schema.registry.url`, if it is set.
 pub(super) fn external(config: &BrokerConfig) -> Result<Option<HttpTransport>, StartError> {
-    let property = |name: &str| {
-        let value = match config.value(&format!("{PREFIX}{name}"))? {
+    let property = |key: &str| {
+        let value = match config.value(key)? {
             Value::Secret(secret) => secret.expose().to_owned(),
             other => other.to_text()?,
         };
-        Some((name.to_owned(), value))
+        Some((key.strip_prefix(PREFIX)?.to_owned(), value))
     };
     let properties: Properties = PROPERTIES.into_iter().filter_map(property).collect();
     let invalid = |reason| StartError::Admin { reason };
@@ -37,7 +37,7 @@ pub(super) fn external(config: &BrokerConfig) -> Result<Option<HttpTransport>, S
     };
     if urls.contains('@') {
         return Err(invalid(format!(
-            "{URL} is no secret, and must not have credentials. Put them in {PREFIX}{}.",
+            "{URL} is no secret, and must not have credentials. Put them in {}.",
             PROPERTIES[0]
         )));
     }

@@ -51,7 +51,8 @@ impl RegistryError {
         let body = serde_json::from_slice::<Body>(&response.body).ok();
         let code = body.as_ref().map(|it| it.error_code);
         let message = match (body, status) {
-            (_, 401) => "The schema registry needs valid credentials (HTTP status 401).".to_owned(),
+            (_, 401) => "The schema registry needs valid credentials (HTTP status 401). Set basic.auth.user.info, or \
+                         basic.auth.credentials.source=SASL_INHERIT to send the Kafka login.".to_owned(),
             (Some(body), _) => body.message.chars().take(MAX_MESSAGE_CHARS).collect(),
             (None, 300..=399) => format!(
                 "The schema registry answered with a redirect (HTTP status {status}), which is not followed."

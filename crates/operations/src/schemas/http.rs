@@ -17,7 +17,7 @@ use ottla_tls::{
 };
 use percent_encoding::percent_decode_str;
 
-use super::{RegistryError, Request, Response, ResponseFuture, Transport};
+use super::{Method, RegistryError, Request, Response, ResponseFuture, Transport};
 
 /// The time after which a request to one URL fails.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -124,10 +124,14 @@ impl Transport for HttpTransport {
 impl Servers {
     fn send(&self, request: &Request) -> Result<Response, RegistryError> {
         let (first, count) = (self.current.load(Ordering::Relaxed), self.servers.len());
-        let mut failures = Vec::new();
+        let (mut failures, mut server_error) = (Vec::new(), None);
         for index in (first..count).chain(0..first) {
             let server = &self.servers[index];
             match self.attempt(server, server.credentials.header()?, request) {
+                // A deletion that has timed out may have taken effect, so its repeat would give a misleading error.
+                Ok(response) if response.status >= 500 && request.method != Method::Delete => {
+                    server_error = Some(response);
+                }
                 Ok(response) => {
                     self.current.store(index, Ordering::Relaxed);
                     return Ok(response);
@@ -136,10 +140,12 @@ impl Servers {
                 Err(error) => failures.push(format!("{}: {error}", server.url)),
             }
         }
-        Err(RegistryError::unreachable(format!(
-            "No answer from the schema registry at {}.",
-            failures.join("; ").trim_end_matches('.')
-        )))
+        server_error.ok_or_else(|| {
+            RegistryError::unreachable(format!(
+                "No answer from the schema registry at {}.",
+                failures.join("; ").trim_end_matches('.')
+            ))
+        })
     }
 
     fn attempt(

@@ -7,7 +7,8 @@ use serde_json::{Map, Value};
 
 use super::{
     data::{Budget, Fault, descend},
-    model::{Enum, Graph, Id, Kind, Record, Union},
+    decimal::Decimal,
+    model::{Enum, Graph, Id, Kind, Node, Record, Union},
     syntax,
 };
 use crate::DataError;
@@ -37,7 +38,7 @@ impl<'a, const BUILD: bool> Reader<'a, BUILD> {
         };
         // Confluent's serializers write no length if the whole schema is `bytes`.
         let value = match graph[graph.root].kind {
-            Kind::Bytes => reader.bytes(data.len())?,
+            Kind::Bytes => reader.bytes(&graph[graph.root], data.len())?,
             _ => reader.value(graph.root, 0)?,
         };
         match reader.rest.len() {
@@ -63,8 +64,8 @@ impl<'a, const BUILD: bool> Reader<'a, BUILD> {
             Kind::Long => self.long().map(Value::from),
             Kind::Float => Ok(Self::float(f32::from_le_bytes(self.array()?))),
             Kind::Double => Ok(Self::real(f64::from_le_bytes(self.array()?))),
-            Kind::Bytes => self.length().and_then(|length| self.bytes(length)),
-            Kind::Fixed(size) => self.bytes(*size),
+            Kind::Bytes => self.length().and_then(|length| self.bytes(node, length)),
+            Kind::Fixed(size) => self.bytes(node, *size),
             Kind::String => self.string().and_then(|text| self.text(text)),
             Kind::Enum(symbols) => self.symbol(symbols),
             Kind::Union(union) => self.union(union, depth),
@@ -202,13 +203,14 @@ impl<'a, const BUILD: bool> Reader<'a, BUILD> {
         }
     }
 
-    /// Bytes are a string with one character for each.
-    fn bytes(&mut self, length: usize) -> Result<Value, Fault> {
+    /// Bytes are a string with one character for each, unless they are a decimal.
+    fn bytes(&mut self, node: &Node, length: usize) -> Result<Value, Fault> {
         let bytes = self.take(length)?;
         if !BUILD {
             return Ok(Value::Null);
         }
-        let text: String = bytes.iter().copied().map(char::from).collect();
+        let decimal = Decimal::of(node).and_then(|it| it.text(bytes));
+        let text = decimal.unwrap_or_else(|| bytes.iter().copied().map(char::from).collect());
         self.budget.spend(Budget::weight(text.len()))?;
         Ok(text.into())
     }

@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 
 use super::{
     data::{Budget, Fault, descend},
+    decimal::Decimal,
     model::{Graph, Id, Kind, Node, Record, Union},
     quoted, syntax,
 };
@@ -23,8 +24,11 @@ pub(super) fn encode(graph: &Graph, json: &str) -> Result<Vec<u8>, DataError> {
     let value: Value = serde_json::from_str(json)
         .map_err(|error| DataError::new(format!("The value is not JSON: {error}")))?;
     // Confluent's serializers write no length if the whole schema is `bytes`.
-    if let (Kind::Bytes, Value::String(text)) = (&graph[graph.root].kind, &value) {
-        return Ok(to_bytes(text)?);
+    let root = &graph[graph.root];
+    match (&root.kind, Decimal::of(root), &value) {
+        (Kind::Bytes, Some(decimal), _) => return Ok(decimal_bytes(decimal, &value)?),
+        (Kind::Bytes, None, Value::String(text)) => return Ok(to_bytes(text)?),
+        _ => {}
     }
     let mut writer = Writer {
         graph,
@@ -34,6 +38,12 @@ pub(super) fn encode(graph: &Graph, json: &str) -> Result<Vec<u8>, DataError> {
     };
     writer.value(graph.root, &value, 0)?;
     Ok(writer.out)
+}
+
+fn decimal_bytes(decimal: Decimal, value: &Value) -> Result<Vec<u8>, Fault> {
+    decimal
+        .bytes(value)
+        .ok_or_else(|| mismatch(&decimal.expectation(), value))
 }
 
 struct Writer<'a> {
@@ -67,6 +77,14 @@ impl Writer<'_> {
     }
 
     fn scalar(&mut self, node: &Node, value: &Value) -> Result<(), Fault> {
+        if let Some(decimal) = Decimal::of(node).filter(|_| !self.in_default) {
+            let bytes = decimal_bytes(decimal, value)?;
+            match node.kind {
+                Kind::Bytes => self.bytes(&bytes),
+                _ => self.out.extend(bytes),
+            }
+            return Ok(());
+        }
         let mismatch = || mismatch(&expectation(node), value);
         match (&node.kind, value) {
             (Kind::Null, Value::Null) => {}
@@ -220,7 +238,7 @@ impl Writer<'_> {
         let mut faults = Vec::new();
         self.budget.spend(Budget::weight(union.branches.len()))?;
         for (position, id) in union.branches.iter().enumerate() {
-            if !self.may_fit(&graph[*id].kind, value) {
+            if !self.may_fit(&graph[*id], value) {
                 continue;
             }
             match self.branch(union, position, value, depth) {
@@ -242,9 +260,10 @@ impl Writer<'_> {
         }
     }
 
-    /// Whether `value` is of the JSON type that `kind` needs.
-    fn may_fit(&self, kind: &Kind, value: &Value) -> bool {
-        match kind {
+    /// Whether `value` is of the JSON type that `node` needs.
+    fn may_fit(&self, node: &Node, value: &Value) -> bool {
+        match &node.kind {
+            _ if value.is_number() && Decimal::of(node).is_some() => true,
             Kind::Null | Kind::Union(_) => false,
             Kind::Boolean => value.is_boolean(),
             Kind::Int | Kind::Long => value.is_number(),

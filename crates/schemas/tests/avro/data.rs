@@ -87,3 +87,44 @@ fn json_may_leave_out_defaults_and_needless_wrappers() {
         assert!(error.to_string().contains(reason), "{error}");
     }
 }
+
+#[test]
+fn a_decimal_is_read_and_written_as_its_digits() {
+    let decimal = r#""logicalType":"decimal","precision":38,"scale":2"#;
+    let bytes = parse(&format!(r#"["null",{{"type":"bytes",{decimal}}}]"#));
+    let fixed = parse(&format!(
+        r#"{{"type":"fixed","name":"D","size":16,{decimal}}}"#
+    ));
+    let powers = (0..126).flat_map(|bits| [-1, 0, 1].map(|it| (1_i128 << bits) + it));
+    for cents in powers.flat_map(|it| [it, -it]) {
+        let sign = if cents < 0 { "-" } else { "" };
+        let text = json!(format!(
+            "{sign}{}.{:02}",
+            cents.abs() / 100,
+            cents.abs() % 100
+        ));
+        assert_eq!(fixed.decode(&[], &cents.to_be_bytes()).unwrap(), text);
+        assert_eq!(
+            fixed.encode(&[], &text.to_string()).unwrap(),
+            cents.to_be_bytes()
+        );
+        let data = bytes.encode(&[], &text.to_string()).unwrap();
+        assert_eq!(bytes.decode(&[], &data).unwrap(), json!({"bytes": text}));
+    }
+    for json in ["199.99", r#""199.990""#] {
+        assert_eq!(bytes.encode(&[], json).unwrap(), b"\x02\x04\x4e\x1f");
+    }
+    for json in [
+        "1.001",
+        r#""12,50""#,
+        r#""""#,
+        "12345678901234567.89",
+        "1e36",
+    ] {
+        let error = fixed.encode(&[], json).unwrap_err().to_string();
+        assert!(
+            error.contains("36 digits before the point and 2 after"),
+            "{error}"
+        );
+    }
+}

@@ -11,6 +11,7 @@ use crate::{java::exception::Exception, shared::registry::guess_format};
 
 /// The HTTP status for an incompatible schema.
 const CONFLICT: u16 = 409;
+const FORBIDDEN: u16 = 403;
 
 pub(super) async fn register(
     draft: &Draft,
@@ -19,7 +20,11 @@ pub(super) async fn register(
 ) -> Result<i32, Exception> {
     let (client, subject) = (&session.client, &*draft.subject);
     let definition = definition(draft, text, client).await?;
-    let before = optional(client.versions(subject, false).await)?.unwrap_or_default();
+    let before = match optional(client.versions(subject, false).await) {
+        // The registration names the right that it lacks.
+        Err(error) if error.status() == Some(FORBIDDEN) => Vec::new(),
+        versions => versions?.unwrap_or_default(),
+    };
     let id = match client.register(subject, &definition, draft.normalize).await {
         Err(error) if error.status() == Some(CONFLICT) => {
             // The message of the error has the same findings, in one long line with the old schema.
@@ -62,6 +67,15 @@ pub(super) async fn check(
             "warning: The subject {} does not exist, so there is nothing to compare with.",
             Escaped(subject)
         ));
+    }
+    match client.mode(Some(subject)).await {
+        Ok(mode) if mode != "READWRITE" => session.err.line(format_args!(
+            "warning: The subject is in the mode {}, so a new version would be refused.",
+            Escaped(mode)
+        )),
+        // Other registries may lack the route, or need another right for it.
+        Err(error) if !matches!(error.status(), Some(403..=405)) => return Err(error.into()),
+        _ => {}
     }
     Ok(print_result(subject, &result, session))
 }

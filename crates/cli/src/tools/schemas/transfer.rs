@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ottla_operations::schemas::{Entry, ImportPlan, Snapshot};
+use ottla_operations::schemas::{Entry, ImportPlan, Snapshot, qualified};
 use ottla_types::{Saturate, text::Escaped};
 use serde_json::{Value, json};
 
@@ -24,6 +24,20 @@ pub(super) async fn export(session: &Session<'_>) -> Result<(), Exception> {
         .map_err(|error| Exception::kafka(format!("The export cannot be written: {error}")))?;
     let summary = versions(snapshot.versions());
     session.err.line(format_args!("Exported {summary}."));
+    let subjects = BTreeSet::from_iter(snapshot.versions().iter().map(|it| &it.subject));
+    let targets = snapshot.versions().iter().flat_map(|entry| {
+        entry
+            .definition
+            .references
+            .iter()
+            .map(|it| qualified(&it.subject, &entry.subject))
+    });
+    for missing in BTreeSet::from_iter(targets.filter(|it| !subjects.contains(it))) {
+        session.err.line(format_args!(
+            "warning: The export refers to {}, which the registry does not list for this user. It cannot be imported.",
+            Escaped(missing)
+        ));
+    }
     Ok(())
 }
 
@@ -86,7 +100,7 @@ fn summary(plan: &ImportPlan<'_>, is_executed: bool) -> String {
     } else if plan.changes() == 0 {
         let count = counted(plan.present, "version");
         lines.push(format!(
-            "Nothing to import: the registry has the {count} and the settings."
+            "Nothing to import: the registry has the {count} and the settings of the source."
         ));
     } else {
         lines.push(
