@@ -56,7 +56,8 @@ pub trait Caller {
 }
 
 /// A caller with all rights.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
 pub struct Unrestricted;
 
 impl Caller for Unrestricted {
