@@ -256,7 +256,7 @@ impl Store {
     }
 
     /// Appends `records` at the end of `view` (G1). Returns false if something else has come first, and nothing was changed.
-    /// That may be the repair of a misplaced batch, which takes precedence.
+    /// A misplaced batch is repaired first, and the result is then false too.
     pub(crate) async fn append(
         &self,
         writer: &mut Writer,

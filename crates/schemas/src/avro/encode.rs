@@ -1,6 +1,6 @@
 //! Converts Avro's JSON encoding to the binary one.
 //!
-//! It accepts more than Java does: a union's value needs no wrapper if it fits only one branch, and a missing field takes its
+//! The encoder accepts more than Java's: a union's value needs no wrapper if it fits only one branch, and a missing field takes its
 //! default.
 
 use ottla_types::Saturate;

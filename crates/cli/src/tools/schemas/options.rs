@@ -20,7 +20,7 @@ const MODES: [&str; 4] = ["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"
 
 /// List, register, check, delete and copy the schemas of a registry
 ///
-/// It works with any registry that has Confluent's REST API.
+/// The command works with any registry that has Confluent's REST API.
 #[derive(Debug, Parser)]
 #[command(
     name = "schemas",
