@@ -1,0 +1,1 @@
+//! Kafka log segments in an object store, in the layout of Aiven's tiered storage plugin.
