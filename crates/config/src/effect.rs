@@ -194,17 +194,23 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
         "moves between log directories are paced after each copy, without sample windows",
     ),
     (
+        &["remote.log.index.file.cache.*"],
+        "indexes of remote segments are cached in memory, within ottla.tiering.cache.bytes",
+    ),
+    (
         &[
-            "remote.copy.lag.*",
-            "log.remote.copy.lag.*",
-            "remote.fetch.*",
-            "remote.list.*",
-            "remote.log.*",
-            "local.retention.*",
-            "log.local.retention.*",
-            "follower.fetch.last.tiered.offset.enable",
+            "remote.log.storage.manager.class.path",
+            "remote.log.metadata.manager.class.path",
         ],
-        "tiered storage is not supported",
+        "the plugins of tiered storage are built in",
+    ),
+    (
+        &["remote.log.metadata.manager.listener.name"],
+        "brokers reach the metadata topic through the inter-broker listener",
+    ),
+    (
+        &["remote.log.manager.thread.pool.size"],
+        "copies, deletions and followers each have their own limit",
     ),
     (
         &["controller.socket.timeout.ms"],

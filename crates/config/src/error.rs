@@ -299,6 +299,11 @@ pub enum ConfigError {
         /// The fault and its remedy, without the value.
         reason: String,
     },
+    /// Tiered storage is to be turned off for a topic, without consent to the deletion of its remote data.
+    #[error(
+        "It is invalid to disable remote storage without deleting remote data. If you want to keep the remote data and turn to read only, please set `remote.storage.enable=true,remote.log.copy.disable=true`. If you want to disable remote storage and delete all remote data, please set `remote.storage.enable=false,remote.log.delete.on.disable=true`."
+    )]
+    RemoteDataWouldStay,
 }
 
 /// Instructions for turning the files of a ZooKeeper-based cluster into those of a KRaft cluster.

@@ -47,7 +47,10 @@ pub use dynamic::{
         describe_client_metrics, describe_group, describe_loggers, describe_topic,
     },
     stored::{SkippedKey, entries_to_validate, invalid_keys, resolve_group_lenient},
-    validate::{validate_client_metrics, validate_dynamic_broker, validate_group, validate_topic},
+    validate::{
+        validate_client_metrics, validate_dynamic_broker, validate_group, validate_topic,
+        validate_topic_change,
+    },
 };
 pub use effect::no_dynamic_effect;
 pub use error::{
@@ -67,6 +70,7 @@ pub use node::{
         Admin, Groups, Identity, Logs, MetadataLog, Network, Offsets, Quorum, Quotas, Replication,
         Roles, Shares, Topics, Transactions,
     },
+    tiering::{MetadataTopic, RemoteQuota, TieringConfig},
     topic_policy::{PolicyViolation, TopicPolicy},
 };
 pub use properties::Properties;
@@ -80,5 +84,5 @@ pub use schema::{
 pub use terms::{AlterOp, ConfigMap, Scope, Type};
 pub use topic::{
     CleanupPolicy, CompressionPolicy, SchemaRule, SchemaValidation, SubjectStrategy,
-    ThrottledReplicas, TimestampType, TopicConfig,
+    ThrottledReplicas, TimestampType, TopicConfig, TopicTiering,
 };

@@ -9,6 +9,7 @@ pub(crate) mod protection;
 pub(crate) mod rules;
 pub(crate) mod sasl;
 pub(crate) mod sections;
+pub(crate) mod tiering;
 pub(crate) mod tls;
 pub(crate) mod topic_policy;
 pub(crate) mod values;

@@ -1,12 +1,16 @@
 //! The configuration of a topic.
 
 mod schemas;
+mod tiering;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_types::{BrokerId, PartitionIndex};
 
-pub use self::schemas::{SchemaRule, SchemaValidation, SubjectStrategy};
+pub use self::{
+    schemas::{SchemaRule, SchemaValidation, SubjectStrategy},
+    tiering::TopicTiering,
+};
 use crate::{
     error::ConfigError,
     node::{
@@ -93,6 +97,12 @@ pub struct TopicConfig {
     pub accepts_dead_letters: bool,
     /// `confluent.{key,value}.schema.validation`, and the settings that go with it
     pub schema_validation: SchemaValidation,
+    /// `remote.copy.lag.ms`; -1 for the local retention
+    pub(crate) remote_copy_lag_ms: i64,
+    /// `remote.copy.lag.bytes`; -1 for the local retention
+    pub(crate) remote_copy_lag_bytes: i64,
+    /// `ottla.restore.in.progress`
+    restore_in_progress: bool,
 }
 
 impl TopicConfig {
@@ -147,6 +157,9 @@ impl TopicConfig {
             local_retention_bytes: values.get("local.retention.bytes"),
             accepts_dead_letters: values.get("errors.deadletterqueue.group.enable"),
             schema_validation: SchemaValidation::of(values),
+            remote_copy_lag_ms: values.get("remote.copy.lag.ms"),
+            remote_copy_lag_bytes: values.get("remote.copy.lag.bytes"),
+            restore_in_progress: values.get("ottla.restore.in.progress"),
         }
     }
 }

@@ -111,6 +111,7 @@ impl TopicConfig {
                 compact: false,
             };
             (config.retention_ms, config.retention_bytes) = (-1, -1);
+            (config.local_retention_ms, config.local_retention_bytes) = (-2, -2);
         }
         (config, skipped)
     }

@@ -34,8 +34,25 @@ pub fn validate_topic(node: &BrokerConfig, configs: &ConfigMap) -> Result<(), Co
     }
 }
 
+/// Checks the conditions on a change of a topic's values from `current` to `next`. [`validate_topic`] checks the
+/// values themselves.
+///
+/// # Errors
+/// If the change turns tiered storage off, also by deleting the key, without `remote.log.delete.on.disable=true`.
+pub fn validate_topic_change(current: &ConfigMap, next: &ConfigMap) -> Result<(), ConfigError> {
+    let is_on = |configs: &ConfigMap, name: &str| {
+        let given = find(Scope::Topic, name).zip(configs.get(name));
+        given.is_some_and(|(key, text)| key.parse(text) == Ok(Value::Boolean(true)))
+    };
+    let ends = is_on(current, "remote.storage.enable") && !is_on(next, "remote.storage.enable");
+    if ends && !is_on(next, "remote.log.delete.on.disable") {
+        return Err(ConfigError::RemoteDataWouldStay);
+    }
+    Ok(())
+}
+
 fn check_remote(node: &BrokerConfig, topic: &TopicConfig) -> Result<(), ConfigError> {
-    if node.value("remote.log.storage.system.enable") != Some(&Value::Boolean(true)) {
+    if !node.tiering().is_enabled {
         return Err(ConfigError::NoRemoteStorage);
     }
     if topic.cleanup.compact {
@@ -72,6 +89,17 @@ fn check_remote(node: &BrokerConfig, topic: &TopicConfig) -> Result<(), ConfigEr
                 local: local_key,
                 total: key,
             });
+        }
+    }
+    let lags = [
+        ("remote.copy.lag.bytes", topic.remote_copy_lag_bytes),
+        ("remote.copy.lag.ms", topic.remote_copy_lag_ms),
+    ];
+    for ((lag_key, lag), (key, local, _, total)) in lags.into_iter().zip(limits) {
+        let limit = if local == -2 { total } else { local };
+        if (0..lag).contains(&limit) {
+            let reason = Reason::MoreThan { key, limit };
+            return Err(ConfigError::invalid(lag_key, &lag.to_string(), reason));
         }
     }
     Ok(())

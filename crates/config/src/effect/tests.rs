@@ -9,7 +9,7 @@ use crate::{
     schema::table::sorted_keys,
 };
 
-/// Keys that this crate turns into another value, with the code that reads that value.
+/// Keys that this crate turns into another value, with the code that reads that value. `*` ends a prefix.
 const DERIVED: &[(&str, &str)] = &[
     ("advertised.listeners", "listeners.advertised"),
     ("broker.id", "identity.node_id"),
@@ -82,6 +82,60 @@ const DERIVED: &[(&str, &str)] = &[
     ),
     ("internal.segment.bytes", "topic.segment_bytes"),
     ("message.timestamp.type", ".timestamp_type"),
+    ("remote.log.storage.system.enable", "tiering().is_enabled"),
+    ("ottla.tiering.url", ".remote_store_properties"),
+    ("ottla.tiering.cache.bytes", ".remote_store_properties"),
+    (
+        "remote.log.storage.manager.impl.prefix",
+        ".remote_store_properties",
+    ),
+    (
+        "remote.log.storage.manager.class.name",
+        ".remote_store_properties",
+    ),
+    ("remote.log.metadata.manager.impl.prefix", ".metadata_topic"),
+    ("remote.log.metadata.manager.class.name", ".metadata_topic"),
+    (
+        "remote.log.metadata.custom.metadata.max.bytes",
+        ".custom_metadata_max_bytes",
+    ),
+    ("remote.log.manager.copier.thread.pool.size", ".max_copies"),
+    (
+        "remote.log.manager.expiration.thread.pool.size",
+        ".max_deletions",
+    ),
+    (
+        "remote.log.manager.follower.thread.pool.size",
+        ".max_follower_tasks",
+    ),
+    ("remote.log.manager.task.interval.ms", ".task_interval"),
+    ("remote.log.manager.task.retry.backoff.ms", ".retry_backoff"),
+    (
+        "remote.log.manager.task.retry.backoff.max.ms",
+        ".retry_backoff_max",
+    ),
+    ("remote.log.manager.task.retry.jitter", ".retry_jitter"),
+    ("remote.log.reader.threads", ".max_reads"),
+    ("remote.log.reader.max.pending.tasks", ".max_pending_reads"),
+    ("remote.log.manager.copy.*", ".copy_quota"),
+    ("remote.log.manager.fetch.*", ".fetch_quota"),
+    ("remote.fetch.max.wait.ms", ".fetch_max_wait"),
+    (
+        "remote.list.offsets.request.timeout.ms",
+        ".list_offsets_timeout",
+    ),
+    (
+        "follower.fetch.last.tiered.offset.enable",
+        ".follower_starts_after_uploaded",
+    ),
+    ("ottla.tiering.max.upload.delay.ms", ".max_upload_delay"),
+    ("ottla.backup.enable", ".is_backup_enabled"),
+    ("ottla.restore.in.progress", ".is_being_restored"),
+    ("remote.copy.lag.ms", ".copy_lag_ms"),
+    ("remote.copy.lag.bytes", ".copy_lag_bytes"),
+    ("remote.log.copy.disable", ".is_copy_disabled"),
+    ("remote.log.delete.on.disable", "validate_topic_change"),
+    ("remote.storage.enable", ".tiering()"),
 ];
 
 struct Usage {
@@ -182,7 +236,11 @@ impl Usage {
         if scope == Scope::ClientMetrics && key.name == "metrics" {
             return false;
         }
-        if let Some((_, expression)) = DERIVED.iter().find(|(name, _)| *name == key.name) {
+        let names_key = |name: &str| match name.strip_suffix('*') {
+            Some(prefix) => key.name.starts_with(prefix),
+            None => name == key.name,
+        };
+        if let Some((_, expression)) = DERIVED.iter().find(|(name, _)| names_key(name)) {
             return self.has(expression);
         }
         let is_bound_of = |group: &Key| {

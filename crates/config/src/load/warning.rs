@@ -9,7 +9,7 @@ use crate::{
     effect::no_effect,
     error::MULTI_NODE_ADVICE,
     node::{broker::BrokerConfig, listeners::SecurityProtocol},
-    properties::Properties,
+    properties::{Properties, providers::is_store_secret},
     schema::{
         key::Key,
         table::{base_name, find},
@@ -164,8 +164,9 @@ impl Warning {
                     }
                 }
                 _ => {
-                    let is_secret =
-                        find(Scope::Broker, base_name(key)).is_some_and(Key::is_sensitive);
+                    let is_secret = find(Scope::Broker, base_name(key))
+                        .is_some_and(Key::is_sensitive)
+                        || is_store_secret(key);
                     secret = is_secret.then_some(key);
                 }
             }
@@ -246,6 +247,7 @@ impl Warning {
             let is_idle = config.is_of_other_authorizer(name);
             let idle = is_idle
                 .then_some("authorizer.class.name does not name the authorizer that reads it");
+            let idle = idle.or_else(|| config.no_tiering_effect(name));
             warnings.extend(no_effect(Scope::Broker, name).or(idle).map(warning));
         }
         if !has_secure_listener {

@@ -9,6 +9,7 @@ use super::{
         Admin, Groups, Identity, Logs, MetadataLog, Network, Offsets, Quorum, Quotas, Replication,
         Shares, Topics, Transactions,
     },
+    tiering::{TieringConfig, enable_by_url},
     topic_policy::TopicPolicy,
     values::Values,
 };
@@ -56,6 +57,7 @@ pub struct BrokerConfig {
     pub quotas: Quotas,
     /// The admin listener, its console and its metrics.
     pub admin: Admin,
+    tiering: TieringConfig,
     values: Arc<Values>,
     layers: Layers,
 }
@@ -84,7 +86,9 @@ impl BrokerConfig {
 
     /// Like [`Self::of`], without the conditions on several keys.
     pub(crate) fn unchecked(fixed: ConfigMap) -> Result<Self, ConfigError> {
-        let values = Arc::new(Values::parse(&fixed)?);
+        let mut values = Values::parse(&fixed)?;
+        enable_by_url(&mut values, &fixed);
+        let values = Arc::new(values);
         let layers = Layers {
             own: Arc::default(),
             shared: Arc::default(),
@@ -160,6 +164,7 @@ impl BrokerConfig {
             transactions: Transactions::of(&values),
             shares: Shares::of(&values),
             admin: Admin::of(&values),
+            tiering: TieringConfig::of(&values, &layers.fixed),
             values,
             layers,
         })
@@ -177,6 +182,9 @@ impl BrokerConfig {
     pub fn text(&self, key: &str) -> Option<String> {
         match self.value(key) {
             Some(value) => value.to_text(),
+            None if self.is_tiering_plugin_key(key) => {
+                self.layers.fixed.get(key).map(|_| "[hidden]".to_owned())
+            }
             None => self.layers.fixed.get(key).cloned(),
         }
     }
@@ -185,7 +193,14 @@ impl BrokerConfig {
     pub fn unknown_keys(&self) -> impl Iterator<Item = &str> {
         let names = self.layers.fixed.keys().map(String::as_str);
         let names = names.filter(|name| !is_provider_key(&self.layers.fixed, name));
+        let names = names.filter(|name| !self.is_tiering_plugin_key(name));
         names.filter(|name| find(Scope::Broker, base_name(name)).is_none() || is_dynamic_only(name))
+    }
+
+    /// The settings of tiered storage.
+    #[must_use]
+    pub const fn tiering(&self) -> &TieringConfig {
+        &self.tiering
     }
 
     /// The rules of the `ottla.topic.policy.*` keys.

@@ -46,9 +46,6 @@ impl MissingProtection {
             "client.quota.callback.class" => {
                 "only the quotas that are set with `ottla configs` apply"
             }
-            "remote.log.storage.system.enable" => {
-                "records that are only in remote storage cannot be read"
-            }
             _ => "the node runs without this protection",
         };
         let is_plugin = key.ends_with(".class") || key.ends_with(".class.name");

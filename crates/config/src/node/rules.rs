@@ -36,6 +36,7 @@ pub(crate) fn broken(
     outcomes.extend(network(config));
     outcomes.push(config.check_listener_limits());
     outcomes.extend(groups(config.values()));
+    outcomes.extend(config.check_tiering());
     outcomes.into_iter().filter_map(Result::err)
 }
 

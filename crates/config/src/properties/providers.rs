@@ -208,6 +208,21 @@ pub(crate) fn is_secret(key: &str) -> bool {
     ["password", "secret", "jaas", ".key"]
         .iter()
         .any(|word| key.contains(word))
+        || is_store_secret(key)
+}
+
+/// Whether `key` has credentials for the store of tiered storage, under any prefix.
+pub(crate) fn is_store_secret(key: &str) -> bool {
+    [
+        ".aws.secret.access.key",
+        ".aws.session.token",
+        ".gcs.credentials.json",
+        ".azure.account.key",
+        ".azure.sas.token",
+        ".azure.connection.string",
+    ]
+    .iter()
+    .any(|end| key.ends_with(end))
 }
 
 /// Whether `key` configures one of the providers of `given`.

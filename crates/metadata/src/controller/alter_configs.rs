@@ -254,6 +254,8 @@ impl Controller {
         self.check_exists(resource)?;
         let ConfigResource { kind, name } = resource;
         if *kind == ConfigKind::TOPIC {
+            ottla_config::validate_topic_change(current, next)
+                .map_err(|error| Refusal::new(error.code(), error.to_string()))?;
             // Only changed keys count, so that a topic from before the policy can still be altered.
             let policy = self.effective.topic_policy();
             for (key, value) in changed.iter().filter_map(|key| next.get_key_value(*key)) {

@@ -77,6 +77,14 @@ rows! {
         "Time for which skew must persist before an automatic balance. -1 turns the check for skew off.";
     Long "ottla.balance.repair.delay.ms" = "1800000", AtLeast(-1), Medium ClusterWide hidden,
         "Time for which a broker must be gone before its replicas are restored on other brokers. -1 turns that off.";
+    String "ottla.tiering.url" = null, Unchecked, Medium ReadOnly hidden,
+        "The location of tiered storage, which this turns on: `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER/PREFIX` or `file:///DIRECTORY`. Must be the same on all brokers.";
+    Long "ottla.tiering.cache.bytes" = "134217728", AtLeast(0), Medium ReadOnly hidden,
+        "Memory for records and indexes that are read from remote storage.";
+    Long "ottla.tiering.max.upload.delay.ms" = null, AtLeast(-1), Medium ClusterWide hidden,
+        "Time after which a segment of a tiered topic is closed and uploaded, even if it is not full. -1 means no limit, which is the default; with `ottla.backup.enable` the default is 60000.";
+    Boolean "ottla.backup.enable" = "false", Unchecked, Medium ReadOnly hidden,
+        "Whether the cluster also writes to remote storage what a restore needs besides the segments of tiered topics. Needs tiered storage.";
     String "ottla.log.format" = "text", OneOf(&["text", "json"]), Medium ReadOnly hidden,
         "The format of the server's log: Apache Kafka's text lines, or one JSON object per line.";
 }
@@ -84,6 +92,8 @@ rows! {
 rows! { TOPIC;
     Boolean "ottla.acks.all.sync" = "true", Unchecked, Medium ClusterWide hidden ["ottla.acks.all.sync"],
         "Whether a write with `acks=all` is acknowledged only after it is synced to disk; `false` gives Apache Kafka's behaviour.";
+    Boolean "ottla.restore.in.progress" = "false", Unchecked, Low ClusterWide hidden,
+        "Marks a topic that is being restored from remote storage. The restore sets and removes it.";
 }
 
 rows! { DYNAMIC_ONLY;

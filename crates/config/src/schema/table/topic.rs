@@ -62,19 +62,19 @@ rows! {
     List "follower.replication.throttled.replicas" = "", ReplicaList, Medium ClusterWide,
         "Replicas that are throttled as followers, `partition:node`; `*` for all.";
     Boolean "remote.storage.enable" = "false", Unchecked, Medium ClusterWide,
-        "Whether old segments move to remote storage. Ottla has none: its controller refuses `true`, and its brokers keep the replicas of such a topic offline.";
+        "Whether closed segments are copied to remote storage. Needs tiered storage on the controllers and brokers, and a topic without compaction.";
     Long "local.retention.ms" = "-2", AtLeast(-2), Medium ClusterWide ["log.local.retention.ms"],
         "How long records stay on local disk when tiered; -2 means `retention.ms`.";
     Long "remote.copy.lag.ms" = "0", AtLeast(-1), Medium ClusterWide ["log.remote.copy.lag.ms"],
-        "Minimum age of a segment before it is uploaded to remote storage.";
+        "Age of a closed segment's newest record at which it is uploaded; -1 means the local retention.";
     Long "remote.copy.lag.bytes" = "-1", AtLeast(-1), Medium ClusterWide ["log.remote.copy.lag.bytes"],
-        "Bytes of newer records that must follow a segment before it is uploaded to remote storage.";
+        "Bytes of newer records at which a closed segment is uploaded, whatever its age; -1 means the local retention.";
     Long "local.retention.bytes" = "-2", AtLeast(-2), Medium ClusterWide ["log.local.retention.bytes"],
         "How many bytes per partition stay on local disk when tiered; -2 means `retention.bytes`.";
     Boolean "remote.log.copy.disable" = "false", Unchecked, Medium ClusterWide,
         "Whether tiered data become read-only: nothing more is copied.";
     Boolean "remote.log.delete.on.disable" = "false", Unchecked, Medium ClusterWide,
-        "Whether remote data are deleted when tiering is turned off.";
+        "Must be `true` to turn `remote.storage.enable` off, which deletes the topic's remote data.";
     Boolean "errors.deadletterqueue.group.enable" = "false", Unchecked, Medium ClusterWide,
         "Whether share groups may use the topic as their dead-letter topic.";
     Int "internal.segment.bytes" = null, Unchecked, Medium ClusterWide hidden,
