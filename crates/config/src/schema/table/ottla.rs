@@ -94,6 +94,8 @@ rows! { TOPIC;
         "Whether a write with `acks=all` is acknowledged only after it is synced to disk; `false` gives Apache Kafka's behaviour.";
     Boolean "ottla.restore.in.progress" = "false", Unchecked, Low ClusterWide hidden,
         "Marks a topic that is being restored from remote storage. The restore sets and removes it.";
+    String "ottla.restore.source" = "", Unchecked, Low ClusterWide hidden,
+        "Written by `ottla restore`: the origin of the topic, and the retention that `ottla restore --enable-retention` sets.";
 }
 
 rows! { DYNAMIC_ONLY;
