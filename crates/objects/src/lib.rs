@@ -1,1 +1,24 @@
 //! Kafka log segments in an object store, in the layout of Aiven's tiered storage plugin.
+//!
+//! [`StoreSettings`] describe the store. A [`Bucket`] reads and writes single objects in it, and [`Segments`] implements
+//! [`SegmentStore`](ottla_tiering::SegmentStore) on a bucket. All asynchronous methods need a tokio runtime with timers.
+//!
+//! The store is a local directory or, with the feature `cloud`, S3, Google Cloud Storage or Azure Blob Storage.
+
+mod backend;
+mod bucket;
+mod error;
+mod keys;
+mod layout;
+mod segments;
+mod settings;
+
+pub use bucket::{Bucket, ObjectInfo};
+pub use error::SettingsError;
+pub use layout::name::{ObjectKind, ObjectName};
+pub use segments::{CacheStatistics, Segments};
+pub use settings::StoreSettings;
+
+// For the fuzz target, and not part of the public API.
+#[doc(hidden)]
+pub use layout::exercise_parsers;

@@ -1,0 +1,379 @@
+//! [`Directory`]: a store whose objects are the files below a local directory.
+//!
+//! I1  the root is never created; while it is missing, every request fails as `Unavailable`
+//! I2  a file gets its name only after its contents are synced, and a write returns after all its directories are synced
+
+use std::{
+    fs::{self, File},
+    io::{self, ErrorKind, Write},
+    ops::Range,
+    os::unix::fs::FileExt,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::{Duration, UNIX_EPOCH},
+};
+
+use bytes::Bytes;
+use futures_util::TryStreamExt;
+use ottla_tiering::{StoreError, StoreErrorKind};
+use ottla_types::{Saturate, Uuid, WallMs, text::Escaped};
+use tokio::sync::Semaphore;
+
+use super::{Backend, Pieces, Reply, add_listed, parent, timed_out, too_large, too_short};
+use crate::{
+    ObjectInfo,
+    error::{StoreResult, blocking, unavailable},
+    keys::random,
+};
+
+/// The end of the name of a file that is being written. Listings omit such files.
+pub(super) const TEMPORARY_SUFFIX: &str = ".ottla-part";
+/// The most threads that a network file system can block.
+const MAX_THREADS: usize = 32;
+const TIMEOUT: Duration = Duration::from_secs(60);
+const LIST_TIMEOUT: Duration = Duration::from_secs(600);
+/// The bytes after which an upload is synced and dropped from the page cache.
+const SYNC_INTERVAL: usize = 16 << 20;
+
+#[derive(Debug)]
+pub(super) struct Directory {
+    root: Arc<Root>,
+    threads: Arc<Semaphore>,
+}
+
+impl Directory {
+    pub(super) fn new(root: &Path) -> Self {
+        Self {
+            root: Arc::new(Root(root.to_owned())),
+            threads: Arc::new(Semaphore::new(MAX_THREADS)),
+        }
+    }
+
+    /// Runs `work` with the root and `key` on a thread that may block.
+    async fn run<T: Send + 'static>(
+        &self,
+        key: &str,
+        limit: Duration,
+        work: impl FnOnce(&Root, &str) -> StoreResult<T> + Send + 'static,
+    ) -> StoreResult<T> {
+        let (root, key) = (Arc::clone(&self.root), key.to_owned());
+        let task = async {
+            let permit = Arc::clone(&self.threads)
+                .acquire_owned()
+                .await
+                .map_err(unavailable)?;
+            blocking(move || {
+                let _permit = permit;
+                work(&root, &key)
+            })
+            .await
+        };
+        tokio::time::timeout(limit, task)
+            .await
+            .map_err(|_| timed_out(limit))?
+    }
+}
+
+impl Backend for Directory {
+    fn put<'a>(&'a self, key: &'a str, mut pieces: Pieces<'a>) -> Reply<'a, ()> {
+        Box::pin(async move {
+            let mut file = self.run(key, TIMEOUT, Root::create).await?;
+            let end = loop {
+                let piece = match pieces.try_next().await {
+                    Ok(Some(piece)) => piece,
+                    other => break other.map(drop),
+                };
+                let append = move |_: &Root, _: &str| {
+                    file.append(&piece).map(|()| file).map_err(unavailable)
+                };
+                file = self.run(key, TIMEOUT, append).await?;
+            };
+            // After an error, the file is dropped on that thread too.
+            self.run(key, TIMEOUT, move |root, key| {
+                end.and_then(|()| root.publish(file, key))
+            })
+            .await
+        })
+    }
+
+    fn get<'a>(&'a self, key: &'a str, limit: u64) -> Reply<'a, Bytes> {
+        Box::pin(self.run(key, TIMEOUT, move |root, key| {
+            let (file, size) = root.open(key)?;
+            if size > limit {
+                return Err(too_large(size, limit));
+            }
+            read(&file, &(0..size))
+        }))
+    }
+
+    fn get_range<'a>(&'a self, key: &'a str, range: Range<u64>) -> Reply<'a, Bytes> {
+        Box::pin(self.run(key, TIMEOUT, move |root, key| {
+            let (file, size) = root.open(key)?;
+            if size < range.end {
+                return Err(too_short(size, &range));
+            }
+            read(&file, &range)
+        }))
+    }
+
+    fn size<'a>(&'a self, key: &'a str) -> Reply<'a, u64> {
+        Box::pin(self.run(key, TIMEOUT, |root, key| Ok(root.open(key)?.1)))
+    }
+
+    fn list<'a>(&'a self, prefix: &'a str) -> Reply<'a, Vec<ObjectInfo>> {
+        Box::pin(self.run(prefix, LIST_TIMEOUT, Root::list))
+    }
+
+    fn delete<'a>(&'a self, key: &'a str) -> Reply<'a, ()> {
+        Box::pin(self.run(key, TIMEOUT, Root::delete))
+    }
+}
+
+/// The blocking operations.
+#[derive(Debug)]
+struct Root(PathBuf);
+
+impl Root {
+    fn check(&self) -> StoreResult<()> {
+        let problem = match fs::metadata(&self.0) {
+            Ok(metadata) if metadata.is_dir() => return Ok(()),
+            Ok(_) => ErrorKind::NotADirectory.into(),
+            Err(error) => error,
+        };
+        Err(unavailable(format_args!(
+            "the directory {} is not available: {problem}. Mount or create it",
+            Escaped(self.0.display())
+        )))
+    }
+
+    /// `None` if the file is missing although the root exists.
+    fn found<T>(&self, result: io::Result<T>) -> StoreResult<Option<T>> {
+        match result {
+            Ok(value) => Ok(Some(value)),
+            Err(error)
+                if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) =>
+            {
+                self.check().map(|()| None)
+            }
+            Err(error) => Err(unavailable(error)),
+        }
+    }
+
+    /// The file and its size.
+    fn open(&self, key: &str) -> StoreResult<(File, u64)> {
+        let missing = || StoreError::new(StoreErrorKind::NotFound, "it does not exist");
+        let file = self
+            .found(File::open(self.0.join(key)))?
+            .ok_or_else(missing)?;
+        let metadata = file.metadata().map_err(unavailable)?;
+        if metadata.is_file() {
+            Ok((file, metadata.len()))
+        } else {
+            Err(missing())
+        }
+    }
+
+    /// The directories between the root and the file of `key`, from the top.
+    fn directories(&self, key: &str) -> impl DoubleEndedIterator<Item = PathBuf> {
+        key.match_indices('/')
+            .map(move |(end, _)| self.0.join(&key[..end]))
+    }
+
+    fn create(&self, key: &str) -> StoreResult<PartFile> {
+        // A deletion finds the first name after a crash. Other writers of the same key use random names.
+        let mut path = self.0.join(format!("{key}{TEMPORARY_SUFFIX}"));
+        for _ in 0..16 {
+            match self
+                .create_directories(key)
+                .and_then(|()| File::create_new(&path))
+            {
+                Ok(file) => {
+                    let path = Some(path);
+                    return Ok(PartFile {
+                        file,
+                        path,
+                        unsynced: 0,
+                    });
+                }
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => {
+                    path = self
+                        .0
+                        .join(format!("{key}.{}{TEMPORARY_SUFFIX}", Uuid(random()?)));
+                }
+                // A deletion may have removed an empty directory in between.
+                Err(error) if error.kind() == ErrorKind::NotFound => self.check()?,
+                Err(error) => return self.check().and_then(|()| Err(unavailable(error))),
+            }
+        }
+        Err(unavailable("its directory keeps disappearing"))
+    }
+
+    fn create_directories(&self, key: &str) -> io::Result<()> {
+        self.directories(key)
+            .try_for_each(|directory| match fs::create_dir(directory) {
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
+                other => other,
+            })
+    }
+
+    fn publish(&self, mut part: PartFile, key: &str) -> StoreResult<()> {
+        part.sync().map_err(unavailable)?;
+        if let Some(path) = &part.path {
+            fs::rename(path, self.0.join(key)).map_err(unavailable)?;
+        }
+        part.path = None;
+        self.sync_directories(key)
+    }
+
+    /// Syncs all levels, since another writer may have created one and not synced it yet.
+    fn sync_directories(&self, key: &str) -> StoreResult<()> {
+        for path in self.directories(key).rev().chain([self.0.clone()]) {
+            if let Some(directory) = self.found(File::open(path))? {
+                directory.sync_all().map_err(unavailable)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn delete(&self, key: &str) -> StoreResult<()> {
+        self.found(fs::remove_file(
+            self.0.join(format!("{key}{TEMPORARY_SUFFIX}")),
+        ))?;
+        self.found(fs::remove_file(self.0.join(key)))?;
+        for directory in self.directories(key).rev() {
+            match fs::remove_dir(&directory) {
+                Ok(()) => continue,
+                Err(error) if error.kind() == ErrorKind::DirectoryNotEmpty => {}
+                Err(error) => tracing::debug!("A directory of the store was not removed: {error}"),
+            }
+            break;
+        }
+        self.sync_directories(key)
+    }
+
+    fn list(&self, prefix: &str) -> StoreResult<Vec<ObjectInfo>> {
+        let mut objects = Vec::new();
+        let mut pending = vec![parent(prefix).to_owned()];
+        while let Some(directory) = pending.pop() {
+            let slash = if directory.is_empty() { "" } else { "/" };
+            for entry in self
+                .found(fs::read_dir(self.0.join(&directory)))?
+                .into_iter()
+                .flatten()
+            {
+                let entry = entry.map_err(unavailable)?;
+                let name = entry.file_name();
+                let key = format!("{directory}{slash}{}", name.to_string_lossy());
+                // A file system keeps `lost+found` at its top, and only root may read it.
+                if !key.starts_with(prefix)
+                    || key.ends_with(TEMPORARY_SUFFIX)
+                    || key == "lost+found"
+                {
+                    continue;
+                }
+                match self.found(fs::metadata(entry.path()))? {
+                    Some(metadata) if metadata.is_dir() => pending.push(key),
+                    Some(metadata) => add_listed(&mut objects, describe(key, &metadata)?)?,
+                    None => {}
+                }
+            }
+        }
+        Ok(objects)
+    }
+}
+
+fn describe(key: String, metadata: &fs::Metadata) -> StoreResult<ObjectInfo> {
+    let modified = metadata.modified().map_err(unavailable)?;
+    let age = modified.duration_since(UNIX_EPOCH).unwrap_or_default();
+    Ok(ObjectInfo {
+        key,
+        size: metadata.len(),
+        modified: WallMs(age.as_millis().saturate()),
+    })
+}
+
+/// A file that is being written. It is removed unless it is published.
+struct PartFile {
+    file: File,
+    path: Option<PathBuf>,
+    unsynced: usize,
+}
+
+impl PartFile {
+    fn append(&mut self, piece: &[u8]) -> io::Result<()> {
+        self.file.write_all(piece)?;
+        self.unsynced += piece.len();
+        if self.unsynced >= SYNC_INTERVAL {
+            self.sync()?;
+        }
+        Ok(())
+    }
+
+    fn sync(&mut self) -> io::Result<()> {
+        self.file.sync_all()?;
+        self.unsynced = 0;
+        page_cache::release(&self.file, &(0..0));
+        Ok(())
+    }
+}
+
+impl Drop for PartFile {
+    fn drop(&mut self) {
+        if let Some(path) = &self.path
+            && let Err(error) = fs::remove_file(path)
+            && error.kind() != ErrorKind::NotFound
+        {
+            tracing::warn!("The file of a failed upload was not removed: {error}");
+        }
+    }
+}
+
+fn read(file: &File, range: &Range<u64>) -> StoreResult<Bytes> {
+    page_cache::disable_read_ahead(file);
+    let mut buffer = vec![0; (range.end - range.start).saturate()];
+    file.read_exact_at(&mut buffer, range.start)
+        .map_err(unavailable)?;
+    page_cache::release(file, range);
+    Ok(buffer.into())
+}
+
+/// Advice that keeps cold data from displacing the ends of the local logs.
+#[cfg(target_os = "linux")]
+mod page_cache {
+    use std::{fs::File, num::NonZeroU64, ops::Range};
+
+    use rustix::fs::{Advice, fadvise};
+
+    /// A multiple of all page sizes. The kernel keeps a page that a range covers only in part.
+    const ALIGNMENT: u64 = 64 << 10;
+
+    pub(super) fn disable_read_ahead(file: &File) {
+        advise(file, &(0..0), Advice::Random);
+    }
+
+    /// Drops the clean pages of `range`; of the whole file for `0..0`.
+    pub(super) fn release(file: &File, range: &Range<u64>) {
+        let pages = range.start / ALIGNMENT * ALIGNMENT..range.end.next_multiple_of(ALIGNMENT);
+        advise(file, &pages, Advice::DontNeed);
+    }
+
+    fn advise(file: &File, range: &Range<u64>, advice: Advice) {
+        if let Err(error) = fadvise(
+            file,
+            range.start,
+            NonZeroU64::new(range.end - range.start),
+            advice,
+        ) {
+            tracing::debug!("fadvise failed: {error}");
+        }
+    }
+}
+
+#[cfg(not(target_os = "linux"))]
+mod page_cache {
+    use std::{fs::File, ops::Range};
+
+    pub(super) const fn disable_read_ahead(_: &File) {}
+
+    pub(super) const fn release(_: &File, _: &Range<u64>) {}
+}

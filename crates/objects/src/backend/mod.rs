@@ -1,0 +1,99 @@
+//! [`Backend`]: the requests that each kind of store answers.
+
+#[cfg(feature = "cloud")]
+pub(crate) mod cloud;
+mod directory;
+
+use std::{fmt, ops::Range, sync::Arc};
+
+use bytes::Bytes;
+use futures_util::{future::BoxFuture, stream::BoxStream};
+use ottla_tiering::StoreError;
+
+use crate::{
+    ObjectInfo, SettingsError,
+    error::{StoreResult, corrupt, unavailable},
+    settings::Place,
+};
+
+/// The limit of S3, Google Cloud Storage and Azure.
+const MAX_KEY_BYTES: usize = 1024;
+/// The most objects in one listing, which is held in memory.
+const MAX_LISTED: usize = 10_000_000;
+
+pub(crate) type Reply<'a, T> = BoxFuture<'a, StoreResult<T>>;
+pub(crate) type Pieces<'a> = BoxStream<'a, StoreResult<Bytes>>;
+
+/// A store of objects. Keys include the prefix and are [valid](is_valid_key). Each request ends in bounded time.
+pub(crate) trait Backend: fmt::Debug + Send + Sync {
+    /// Writes an object, which appears whole or not at all, and is durable on return. An error of `pieces` is returned
+    /// unchanged.
+    fn put<'a>(&'a self, key: &'a str, pieces: Pieces<'a>) -> Reply<'a, ()>;
+
+    /// Reads an object of at most `limit` bytes.
+    fn get<'a>(&'a self, key: &'a str, limit: u64) -> Reply<'a, Bytes>;
+
+    /// Reads exactly `range`, which is not empty.
+    fn get_range<'a>(&'a self, key: &'a str, range: Range<u64>) -> Reply<'a, Bytes>;
+
+    fn size<'a>(&'a self, key: &'a str) -> Reply<'a, u64>;
+
+    /// The objects whose keys begin with `prefix`, in any order.
+    fn list<'a>(&'a self, prefix: &'a str) -> Reply<'a, Vec<ObjectInfo>>;
+
+    /// A missing object is no error.
+    fn delete<'a>(&'a self, key: &'a str) -> Reply<'a, ()>;
+}
+
+pub(crate) fn open(place: &Place) -> Result<Arc<dyn Backend>, SettingsError> {
+    match place {
+        Place::Directory(root) => Ok(Arc::new(directory::Directory::new(root))),
+        #[cfg(feature = "cloud")]
+        Place::Cloud(settings) => Ok(Arc::new(cloud::Cloud::open(settings)?)),
+        #[cfg(not(feature = "cloud"))]
+        Place::Cloud(settings) => Err(SettingsError::new(format_args!(
+            "This build cannot use {}:// stores. Build it with the feature \"cloud\".",
+            settings.scheme()
+        ))),
+    }
+}
+
+/// Whether `key` names the same object in all kinds of store, and stays inside a directory.
+pub(crate) fn is_valid_key(key: &str) -> bool {
+    key.len() <= MAX_KEY_BYTES
+        && !key.contains(char::is_control)
+        && !key.ends_with(directory::TEMPORARY_SUFFIX)
+        && key.split('/').all(|part| !matches!(part, "" | "." | ".."))
+}
+
+/// The part of `prefix` before its last slash.
+fn parent(prefix: &str) -> &str {
+    prefix.rsplit_once('/').map_or("", |(parent, _)| parent)
+}
+
+fn add_listed(objects: &mut Vec<ObjectInfo>, object: ObjectInfo) -> StoreResult<()> {
+    if objects.len() == MAX_LISTED {
+        return Err(unavailable(format_args!(
+            "there are more than {MAX_LISTED} objects"
+        )));
+    }
+    objects.push(object);
+    Ok(())
+}
+
+fn too_large(size: u64, limit: u64) -> StoreError {
+    corrupt(format_args!(
+        "it has {size} bytes, and the limit is {limit}"
+    ))
+}
+
+fn too_short(size: u64, range: &Range<u64>) -> StoreError {
+    corrupt(format_args!(
+        "it has {size} bytes instead of at least {}",
+        range.end
+    ))
+}
+
+fn timed_out(limit: std::time::Duration) -> StoreError {
+    unavailable(format_args!("no answer within {} ms", limit.as_millis()))
+}

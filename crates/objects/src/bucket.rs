@@ -1,0 +1,226 @@
+//! [`Bucket`]: single objects under the key prefix of a store.
+
+use std::{ops::Range, sync::Arc};
+
+use bytes::Bytes;
+use futures_util::{StreamExt, stream};
+use ottla_tiering::{StoreError, StoreErrorKind};
+use ottla_types::{WallMs, text::Escaped};
+
+use crate::{
+    SettingsError, StoreSettings,
+    backend::{self, Backend, Pieces, is_valid_key},
+    error::{StoreResult, corrupt, unavailable},
+    keys::KeyRing,
+    layout::sealed,
+};
+
+/// The largest object that [`Bucket::put`] writes and [`Bucket::get`] reads.
+const MAX_OBJECT_BYTES: u64 = 1 << 31;
+
+/// An entry of a listing.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ObjectInfo {
+    /// The key, without the key prefix.
+    pub key: String,
+    /// The stored bytes.
+    pub size: u64,
+    /// The time of the last write, by the store's clock.
+    pub modified: WallMs,
+}
+
+/// The objects under the key prefix of a store. Clones share their connections.
+///
+/// Keys are relative to the prefix. With it, a key has at most 1,024 bytes and no control characters, and none of the
+/// parts between its slashes is empty, `.` or `..`.
+#[derive(Clone, Debug)]
+pub struct Bucket {
+    pub(crate) backend: Arc<dyn Backend>,
+    pub(crate) keys: Option<Arc<KeyRing>>,
+    pub(crate) prefix: Arc<str>,
+    url: Arc<str>,
+    is_prefix_masked: bool,
+    is_read_only: bool,
+}
+
+impl Bucket {
+    /// Reads the files of keys and credentials and, for a cloud store, the environment. Sends no request.
+    ///
+    /// # Errors
+    /// When one of these is invalid, or the store needs the feature `cloud` and the build lacks it.
+    pub fn open(settings: &StoreSettings) -> Result<Self, SettingsError> {
+        let keys = settings
+            .encryption
+            .as_ref()
+            .map(KeyRing::load)
+            .transpose()?;
+        Ok(Self {
+            backend: backend::open(&settings.place)?,
+            keys: keys.map(Arc::new),
+            prefix: settings.prefix.as_str().into(),
+            url: settings.place.url().into(),
+            is_prefix_masked: settings.is_prefix_masked,
+            is_read_only: false,
+        })
+    }
+
+    /// The same bucket, but it refuses writes and deletions.
+    #[must_use]
+    pub const fn read_only(mut self) -> Self {
+        self.is_read_only = true;
+        self
+    }
+
+    /// Whether encryption is configured.
+    #[must_use]
+    pub const fn is_encrypted(&self) -> bool {
+        self.keys.is_some()
+    }
+
+    /// Writes or replaces an object of at most 2 GiB. It appears whole or not at all, and is durable on return.
+    ///
+    /// # Errors
+    /// When the store fails, in which case the write may still take effect.
+    pub async fn put(&self, key: &str, contents: Bytes) -> Result<(), StoreError> {
+        let key = self.full_key(key);
+        if contents.len() as u64 > MAX_OBJECT_BYTES {
+            return Err(self.failure("write", &key, &unavailable("it is larger than 2 GiB")));
+        }
+        self.write(&key, stream::iter([Ok(contents)]).boxed()).await
+    }
+
+    /// Reads an object of at most 2 GiB.
+    ///
+    /// # Errors
+    /// `NotFound` only if the store exists and lacks the object.
+    pub async fn get(&self, key: &str) -> Result<Bytes, StoreError> {
+        self.read(&self.full_key(key), MAX_OBJECT_BYTES).await
+    }
+
+    /// Lists the objects whose keys begin with `prefix`, at any depth, in the order of their keys.
+    ///
+    /// # Errors
+    /// When the store fails or does not exist, or more than ten million objects match.
+    pub async fn list(&self, prefix: &str) -> Result<Vec<ObjectInfo>, StoreError> {
+        let prefix = self.full_key(prefix);
+        let listed = if is_valid_key(&format!("{prefix}x")) {
+            self.backend.list(&prefix).await
+        } else {
+            Err(corrupt("the prefix is not valid"))
+        };
+        let mut objects = listed.map_err(|error| self.failure("list", &prefix, &error))?;
+        for object in &mut objects {
+            object.key.drain(..self.prefix.len());
+        }
+        objects.sort_unstable_by(|left, right| left.key.cmp(&right.key));
+        Ok(objects)
+    }
+
+    /// Deletes an object. A missing object is no error.
+    ///
+    /// # Errors
+    /// When the store fails or does not exist.
+    pub async fn delete(&self, key: &str) -> Result<(), StoreError> {
+        let key = self.full_key(key);
+        let request = async {
+            self.check_writable()?;
+            self.backend.delete(&key).await
+        };
+        self.request("delete", &key, request).await
+    }
+
+    /// Encrypts `contents` with a new key if encryption is configured, and otherwise returns it unchanged.
+    ///
+    /// # Errors
+    /// When encryption fails, or unencrypted contents begin like a sealed object.
+    pub fn seal(&self, contents: Bytes) -> Result<Bytes, StoreError> {
+        sealed::seal(self.keys.as_deref(), contents)
+    }
+
+    /// Reverses [`Self::seal`]. Contents that are not encrypted are returned unchanged.
+    ///
+    /// # Errors
+    /// `Corrupt` if the object is damaged, has an unknown version or needs a key pair that is not configured.
+    pub fn unseal(&self, stored: Bytes) -> Result<Bytes, StoreError> {
+        sealed::unseal(self.keys.as_deref(), stored)
+            .map_err(|error| corrupt(format_args!("Cannot decrypt the object: {error}")))
+    }
+}
+
+/// Requests whose keys include the prefix.
+impl Bucket {
+    pub(crate) fn full_key(&self, key: &str) -> String {
+        format!("{}{key}", self.prefix)
+    }
+
+    pub(crate) async fn write(&self, key: &str, pieces: Pieces<'_>) -> StoreResult<()> {
+        let request = async {
+            self.check_writable()?;
+            self.backend.put(key, pieces).await
+        };
+        self.request("write", key, request).await
+    }
+
+    pub(crate) async fn read(&self, key: &str, limit: u64) -> StoreResult<Bytes> {
+        self.request("read", key, async { self.backend.get(key, limit).await })
+            .await
+    }
+
+    pub(crate) async fn read_range(&self, key: &str, range: Range<u64>) -> StoreResult<Bytes> {
+        if range.is_empty() {
+            return Ok(Bytes::new());
+        }
+        self.request("read", key, async {
+            self.backend.get_range(key, range).await
+        })
+        .await
+    }
+
+    pub(crate) async fn size(&self, key: &str) -> StoreResult<u64> {
+        self.request("read", key, async { self.backend.size(key).await })
+            .await
+    }
+
+    fn check_writable(&self) -> StoreResult<()> {
+        if self.is_read_only {
+            Err(unavailable("the store is open for reading only"))
+        } else {
+            Ok(())
+        }
+    }
+
+    async fn request<T>(
+        &self,
+        verb: &str,
+        key: &str,
+        request: impl Future<Output = StoreResult<T>>,
+    ) -> StoreResult<T> {
+        let result = if is_valid_key(key) {
+            request.await
+        } else {
+            Err(corrupt("the key is not valid"))
+        };
+        result.map_err(|error| self.failure(verb, key, &error))
+    }
+
+    /// Adds the action and the object to the message of `error`.
+    pub(crate) fn failure(&self, verb: &str, key: &str, error: &StoreError) -> StoreError {
+        let source = if error.kind() == StoreErrorKind::Local {
+            "the local segment cannot be read: "
+        } else {
+            ""
+        };
+        let mut detail = format!("{}: {source}{error}", Escaped(key));
+        if self.is_prefix_masked && !self.prefix.is_empty() {
+            // The second form is that of a listing's query.
+            for form in [self.prefix.to_string(), self.prefix.replace('/', "%2F")] {
+                detail = detail.replace(&form, "<prefix>/");
+            }
+        }
+        StoreError::new(
+            error.kind(),
+            format_args!("Cannot {verb} {}/{detail}", Escaped(&self.url)),
+        )
+    }
+}
