@@ -5,7 +5,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ottla_types::{LeaderEpoch, Offset, ProducerId, WallMs};
 
-use crate::{RemoteSegment, SegmentData, SegmentIndexes, SegmentStore, StoreError};
+use crate::{
+    RemoteSegment, SegmentData, SegmentIndexes, SegmentStore, StoreError, fetch::fetch,
+    search::search,
+};
 
 /// A read of batches from one remote segment.
 #[derive(Clone, Debug)]
@@ -17,7 +20,7 @@ pub struct FetchQuery {
     pub offset: Offset,
     /// No batch that begins at or after this offset is returned.
     pub end: Offset,
-    /// The limit of the batches' size. The first batch is returned even if it is larger.
+    /// The limit of the batches' size; more than 64 MiB has no effect. The first batch is returned even if it is larger.
     pub max_bytes: usize,
     /// The next segments of the partition, for the read-ahead.
     pub following: Vec<Arc<RemoteSegment>>,
@@ -64,12 +67,14 @@ pub struct AbortedRange {
 pub struct FetchedRecords {
     /// Whole batches with valid checksums. Empty if compaction has left none between the query's offset and end.
     pub records: Bytes,
-    /// The offset after the last batch; the query's end if there is none.
+    /// The offset after the last batch; if there is none, the end of the query or of the segment, whichever is first.
     pub next_offset: Offset,
-    /// The aborted transactions that overlap the batches.
+    /// The aborted transactions that have records among the batches, and perhaps others that overlap them.
     pub aborted: Vec<AbortedRange>,
     /// Whether no segment after the searched ones can add to `aborted`.
     pub is_aborted_complete: bool,
+    /// Damage that the read got around, for the log: a wrong index entry, or an invalid batch beside the returned ones.
+    pub damage: Option<StoreError>,
 }
 
 /// A search for the first record whose timestamp is at least `timestamp`.
@@ -189,10 +194,8 @@ impl StoreCall {
             StoreRequest::Indexes(segment) => {
                 store.indexes(segment).await.map(StoreOutcome::Indexes)
             }
-            StoreRequest::Fetch(_) | StoreRequest::Search(_) => Err(StoreError::new(
-                crate::StoreErrorKind::Unavailable,
-                "remote reads are not supported",
-            )),
+            StoreRequest::Fetch(query) => fetch(store, query).await.map(StoreOutcome::Fetched),
+            StoreRequest::Search(query) => search(store, query).await.map(StoreOutcome::Found),
         };
         StoreReply {
             id: self.id,

@@ -6,7 +6,18 @@
 //!
 //! Spec: KIP-405, KIP-950, KIP-956, KIP-1005, KIP-1023, KIP-1075.
 
+mod aborted;
 mod call;
+mod catalogue;
+mod fetch;
+mod history;
+mod indexes;
+mod memory;
+mod record;
+mod remote_log;
+mod retention;
+mod scanner;
+mod search;
 mod segment;
 mod store;
 
@@ -14,6 +25,13 @@ pub use call::{
     AbortedRange, FetchQuery, FetchedRecords, FoundRecord, SearchQuery, StoreCall, StoreOutcome,
     StoreReply, StoreRequest,
 };
+pub use catalogue::{Catalogue, Change};
+pub use history::History;
+pub use indexes::{TransactionIndexEntry, read_leader_epochs, read_transaction_index};
+pub use memory::MemorySegments;
+pub use record::{RecordError, metadata_partition, started_record, update_record};
+pub use remote_log::{RemoteLog, Span};
+pub use retention::retained_start;
 pub use segment::{RemoteSegment, SegmentState};
 pub use store::{SegmentData, SegmentIndexes, SegmentStore, StoreError, StoreErrorKind};
 
