@@ -10,6 +10,16 @@ use crate::fs::FileSystem;
 /// The marker file that a log leaves in its directory after a failed sync.
 pub(crate) const UNSYNCED: &str = "ottla.unsynced";
 
+/// The marker file of a tiered log whose leader epochs do not reach back to its start.
+pub(crate) const LOST_EPOCHS: &str = "ottla.lost-epochs";
+
+/// The leader epochs, producer snapshot and segment with which a tiered log is about to restart.
+pub(crate) const STAGED: [&str; 3] = [
+    "ottla.restart-epochs.tmp",
+    "ottla.restart-snapshot.tmp",
+    "ottla.restart-segment.tmp",
+];
+
 /// The files of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Kind {

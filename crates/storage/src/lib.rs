@@ -151,6 +151,10 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
+//! With tiered storage, [`Log::open_tiered`] opens a log whose first records are only in a remote
+//! store. [`Log::seal_segment`] gives the parts of an upload, and [`Log::apply_local_retention`]
+//! removes uploaded segments without moving the log start offset.
+//!
 //! This crate does not handle requests, replication or access control.
 
 mod compat;
@@ -167,9 +171,10 @@ pub use compat::{FirstBatch, Full, Origin, Pace, Slice, filthiest, put_on_file_t
 pub use fault::Fault;
 pub use log::{
     AbortedTransaction, AppendError, Appended, CleanError, CleanTools, Cleaned, Cut, Dirtiness,
-    Log, LogConfig, LogSlice, LogSummary, OffsetMap, OffsetMapFull, OpenError, OpenState,
-    ProducerBatch, ProducerState, ReadError, Recovered, StorageError, Throttle, TimestampedOffset,
-    UnverifiedBatch, Verification, VerificationGuard, close_together, next_to_clean, sync_together,
+    LocalRetention, Log, LogConfig, LogSlice, LogSummary, OffsetMap, OffsetMapFull, OpenError,
+    OpenState, ProducerBatch, ProducerState, ReadError, Recovered, RestartError, SealedSegment,
+    SegmentReader, SegmentSummary, StorageError, Throttle, TimestampedOffset, UnverifiedBatch,
+    Verification, VerificationGuard, close_together, next_to_clean, sync_together,
 };
 // Re-exports, so that programs need only this crate.
 #[doc(inline)]

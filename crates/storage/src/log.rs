@@ -4,7 +4,7 @@
 //! indexes, producer snapshots, leader epochs. Not responsible for the checkpoints in the log
 //! directory, nor for the high watermark: callers pass it.
 //!
-//! L1  log start <= log end, and synced end <= durable end <= log end; a recovery point is never past the
+//! L1  log start <= local start <= log end, and synced end <= durable end <= log end; a recovery point is never past the
 //!     synced end
 //! L2  readers see whole batches only, and never bytes that were truncated and overwritten
 //! L3  records that a flush reported as durable survive a power cut
@@ -56,6 +56,7 @@ mod scan;
 mod segment;
 mod status;
 mod summary;
+mod tiered;
 mod truncate;
 
 pub use append::Appended;
@@ -74,6 +75,11 @@ pub use producers::{
 };
 pub use read::LogSlice;
 pub use summary::LogSummary;
+pub use tiered::{
+    restart::RestartError,
+    retention::LocalRetention,
+    seal::{SealedSegment, SegmentReader, SegmentSummary},
+};
 
 pub(crate) use durability::{
     journaled::{Piece, Unpromised},
@@ -159,7 +165,8 @@ impl Log {
         &self.dir
     }
 
-    /// The first offset that can be read.
+    /// The first offset of the log. In a tiered log, the records before
+    /// [`local_start_offset`](Self::local_start_offset) are only in the remote store.
     #[must_use]
     pub fn log_start_offset(&self) -> Offset {
         Offset(self.published.log_start.load(Ordering::Acquire))

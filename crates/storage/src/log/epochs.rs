@@ -29,6 +29,7 @@ use super::{
 };
 use crate::{
     fault::Fault,
+    file_names::LOST_EPOCHS,
     fs::{Access, write_whole},
 };
 
@@ -134,12 +135,11 @@ impl Epochs {
         {
             return false;
         }
-        if let Some(place) = self.entries.iter().position(|entry| entry.0 >= epoch) {
-            if self.entries.get(place) == Some(&(epoch, start)) {
-                return false;
-            }
-            self.entries.truncate(place);
+        let place = self.entries.partition_point(|entry| entry.0 < epoch);
+        if self.entries.get(place) == Some(&(epoch, start)) {
+            return false;
         }
+        self.entries.truncate(place);
         while self.entries.last().is_some_and(|last| last.1 >= start) {
             self.entries.pop();
         }
@@ -256,6 +256,18 @@ impl SavedEpochs {
     pub(super) fn lock(&self) -> MutexGuard<'_, Epochs> {
         self.epochs.lock()
     }
+
+    /// Whether the file has the epochs of all records before `offset`.
+    pub(super) fn is_saved_before(&self, offset: i64) -> bool {
+        self.saved_before.load(Ordering::Acquire) >= offset
+    }
+
+    /// Replaces the epochs. The caller brings the file into line.
+    pub(super) fn reset(&self, epochs: Epochs) {
+        let mut current = self.epochs.lock();
+        *current = epochs;
+        self.saved_before.store(i64::MAX, Ordering::Release);
+    }
 }
 
 /// Batches of one epoch that follow one another.
@@ -310,7 +322,7 @@ impl Log {
 
     /// Writes the file, if it lacks the epoch of a record.
     pub(super) fn write_epochs(&self, flushing: &mut Flushing) -> Result<(), Fault> {
-        if self.epochs.saved_before.load(Ordering::Acquire) >= self.log_end_offset().0 {
+        if self.epochs.is_saved_before(self.log_end_offset().0) {
             return Ok(());
         }
         let (bytes, written) = {
@@ -352,12 +364,20 @@ impl Log {
     /// Removes all epochs, from the file too: their records are gone.
     pub(super) fn forget_epochs(&self) -> Result<(), Fault> {
         let none = Epochs::default();
-        if self.epochs.lock().entries().is_empty() {
-            return Ok(());
+        if self.is_tiered() {
+            match self.replace_epochs(&none.encode()) {
+                // Without the file, the log is opened at its stored start and knows no remote epoch.
+                Err(fault) if fault.is_no_space() => {
+                    self.remove_if_there(&self.dir.join(FILE_NAME))?
+                }
+                replaced => replaced?,
+            }
+            self.remove_if_there(&self.dir.join(LOST_EPOCHS))?;
+            self.sync_names()?;
+        } else if !self.epochs.is_saved_before(i64::MAX) || self.latest_epoch().is_some() {
+            self.replace_epochs(&none.encode())?;
         }
-        self.replace_epochs(&none.encode())?;
-        *self.epochs.lock() = none;
-        self.epochs.saved_before.store(i64::MAX, Ordering::Release);
+        self.epochs.reset(none);
         Ok(())
     }
 

@@ -154,7 +154,7 @@ pub enum ReadError {
     /// The offset lies outside the log.
     #[error("offset is not within [{start}, {end}]")]
     OutOfRange {
-        /// First offset of the log.
+        /// First offset of the log; of a tiered log, the first local one.
         start: Offset,
         /// The offset after the last one.
         end: Offset,

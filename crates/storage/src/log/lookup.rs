@@ -35,7 +35,7 @@ pub struct AbortedTransaction {
 }
 
 impl Log {
-    /// The first record, in offset order, whose timestamp is `timestamp` or later.
+    /// The first local record, in offset order, whose timestamp is `timestamp` or later.
     ///
     /// # Errors
     /// [`StorageError`].
@@ -46,7 +46,7 @@ impl Log {
         timestamp: i64,
     ) -> Result<Option<TimestampedOffset>, StorageError> {
         self.consistently(|view| {
-            let start = self.log_start_offset();
+            let start = self.local_start_offset();
             for index in view.floor(start)..view.segments.len() {
                 let Some(segment) = view.segments.get(index) else {
                     break;
@@ -69,7 +69,7 @@ impl Log {
         })
     }
 
-    /// The first record with the largest timestamp of the log.
+    /// The first record with the largest timestamp of the local segments.
     ///
     /// # Errors
     /// [`StorageError`].
@@ -100,7 +100,7 @@ impl Log {
     #[must_use]
     pub fn last_stable_offset(&self, high_watermark: Offset) -> Offset {
         let first_unstable = self.first_unstable_offset(high_watermark);
-        // The first records of the transaction may have been deleted.
+        // The first records of the transaction may have been deleted. Remote ones still count.
         let first = first_unstable.map(|first| first.max(self.log_start_offset()));
         first.map_or(high_watermark, |first| first.min(high_watermark))
     }
@@ -138,6 +138,20 @@ impl Log {
         end: Offset,
     ) -> Result<Vec<AbortedTransaction>, StorageError> {
         self.consistently(|view| aborted_in(view, start, end))
+    }
+
+    /// The aborted transactions with a record in `[from, to)` whose marker is in a local segment.
+    /// `from` may lie before the local start. The markers before the local start, as it is after this
+    /// call, must be looked up in the remote store.
+    ///
+    /// # Errors
+    /// [`StorageError`].
+    pub fn aborted_transactions_between(
+        &self,
+        from: Offset,
+        to: Offset,
+    ) -> Result<Vec<AbortedTransaction>, StorageError> {
+        self.aborted_transactions(from, to)
     }
 
     /// The aborted transactions that a consumer needs with the `size` bytes that it read from `offset`

@@ -28,6 +28,7 @@ use super::{
 };
 use crate::{fault::Fault, file_names::Kind, fs::FileSystem};
 
+mod remote_start;
 mod segments;
 
 /// The state of a log that the caller stored when the log was last open.
@@ -102,6 +103,33 @@ impl Log {
         config: impl Into<Arc<LogConfig>>,
         start: OpenState,
     ) -> Result<(Self, Recovered), StorageError> {
+        Self::open_as(fs, dir, config.into(), start, false)
+    }
+
+    /// Like [`open`](Self::open), for a log whose first records may be only in a remote store.
+    ///
+    /// The log starts at the stored offset, or at its first leader epoch or first segment, whichever
+    /// comes first, if that is later. If the leader epoch checkpoint was lost, it starts at the stored
+    /// offset, and [`epoch_at`](Self::epoch_at) knows no remote offset.
+    ///
+    /// # Errors
+    /// The errors of [`open`](Self::open).
+    pub fn open_tiered(
+        fs: Arc<dyn FileSystem>,
+        dir: PathBuf,
+        config: impl Into<Arc<LogConfig>>,
+        start: OpenState,
+    ) -> Result<(Self, Recovered), StorageError> {
+        Self::open_as(fs, dir, config.into(), start, true)
+    }
+
+    fn open_as(
+        fs: Arc<dyn FileSystem>,
+        dir: PathBuf,
+        config: Arc<LogConfig>,
+        start: OpenState,
+        is_tiered: bool,
+    ) -> Result<(Self, Recovered), StorageError> {
         let is_new_dir = match fs.metadata(&dir) {
             Ok(_) => false,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => true,
@@ -125,7 +153,8 @@ impl Log {
             listing,
             dir: Arc::from(dir),
             fs,
-            config: config.into(),
+            config,
+            is_tiered,
             start,
             segments: Vec::new(),
             epochs: Epochs::default(),
@@ -135,12 +164,14 @@ impl Log {
             doubtful_snapshots: BTreeSet::new(),
             gap_snapshots: BTreeSet::new(),
             has_lost_epochs: false,
+            has_epoch_file: false,
             has_lost_snapshot: false,
         };
         opening.read_epochs()?;
         opening.open_segments()?;
-        let log_start = opening.settle_start()?;
-        opening.settle_epochs(log_start)?;
+        let local_start = opening.settle_start()?;
+        let log_start = opening.remote_start(local_start)?;
+        opening.settle_epochs(log_start, local_start)?;
         opening.drop_snapshots(opening.end)?;
         opening.drop_stray_snapshots()?;
         opening.drop_aborted_behind_end()?;
@@ -175,10 +206,13 @@ pub(super) struct Opening {
     pub(super) new_snapshots: Vec<(i64, Vec<u8>)>,
     /// Whether the leader epoch checkpoint was damaged.
     has_lost_epochs: bool,
+    /// Whether the leader epoch checkpoint was read, and is intact.
+    has_epoch_file: bool,
     /// Whether a damaged producer snapshot was removed.
     pub(super) has_lost_snapshot: bool,
     names_dirty: bool,
     is_new_dir: bool,
+    is_tiered: bool,
     pub(super) recovered: Recovered,
 }
 
@@ -190,6 +224,7 @@ impl Opening {
                 Epochs::check_version(&bytes).map_err(|error| Fault::new("read", &path, error))?;
                 if let Some(epochs) = Epochs::parse(&bytes) {
                     self.epochs_on_disk = epochs;
+                    self.has_epoch_file = !bytes.is_empty();
                 } else {
                     tracing::warn!("{} is damaged. Rebuilding it from the log", path.display());
                     self.has_lost_epochs = true;
@@ -202,7 +237,7 @@ impl Opening {
         }
     }
 
-    /// Decides where the log starts, and creates its first segment if it has none.
+    /// Decides where the local log starts, and creates its first segment if it has none.
     fn settle_start(&mut self) -> Result<Offset, StorageError> {
         let mut log_start = self.start.log_start_offset;
         if self.end < log_start {
@@ -218,6 +253,7 @@ impl Opening {
                 self.end = log_start;
                 // A log without a segment knows no producer.
                 self.drop_snapshots(Offset::NONE)?;
+                self.drop_remote_epochs()?;
                 let now_ms = self.start.now.wall.0;
                 let segment = Segment::empty(&self.fs, &self.dir, log_start.0, now_ms);
                 // The file is closed again: many logs are never written to.
@@ -230,11 +266,15 @@ impl Opening {
         Ok(log_start)
     }
 
-    fn settle_epochs(&mut self, log_start: Offset) -> Result<(), StorageError> {
+    fn settle_epochs(
+        &mut self,
+        log_start: Offset,
+        local_start: Offset,
+    ) -> Result<(), StorageError> {
         self.epochs.truncate_start(log_start);
         self.epochs.truncate_end(self.end);
         if !self.start.clean || self.has_lost_epochs {
-            self.find_first_epochs(log_start)?;
+            self.find_first_epochs(local_start)?;
         }
         Ok(())
     }
@@ -319,7 +359,7 @@ impl Opening {
                 config: Arc::clone(&self.config),
                 bytes_since_index: 0,
             }),
-            published: Published::new(view, log_start, durable),
+            published: Published::new(view, log_start, durable, self.is_tiered),
             producers: ProducerTable::new(producers),
             epochs: SavedEpochs::new(self.epochs, &self.epochs_on_disk),
             flushed_at: AtomicU64::new(self.start.now.mono.0),

@@ -10,7 +10,7 @@
 
 use std::sync::{
     Arc,
-    atomic::{AtomicI64, AtomicU64, Ordering},
+    atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering},
 };
 
 use ottla_types::Offset;
@@ -25,6 +25,11 @@ pub(super) struct Published {
     /// Where the last appends lie, so that a consumer at the end of the log needs no look into the file.
     pub(super) append_positions: Mutex<AppendPositions>,
     pub(super) log_start: AtomicI64,
+    /// The base offset of the first segment that can be read. It rises before segments are removed, and
+    /// stays if their removal fails.
+    pub(super) first_base: AtomicI64,
+    /// Whether the log start may lie before the first segment.
+    pub(super) is_tiered: AtomicBool,
     pub(super) log_end: AtomicI64,
     /// Never behind `synced_end`, and past it for what the journal of the directory holds.
     pub(super) durable_end: AtomicI64,
@@ -53,11 +58,13 @@ pub(super) struct View {
 
 impl Published {
     /// The state of a newly opened log that is on disk up to `durable_end`.
-    pub(super) fn new(view: View, log_start: Offset, durable_end: Offset) -> Self {
+    pub(super) fn new(view: View, log_start: Offset, durable_end: Offset, is_tiered: bool) -> Self {
         let size = view.segments.iter().map(|segment| segment.size()).sum();
         Self {
             append_positions: Mutex::default(),
             log_start: AtomicI64::new(log_start.0),
+            first_base: AtomicI64::new(view.segments.first().map_or(0, |first| first.base())),
+            is_tiered: AtomicBool::new(is_tiered),
             log_end: AtomicI64::new(view.end.0),
             durable_end: AtomicI64::new(durable_end.0),
             synced_end: AtomicI64::new(durable_end.0),
@@ -112,15 +119,21 @@ impl Published {
         self.durable_end.fetch_min(end, Ordering::AcqRel);
         self.checkpointed.fetch_min(end, Ordering::AcqRel);
         self.log_start.fetch_min(end, Ordering::AcqRel);
+        self.first_base.fetch_min(end, Ordering::AcqRel);
         old
     }
 
-    /// Publishes an empty log that begins at the end of `empty`, and returns the previous view.
-    pub(super) fn restart(&self, view: &mut MutexGuard<'_, View>, empty: View) -> View {
+    /// Publishes a log that begins at `log_start` and has no local record, and returns the previous view.
+    pub(super) fn restart(
+        &self,
+        view: &mut MutexGuard<'_, View>,
+        empty: View,
+        log_start: Offset,
+    ) -> View {
         let at = empty.end.0;
         let old = self.truncate(view, empty);
         let ends = [
-            &self.log_start,
+            &self.first_base,
             &self.durable_end,
             &self.synced_end,
             &self.checkpointed,
@@ -128,6 +141,7 @@ impl Published {
         for end in ends {
             end.store(at, Ordering::Release);
         }
+        self.log_start.store(log_start.0, Ordering::Release);
         old
     }
 }

@@ -58,7 +58,7 @@ impl Log {
     /// size; otherwise nothing is returned if it does not fit.
     ///
     /// # Errors
-    /// [`ReadError::OutOfRange`] if `offset` lies outside the log.
+    /// [`ReadError::OutOfRange`] if `offset` lies outside the log, or before its local start.
     pub fn read(
         &self,
         offset: Offset,
@@ -124,7 +124,7 @@ impl Log {
         take: impl Fn(&Segment, Extent, &SegmentRead) -> Result<T, ScanError>,
     ) -> Result<Option<T>, ReadError> {
         self.consistently_at(|view, truncations| {
-            let (start, end) = (self.log_start_offset(), view.end);
+            let (start, end) = (self.local_start_offset(), view.end);
             if offset < start || offset > end {
                 return Err(ReadError::OutOfRange { start, end });
             }

@@ -16,18 +16,30 @@ use crate::{
 };
 
 /// The segments that may be removed, counted from the first one.
-struct Removable {
-    count: usize,
+pub(super) struct Removable {
+    pub(super) count: usize,
     /// Whether the active segment is among them.
-    has_last: bool,
+    pub(super) has_last: bool,
     /// The end of the log when they were counted.
     end: Offset,
+}
+
+/// What the removal of segments means for their records.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Removal {
+    /// They are deleted: the log start offset moves.
+    Total,
+    /// A tiered log keeps them in the remote store: only the local start moves.
+    Local,
 }
 
 impl Log {
     /// Removes the oldest segments: those before the log start offset, and those that `retention.bytes`
     /// or `retention.ms` no longer keep. No segment that reaches past `high_watermark` is removed.
     /// Returns the base offsets of the removed segments.
+    ///
+    /// A tiered log loses only the segments before the log start offset: its limits cover the remote
+    /// part too, so the caller applies them.
     ///
     /// Their files are renamed now and unlinked by [`delete_pending`](Log::delete_pending) later, since
     /// some may still be read.
@@ -43,8 +55,14 @@ impl Log {
         self.status.check_open()?;
         let config = self.config();
         let mut removed = Vec::new();
-        let start = self.log_start_offset();
+        let start = self.local_start_offset();
         let passed = self.count(high_watermark, |_, next| Ok(next <= start))?;
+        if self.is_tiered() {
+            let count = self.close_first(now, &passed)?;
+            let count = self.save_epochs_of_first(&mut flushing, count)?;
+            self.remove_closed(&mut flushing, now, count, Removal::Local, &mut removed)?;
+            return Ok(removed);
+        }
         self.remove_first(&mut flushing, now, &passed, &mut removed)?;
         if !config.delete {
             return Ok(removed);
@@ -91,7 +109,7 @@ impl Log {
     }
 
     /// How many segments, from the first one on, may be removed.
-    fn count(
+    pub(super) fn count(
         &self,
         high_watermark: Offset,
         mut may_go: impl FnMut(&Segment, Offset) -> Result<bool, StorageError>,
@@ -136,11 +154,23 @@ impl Log {
         removed: &mut Vec<Offset>,
     ) -> Result<(), StorageError> {
         let count = self.close_first(now, removable)?;
+        self.remove_closed(flushing, now, count, Removal::Total, removed)
+    }
+
+    /// Removes the first `count` segments, which are closed.
+    pub(super) fn remove_closed(
+        &self,
+        flushing: &mut Flushing,
+        now: Now,
+        count: usize,
+        removal: Removal,
+        removed: &mut Vec<Offset>,
+    ) -> Result<(), StorageError> {
         if count == 0 {
             return Ok(());
         }
         self.void_first(count)?;
-        let (gone, delay_ms) = self.take_first(count)?;
+        let (gone, delay_ms) = self.take_first(count, removal)?;
         self.write_first_snapshot(flushing)
             .inspect_err(|_| self.put_back(&gone))?;
         let mut deletion = PendingDeletion {
@@ -163,7 +193,7 @@ impl Log {
         Ok(result?)
     }
 
-    /// Returns segments to the log whose files could not be removed. They lie before the log start
+    /// Returns segments to the log whose files could not be removed. They lie before the local start
     /// offset, and are removed with the next call.
     fn put_back(&self, segments: &[Arc<Segment>]) {
         let _writer = self.writer.lock();
@@ -222,14 +252,23 @@ impl Log {
     }
 
     /// Takes the first segments out of the log.
-    fn take_first(&self, count: usize) -> Result<(Vec<Arc<Segment>>, u64), StorageError> {
+    fn take_first(
+        &self,
+        count: usize,
+        removal: Removal,
+    ) -> Result<(Vec<Arc<Segment>>, u64), StorageError> {
         let writer = self.lock_writer()?;
         let view = self.view();
         let kept: Arc<[_]> = view.segments.iter().skip(count).cloned().collect();
         let gone: Vec<_> = view.segments.iter().take(count).cloned().collect();
         if let Some(first) = kept.first() {
             let mut view = self.published.lock();
-            self.raise_start(&view, Offset(first.base()));
+            if removal == Removal::Total || !self.is_tiered() {
+                self.raise_start(&view, Offset(first.base()));
+            }
+            self.published
+                .first_base
+                .fetch_max(first.base(), Ordering::AcqRel);
             view.segments = Arc::clone(&kept);
         }
         let bytes = gone.iter().map(|segment| segment.size()).sum();

@@ -74,12 +74,20 @@ impl Log {
     /// # Errors
     /// [`StorageError`].
     pub fn roll(&self, now: Now) -> Result<(), StorageError> {
+        self.roll_if_not_empty(now).map(drop)
+    }
+
+    /// Like [`roll`](Self::roll), but returns whether a new segment was begun.
+    ///
+    /// # Errors
+    /// [`StorageError`].
+    pub fn roll_if_not_empty(&self, now: Now) -> Result<bool, StorageError> {
         let mut writer = self.lock_writer()?;
         let view = self.view();
         if view.position > 0 {
             self.roll_at(&mut writer, now, view.end)?;
         }
-        Ok(())
+        Ok(view.position > 0)
     }
 
     /// Begins a new segment if the last one has taken appends for `segment.ms`. Returns whether it did.

@@ -48,6 +48,8 @@ pub(crate) struct Segment {
     sealed: AtomicBool,
     /// Whether the file was preallocated, and is longer than its batches.
     has_tail: AtomicBool,
+    /// Whether compaction has replaced the segment.
+    pub(super) is_replaced: AtomicBool,
     pub(crate) offsets: Mutex<SparseIndex<OffsetEntry>>,
     pub(crate) times: Mutex<TimeIndexState>,
     pub(crate) aborted: Mutex<SparseIndex<TxnEntry>>,
@@ -133,6 +135,7 @@ impl Segment {
             checkpointed: AtomicU64::new(synced),
             sealed: AtomicBool::new(parts.sealed),
             has_tail: AtomicBool::new(false),
+            is_replaced: AtomicBool::new(false),
             offsets: Mutex::new(parts.offsets),
             times: Mutex::new(TimeIndexState {
                 index: parts.times,

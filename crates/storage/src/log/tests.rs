@@ -26,6 +26,7 @@ mod recovery;
 mod retaining;
 mod sending;
 mod stalls;
+mod tiered;
 mod transactions;
 mod unreadable;
 

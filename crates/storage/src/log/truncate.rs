@@ -12,6 +12,7 @@ use parking_lot::MutexGuard;
 use super::{
     Flushing, Log, StorageError, View, Writer,
     append::scan_failed,
+    epochs::Epochs,
     index::{OffsetEntry, TimeEntry, TxnEntry},
     producers::{Producers, snapshot},
     recovery::replay::replay,
@@ -27,6 +28,10 @@ impl Log {
     /// Removes everything from `offset` on. A batch that holds `offset` is removed whole, so the log
     /// may end before it. Returns the end of the log. The records do not come back after a power cut.
     ///
+    /// If `offset` lies in the remote part of a tiered log, the producer state there is unknown. The
+    /// log is emptied and ends at its start offset, until [`restart_after_remote`](Log::restart_after_remote)
+    /// or replication fills it again.
+    ///
     /// The recovery point and the log start offset that the caller stored must be lowered to the
     /// new end before anything is appended. Otherwise new records would count as durable, or as
     /// deleted.
@@ -40,7 +45,8 @@ impl Log {
         if offset >= view.end {
             return Ok(view.end);
         }
-        if offset.0 < view.segments.first().map_or(0, |first| first.base()) {
+        if offset.0 < self.published.first_base.load(Ordering::Acquire) {
+            let offset = offset.min(self.log_start_offset());
             self.restart(&mut flushing, &mut writer, now, offset)?;
             return Ok(offset);
         }
@@ -148,7 +154,10 @@ impl Log {
 
     /// Takes the log out of service if changing its files failed half-way. Only opening it again tells
     /// what they hold.
-    fn latch_if_failed<T>(&self, changed: Result<T, StorageError>) -> Result<T, StorageError> {
+    pub(super) fn latch_if_failed<T>(
+        &self,
+        changed: Result<T, StorageError>,
+    ) -> Result<T, StorageError> {
         if let Err(StorageError::Io(fault)) = &changed {
             self.latch_unsynced(fault);
         }
@@ -168,7 +177,7 @@ impl Log {
         self.sync_names()
     }
 
-    fn remove_if_there(&self, path: &Path) -> Result<(), Fault> {
+    pub(super) fn remove_if_there(&self, path: &Path) -> Result<(), Fault> {
         match self.fs.remove_file(path) {
             Ok(()) => self.syncs.note_new_name(),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
@@ -238,7 +247,7 @@ impl Log {
         let segment = Segment::empty(&self.fs, &self.dir, offset.0, now.wall.0);
         let segment = Arc::new(segment);
         self.lower_own_recovery_point(offset)?;
-        let old = self.publish_restart(&segment);
+        let old = self.publish_restart(&segment, offset, None, Producers::default());
         writer.bytes_since_index = 0;
         let first_len = writer.config.first_len();
         self.latch_if_failed(
@@ -247,9 +256,15 @@ impl Log {
         )
     }
 
-    /// Shows readers an empty log that begins with `segment`, before any file is changed. Returns the
-    /// segments that it had.
-    fn publish_restart(&self, segment: &Arc<Segment>) -> Arc<[Arc<Segment>]> {
+    /// Shows readers a log with only the empty `segment`, and with `epochs` if given, before any file is
+    /// changed. Returns the segments that it had.
+    pub(super) fn publish_restart(
+        &self,
+        segment: &Arc<Segment>,
+        log_start: Offset,
+        epochs: Option<Epochs>,
+        producers: Producers,
+    ) -> Arc<[Arc<Segment>]> {
         let empty = View {
             segments: Arc::from([Arc::clone(segment)]),
             end: Offset(segment.base()),
@@ -257,12 +272,26 @@ impl Log {
         };
         let mut view = self.published.lock();
         self.published.begin_truncation(&view);
-        let old = self.published.restart(&mut view, empty);
+        let old = self.published.restart(&mut view, empty, log_start);
+        if let Some(epochs) = epochs {
+            self.epochs.reset(epochs);
+        }
         drop(view);
-        let none = Producers::default();
-        self.set_unstable(&none);
-        *self.producers.lock() = none;
+        let mut current = self.producers.lock();
+        self.set_unstable(&producers);
+        *current = producers;
         old.segments
+    }
+
+    /// Removes the files of `old` segments, and all producer snapshots.
+    pub(super) fn remove_all(
+        &self,
+        flushing: &mut Flushing,
+        old: &[Arc<Segment>],
+    ) -> Result<(), Fault> {
+        self.remove_now(old)?;
+        self.drop_snapshots_after(flushing, Offset::NONE)?;
+        self.sync_names()
     }
 
     /// Removes the files of `old` segments and creates that of `new`.
@@ -273,9 +302,7 @@ impl Log {
         new: &Segment,
         first_len: u64,
     ) -> Result<(), StorageError> {
-        self.remove_now(old)?;
-        self.drop_snapshots_after(flushing, Offset::NONE)?;
-        self.sync_names()?;
+        self.remove_all(flushing, old)?;
         self.forget_epochs()?;
         let created = new.create_file(first_len);
         created.map_err(|error| Fault::new("create", &new.path(Kind::Log), error))?;

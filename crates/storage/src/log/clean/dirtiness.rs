@@ -72,7 +72,7 @@ impl Log {
         let stable = self.last_stable_offset(high_watermark);
         let config = self.config();
         self.consistently(|view| {
-            let start = self.log_start_offset();
+            let start = self.local_start_offset();
             let kept = checkpoint.unwrap_or(start);
             let was_reset = kept < start || kept > view.end;
             let first_dirty = if was_reset { start } else { kept };

@@ -117,6 +117,9 @@ impl Log {
         let behind = view.segments.iter().skip(first + old.len());
         let segments = before.chain([&new.segment]).chain(behind).cloned();
         view.segments = segments.collect();
+        for segment in old {
+            segment.is_replaced.store(true, Ordering::Release);
+        }
         let old_bytes = old.iter().map(|segment| segment.size()).sum();
         self.published
             .size

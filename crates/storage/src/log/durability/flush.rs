@@ -194,15 +194,19 @@ impl Log {
     pub(in crate::log) fn flush_closed_segments(&self) -> Result<(), StorageError> {
         let mut flushing = self.flushing.lock();
         self.status.check_open()?;
-        let view = self.view();
-        let closed = view.segments.len() - 1;
-        self.sync_segments(&view, closed)?;
-        self.sync_names()?;
-        self.published
-            .raise_synced_end(Offset(view.active().base()));
+        self.sync_closed_segments(&self.view())?;
         // Compaction writes segments with complete indexes, so their epochs must be in the file (E2).
         self.write_epochs(&mut flushing)?;
         self.seal_closed_segments(&mut flushing)
+    }
+
+    /// Syncs all segments of `view` but the last.
+    pub(in crate::log) fn sync_closed_segments(&self, view: &View) -> Result<(), StorageError> {
+        self.sync_segments(view, view.segments.len() - 1)?;
+        self.sync_names()?;
+        self.published
+            .raise_synced_end(Offset(view.active().base()));
+        Ok(())
     }
 
     pub(super) fn flush_batches(&self) -> Result<Offset, StorageError> {
@@ -244,14 +248,18 @@ impl Log {
         Ok(())
     }
 
-    fn seal_closed_segments(&self, flushing: &mut Flushing) -> Result<(), StorageError> {
+    /// Writes the epochs, indexes and producer snapshots of the closed segments, as far as there is space.
+    pub(in crate::log) fn seal_closed_segments(
+        &self,
+        flushing: &mut Flushing,
+    ) -> Result<(), StorageError> {
         match self.try_to_seal(flushing) {
             Err(fault) if fault.is_shortage() => self.status.check_readable(),
             sealed => Ok(sealed?),
         }
     }
 
-    fn try_to_seal(&self, flushing: &mut Flushing) -> Result<(), Fault> {
+    pub(in crate::log) fn try_to_seal(&self, flushing: &mut Flushing) -> Result<(), Fault> {
         let View { segments, .. } = self.view();
         let last_base = segments.last().map_or(0, |segment| segment.base());
         let closed = segments.iter().zip(segments.iter().skip(1));

@@ -15,7 +15,7 @@ use ottla_types::Offset;
 use super::quarantine::is_quarantined;
 use crate::{
     fault::Fault,
-    file_names::{self, Kind, SegmentFileName, Suffix, UNSYNCED},
+    file_names::{self, Kind, LOST_EPOCHS, STAGED, SegmentFileName, Suffix, UNSYNCED},
     fs::{Access, DirEntry, FileSystem},
     log::scan::Scan,
 };
@@ -32,6 +32,8 @@ pub(crate) struct Listing {
     pub(crate) is_dirty: bool,
     /// Whether a sync of the log has failed.
     pub(crate) is_unsynced: bool,
+    /// Whether the directory has the marker [`LOST_EPOCHS`].
+    pub(crate) has_lost_epochs: bool,
 }
 
 /// Finishes interrupted changes, and lists the directory.
@@ -41,6 +43,7 @@ pub(crate) fn repair(fs: &dyn FileSystem, dir: &Path) -> Result<Listing, Fault> 
         dir,
         is_dirty: false,
         is_unsynced: false,
+        has_lost_epochs: false,
         quarantined: 0,
     };
     let mut entries = repair.list()?;
@@ -69,6 +72,7 @@ pub(crate) fn repair(fs: &dyn FileSystem, dir: &Path) -> Result<Listing, Fault> 
     }
     listing.is_dirty = repair.is_dirty;
     listing.is_unsynced = repair.is_unsynced;
+    listing.has_lost_epochs = repair.has_lost_epochs;
     listing.quarantined = repair.quarantined;
     Ok(listing)
 }
@@ -78,6 +82,7 @@ struct Repair<'a> {
     dir: &'a Path,
     is_dirty: bool,
     is_unsynced: bool,
+    has_lost_epochs: bool,
     quarantined: usize,
 }
 
@@ -94,6 +99,12 @@ impl Repair<'_> {
         let is_aside = |entry: &&DirEntry| entry.name.to_str().is_some_and(is_quarantined);
         self.quarantined = entries.iter().filter(is_aside).count();
         self.is_unsynced = entries.iter().any(|entry| entry.name == UNSYNCED);
+        self.has_lost_epochs = entries.iter().any(|entry| entry.name == LOST_EPOCHS);
+        for name in STAGED {
+            if entries.iter().any(|entry| entry.name == name) {
+                self.remove(&self.dir.join(name))?;
+            }
+        }
         Ok(entries.iter().filter_map(parse).collect())
     }
 
