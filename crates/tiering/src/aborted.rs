@@ -141,7 +141,8 @@ impl Transactions {
         }
         for producer in producers(snapshot).into_iter().flatten() {
             if let Some(&first) = self.undecided.get(&producer.id)
-                && (first..=segment.end_offset).contains(&producer.last_offset)
+                && (producer.last_offset)
+                    .is_none_or(|last| (first..=segment.end_offset).contains(&last))
                 && producer.open_since.is_none_or(|since| since > first)
             {
                 self.undecided.remove(&producer.id);

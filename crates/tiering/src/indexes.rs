@@ -98,8 +98,8 @@ pub fn read_leader_epochs(bytes: &[u8]) -> Result<Vec<(LeaderEpoch, Offset)>, St
 /// A producer in a snapshot.
 pub(crate) struct ProducerEntry {
     pub(crate) id: ProducerId,
-    /// The offset of its last record.
-    pub(crate) last_offset: Offset,
+    /// The offset of its last record; `None` after a marker that has raised its epoch.
+    pub(crate) last_offset: Option<Offset>,
     /// The first offset of its open transaction.
     pub(crate) open_since: Option<Offset>,
 }
@@ -116,7 +116,7 @@ pub(crate) fn producers(bytes: &[u8]) -> Option<impl Iterator<Item = ProducerEnt
         let field = |at: usize| Some(i64::from_be_bytes(*entry.get(at..)?.first_chunk()?));
         Some(ProducerEntry {
             id: ProducerId(field(0)?),
-            last_offset: Offset(field(14)?),
+            last_offset: Some(Offset(field(14)?)).filter(|last| last.0 >= 0),
             open_since: Some(Offset(field(38)?)).filter(|first| first.0 >= 0),
         })
     };

@@ -4,7 +4,7 @@
 //!
 //! I1  a returned batch has a valid checksum, lies within the segment's offsets, and follows the batch before it
 //! I2  a seek passes no record at or after its target, whatever the offset index says
-//! I3  the buffer holds at most one batch, or the read size
+//! I3  the buffer holds at most one batch and the next header, or the wanted bytes and one step
 
 use std::{fmt, ops::Range, sync::Arc};
 
@@ -263,7 +263,7 @@ impl<'a, S: SegmentStore> Scanner<'a, S> {
     /// Makes the buffer reach from `batch` to the position `limit`, or as far as the store can decode the segment.
     pub(crate) async fn extend(&mut self, batch: &Batch, limit: u64) -> Result<(), StoreError> {
         let wanted = batch.position..limit + HEADER_BYTES;
-        if self.has(wanted.clone()) || self.damage.is_some() {
+        if self.has(wanted.clone()) {
             return Ok(());
         }
         self.read(batch.position..self.position, wanted.end).await
