@@ -5,7 +5,7 @@ mod schemas;
 
 use std::sync::{
     Arc, OnceLock,
-    atomic::{AtomicI32, AtomicI64, Ordering},
+    atomic::{AtomicBool, AtomicI32, AtomicI64, Ordering},
 };
 
 use arc_swap::ArcSwap;
@@ -32,6 +32,7 @@ pub(crate) struct NodeContext {
     image: Arc<ArcSwap<Image>>,
     broker_epoch: AtomicI64,
     active_controller: AtomicI32,
+    serves_tiering: AtomicBool,
 }
 
 impl NodeContext {
@@ -52,6 +53,7 @@ impl NodeContext {
             image: Arc::new(ArcSwap::from_pointee(Image::default())),
             active_controller: AtomicI32::new(BrokerId::NONE.0),
             broker_epoch: AtomicI64::new(-1),
+            serves_tiering: AtomicBool::new(false),
             config: ArcSwap::from_pointee(config.clone()),
             static_config: config,
         }
@@ -122,6 +124,15 @@ impl NodeContext {
 
     pub(crate) fn set_broker_epoch(&self, epoch: BrokerEpoch) {
         self.broker_epoch.store(epoch.0, Ordering::Release);
+    }
+
+    /// Whether tiered storage is enabled, and the node has an object store.
+    pub(crate) fn serves_tiering(&self) -> bool {
+        self.serves_tiering.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn serve_tiering(&self) {
+        self.serves_tiering.store(true, Ordering::Release);
     }
 
     /// The registration of this process in an image; `None` if the image is older.

@@ -30,6 +30,7 @@ mod node;
 mod partitions;
 mod peers;
 mod publish;
+mod remote;
 mod request;
 mod session;
 mod shares;
@@ -60,6 +61,7 @@ pub use partitions::{
 };
 pub use peers::{Messenger, PeerClient, ReplicaFetchers};
 pub use publish::Publication;
+pub use remote::{RemoteCounts, RemoteStore, TieredPartition, TieringStatus};
 pub use request::{Early, Parked, Reply, SLOW_REQUEST};
 pub use session::{LoginReply, Session};
 pub use topics::{OFFSETS_TOPIC, is_internal_topic};

@@ -30,9 +30,15 @@ pub(crate) enum Content {
     LettersWaiting(ShareHandle),
     /// The batch for a route, or the reason why there is none.
     Letters(LetterRoute, Result<LetterBatch, LetterFault>),
+    /// The background work of tiered storage has events to process.
+    RemoteEvents,
 }
 
 impl Message {
+    pub(crate) const fn remote_events() -> Self {
+        Self(Content::RemoteEvents)
+    }
+
     pub(crate) const fn letters_waiting(sender: ShareHandle) -> Self {
         Self(Content::LettersWaiting(sender))
     }

@@ -13,6 +13,7 @@ mod maintenance_tasks;
 mod replies;
 mod state_machines;
 mod tick;
+mod tiering;
 
 use std::{
     collections::BTreeMap,
@@ -41,6 +42,7 @@ use crate::{
     loggers::Loggers,
     messages::{Question, Verdict},
     partitions::{Directories, HostedPartitions, Output},
+    remote::RemoteLogs,
     shares::SharePartitions,
     support::Random,
 };
@@ -58,6 +60,7 @@ pub struct Node {
     features: BTreeMap<String, LevelRange>,
     context: Arc<NodeContext>,
     partitions: HostedPartitions,
+    remote: Arc<RemoteLogs>,
     machines: Arc<StateMachines>,
     fetch_sessions: FetchSessions,
     controller_replies: Replies<MetadataReply>,
@@ -87,7 +90,8 @@ impl Node {
         let slots: usize = config.network.fetch_session_slots.saturate();
         let quotas = Quotas::new(&config, seed);
         let context = Arc::new(NodeContext::new(config));
-        let machines = Arc::new(StateMachines::new(&context, seed));
+        let remote = Arc::new(RemoteLogs::new(Arc::clone(&context)));
+        let machines = Arc::new(StateMachines::new(&context, Arc::clone(&remote), seed));
         let observer = Arc::<StateMachines>::clone(&machines);
         Self {
             node_id: context.node_id(),
@@ -95,6 +99,7 @@ impl Node {
             features: supported_features(),
             partitions: HostedPartitions::new(Arc::clone(&context), directories, observer, seed),
             context,
+            remote,
             machines,
             fetch_sessions: FetchSessions::new(slots),
             controller_replies: Replies::default(),
@@ -269,6 +274,10 @@ impl Node {
     /// Reports whether unsent responses use much of the memory that they may use.
     pub fn set_response_memory_low(&self, is_low: bool) {
         self.is_response_memory_low.store(is_low, Ordering::Relaxed);
+    }
+
+    pub(crate) const fn random(&self) -> &Random {
+        &self.random
     }
 
     pub(crate) fn random_positive(&self) -> i32 {

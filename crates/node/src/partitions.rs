@@ -69,11 +69,12 @@ pub(crate) use output::Task;
 pub use output::{CoordinatorTask, Output};
 pub(crate) use partition::{
     Acks, Append, BatchFormat, CommitWait, CopyError, Fetched, FirstBatch, FoundOffset,
-    InternalRecords, OffsetQuery, ProduceRefusal, Produced, ProducerMarker, ReadBound, ReadOutcome,
-    ReadRequest, SchemaOutcome, Schemas, SharedRead, first_batch,
+    InternalRecords, Maintenance, OffsetQuery, ProduceRefusal, Produced, ProducerMarker, ReadBound,
+    ReadOutcome, ReadRequest, RemoteState, SchemaOutcome, Schemas, SharedRead, first_batch,
 };
 pub use partition::{LeaderMetrics, Partition, ReplicaMetrics};
 pub use storage::{FormatError, OpenedStorage, open_storage};
+pub(crate) use tiered::is_tiering_abandoned;
 
 /// The replicas on this node, and the log directories that hold them.
 #[derive(Debug)]

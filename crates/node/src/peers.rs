@@ -1,6 +1,7 @@
 //! The parts of a node that send requests to other brokers.
 
 mod messenger;
+mod remote_logs;
 mod replica_fetchers;
 
 use ottla_links::{LinkEvent, LinkId, LinkOrder};

@@ -12,9 +12,11 @@ use ottla_metadata::{ConfigResource, Image, Topic, TopicChanges, config_changes,
 use ottla_types::{Now, PartitionIndex, TopicPartition};
 
 use crate::{
+    context::has_metadata,
     coordinators::groups::GroupEvent,
     node::Node,
     partitions::{ApplyFault, Output, Partitions},
+    remote::Event,
 };
 
 /// A metadata image whose changes are being applied. Handlers do not see it yet.
@@ -73,6 +75,8 @@ impl Node {
             partitions,
         } = publication;
         let old = self.image();
+        let has_changes =
+            partitions.is_some() || !changed_configs.is_empty() || !has_metadata(&old);
         self.partitions().note_registration(&image);
         let faults = self
             .partitions()
@@ -101,6 +105,9 @@ impl Node {
             self.coordinators().groups.tell_all(&deleted, out);
             let topics = changes.removed.iter().map(|topic| topic.id);
             self.coordinators().shares.tell_all(&topics.collect(), out);
+        }
+        if has_changes {
+            self.remote().notify(Event::MetadataChanged, out);
         }
         faults
     }

@@ -12,17 +12,17 @@
 mod dead_letters;
 mod index;
 mod read_size;
+mod reset;
 mod settings;
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc, task::Poll};
 
-use ottla_config::OffsetReset;
 use ottla_shares::{
     Acknowledge, AcknowledgementBatch, AcquireLimits, AcquiredRecords, LogBatch, LogRead,
     PartitionOutput, Reply, Request, SessionKey, SharePartition, SharePartitionKey, ShareSessions,
     StateWriteId, StoredState,
 };
-use ottla_types::{ErrorCode, LeaderEpoch, Mono, Now, Offset, RequestToken, Saturate};
+use ottla_types::{ErrorCode, LeaderEpoch, Mono, Now, Offset, RequestToken, Saturate, WallMs};
 use ottla_wire::Chunk;
 use parking_lot::{Mutex, MutexGuard};
 use tracing::error;
@@ -35,7 +35,8 @@ use self::{
 use crate::{
     context::NodeContext,
     messages::{Message, ShareHandle, StateRequest, StateSender},
-    partitions::{Alarm, OffsetQuery, Output, Partition, ReadBound, SharedRead},
+    partitions::{Alarm, Output, Partition, ReadBound, SharedRead},
+    remote::RemoteLogs,
 };
 
 pub(crate) use settings::SharePartitionSettings;
@@ -44,6 +45,7 @@ pub(crate) use settings::SharePartitionSettings;
 #[derive(Debug)]
 pub(crate) struct SharePartitions {
     context: Arc<NodeContext>,
+    remote: Arc<RemoteLogs>,
     partitions: Mutex<ShareIndex>,
     sessions: Mutex<ShareSessions>,
     acknowledgements: Mutex<Acknowledgements>,
@@ -83,6 +85,8 @@ pub(crate) struct SharedPartition {
 struct SharedState {
     /// The state as the share coordinator has it; `None` until it was read.
     stored: Option<StoredState>,
+    /// The time of the first fetch, from which `by_duration` counts back.
+    first_fetch: Option<WallMs>,
     /// `None` before the first fetch that finds the state.
     machine: Option<SharePartition>,
     /// Why the state cannot be read, or is out of date.
@@ -112,10 +116,11 @@ pub(crate) struct Acquired {
 }
 
 impl SharePartitions {
-    pub(crate) fn new(context: Arc<NodeContext>) -> Self {
+    pub(crate) fn new(context: Arc<NodeContext>, remote: Arc<RemoteLogs>) -> Self {
         let max_sessions = context.static_config().shares.max_sessions.saturate();
         Self {
             context,
+            remote,
             partitions: Mutex::default(),
             sessions: Mutex::new(ShareSessions::new(max_sessions)),
             acknowledgements: Mutex::default(),
@@ -379,6 +384,7 @@ impl SharePartitions {
             read_size: ReadSize::default(),
             state: Mutex::new(SharedState {
                 stored: None,
+                first_fetch: None,
                 machine: None,
                 fault: None,
                 settings: self.share_settings(group),
@@ -460,12 +466,21 @@ impl SharePartitions {
                 max_records: limits.max_records.saturate(),
                 max_bytes,
             };
-            let read = |size| shared.partition.read_shared(from, size, bound);
+            let read = |size| {
+                let (partition, range) = (&shared.partition, (from, size, bound));
+                match self
+                    .remote
+                    .read_shared(now.mono, partition, range, Some(waiting))?
+                {
+                    Poll::Ready(read) => Ok(read),
+                    Poll::Pending => Err(None),
+                }
+            };
             let read = match shared.read_size.read(wanted, read) {
                 Ok(read) => read,
-                // The group begins behind the end of the log, and waits for the records there.
-                Err(ErrorCode::OFFSET_OUT_OF_RANGE) => return Ok(None),
-                Err(code) => return Err(code),
+                // The group waits for the object store, or begins behind the end of the log.
+                Err(None | Some(ErrorCode::OFFSET_OUT_OF_RANGE)) => return Ok(None),
+                Err(Some(code)) => return Err(code),
             };
             let batches: Vec<LogBatch> = read.batches.iter().map(|(batch, _)| *batch).collect();
             let log_read = LogRead {
@@ -519,8 +534,21 @@ impl SharePartitions {
             && let Some(stored) = state.stored.clone()
         {
             let settings = state.settings.clone();
+            let began = *state.first_fetch.get_or_insert(now.wall);
             drop(state);
-            let stored = with_start(now, &shared.partition, &settings, stored);
+            let stored = if stored.start_offset == Offset::NONE {
+                let fetch = (now.mono, began, waiting);
+                let Some(start_offset) = self.first_offset(fetch, &shared.partition, &settings)
+                else {
+                    return Ok(None);
+                };
+                StoredState {
+                    start_offset,
+                    ..stored
+                }
+            } else {
+                stored
+            };
             state = shared.state.lock();
             if state.machine.is_none() {
                 let machine = SharePartition::with_dead_letters(
@@ -616,32 +644,5 @@ impl Acquired {
             records: records.into(),
             ranges,
         }
-    }
-}
-
-/// The state with the offset at which the group begins, if no leader has stored one yet.
-fn with_start(
-    now: Now,
-    partition: &Partition,
-    settings: &SharePartitionSettings,
-    stored: StoredState,
-) -> StoredState {
-    if stored.start_offset != Offset::NONE {
-        return stored;
-    }
-    let end = partition.visible_end(settings.bound);
-    let start_offset = match settings.reset {
-        OffsetReset::Earliest => partition.log().log_start_offset(),
-        OffsetReset::Latest => end,
-        OffsetReset::ByDuration(ms) => {
-            let query = OffsetQuery::Timestamp(now.wall.0.saturating_sub(ms));
-            let found = partition.list_offset(query, settings.bound, -1);
-            let found = found.map_or(Offset::NONE, |found| found.offset);
-            if found == Offset::NONE { end } else { found }
-        }
-    };
-    StoredState {
-        start_offset,
-        ..stored
     }
 }

@@ -1,13 +1,14 @@
 //! Fetch (key 1), versions 4-18, of consumers and followers. `raft.rs` handles Fetch on controller listeners.
 //!
 //! KIPs: 74 (response limit), 98 (isolation), 227 (sessions), 320 (leader epochs), 392 (reads from the
-//! nearest replica), 516 (topic ids), 595 (diverging epochs), 951 (current leader), 1166 (the follower's high
+//! nearest replica), 405 (remote reads), 516 (topic ids), 595 (diverging epochs), 951 (current leader), 1166 (the follower's high
 //! watermark, which is ignored).
 //!
 //! If the partitions have fewer than `min_bytes`, the request subscribes to them and is parked. Each append
 //! counts down the missing bytes. The request is woken when none are missing, and reads its partitions again.
 
 mod nearest;
+mod remote;
 mod throttle;
 
 use std::{borrow::Cow, sync::Arc, time::Duration};
@@ -27,7 +28,10 @@ use ottla_types::{
     BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Mono, Offset, RequestToken, Saturate, Uuid,
 };
 
-use self::throttle::{LeaderThrottle, Throttled};
+use self::{
+    remote::RemoteWait,
+    throttle::{LeaderThrottle, Throttled},
+};
 use super::raft;
 use crate::{
     fetch_session::{FetchPartition, FetchPlan, PartitionAnswer, SessionRequest, TopicRef},
@@ -53,6 +57,8 @@ struct FetchState {
     rack: Option<Box<str>>,
     /// The leader epoch of each partition when the request began to wait; empty before.
     waited_in: Vec<LeaderEpoch>,
+    /// Whether the deadline is that of `remote.fetch.max.wait.ms`, in place of the client's.
+    has_remote_deadline: bool,
     wait: Option<Subscription>,
 }
 
@@ -82,7 +88,16 @@ struct PartitionResult {
     /// The follower from which the consumer should read instead.
     preferred: Option<BrokerId>,
     throttled: Throttled,
+    /// Set if the records are in the object store, and were not read yet.
+    remote: Option<RemoteWait>,
     partition: Option<Arc<Partition>>,
+}
+
+impl PartitionResult {
+    /// Whether appends to the partition count for the request.
+    fn awaits_appends(&self) -> bool {
+        self.throttled != Throttled::HeldBack && self.remote.is_none()
+    }
 }
 
 pub(crate) fn handle(call: &mut Call<'_>, request: FetchRequest<'_>) -> Reply {
@@ -133,6 +148,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: FetchRequest<'_>) -> Reply {
         wants_high_watermark: replica_id >= 0 && nearest::is_enabled(call),
         rack: nearest::rack_of(call, &request, replica_id),
         waited_in: Vec::new(),
+        has_remote_deadline: false,
         wait: None,
     };
     let wait_ms: u64 = request.max_wait_ms.saturate();
@@ -190,7 +206,7 @@ impl FetchState {
         let mut all_in_service = true;
         for (part, epoch) in parts.iter().zip(&self.waited_in) {
             if let Some(partition) = &part.partition
-                && part.throttled != Throttled::HeldBack
+                && part.awaits_appends()
             {
                 partitions.push(Arc::clone(partition));
                 all_in_service &= partition.subscribe(&wait, self.bound, *epoch);
@@ -204,7 +220,7 @@ impl FetchState {
         let moved = parts
             .iter()
             .any(|part| match (&part.partition, &part.read) {
-                (Some(partition), Some(read)) if part.throttled != Throttled::HeldBack => {
+                (Some(partition), Some(read)) if part.awaits_appends() => {
                     partition.visible_end(self.bound) != read.visible_end
                         || self.wants_high_watermark
                             && partition.high_watermark().0 != read.high_watermark
@@ -248,11 +264,15 @@ const MAX_READS: usize = 4;
 /// Bytes of records that one response copies into memory. Further ones are sent from their files.
 const COPY_BYTES: usize = 2 << 20;
 
-fn finish_or_park(call: &mut Call<'_>, mut state: FetchState, deadline: Mono) -> Reply {
+fn finish_or_park(call: &mut Call<'_>, mut state: FetchState, mut deadline: Mono) -> Reply {
     let mut reads_left = MAX_READS;
     loop {
-        let (parts, bytes, must_answer) = read_and_report(call, &state);
+        let (mut parts, bytes, must_answer) = read_and_report(call, &state);
         reads_left -= 1;
+        if !state.has_remote_deadline && parts.iter().any(|part| part.remote.is_some()) {
+            state.has_remote_deadline = true;
+            deadline = call.now.mono + call.node.config().tiering().fetch_max_wait;
+        }
         let has_changes = || {
             let answers: Vec<PartitionAnswer> = parts.iter().map(answer_of).collect();
             state.plan.has_changes(&answers)
@@ -262,6 +282,9 @@ fn finish_or_park(call: &mut Call<'_>, mut state: FetchState, deadline: Mono) ->
             || call.now.mono >= deadline
             || state.wants_high_watermark && has_changes();
         if done || reads_left == 0 || state.plan.partitions.is_empty() {
+            if state.has_remote_deadline {
+                remote::give_up(call, &mut parts, deadline);
+            }
             return respond(call, &state, parts);
         }
         if state.subscribe(call.token, &parts, state.min_bytes - bytes) {
@@ -293,6 +316,7 @@ fn read_and_report(call: &mut Call<'_>, state: &FetchState) -> (Vec<PartitionRes
 fn read_all(call: &mut Call<'_>, state: &FetchState) -> (Vec<PartitionResult>, usize, bool) {
     let mut bytes = 0;
     let mut must_answer = false;
+    let mut remote_budget = state.max_bytes;
     let mut copy_bytes = if call.node.is_response_memory_low() {
         0
     } else {
@@ -329,7 +353,11 @@ fn read_all(call: &mut Call<'_>, state: &FetchState) -> (Vec<PartitionResult>, u
                 (call.now.mono, fetch)
             }),
         };
-        let part = read_one(call, asked, request, &reader);
+        let mut part = read_one(call, asked, request, &reader);
+        if part.read.as_ref().is_some_and(|read| read.is_remote) {
+            let wanted = asked.max_bytes.saturate_bytes().min(state.max_bytes);
+            must_answer |= remote::read(call, &mut part, request, (wanted, &mut remote_budget));
+        }
         if let Some(read) = &part.read {
             bytes += read.size;
             if read.records.iter().any(|chunk| chunk.as_slice().is_some()) {
@@ -355,6 +383,7 @@ fn read_one(
         leader,
         preferred: None,
         throttled: Throttled::No,
+        remote: None,
         partition: None,
         refused_by_log: false,
     };
@@ -400,6 +429,7 @@ fn read_one(
             leader: None,
             preferred,
             throttled,
+            remote: None,
             partition: Some(partition),
             refused_by_log: false,
         },

@@ -1,21 +1,22 @@
 //! ListOffsets (key 2), versions 1-11.
 //!
-//! KIPs: 79 (timestamps), 320 (epochs), 734 (max timestamp), 405, 1005, 1075 (offsets in tiered storage:
-//! there is none, so the earliest local offset is the earliest offset, and no upload is pending).
+//! KIPs: 79 (timestamps), 320 (epochs), 734 (max timestamp), 405, 1005, 1023 (offsets in tiered storage),
+//! 1075 (the request is parked during a remote search).
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc, task::Poll, time::Duration};
 
 use ottla_protocol::messages::{
     ListOffsetsRequest, ListOffsetsResponse,
     list_offsets_request::ListOffsetsPartition,
     list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse},
 };
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, Mono, RequestToken, Saturate};
 
 use crate::{
     admission::{Admitted, TopicKey},
-    partitions::{FoundOffset, OffsetQuery, ReadBound},
-    request::{Call, Reply},
+    node::Node,
+    partitions::{FoundOffset, OffsetQuery, Partition, ReadBound},
+    request::{Call, Reply, WaitingRequest},
 };
 
 const LATEST: i64 = -1;
@@ -37,31 +38,82 @@ pub(crate) fn handle(call: &mut Call<'_>, request: ListOffsetsRequest<'_>) -> Re
         ReadBound::HighWatermark
     };
     let twice = asked_twice(&request);
-    let topics = request
-        .topics
-        .iter()
-        .map(|topic| ListOffsetsTopicResponse {
-            name: topic.name.clone(),
-            partitions: each_once(&topic.partitions)
-                .map(|asked| {
-                    let topic_key = match call.access().topic(TopicKey::Name(&topic.name)) {
-                        Ok(admitted) => admitted,
-                        Err(error_code) => return refused(asked.partition_index, error_code),
-                    };
-                    if twice.contains(&(&*topic.name, asked.partition_index)) {
-                        return refused(asked.partition_index, ErrorCode::INVALID_REQUEST);
-                    }
-                    answer(call, topic_key, asked, bound)
-                })
-                .collect(),
-            ..ListOffsetsTopicResponse::default()
-        })
-        .collect();
-    let response = ListOffsetsResponse {
-        topics,
-        ..ListOffsetsResponse::default()
+    let mut answers = Answers {
+        bound,
+        topics: Vec::with_capacity(request.topics.len()),
+        searches: Vec::new(),
     };
-    call.respond(response)
+    for (topic_place, topic) in request.topics.iter().enumerate() {
+        let mut partitions = Vec::with_capacity(topic.partitions.len());
+        for asked in each_once(&topic.partitions) {
+            let found = call.access().topic(TopicKey::Name(&topic.name));
+            let found = found.and_then(|admitted| {
+                if twice.contains(&(&*topic.name, asked.partition_index)) {
+                    return Err(ErrorCode::INVALID_REQUEST);
+                }
+                Question::new(call, admitted, asked, (topic_place, partitions.len()))
+            });
+            partitions.push(match found {
+                Ok(question) => question.answer(call, bound).unwrap_or_else(|| {
+                    answers.searches.push(question);
+                    refused(asked.partition_index, ErrorCode::REQUEST_TIMED_OUT)
+                }),
+                Err(error_code) => refused(asked.partition_index, error_code),
+            });
+        }
+        answers.topics.push(ListOffsetsTopicResponse {
+            name: topic.name.to_string().into(),
+            partitions,
+            ..ListOffsetsTopicResponse::default()
+        });
+    }
+    if answers.searches.is_empty() {
+        return answers.respond(call);
+    }
+    let timeout = match request.timeout_ms {
+        ms @ 1.. => Duration::from_millis(ms.saturate()),
+        _ => call.node.config().tiering().list_offsets_timeout,
+    };
+    call.park(Some(call.now.mono + timeout), Box::new(answers))
+}
+
+/// The response, in which partitions whose remote search has not ended have `REQUEST_TIMED_OUT`.
+#[derive(Debug)]
+struct Answers {
+    bound: ReadBound,
+    topics: Vec<ListOffsetsTopicResponse<'static>>,
+    searches: Vec<Question>,
+}
+
+impl Answers {
+    fn respond(self, call: &Call<'_>) -> Reply {
+        call.respond(ListOffsetsResponse {
+            topics: self.topics,
+            ..ListOffsetsResponse::default()
+        })
+    }
+}
+
+impl WaitingRequest for Answers {
+    fn resume(mut self: Box<Self>, call: &mut Call<'_>, deadline: Mono) -> Reply {
+        for question in std::mem::take(&mut self.searches) {
+            let topic = self.topics.get_mut(question.place.0);
+            let place = topic.and_then(|topic| topic.partitions.get_mut(question.place.1));
+            match place.zip(question.answer(call, self.bound)) {
+                Some((place, answer)) => *place = answer,
+                None => self.searches.push(question),
+            }
+        }
+        if !self.searches.is_empty() {
+            if call.now.mono < deadline {
+                return call.park(Some(deadline), self);
+            }
+            call.node.remote().search_expired();
+        }
+        self.respond(call)
+    }
+
+    fn cancel(self: Box<Self>, _: &Node, _: RequestToken) {}
 }
 
 /// Partitions that the request names several times. As in Apache Kafka, they are refused.
@@ -94,31 +146,54 @@ fn refused(partition_index: i32, error_code: ErrorCode) -> ListOffsetsPartitionR
     }
 }
 
-fn answer(
-    call: &Call<'_>,
-    topic: Admitted<TopicKey<'_>>,
-    asked: &ListOffsetsPartition<'_>,
-    bound: ReadBound,
-) -> ListOffsetsPartitionResponse<'static> {
-    let found = query_of(asked.timestamp, call.version()).and_then(|query| {
-        let partition = call
-            .node
-            .partitions()
-            .leader(topic, asked.partition_index)
-            .map_err(|error| error.error_code)?;
-        partition.list_offset(query, bound, asked.current_leader_epoch)
-    });
-    match found {
-        Ok(found) => answered(asked.partition_index, &found, call.version()),
-        Err(error_code) => ListOffsetsPartitionResponse {
-            partition_index: asked.partition_index,
-            error_code: if error_code == ErrorCode::OFFSET_NOT_AVAILABLE && call.version() < 5 {
-                ErrorCode::LEADER_NOT_AVAILABLE
-            } else {
-                error_code
+/// The question about one partition that this broker leads.
+#[derive(Debug)]
+struct Question {
+    partition: Arc<Partition>,
+    query: OffsetQuery,
+    current_leader_epoch: i32,
+    /// The indexes of its topic and partition in the response.
+    place: (usize, usize),
+}
+
+impl Question {
+    fn new(
+        call: &Call<'_>,
+        topic: Admitted<TopicKey<'_>>,
+        asked: &ListOffsetsPartition<'_>,
+        place: (usize, usize),
+    ) -> Result<Self, ErrorCode> {
+        let query = query_of(asked.timestamp, call.version())?;
+        let partition = call.node.partitions().leader(topic, asked.partition_index);
+        Ok(Self {
+            partition: partition.map_err(|error| error.error_code)?,
+            query,
+            current_leader_epoch: asked.current_leader_epoch,
+            place,
+        })
+    }
+
+    /// `None` while a remote search runs.
+    fn answer(
+        &self,
+        call: &Call<'_>,
+        bound: ReadBound,
+    ) -> Option<ListOffsetsPartitionResponse<'static>> {
+        let (index, query) = (
+            self.partition.index().0,
+            (self.query, bound, self.current_leader_epoch),
+        );
+        let remote = call.node.remote();
+        Some(
+            match remote.list_offset(call.now.mono, &self.partition, query, call.token) {
+                Ok(Poll::Pending) => return None,
+                Ok(Poll::Ready(found)) => answered(index, &found, call.version()),
+                Err(ErrorCode::OFFSET_NOT_AVAILABLE) if call.version() < 5 => {
+                    refused(index, ErrorCode::LEADER_NOT_AVAILABLE)
+                }
+                Err(error_code) => refused(index, error_code),
             },
-            ..ListOffsetsPartitionResponse::default()
-        },
+        )
     }
 }
 
@@ -146,9 +221,9 @@ fn query_of(timestamp: i64, version: i16) -> Result<OffsetQuery, ErrorCode> {
         LATEST => (OffsetQuery::Latest, 1),
         EARLIEST => (OffsetQuery::Earliest, 1),
         MAX_TIMESTAMP => (OffsetQuery::MaxTimestamp, 7),
-        EARLIEST_LOCAL => (OffsetQuery::Earliest, 8),
-        LATEST_TIERED => (OffsetQuery::Tiered, 9),
-        EARLIEST_PENDING_UPLOAD => (OffsetQuery::Tiered, 11),
+        EARLIEST_LOCAL => (OffsetQuery::EarliestLocal, 8),
+        LATEST_TIERED => (OffsetQuery::LatestTiered, 9),
+        EARLIEST_PENDING_UPLOAD => (OffsetQuery::PendingUpload, 11),
         ..0 => return Err(ErrorCode::UNSUPPORTED_VERSION),
         _ => (OffsetQuery::Timestamp(timestamp), 1),
     };

@@ -53,6 +53,8 @@ pub(crate) enum LetterFault {
     NoLeader(PartitionIndex),
     /// The records cannot be read from the source partition.
     Unreadable(ErrorCode),
+    /// The records are still being read from the object store.
+    Remote,
     /// The letters do not form a valid batch.
     Unbuildable(String),
     /// The Produce request has got no valid response.
@@ -120,6 +122,9 @@ impl fmt::Display for LetterFault {
             Self::Unreadable(code) => write!(
                 f,
                 "The records cannot be read ({code}). Check the disk, or move the leadership to another replica"
+            ),
+            Self::Remote => f.write_str(
+                "The records are being read from the object store. If this lasts, run `ottla health`",
             ),
             Self::Unbuildable(reason) => {
                 write!(f, "The letters form no batch: {reason}. This is a bug")

@@ -8,7 +8,8 @@ use std::{
 use ottla_config::{ConfigSource, describe_broker};
 use ottla_metadata::{CreateTopics, NewTopic, Refusal};
 use ottla_quorum::{ForwardedClient, MetadataCommand, MetadataRequest};
-use ottla_types::{ErrorCode, Mono, text::Quoted};
+use ottla_tiering::METADATA_TOPIC;
+use ottla_types::{ErrorCode, Mono, Saturate, text::Quoted};
 use parking_lot::Mutex;
 use tracing::{info, warn};
 
@@ -57,6 +58,10 @@ impl AutoCreations {
             SHARE_STATE_TOPIC => (
                 "Share groups",
                 "share.coordinator.state.topic.replication.factor",
+            ),
+            METADATA_TOPIC => (
+                "Tiered storage and its clients",
+                "rlmm.config.remote.log.metadata.topic.replication.factor",
             ),
             _ => ("Its clients", "default.replication.factor"),
         };
@@ -227,6 +232,21 @@ impl Node {
                     shares.topic_replication_factor,
                     configs,
                 )
+            }
+            METADATA_TOPIC if self.context.serves_tiering() => {
+                let topic = &self.static_config().tiering().metadata_topic;
+                let brokers: i16 = self.image().cluster().brokers().take(3).count().saturate();
+                let factor = topic.replication_factor.unwrap_or(brokers);
+                let min_isr = topic.min_isr.unwrap_or(if factor >= 3 { 2 } else { 1 });
+                let configs = vec![
+                    config("cleanup.policy", &"delete"),
+                    config("min.insync.replicas", &min_isr),
+                    config("remote.storage.enable", &false),
+                    config("retention.bytes", &-1),
+                    config("retention.ms", &topic.retention_ms),
+                    config("unclean.leader.election.enable", &false),
+                ];
+                (topic.partitions, factor, configs)
             }
             _ => return None,
         };

@@ -10,6 +10,7 @@ use crate::{
     context::NodeContext,
     coordinators::{AllCoordinators, producer_ids::ProducerIds},
     partitions::{Output, Partition, PartitionObserver},
+    remote::RemoteLogs,
     shares::SharePartitions,
     topics::TRANSACTION_TOPIC,
 };
@@ -24,12 +25,12 @@ pub(super) struct StateMachines {
 }
 
 impl StateMachines {
-    pub(super) fn new(context: &Arc<NodeContext>, seed: u64) -> Self {
+    pub(super) fn new(context: &Arc<NodeContext>, remote: Arc<RemoteLogs>, seed: u64) -> Self {
         let producer_ids = Arc::<ProducerIds>::default();
         Self {
             context: Arc::clone(context),
             coordinators: AllCoordinators::new(context, Arc::clone(&producer_ids), seed),
-            shares: SharePartitions::new(Arc::clone(context)),
+            shares: SharePartitions::new(Arc::clone(context), remote),
             producer_ids,
         }
     }

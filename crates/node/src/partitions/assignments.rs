@@ -29,7 +29,6 @@ use super::{
     directories::{DiskCondition, LOST_LOG},
     output::Output,
     partition::Partition,
-    tiered::is_tiered,
 };
 use crate::support::Summary;
 
@@ -148,7 +147,7 @@ impl HostedPartitions {
             let directory = match self.choose_directory(
                 (topic_id, partition),
                 record,
-                is_tiered(&image, topic),
+                self.is_refused(&image, topic),
             ) {
                 Choice::Report(directory) => directory,
                 Choice::Withdraw if record.directory_of(own.id) == Some(Uuid::LOST_DIR) => {
@@ -283,7 +282,7 @@ impl HostedPartitions {
         &self,
         (topic, index): Id,
         record: &PartitionRecord,
-        is_tiered: bool,
+        is_refused: bool,
     ) -> Choice {
         if self.pending_creations.contains(topic, index) {
             // The end of the creation starts another review.
@@ -296,7 +295,7 @@ impl HostedPartitions {
         let hosted = self.map.load();
         let log = hosted
             .by_id(topic, index.0)
-            .filter(|_| !is_tiered)
+            .filter(|_| !is_refused)
             .and_then(|partition| {
                 let destination = self
                     .reported_destination(partition)

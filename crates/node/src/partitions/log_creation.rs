@@ -38,6 +38,7 @@ use super::{
     map::Partitions,
     output::Output,
     partition::{LeaderAndIsr, Partition, PartitionIdentity},
+    tiered::is_tiered,
     topic_changes::{TopicConfigs, update_of},
 };
 use crate::support::Summary;
@@ -126,6 +127,7 @@ pub(crate) struct Creation {
 pub(crate) struct TopicAtCreation {
     pub(crate) topic: Arc<Topic>,
     pub(crate) configs: TopicConfigs,
+    is_tiered: bool,
     /// Offset of the image.
     offset: Offset,
     /// Whether an earlier attempt has failed for lack of space.
@@ -318,6 +320,7 @@ impl HostedPartitions {
             let at_creation = Arc::new(TopicAtCreation {
                 topic: Arc::clone(topic),
                 configs: self.topic_configs(image, &topic.name),
+                is_tiered: is_tiered(image, &topic.name),
                 offset: image.position().offset,
                 is_retry,
             });
@@ -481,6 +484,7 @@ impl HostedPartitions {
             self.raise_min_isr(image, &[partition], out);
             self.follow_record(now, image, record, partition, out);
             let (config, log_config) = self.topic_configs(image, name);
+            partition.set_tiered(is_tiered(image, name));
             partition.reconfigure(config, log_config, out);
         }
     }
@@ -491,7 +495,8 @@ impl HostedPartitions {
         let record = &creation.record;
         let (config, log_config) = creation.image.configs.clone();
         let directories = &self.directories;
-        let opened = directories.open_log(now, topic, index, log_config, creation.plan)?;
+        let kind = (log_config, creation.image.is_tiered);
+        let opened = directories.open_log(now, topic, index, kind, creation.plan)?;
         let log = &opened.log.log;
         let assigned = LeaderAndIsr {
             leader: creation.leader,

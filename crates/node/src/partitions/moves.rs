@@ -539,7 +539,8 @@ impl HostedPartitions {
         }
         let config = self.directories.log_config(&moving.partition.config());
         let directories = &self.directories;
-        let log = directories.open_future(now, moving.dir_index, &moving.directory, config)?;
+        let kind = (config, moving.partition.log().is_tiered());
+        let log = directories.open_future(now, moving.dir_index, &moving.directory, kind)?;
         Ok(Arc::clone(moving.copy.lock().insert(Arc::new(log))))
     }
 
@@ -569,7 +570,7 @@ impl HostedPartitions {
         let outcome: Result<bool, MoveFault> = partition.replace_log(out, |current, install| {
             let is_equal =
                 copy.log_end_offset() == current.log_end_offset() && !has_diverged(current, copy);
-            if partition.is_retired() || !is_equal {
+            if partition.is_retired() || !is_equal || lacks_history(current, copy) {
                 return Ok(false);
             }
             if let Some(epoch) = current.latest_epoch() {
@@ -583,6 +584,7 @@ impl HostedPartitions {
             let caught_up = CaughtUpCopy {
                 directory: &moving.directory,
                 log_start: current.log_start_offset().max(copy.log_start_offset()),
+                is_tiered: current.is_tiered(),
                 end: copy.close_clean()?,
                 high_watermark: partition.high_watermark(),
                 is_renamed: &is_renamed,
@@ -627,11 +629,17 @@ impl HostedPartitions {
 /// Copies the next records, up to [`CHUNK`] bytes. Returns how many bytes were copied.
 fn catch_up(now: Now, from: &Log, to: &Log, epoch: LeaderEpoch) -> Result<u64, MoveFault> {
     let (start, end) = (from.log_start_offset(), from.log_end_offset());
+    to.set_tiered(from.is_tiered());
     if to.log_end_offset() > end {
         to.truncate_to(now, end)?;
     }
-    if to.log_end_offset() < start || has_diverged(from, to) {
-        to.truncate_fully_and_start_at(now, start)?;
+    let is_behind = to.log_end_offset() < from.local_start_offset();
+    if is_behind || has_diverged(from, to) || lacks_history(from, to) {
+        if from.local_start_offset() > start {
+            to.restart_like(now, from)?;
+        } else {
+            to.truncate_fully_and_start_at(now, start)?;
+        }
     }
     if to.log_start_offset() < start {
         to.delete_records_before(start)?;
@@ -639,7 +647,11 @@ fn catch_up(now: Now, from: &Log, to: &Log, epoch: LeaderEpoch) -> Result<u64, M
     if to.log_end_offset() >= end {
         return Ok(0);
     }
-    let slice = from.read(to.log_end_offset(), CHUNK, end, true)?;
+    let slice = match from.read(to.log_end_offset(), CHUNK, end, true) {
+        // Retention has removed the segment meanwhile. The next step starts after it.
+        Err(ReadError::OutOfRange { .. }) => return Ok(0),
+        read => read?,
+    };
     if slice.data.is_empty() || has_diverged(from, to) {
         return Ok(0);
     }
@@ -668,6 +680,12 @@ fn has_diverged(log: &Log, copy: &Log) -> bool {
     let epochs = log.epoch_at(last).zip(copy.epoch_at(last));
     last >= log.log_start_offset().max(copy.log_start_offset())
         && epochs.is_some_and(|(of_log, of_copy)| of_log != of_copy)
+}
+
+/// Whether `copy` starts after a tiered `log`, so that it would hide remote records.
+fn lacks_history(log: &Log, copy: &Log) -> bool {
+    // The start of the log may rise meanwhile, so it is read last.
+    log.is_tiered() && copy.log_start_offset() > log.log_start_offset()
 }
 
 /// Longest partition name that can be moved: a file name has 255 bytes, and the `-future` directory adds `.`, 32

@@ -34,6 +34,7 @@ mod schema_check;
 mod share_read;
 mod stalls;
 mod sync_turn;
+mod tiered;
 mod uncommitted_bytes;
 
 use std::{
@@ -77,6 +78,7 @@ pub(crate) use role::LeaderAndIsr;
 pub(crate) use schema_check::{SchemaOutcome, Schemas};
 pub(crate) use share_read::SharedRead;
 pub(crate) use stalls::{FollowerSample, WaitingWrites};
+pub(crate) use tiered::{Maintenance, RemoteState};
 
 /// Names of a partition, the id of this broker, and the counters of the topic.
 #[derive(Clone, Debug)]
@@ -228,6 +230,11 @@ impl Partition {
         self.identity.topic_id
     }
 
+    /// Id of the topic, and index within it.
+    pub(crate) const fn id(&self) -> (TopicId, PartitionIndex) {
+        (self.identity.topic_id, self.identity.index)
+    }
+
     /// Index within the topic.
     #[must_use]
     pub fn index(&self) -> PartitionIndex {
@@ -362,6 +369,8 @@ impl Partition {
         let install = Box::new(|log| self.log.store(Arc::new(log)));
         let is_changed = make(&old.log, install)?;
         if is_changed {
+            // The setting may have changed while the new log was opened.
+            self.log().set_tiered(old.log.is_tiered());
             // This fails only if the old log is out of service already.
             drop(old.log.abandon());
             self.synced(self.log().durable_end_offset(), out);

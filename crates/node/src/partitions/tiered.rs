@@ -1,8 +1,6 @@
-//! Topics with tiered storage, which this node refuses to host.
+//! Topics with tiered storage, and their refusal by a node without an object store.
 //!
-//! Their older segments are in remote storage, which Ottla cannot read. A replica here would take its first local
-//! segment for the start of the log. As a leader it would pass that start to its followers, and the next Apache Kafka
-//! leader would delete the remote segments before it.
+//! Such a node cannot read their older segments, nor tell which local ones may be deleted. On such a node:
 //!
 //! T1  the log of a tiered topic is not opened or created, and its files stay as they are
 //! T2  a replica that was open when its topic became tiered neither leads nor fetches
@@ -10,19 +8,36 @@
 use std::sync::Arc;
 
 use ottla_metadata::{ConfigKind, ConfigResource, Image, TopicChanges};
+use ottla_tiering::METADATA_TOPIC;
 use tracing::error;
 
 use super::HostedPartitions;
-use crate::support::Summary;
+use crate::{support::Summary, topics::is_internal_topic};
 
-/// Whether a topic has `remote.storage.enable=true`.
+/// Whether a topic has `remote.storage.enable=true`, which internal topics ignore. The stored value decides, so that
+/// an invalid retention setting cannot turn tiering off.
 pub(super) fn is_tiered(image: &Image, topic: &str) -> bool {
-    let configs = image.configs();
-    let value = configs.value(ConfigKind::TOPIC, topic, "remote.storage.enable");
+    is_set(image, topic, "remote.storage.enable")
+        && !is_internal_topic(topic)
+        && topic != METADATA_TOPIC
+}
+
+/// Whether tiering of a topic was turned off with the consent to delete its remote segments (KIP-950).
+pub(crate) fn is_tiering_abandoned(image: &Image, topic: &str) -> bool {
+    !is_tiered(image, topic) && is_set(image, topic, "remote.log.delete.on.disable")
+}
+
+fn is_set(image: &Image, topic: &str, key: &str) -> bool {
+    let value = image.configs().value(ConfigKind::TOPIC, topic, key);
     value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
 }
 
 impl HostedPartitions {
+    /// Whether a topic is tiered, but this node has no object store.
+    pub(super) fn is_refused(&self, image: &Image, topic: &str) -> bool {
+        !self.context.serves_tiering() && is_tiered(image, topic)
+    }
+
     /// Adds to `changes` the partitions of the topics whose tiering was turned on or off, and logs the replicas
     /// that are refused from now on.
     pub(crate) fn follow_tiering(
@@ -31,6 +46,9 @@ impl HostedPartitions {
         configs: &[ConfigResource],
         changes: &mut TopicChanges,
     ) {
+        if self.context.serves_tiering() {
+            return;
+        }
         let old = self.context.image();
         let topics = configs.iter().filter(|it| it.kind == ConfigKind::TOPIC);
         let switched = topics.filter(|it| is_tiered(&old, &it.name) != is_tiered(image, &it.name));
@@ -60,9 +78,9 @@ impl HostedPartitions {
         }
         if let Some(count) = refused.count() {
             error!(
-                "{count} replica(s) stay offline, because their topics have remote.storage.enable=true, and Ottla \
-                 has no tiered storage ({refused}). Their files are not changed. Run Apache Kafka on this node, or \
-                 reassign these partitions to brokers that do."
+                "{count} replica(s) stay offline, because their topics have remote.storage.enable=true, and this \
+                 broker has no object store ({refused}). Their files are not changed. Give it the tiered storage \
+                 settings of the other brokers and restart it, or reassign these partitions."
             );
         }
     }

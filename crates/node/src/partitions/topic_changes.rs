@@ -89,7 +89,7 @@ impl HostedPartitions {
             partition: index,
         };
         record.replicas.contains(&self.context.node_id())
-            && !is_tiered(image, &topic.name)
+            && !self.is_refused(image, &topic.name)
             && self.directories.may_host(&name, topic.id, record)
     }
 
@@ -103,7 +103,7 @@ impl HostedPartitions {
         out: &mut Vec<Output>,
     ) {
         let mut assignment = self.assignment(image, record);
-        if is_tiered(image, partition.topic()) {
+        if self.is_refused(image, partition.topic()) {
             assignment.leader = BrokerId::NONE;
         }
         if partition.follow(now, assignment, out) {
@@ -174,7 +174,9 @@ impl HostedPartitions {
             return;
         };
         let (config, log_config) = self.topic_configs(image, first.topic());
+        let is_tiered = is_tiered(image, first.topic());
         for partition in partitions {
+            partition.set_tiered(is_tiered);
             partition.reconfigure(Arc::clone(&config), Arc::clone(&log_config), out);
         }
     }

@@ -4,7 +4,7 @@
 //! transaction before it appends the first batch (`questions.rs`). As the coordinator, it sends the leaders the
 //! markers that end a transaction (`markers.rs`). For share groups, it reads and writes state at the share
 //! coordinators (`share_states.rs`), asks leaders for end offsets to compute the lag (`end_offsets.rs`), and produces
-//! dead letters (`dead_letters.rs`).
+//! dead letters (`dead_letters.rs`). It also drives the background work of tiered storage (`../remote_logs.rs`).
 //!
 //! One caller drives the messenger; it passes the time, and owns the sockets. A message to this broker itself also
 //! goes over its listener.
@@ -35,7 +35,7 @@ use self::{
     questions::{QuestionQueue, Retries},
     share_states::{Queued, StateQueue},
 };
-use super::PeerClient;
+use super::{PeerClient, remote_logs::RemoteLogManager};
 use crate::{
     coordinators::groups::GroupEvent,
     messages::{
@@ -104,6 +104,8 @@ pub struct Messenger {
     share_states: StateQueue,
     end_offsets: EndOffsetQueue,
     dead_letters: LetterQueue,
+    /// `None` if tiered storage is off.
+    remote_logs: Option<Box<RemoteLogManager>>,
     /// Time limit of a response (`request.timeout.ms`).
     limit: Duration,
     /// When the queues were last looked through.
@@ -129,6 +131,10 @@ impl Messenger {
             share_states: StateQueue::default(),
             end_offsets: EndOffsetQueue::default(),
             dead_letters: LetterQueue::default(),
+            remote_logs: config
+                .tiering()
+                .is_enabled
+                .then(|| Box::new(RemoteLogManager::new(config))),
             limit: millis(config.network.request_timeout_ms),
             checked_at: Mono(0),
         }
@@ -183,6 +189,8 @@ impl PeerClient for Messenger {
             Content::EndOffset(question) => self.end_offsets.0.push(question),
             Content::LettersWaiting(sender) => self.dead_letters.add_waiting(sender),
             Content::Letters(route, batch) => self.dead_letters.add_built(route, batch),
+            // The next turn takes them.
+            Content::RemoteEvents => {}
         }
     }
 
@@ -246,7 +254,11 @@ impl PeerClient for Messenger {
                 ));
             }
             if due.is_empty() {
-                return self.links.take_orders();
+                let mut orders = self.links.take_orders();
+                if let Some(remote_logs) = &mut self.remote_logs {
+                    orders.extend(remote_logs.turn(node, now, out));
+                }
+                return orders;
             }
             for (to, sent) in due {
                 self.send(node, now, to, sent);
@@ -255,7 +267,12 @@ impl PeerClient for Messenger {
     }
 
     fn link_event(&mut self, now: Now, link: LinkId, event: LinkEvent) {
-        self.links.on_event(now.mono, link, event);
+        match &mut self.remote_logs {
+            Some(remote_logs) if RemoteLogManager::owns(link) => {
+                remote_logs.link_event(now, link, event);
+            }
+            _ => self.links.on_event(now.mono, link, event),
+        }
     }
 
     fn next_deadline(&self) -> Option<Mono> {
@@ -266,6 +283,7 @@ impl PeerClient for Messenger {
         let overdue = self.unanswered.as_ref().and_then(Unanswered::next_deadline);
         queued
             .chain(overdue)
+            .chain(self.remote_logs.as_ref().and_then(|it| it.next_deadline()))
             .chain(self.links.next_deadline())
             .min()
     }

@@ -12,6 +12,7 @@
 
 mod fetcher;
 mod paused;
+mod restarts;
 mod stalls;
 
 use std::{
@@ -34,6 +35,7 @@ use ottla_types::{BrokerId, ErrorCode, Mono, Now, Offset, PartitionIndex, Satura
 use self::{
     fetcher::Fetcher,
     paused::{LogStartQuery, PausedFollowers},
+    restarts::{Outcome, Restarts, TIME_LIMIT, may_skip_uploaded},
     stalls::Cause,
 };
 use super::{PeerClient, messenger::Messenger};
@@ -52,6 +54,9 @@ type FetcherId = (BrokerId, i32);
 /// `Messenger` higher ones.
 const FIRST_LINK: u64 = 1 << 32;
 
+/// The connection for the questions of [`Restarts`], which must not wait behind a fetch.
+const RESTART_CONNECTION: i32 = -1;
+
 /// The reason for a request to a leader, kept until its response arrives.
 #[derive(Debug)]
 enum RequestContext {
@@ -59,6 +64,8 @@ enum RequestContext {
     /// ListOffsets for the log end of the leader, or for the log start once the end is known.
     Bounds(BrokerId, Id, Option<Offset>),
     LogStarts(LogStartQuery),
+    /// A request of this attempt to start after the uploaded records.
+    Restart(Id, u64),
 }
 
 /// The configuration of the fetchers.
@@ -87,6 +94,7 @@ pub struct ReplicaFetchers {
     /// The fetcher of each partition.
     assigned: BTreeMap<Id, FetcherId>,
     paused: PausedFollowers,
+    restarts: Restarts,
     /// The usage of `follower.replication.throttled.rate`.
     throttle: Throttle,
 }
@@ -112,6 +120,7 @@ impl ReplicaFetchers {
             fetchers: BTreeMap::new(),
             assigned: BTreeMap::new(),
             paused: PausedFollowers::default(),
+            restarts: Restarts::default(),
             throttle: replication_throttle(config),
         }
     }
@@ -123,7 +132,7 @@ impl ReplicaFetchers {
     }
 
     /// Changes the number of fetchers for each leader, and reassigns the partitions.
-    fn set_fetchers_per_leader(&mut self, node: &Node) {
+    fn set_fetchers_per_leader(&mut self, node: &Node, now: Mono) {
         let per_leader = node.config().replication.fetchers;
         if per_leader == self.per_leader {
             return;
@@ -132,12 +141,12 @@ impl ReplicaFetchers {
         let partitions = self.fetchers.values().flat_map(Fetcher::partitions);
         let partitions: Vec<Arc<Partition>> = partitions.cloned().collect();
         for partition in partitions {
-            self.assign_fetcher(node, &partition);
+            self.assign_fetcher(node, now, &partition);
         }
     }
 
     /// Assigns a partition to a fetcher of its current leader, or to none if this broker does not follow it.
-    fn assign_fetcher(&mut self, node: &Node, partition: &Arc<Partition>) {
+    fn assign_fetcher(&mut self, node: &Node, now: Mono, partition: &Arc<Partition>) {
         let id = (partition.topic_id(), partition.index());
         let leader = BrokerId(partition.leader_and_epoch().0);
         let is_in_service = !partition.is_retired() && partition.log().fault().is_none();
@@ -151,6 +160,7 @@ impl ReplicaFetchers {
             // Without a fetcher, the response to a request for the leader's log start and end is discarded.
             partition.bounds_unknown();
         }
+        self.restarts.cancel(id);
         if let Some(before) = self.assigned.remove(&id)
             && let Some(fetcher) = self.fetchers.get_mut(&before)
         {
@@ -162,6 +172,40 @@ impl ReplicaFetchers {
             self.assigned.insert(id, fetcher_id);
             let fetcher = self.fetchers.entry(fetcher_id).or_default();
             fetcher.add(id, Arc::clone(partition));
+            if may_skip_uploaded(node, partition) {
+                fetcher.hold(id, now + TIME_LIMIT);
+                self.restarts.begin(now, partition);
+            }
+        }
+    }
+
+    /// Advances the followers that start after the uploaded records.
+    fn step_restarts(&mut self, node: &Node, now: Now, out: &mut Vec<Output>) {
+        let mut ended = Vec::new();
+        for ((id, attempt), request) in self.restarts.step(node, now, &mut ended, out) {
+            let context = RequestContext::Restart(id, attempt);
+            let leader = self.assigned.get(&id).map(|(leader, _)| *leader);
+            match leader.and_then(|leader| node.context().address_of(leader)) {
+                Some(address) => {
+                    let to = (RESTART_CONNECTION, &address);
+                    self.links
+                        .send(now.mono, to, request, context, self.settings.limit);
+                }
+                None => self.links.fail(context),
+            }
+        }
+        for (id, outcome) in ended {
+            self.restart_ended(now.mono, id, outcome);
+        }
+    }
+
+    fn restart_ended(&mut self, now: Mono, id: Id, outcome: Outcome) {
+        let fetcher = self
+            .assigned
+            .get(&id)
+            .and_then(|it| self.fetchers.get_mut(it));
+        if let Some(fetcher) = fetcher {
+            fetcher.release(id, now, outcome, &self.settings);
         }
     }
 
@@ -225,6 +269,10 @@ impl ReplicaFetchers {
             .entry(fetcher_id)
             .or_default() += 1;
         let out_of_range = fetcher.on_response(node, now, &self.settings, &answer, out);
+        for partition in fetcher.take_moved() {
+            fetcher.hold(partition.id(), now.mono + TIME_LIMIT);
+            self.restarts.begin(now.mono, &partition);
+        }
         let bytes = fetcher.take_throttled_bytes();
         if throttled_rate(node).is_some() {
             self.throttle.passed(now.mono, bytes);
@@ -320,9 +368,9 @@ impl PeerClient for ReplicaFetchers {
 
     /// Appends the fetched records, so it blocks on the disks of the partitions.
     fn turn(&mut self, node: &Node, now: Now, out: &mut Vec<Output>) -> Vec<LinkOrder> {
-        self.set_fetchers_per_leader(node);
+        self.set_fetchers_per_leader(node, now.mono);
         for partition in node.partitions().take_followed() {
-            self.assign_fetcher(node, &partition);
+            self.assign_fetcher(node, now.mono, &partition);
         }
         self.links.expire(now.mono);
         for ((_, number), fetcher) in &mut self.fetchers {
@@ -334,10 +382,18 @@ impl PeerClient for ReplicaFetchers {
             match context {
                 RequestContext::Fetch(fetcher) => self.on_fetched(node, now, fetcher, result, out),
                 RequestContext::LogStarts(query) => query.on_result(now, &result, out),
+                RequestContext::Restart(id, attempt) => {
+                    if let Some(outcome) = self.restarts.on_answer(node, (id, attempt), &result) {
+                        self.restart_ended(now.mono, id, outcome);
+                    }
+                }
                 RequestContext::Bounds(leader, id, latest) => {
                     self.on_bounds(node, now, (leader, id, latest), &result, out);
                 }
             }
+        }
+        if node.context().serves_tiering() {
+            self.step_restarts(node, now, out);
         }
         for (leader, query) in self.paused.take_due(now.mono) {
             if let Some(address) = node.context().address_of(leader) {
@@ -380,6 +436,7 @@ impl PeerClient for ReplicaFetchers {
         fetchers
             .chain(reports)
             .chain(self.paused.next_deadline())
+            .chain(self.restarts.next_deadline())
             .chain(self.links.next_deadline())
             .min()
     }

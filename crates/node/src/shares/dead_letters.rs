@@ -207,6 +207,8 @@ impl SharePartitions {
                 self.report_written(now, shared, &batch, had_failed);
             }
             Err(LetterFault::Obsolete) => {}
+            // The first attempt only starts the remote read.
+            Err(LetterFault::Remote) if state.letters.pause.is_zero() => state.letters.pause(now),
             Err(fault) => {
                 state.letters.pause(now);
                 state.letters.failing_since.get_or_insert(now);

@@ -529,7 +529,7 @@ fn the_log_of_a_tiered_topic_is_not_opened() {
     let mut node = start();
     node.create_topic("new", 1, &[("remote.storage.enable", "true")]);
     assert!(node.node().all_partitions().is_empty());
-    lines.check(&["no tiered storage (t-0)", "no tiered storage (new-0)"]);
+    lines.check(&["no object store (t-0)", "no object store (new-0)"]);
     assert_eq!(
         subdirectories(&disk, "/data"),
         ["__cluster_metadata-0", "t-0"]

@@ -155,7 +155,8 @@ impl Directory {
             let name = partition.name();
             let log = partition.log();
             let start = log.log_start_offset();
-            if log.segments().first().is_none_or(|(base, _)| start > *base) {
+            // The start of a tiered log cannot be derived from its segments.
+            if log.is_tiered() || log.segments().first().is_none_or(|(base, _)| start > *base) {
                 log_starts.push((name.clone(), start));
             }
             recovery_points.push((name.clone(), log.recovery_point()));

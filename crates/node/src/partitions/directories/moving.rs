@@ -87,14 +87,19 @@ impl Directories {
         now: Now,
         dir_index: usize,
         directory: &PartitionDirectory,
-        config: Arc<LogConfig>,
+        (config, is_tiered): (Arc<LogConfig>, bool),
     ) -> Result<Log, DirectoryError> {
         let log_dir = self.at(dir_index)?;
         let start = OpenState {
             now,
             ..OpenState::default()
         };
-        let opened = Log::open(Arc::clone(&self.fs), directory.path.clone(), config, start);
+        let open = if is_tiered {
+            Log::open_tiered
+        } else {
+            Log::open
+        };
+        let opened = open(Arc::clone(&self.fs), directory.path.clone(), config, start);
         Ok(self.report_error(log_dir, opened)?.0)
     }
 
@@ -141,7 +146,12 @@ impl Directories {
             log_start_offset: copy.log_start,
             now,
         };
-        let opened = Log::open(Arc::clone(&self.fs), promoted.path, config, start);
+        let open = if copy.is_tiered {
+            Log::open_tiered
+        } else {
+            Log::open
+        };
+        let opened = open(Arc::clone(&self.fs), promoted.path, config, start);
         let (log, _) = self.report_error(log_dir, opened)?;
         then(log_dir.partition_log(log));
         Ok(())
@@ -201,6 +211,7 @@ impl Directories {
 pub(crate) struct CaughtUpCopy<'a> {
     pub(crate) directory: &'a PartitionDirectory,
     pub(crate) log_start: Offset,
+    pub(crate) is_tiered: bool,
     pub(crate) end: Offset,
     pub(crate) high_watermark: Offset,
     /// Set if the directory of the copy was, or may have been, renamed.

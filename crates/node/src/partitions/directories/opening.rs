@@ -30,7 +30,7 @@ impl Directories {
         now: Now,
         topic: &Topic,
         index: PartitionIndex,
-        config: Arc<LogConfig>,
+        (config, is_tiered): (Arc<LogConfig>, bool),
         plan: Plan,
     ) -> Result<OpenedLog, DirectoryError> {
         if *self.is_abandoned.get_or_init(|| false) {
@@ -41,7 +41,8 @@ impl Directories {
             partition: index,
         };
         if let Some(existing) = self.claim(&name, topic, plan.assigned)?
-            && let Some(opened) = self.open_in(now, topic.id, existing, &config, false)?
+            && let Some(opened) =
+                self.open_in(now, topic.id, existing, (&config, is_tiered), false)?
         {
             return Ok(opened);
         }
@@ -50,7 +51,7 @@ impl Directories {
             return Err(DirectoryError::Lost);
         }
         let created = self.make(&name, topic, plan)?;
-        let opened = self.open_in(now, topic.id, created, &config, true)?;
+        let opened = self.open_in(now, topic.id, created, (&config, is_tiered), true)?;
         opened.ok_or(DirectoryError::Lost)
     }
 
@@ -61,7 +62,7 @@ impl Directories {
         now: Now,
         topic: TopicId,
         (dir_index, found): (usize, PartitionDirectory),
-        config: &Arc<LogConfig>,
+        (config, is_tiered): (&Arc<LogConfig>, bool),
         is_new: bool,
     ) -> Result<Option<OpenedLog>, DirectoryError> {
         let (directory, name) = (self.at(dir_index)?, &found.partition);
@@ -77,7 +78,12 @@ impl Directories {
                 return self.set_aside_emptied(directory, &found, id).map(|()| None);
             }
             let open_log = |start| {
-                Log::open(
+                let open = if is_tiered {
+                    Log::open_tiered
+                } else {
+                    Log::open
+                };
+                open(
                     Arc::clone(&self.fs),
                     found.path.clone(),
                     Arc::clone(config),

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use ottla_replication::{EpochEnd, FetchPosition, OutOfRange, Reaction};
-use ottla_storage::{AppendError, StorageError};
+use ottla_storage::{AppendError, RestartError, StorageError};
 use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset, Saturate};
 
 use super::{Partition, role::last_epoch};
@@ -51,6 +51,8 @@ pub(crate) enum CopyError {
     Append(#[from] AppendError),
     #[error(transparent)]
     Storage(#[from] StorageError),
+    #[error(transparent)]
+    Restart(#[from] RestartError),
     #[error("the recovery point cannot be lowered: {0}")]
     Checkpoint(String),
 }
@@ -225,6 +227,13 @@ impl Partition {
         let _request = log.begin_request().map_err(CopyError::Unavailable)?;
         let appending = self.append_lock.lock();
         let log = self.log();
+        let truncation = match truncation {
+            // The producer state at a remote offset is unknown, so the follower starts anew.
+            Truncation::To(end) if self.is_remote(end) => {
+                Truncation::FullyAndStartAt(log.log_start_offset())
+            }
+            truncation => truncation,
+        };
         let outcome = if self.is_led() {
             Ok(())
         } else {

@@ -55,6 +55,8 @@ pub(crate) struct ReadOutcome {
     /// The last common leader epoch and its end offset, if the client's log differs from this one.
     pub(crate) diverging: Option<(i32, i64)>,
     pub(crate) aborted: Vec<AbortedTransaction>,
+    /// Whether the records were left out, because they are only in the object store.
+    pub(crate) is_remote: bool,
 }
 
 /// The offset that a ListOffsets request asks for.
@@ -63,8 +65,12 @@ pub(crate) enum OffsetQuery {
     Earliest,
     Latest,
     MaxTimestamp,
-    /// An offset in tiered storage, which does not exist here.
-    Tiered,
+    /// The first offset on this broker's disk.
+    EarliestLocal,
+    /// The last uploaded offset. The local log alone has no answer.
+    LatestTiered,
+    /// The first offset that waits for its upload. The local log alone has no answer.
+    PendingUpload,
     /// First record at or after this time.
     Timestamp(i64),
 }
@@ -75,6 +81,15 @@ pub(crate) struct FoundOffset {
     pub(crate) offset: Offset,
     pub(crate) timestamp: WallMs,
     pub(crate) leader_epoch: LeaderEpoch,
+}
+
+impl FoundOffset {
+    /// The answer if there is no such offset.
+    pub(crate) const NONE: Self = Self {
+        offset: Offset(-1),
+        timestamp: WallMs(-1),
+        leader_epoch: LeaderEpoch(-1),
+    };
 }
 
 impl Partition {
@@ -158,6 +173,7 @@ impl Partition {
             },
             diverging: None,
             aborted: Vec::new(),
+            is_remote: false,
         }
     }
 
@@ -187,21 +203,28 @@ impl Partition {
             outcome.diverging = diverging;
             return Ok(outcome);
         }
-        let chunk = log
-            .read_to_send_within(
-                Offset(request.offset),
-                request.max_bytes,
-                outcome.visible_end,
-                request.min_one,
-                request.copy_bytes,
-            )
-            .map_err(|error| self.code_of(&error))?;
-        outcome.size = chunk.len();
+        let offset = Offset(request.offset);
+        let read = log.read_to_send_within(
+            offset,
+            request.max_bytes,
+            outcome.visible_end,
+            request.min_one,
+            request.copy_bytes,
+        );
+        let chunk = match read {
+            Ok(chunk) => chunk,
+            Err(_) if self.is_remote(offset) => return left_to_store(outcome, request.bound),
+            Err(error) => return Err(self.code_of(&error)),
+        };
         if request.bound == ReadBound::LastStable {
-            let aborted =
-                log.aborted_transactions_read(Offset(request.offset), outcome.size.saturate());
+            let aborted = log.aborted_transactions_read(offset, chunk.len().saturate());
+            // The segment may have left the disk since the read, with its transaction index.
+            if self.is_remote(offset) {
+                return left_to_store(outcome, request.bound);
+            }
             outcome.aborted = aborted.map_err(|error| self.storage_failed(&error))?;
         }
+        outcome.size = chunk.len();
         if outcome.size > 0 {
             outcome.records.push(chunk);
         }
@@ -255,7 +278,8 @@ impl Partition {
         current_leader_epoch: i32,
     ) -> Result<FoundOffset, ErrorCode> {
         self.check_epoch(current_leader_epoch)?;
-        if query != OffsetQuery::Earliest && bound != ReadBound::LogEnd {
+        let is_start = matches!(query, OffsetQuery::Earliest | OffsetQuery::EarliestLocal);
+        if !is_start && bound != ReadBound::LogEnd {
             self.check_offsets_known()?;
         }
         let end = self.visible_end(bound);
@@ -264,18 +288,16 @@ impl Partition {
             timestamp: WallMs(-1),
             leader_epoch,
         };
-        let nothing = bare(Offset(-1), LeaderEpoch(-1));
+        let nothing = FoundOffset::NONE;
+        let start_at = |start| bare(start, self.log().epoch_at(start).unwrap_or(LeaderEpoch(-1)));
         let storage = |error: StorageError| self.storage_failed(&error);
         let log = self.log();
         let _request = log.begin_request()?;
         match query {
             OffsetQuery::Latest => Ok(bare(end, self.leader_epoch())),
-            OffsetQuery::Earliest => {
-                let start = self.log().log_start_offset();
-                let epoch = self.log().epoch_at(start).unwrap_or(LeaderEpoch(-1));
-                Ok(bare(start, epoch))
-            }
-            OffsetQuery::Tiered => Ok(nothing),
+            OffsetQuery::Earliest => Ok(start_at(self.log().log_start_offset())),
+            OffsetQuery::EarliestLocal => Ok(start_at(self.log().local_start_offset())),
+            OffsetQuery::LatestTiered | OffsetQuery::PendingUpload => Ok(nothing),
             OffsetQuery::MaxTimestamp => Ok(self
                 .log()
                 .max_timestamp_offset()
@@ -303,6 +325,17 @@ impl Partition {
             .end_offset_for_epoch(epoch)
             .unwrap_or((LeaderEpoch(-1), Offset(-1))))
     }
+}
+
+/// The result of a read before the local start. A follower does not copy remote records, but starts after them.
+fn left_to_store(outcome: ReadOutcome, bound: ReadBound) -> Result<ReadOutcome, ErrorCode> {
+    if bound == ReadBound::LogEnd {
+        return Err(ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE);
+    }
+    Ok(ReadOutcome {
+        is_remote: true,
+        ..outcome
+    })
 }
 
 /// The largest leader epoch up to that of the follower's last record, and its end offset, if the follower's

@@ -7,6 +7,7 @@ use ottla_records::{
     AnyBatch, BatchError, BatchView, Decompressor, any_batches, control::EndTxnMarker,
 };
 use ottla_shares::LogBatch;
+use ottla_storage::AbortedTransaction;
 use ottla_types::{ErrorCode, Offset, ProducerId, Saturate};
 use tracing::warn;
 
@@ -33,13 +34,27 @@ impl Partition {
         let end = self.visible_end(bound);
         let slice = log.read(offset, max_bytes, end, true);
         let data = slice.map_err(|error| self.code_of(&error))?.data;
-        let mut aborted = if bound == ReadBound::LastStable {
+        let aborted = if bound == ReadBound::LastStable {
             let size = data.len().saturate();
             let found = log.aborted_transactions_read(offset, size);
+            // The segment may have left the disk since the read, with its transaction index.
+            if self.is_remote(offset) {
+                return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
+            }
             found.map_err(|error| self.storage_failed(&error))?
         } else {
             Vec::new()
         };
+        self.index_batches(offset, data, aborted)
+    }
+
+    /// Finds the batches in `data`, which was read at `offset`, and marks those of aborted transactions.
+    pub(crate) fn index_batches(
+        &self,
+        offset: Offset,
+        data: Bytes,
+        mut aborted: Vec<AbortedTransaction>,
+    ) -> Result<SharedRead, ErrorCode> {
         aborted.sort_unstable_by_key(|aborted| aborted.first_offset);
         let mut aborted = aborted.into_iter().peekable();
         let mut open: BTreeSet<ProducerId> = BTreeSet::new();

@@ -21,6 +21,7 @@ use ottla_types::{
 
 use super::{
     FetchSettings, Id,
+    restarts::Outcome,
     stalls::{Cause, Stalls},
 };
 use crate::{
@@ -84,6 +85,8 @@ pub(super) struct Fetcher {
     not_before: Mono,
     /// Bytes fetched for throttled partitions since the last [`Self::take_throttled_bytes`].
     throttled_bytes: u64,
+    /// Partitions whose fetch offset the leader has only in the object store.
+    moved: Vec<Arc<Partition>>,
     pub(super) stalls: Stalls,
 }
 
@@ -161,6 +164,34 @@ impl Fetcher {
             member.not_before = now + member.pause;
             self.to_include.insert(id);
         }
+    }
+
+    /// Leaves a partition out of the requests until `until`, or until [`Self::release`].
+    pub(super) fn hold(&mut self, id: Id, until: Mono) {
+        if let Some(member) = self.members.get_mut(&id) {
+            member.not_before = until;
+            self.to_include.insert(id);
+        }
+    }
+
+    /// Fetches a held partition again: at once, or after a pause if its restart has failed.
+    pub(super) fn release(
+        &mut self,
+        id: Id,
+        now: Mono,
+        outcome: Outcome,
+        settings: &FetchSettings,
+    ) {
+        self.try_later(id, now, settings);
+        self.others_from = Some(now + FIRST_PAUSE);
+        if let (Some(member), Err(reason)) = (self.members.get(&id), outcome) {
+            self.stalls
+                .failed(now, &member.partition, &Cause::Restart(reason));
+        }
+    }
+
+    pub(super) fn take_moved(&mut self) -> Vec<Arc<Partition>> {
+        std::mem::take(&mut self.moved)
     }
 
     /// The request for the leader's log start and end has failed. The partition is fetched again, and finds out
@@ -416,6 +447,12 @@ impl Fetcher {
         let member = self.members.get(&id)?;
         let leader_epoch = member.requested_epoch?;
         let partition = &member.partition;
+        if data.error_code == ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE
+            && partition.log().is_tiered()
+        {
+            self.moved.push(Arc::clone(partition));
+            return None;
+        }
         if !data.error_code.is_none() {
             self.to_include.insert(id);
             self.stalls

@@ -23,6 +23,8 @@ pub(super) enum Cause {
     Refused(ErrorCode),
     /// An error of the local log.
     Log(String),
+    /// The reason why the follower cannot start after the uploaded part of the log.
+    Restart(String),
 }
 
 impl fmt::Display for Cause {
@@ -43,6 +45,10 @@ impl fmt::Display for Cause {
             Self::Refused(code) => write!(
                 f,
                 "the leader responds with {code}. Check its log, and that both brokers reach the controller"
+            ),
+            Self::Restart(reason) => write!(
+                f,
+                "the follower cannot start after the uploaded records: {reason}. Run `ottla health`"
             ),
             Self::Log(error) => write!(
                 f,

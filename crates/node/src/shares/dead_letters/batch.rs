@@ -1,19 +1,20 @@
 //! Builds the record batch for the dead letters of a share partition, on the thread of its log directory.
 
-use std::sync::Arc;
+use std::{sync::Arc, task::Poll};
 
 use ottla_records::{
     AnyBatch, BatchBuilder, BatchError, Decompressor, HEADER_LEN, Header, OutputLimit, RecordDraft,
     RecordView,
 };
 use ottla_shares::DeadLetter;
-use ottla_types::{ErrorCode, Now, Offset, WallMs};
+use ottla_types::{ErrorCode, Mono, Now, Offset, WallMs};
 use tracing::debug;
 
 use super::shared_of;
 use crate::{
     messages::{LetterBatch, LetterFault, LetterRoute, Message},
     partitions::{CoordinatorTask, Output, Partition, ReadBound, Task},
+    remote::RemoteLogs,
     shares::{SharePartitions, SharedPartition},
 };
 
@@ -31,6 +32,7 @@ impl SharePartitions {
         out.push(match shared_of(&route.sender) {
             Some(shared) => Output::Coordinator(CoordinatorTask::new(BuildTask {
                 shared,
+                remote: Arc::clone(&self.remote),
                 route,
                 limit: self.context.output_limit(),
             })),
@@ -42,6 +44,7 @@ impl SharePartitions {
 #[derive(Debug)]
 struct BuildTask {
     shared: Arc<SharedPartition>,
+    remote: Arc<RemoteLogs>,
     route: LetterRoute,
     limit: OutputLimit,
 }
@@ -52,13 +55,13 @@ impl Task for BuildTask {
     }
 
     fn run(self: Box<Self>, now: Now, out: &mut Vec<Output>) {
-        let batch = self.build(now.wall);
+        let batch = self.build(now);
         out.push(Output::Message(Message::letters(self.route, batch)));
     }
 }
 
 impl BuildTask {
-    fn build(&self, now: WallMs) -> Result<LetterBatch, LetterFault> {
+    fn build(&self, now: Now) -> Result<LetterBatch, LetterFault> {
         let letters: Vec<DeadLetter> = {
             let state = self.shared.state.lock();
             let letters = state.machine.iter().flat_map(|it| it.dead_letters());
@@ -66,13 +69,13 @@ impl BuildTask {
         };
         let mut writer = Writer {
             task: self,
-            now,
+            now: now.wall,
             builder: BatchBuilder::new(),
             remaining: &letters,
             missing_copies: 0,
         };
         if self.route.copies {
-            self.copy_records(&mut writer)?;
+            self.copy_records(now.mono, &mut writer)?;
         } else {
             writer.add_up_to(Offset(i64::MAX), None);
         }
@@ -92,18 +95,19 @@ impl BuildTask {
     }
 
     /// Adds letters with the keys and values of their records, one batch of the log at a time.
-    fn copy_records(&self, writer: &mut Writer<'_>) -> Result<(), LetterFault> {
+    fn copy_records(&self, now: Mono, writer: &mut Writer<'_>) -> Result<(), LetterFault> {
         let mut decompressor = Decompressor::with_limit(self.limit);
         let mut bytes_read = 0;
         while let Some(next) = writer.remaining.first().filter(|_| bytes_read < READ_BYTES) {
             // The high watermark of a new leader may still be below a record that was delivered.
-            let read = self
-                .shared
-                .partition
-                .read_shared(next.offset, 1, ReadBound::LogEnd);
+            let (partition, range) = (&self.shared.partition, (next.offset, 1, ReadBound::LogEnd));
+            let read = self.remote.read_shared(now, partition, range, None);
             let mut last = next.offset;
             match read {
-                Ok(read) => {
+                // The next attempt finds the result of the remote read.
+                Ok(Poll::Pending) if writer.builder.records_count() > 0 => break,
+                Ok(Poll::Pending) => return Err(LetterFault::Remote),
+                Ok(Poll::Ready(read)) => {
                     bytes_read += read.data.len();
                     if let Some((batch, _)) = read.batches.first() {
                         last = last.max(batch.last_offset);

@@ -1,0 +1,180 @@
+//! The changes that tiered storage makes to the log of a partition.
+
+use std::sync::Arc;
+
+use ottla_storage::{
+    AbortedTransaction, LocalRetention, RestartError, SealedSegment, SegmentSummary, StorageError,
+};
+use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset};
+
+use super::{CopyError, Partition, role::last_epoch};
+use crate::partitions::output::Output;
+
+/// The disk work of a tiered replica. Each part has a condition, since the log may change before it runs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Maintenance {
+    /// A new log start, and the leader epoch in which this broker has decided it.
+    pub(crate) log_start: Option<(Offset, LeaderEpoch)>,
+    /// The end of the segments that were found in the store, and the epoch of the offset before it.
+    pub(crate) confirmed: Option<(Offset, LeaderEpoch)>,
+    /// The base offset of an active segment to close.
+    pub(crate) roll: Option<Offset>,
+}
+
+/// The state with which a follower continues after a remote segment.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RemoteState<'a> {
+    /// The leader epoch in which the follower has asked its leader.
+    pub(crate) leader_epoch: LeaderEpoch,
+    pub(crate) log_start: Offset,
+    /// The offset after the segment.
+    pub(crate) offset: Offset,
+    pub(crate) leader_epochs: &'a [u8],
+    pub(crate) producer_snapshot: &'a [u8],
+}
+
+impl Partition {
+    /// Turns tiering on or off, also if the partition is moved to another log directory meanwhile.
+    pub(crate) fn set_tiered(&self, is_tiered: bool) {
+        loop {
+            let log = self.log();
+            log.set_tiered(is_tiered);
+            if log.is(&self.log()) {
+                return;
+            }
+        }
+    }
+
+    /// Whether an offset is in the log, but not on this broker's disk.
+    pub(crate) fn is_remote(&self, offset: Offset) -> bool {
+        let log = self.log();
+        offset < log.local_start_offset() && offset >= log.log_start_offset()
+    }
+
+    /// The aborted transactions between two offsets whose markers are local.
+    pub(crate) fn local_aborts(
+        &self,
+        from: Offset,
+        to: Offset,
+    ) -> Result<Vec<AbortedTransaction>, ErrorCode> {
+        let log = self.log();
+        let _request = log.begin_request()?;
+        let aborted = log.aborted_transactions_between(from, to);
+        aborted.map_err(|error| self.storage_failed(&error))
+    }
+
+    /// Does the work, and returns the remaining segments. Waits for the disk.
+    pub(crate) fn maintain(
+        self: &Arc<Self>,
+        now: Now,
+        work: &Maintenance,
+        out: &mut Vec<Output>,
+    ) -> Result<Vec<SegmentSummary>, StorageError> {
+        let outcome = self.maintain_log(now, work);
+        self.finish_role_change(now, out);
+        self.note_failure(outcome, out)
+    }
+
+    fn maintain_log(
+        &self,
+        now: Now,
+        work: &Maintenance,
+    ) -> Result<Vec<SegmentSummary>, StorageError> {
+        if let Some((start, epoch)) = work.log_start {
+            // A move to another log directory must not copy the old start of the log.
+            let _appending = self.append_lock.lock();
+            if self.is_led() && self.leader_epoch() == epoch {
+                let start = start.min(self.high_watermark());
+                self.log().delete_records_before(start)?;
+            }
+        }
+        let (log, high_watermark) = (self.log(), self.high_watermark());
+        log.roll_if_old(now)?;
+        if work.roll.is_some() && log.segments().last().map(|(base, _)| *base) == work.roll {
+            log.roll_if_not_empty(now)?;
+        }
+        log.apply_retention(now, high_watermark)?;
+        if let Some(tiering) = self.config().tiering().filter(|it| !it.is_copy_disabled) {
+            let is_valid = |(end, epoch): &(Offset, _)| log.epoch_at(end.plus(-1)) == Some(*epoch);
+            let end = work.confirmed.filter(is_valid).map_or(Offset(0), |it| it.0);
+            let (ms, bytes) = (tiering.local_retention_ms, tiering.local_retention_bytes);
+            log.apply_local_retention(now, high_watermark, LocalRetention::new(ms, bytes, end))?;
+        }
+        log.delete_pending(now)?;
+        log.segment_summaries()
+    }
+
+    /// Prepares a closed segment for its upload. Waits for the disk.
+    pub(crate) fn seal(
+        self: &Arc<Self>,
+        base: Offset,
+        out: &mut Vec<Output>,
+    ) -> Result<Option<SealedSegment>, StorageError> {
+        let sealed = self.log().seal_segment(base);
+        self.note_failure(sealed, out)
+    }
+
+    fn note_failure<T>(
+        self: &Arc<Self>,
+        outcome: Result<T, StorageError>,
+        out: &mut Vec<Output>,
+    ) -> Result<T, StorageError> {
+        if let Err(error) = &outcome {
+            self.note_storage_error(error);
+            self.report_log_failure(out);
+        }
+        outcome
+    }
+
+    /// Empties the log of a follower, which continues after a remote segment. Returns `false` if the leader epoch has
+    /// changed, or the log has reached that offset. Waits for the disk.
+    pub(crate) fn restart_after_remote(
+        self: &Arc<Self>,
+        now: Now,
+        state: &RemoteState<'_>,
+        out: &mut Vec<Output>,
+    ) -> Result<bool, CopyError> {
+        let log = self.log();
+        let _request = log.begin_request().map_err(CopyError::Unavailable)?;
+        let appending = self.append_lock.lock();
+        let outcome = self.restart_locked(now, state, out);
+        drop(appending);
+        self.finish_role_change(now, out);
+        if outcome.is_err() {
+            self.report_log_failure(out);
+        }
+        outcome
+    }
+
+    fn restart_locked(
+        &self,
+        now: Now,
+        state: &RemoteState<'_>,
+        out: &mut Vec<Output>,
+    ) -> Result<bool, CopyError> {
+        self.check_in_service().map_err(CopyError::Unavailable)?;
+        let log = self.log();
+        let is_current = !self.is_led() && self.leader_epoch() == state.leader_epoch;
+        if !is_current || !log.is_tiered() || log.log_end_offset() >= state.offset {
+            return Ok(false);
+        }
+        let (epochs, snapshot) = (state.leader_epochs, state.producer_snapshot);
+        let restarted =
+            log.restart_after_remote(now, state.log_start, state.offset, epochs, snapshot);
+        if let Err(RestartError::Storage(error)) = &restarted {
+            self.note_storage_error(error);
+        }
+        if !matches!(restarted, Err(RestartError::Invalid(_))) {
+            // A failed restart may have emptied the log too.
+            let mut progress = self.progress.lock();
+            if let Some(follower) = progress.role.follower() {
+                follower.restarted(log.log_start_offset());
+                follower.appended(log.log_end_offset(), last_epoch(&log));
+                follower.synced(log.durable_end_offset());
+            }
+            self.publish(&mut progress, out);
+        }
+        restarted?;
+        Ok(true)
+    }
+}

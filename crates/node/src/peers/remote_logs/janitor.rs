@@ -1,0 +1,189 @@
+//! [`Janitor`]: finds the remote segments of topics that are deleted or no longer tiered.
+//!
+//! Such a partition may have no leader, so the leader of its metadata partition is responsible. The catalogue keeps the
+//! segments until their objects are gone, so an outage only delays the work.
+//!
+//! This broker's image may be older than the catalogue, and lack a new topic or setting. So the janitor first notes the
+//! segments, then asks the controller for the end of the metadata log, and decides when the image has reached it (U3).
+
+use std::{sync::Arc, time::Duration};
+
+use ottla_links::{OutgoingRequest, RequestResult};
+use ottla_metadata::Image;
+use ottla_protocol::messages::{
+    DescribeQuorumRequest, DescribeQuorumResponse,
+    describe_quorum_request::{PartitionData, TopicData},
+};
+use ottla_tiering::RemoteSegment;
+use ottla_types::{ErrorCode, Mono, Offset, TopicId, text::Quoted};
+use tracing::{info, warn};
+
+use super::{
+    POLL, Purpose, Sent, Turn,
+    deletions::{Deletions, Reason},
+};
+use crate::{partitions::is_tiering_abandoned, remote::SharedCatalogue};
+
+/// The pause before the controller is asked, in which a deposed one resigns.
+const SUSPICION_TIME: Duration = Duration::from_secs(5);
+/// The number of consecutive failed questions after which a warning is logged.
+const PATIENCE: u32 = 10;
+
+#[derive(Clone, Copy, Debug, Default)]
+enum Stage {
+    #[default]
+    Searching,
+    Suspecting,
+    Asking,
+    /// The image must reach this high watermark of the metadata log.
+    CatchingUp(Offset),
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Janitor {
+    stage: Stage,
+    /// `None` before the first step, and while a question is unanswered.
+    next_step: Option<Mono>,
+    suspects: Vec<Arc<RemoteSegment>>,
+    failures: u32,
+}
+
+/// The reason to delete the segments of a topic, if the image gives one.
+fn reason_for(image: &Image, topic: TopicId) -> Option<Reason> {
+    match image.topics().by_id(topic) {
+        None => Some(Reason::Unneeded),
+        Some(topic) => is_tiering_abandoned(image, &topic.name).then_some(Reason::TieringOff),
+    }
+}
+
+impl Janitor {
+    pub(super) const fn next_deadline(&self) -> Option<Mono> {
+        self.next_step
+    }
+
+    pub(super) fn step(
+        &mut self,
+        turn: &mut Turn<'_>,
+        catalogue: &SharedCatalogue,
+        deletions: &mut Deletions,
+    ) {
+        let now = turn.now.mono;
+        if self.next_step.is_some_and(|at| now < at) {
+            return;
+        }
+        let pause = turn.interval().max(POLL);
+        (self.stage, self.next_step) = match self.stage {
+            Stage::Searching => {
+                self.suspects = suspects(turn, catalogue, deletions);
+                if self.suspects.is_empty() {
+                    (Stage::Searching, Some(now + pause))
+                } else {
+                    (Stage::Suspecting, Some(now + SUSPICION_TIME))
+                }
+            }
+            Stage::Suspecting => {
+                let to = (Purpose::Query, turn.node.node_id());
+                turn.send(to, describe_quorum(), Sent::DescribeQuorum);
+                (Stage::Asking, None)
+            }
+            Stage::Asking => return,
+            Stage::CatchingUp(end) if turn.image.position().offset.next() < end => {
+                (self.stage, Some(now + POLL))
+            }
+            Stage::CatchingUp(_) => {
+                let suspects = std::mem::take(&mut self.suspects);
+                for segments in suspects.chunk_by(|a, b| a.topic_id == b.topic_id) {
+                    delete(turn.image, segments, deletions);
+                }
+                (Stage::Searching, Some(now + pause))
+            }
+        };
+    }
+
+    pub(super) fn on_answer(&mut self, turn: &Turn<'_>, result: &RequestResult) {
+        let now = turn.now.mono;
+        match high_watermark(result) {
+            Ok(end) => {
+                (self.stage, self.next_step, self.failures) = (Stage::CatchingUp(end), Some(now), 0)
+            }
+            Err(code) => {
+                self.failures = self.failures.saturating_add(1);
+                if self.failures.is_multiple_of(PATIENCE) {
+                    warn!(
+                        "The remote segments of deleted or untiered topics stay, because the controller does not \
+                         confirm the metadata ({code}). The brokers need the right DESCRIBE on the cluster."
+                    );
+                }
+                (self.stage, self.next_step) = (Stage::Suspecting, Some(now + SUSPICION_TIME));
+            }
+        }
+    }
+}
+
+fn suspects(
+    turn: &Turn<'_>,
+    catalogue: &SharedCatalogue,
+    deletions: &Deletions,
+) -> Vec<Arc<RemoteSegment>> {
+    let is_own =
+        |id| catalogue.place_of(id).and_then(|it| turn.leader_of(it)) == Some(turn.node.node_id());
+    let logs = catalogue.segments.partitions().filter(|(id, _)| {
+        reason_for(turn.image, id.0).is_some() && catalogue.is_complete(*id) && is_own(*id)
+    });
+    let segments = logs
+        .flat_map(|(_, log)| log.segments())
+        .map(|(segment, _)| segment);
+    segments
+        .filter(|it| !deletions.contains(it.id))
+        .cloned()
+        .collect()
+}
+
+/// Orders the deletion of the segments of one topic, if the image still gives a reason.
+fn delete(image: &Image, segments: &[Arc<RemoteSegment>], deletions: &mut Deletions) {
+    let Some((first, reason)) = segments
+        .first()
+        .and_then(|it| Some((it, reason_for(image, it.topic_id)?)))
+    else {
+        return;
+    };
+    let cause = if reason == Reason::TieringOff {
+        "is no longer tiered"
+    } else {
+        "was deleted"
+    };
+    let (count, topic) = (segments.len(), Quoted(&first.topic));
+    info!("Deleting {count} remote segment(s) of topic {topic}, which {cause}.");
+    for segment in segments {
+        deletions.add(Arc::clone(segment), reason);
+    }
+}
+
+fn describe_quorum() -> OutgoingRequest {
+    OutgoingRequest::new(DescribeQuorumRequest {
+        topics: vec![TopicData {
+            topic_name: "__cluster_metadata".into(),
+            partitions: vec![PartitionData::default()],
+            ..TopicData::default()
+        }],
+        ..DescribeQuorumRequest::default()
+    })
+}
+
+fn high_watermark(result: &RequestResult) -> Result<Offset, ErrorCode> {
+    let response = match result {
+        RequestResult::Answered(answer) => answer.read(DescribeQuorumResponse::decode),
+        _ => None,
+    };
+    let response = response.ok_or(ErrorCode::NETWORK_EXCEPTION)?;
+    match response
+        .topics
+        .first()
+        .and_then(|topic| topic.partitions.first())
+    {
+        None => Err(response.error_code),
+        Some(partition) if !partition.error_code.is_none() => Err(partition.error_code),
+        Some(partition) if partition.high_watermark <= 0 => Err(ErrorCode::OFFSET_NOT_AVAILABLE),
+        Some(partition) => Ok(Offset(partition.high_watermark)),
+    }
+}

@@ -1,0 +1,238 @@
+//! Local and total retention of a tiered replica.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use ottla_tiering::{RemoteSegment, SegmentState, Span, StoreError, StoreRequest, retained_start};
+use ottla_types::{LeaderEpoch, Mono, Offset, Uuid, WallMs, text::Escaped};
+use tracing::info;
+
+use super::{
+    Caller, Services, Turn,
+    deletions::{Deletions, Reason},
+    replica::View,
+};
+use crate::remote::TieredPartition;
+
+/// The checks by which a replica finds remote segments in its own store before it deletes their local copies (U1).
+#[derive(Debug, Default)]
+pub(super) struct Checks {
+    passed: BTreeSet<Uuid>,
+    is_running: bool,
+    failures: u32,
+    not_before: Mono,
+    last_error: Option<StoreError>,
+}
+
+impl Checks {
+    /// The end of the checked segments that local retention no longer keeps, with the epoch of the offset before it.
+    /// Starts the next check.
+    pub(super) fn confirm(
+        &mut self,
+        turn: &mut Turn<'_>,
+        services: &mut Services,
+        view: &View<'_>,
+    ) -> Option<(Offset, LeaderEpoch)> {
+        let limits = (
+            view.tiering.local_retention_ms,
+            view.tiering.local_retention_bytes,
+        );
+        let wanted = expired_end(turn.now.wall, view, limits, FutureTime::Expires);
+        let chain = view
+            .remote
+            .into_iter()
+            .flat_map(|it| it.whole_chain(&view.history, view.local_start));
+        let (mut end, mut passed, mut unchecked) = (None, BTreeSet::new(), None);
+        for span in chain.take_while(|span| span.offsets.start < wanted) {
+            if !self.passed.contains(&span.segment.id) {
+                unchecked = Some(span.segment);
+                break;
+            }
+            passed.insert(span.segment.id);
+            end = Some(span.offsets.end);
+        }
+        self.passed = passed;
+        match unchecked {
+            None => (self.failures, self.last_error) = (0, None),
+            Some(_) if self.is_running || turn.now.mono < self.not_before => {}
+            Some(_) if turn.outbox.checks >= turn.config.max_follower_tasks => {
+                services.awaiting_check.insert(view.partition.id());
+            }
+            Some(segment) => {
+                self.is_running = true;
+                turn.outbox.checks += 1;
+                turn.call(
+                    Caller::Check(view.partition.id(), segment.id),
+                    StoreRequest::Check(segment),
+                );
+            }
+        }
+        Some((end?, view.partition.log().epoch_at(end?.plus(-1))?))
+    }
+
+    pub(super) fn finished(&mut self, turn: &Turn<'_>, segment: Uuid, error: Option<StoreError>) {
+        self.is_running = false;
+        if error.is_some() {
+            self.failures = self.failures.saturating_add(1);
+            self.not_before = turn.retry_at(self.failures);
+        } else {
+            self.failures = 0;
+            self.passed.insert(segment);
+        }
+        self.last_error = error;
+    }
+
+    pub(super) fn next_deadline(&self, now: Mono) -> Option<Mono> {
+        Some(self.not_before).filter(|at| *at > now)
+    }
+
+    pub(super) fn problem(&self) -> Option<String> {
+        let error = self.last_error.as_ref()?.to_string();
+        Some(format!(
+            "local segments stay, because this broker cannot find their uploads ({})",
+            Escaped(&error)
+        ))
+    }
+}
+
+/// The treatment of a segment whose largest timestamp lies in the future.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum FutureTime {
+    /// The log decides by the time of its file.
+    Expires,
+    Stays,
+}
+
+/// The end of the first local segments that exceed the limits in milliseconds and bytes.
+fn expired_end(
+    now: WallMs,
+    view: &View<'_>,
+    (ms, bytes): (i64, i64),
+    future: FutureTime,
+) -> Offset {
+    let size: u64 = view.segments.iter().map(|it| it.size).sum();
+    let mut excess = u64::try_from(bytes).map_or(0, |limit| size.saturating_sub(limit));
+    let expired = view.segments.iter().take_while(|segment| {
+        let age = now.0.saturating_sub(segment.max_timestamp);
+        let is_old = ms >= 0 && (age > ms || age < 0 && future == FutureTime::Expires);
+        let is_excess = excess > 0 && excess >= segment.size;
+        excess = excess.saturating_sub(segment.size);
+        is_old || is_excess
+    });
+    expired.last().map_or(Offset(0), |last| last.next_offset)
+}
+
+/// The offset to which a leader must raise the log start, or the description of a gap in the catalogue.
+pub(super) fn new_log_start(now: WallMs, view: &View<'_>) -> Result<Option<Offset>, String> {
+    let (name, start) = (view.partition.name(), view.log_start);
+    if start < view.local_start && view.partition.log().epoch_at(start).is_none() {
+        return Err(format!(
+            "this replica has lost its leader epochs before offset {}, and cannot read remote segments. Move the \
+             leadership to another replica",
+            view.local_start
+        ));
+    }
+    let spans = all_spans(view);
+    let first = spans.first().map_or(view.local_start, |it| {
+        it.offsets.start.min(view.local_start)
+    });
+    if first > start {
+        // The checkpoint of the log start was older than the deletion of these segments.
+        info!(
+            "The log start of {name} rises from {start} to {first}, since no remote segment has those offsets."
+        );
+        return Ok(Some(first));
+    }
+    let config = view.partition.config();
+    let (ms, bytes) = (config.retention_ms, config.retention_bytes);
+    let remote_end = spans.last().map_or(start, |last| last.offsets.end);
+    if config.cleanup.delete {
+        // A segment that is partly uploaded does not count, so that no byte counts twice.
+        let local_only = view
+            .segments
+            .iter()
+            .filter(|it| it.base_offset >= remote_end);
+        let mut retained =
+            retained_start(&spans, local_only.map(|it| it.size).sum(), ms, bytes, now);
+        if view.tiering.is_copy_disabled && spans.is_empty() {
+            retained = Some(expired_end(now, view, (ms, bytes), FutureTime::Stays));
+        }
+        if let Some(retained) = retained.filter(|it| *it > start) {
+            return Ok(Some(retained));
+        }
+    }
+    let ends = spans.iter().map(|span| span.offsets.end);
+    let next_starts = spans
+        .iter()
+        .skip(1)
+        .map(|span| span.offsets.start)
+        .chain([view.local_start]);
+    match ends
+        .zip(next_starts)
+        .find(|(end, next)| *end < view.local_start && end < next)
+    {
+        Some((end, next)) => Err(format!(
+            "no remote segment has the offsets from {end} to {}, so consumers cannot pass them. Run `ottla tiering \
+             audit`",
+            next.min(view.local_start).plus(-1)
+        )),
+        None => Ok(None),
+    }
+}
+
+/// The remote parts of the log from its start on, including those after gaps.
+fn all_spans(view: &View<'_>) -> Vec<Span> {
+    let mut spans: Vec<Span> = Vec::new();
+    while let Some(remote) = view.remote
+        && let from = spans.last().map_or(view.log_start, |last| last.offsets.end)
+        && let Some(first) = remote.first_from(&view.history, from)
+    {
+        let next = first.offsets.end;
+        spans.push(first);
+        spans.extend(remote.chain(&view.history, next));
+    }
+    spans
+}
+
+/// Orders the deletion of segments before the log start, and of unfinished ones (U3, U4). `own` is the running upload.
+/// Returns whether a deletion waits for the followers' log start.
+pub(super) fn delete_unneeded(
+    view: &View<'_>,
+    (leader_epoch, own): (LeaderEpoch, Option<Uuid>),
+    deletions: &mut Deletions,
+    report: &mut TieredPartition,
+) -> bool {
+    let (Some(remote), Ok(low_watermark)) = (view.remote, view.partition.low_watermark()) else {
+        return false;
+    };
+    // A later epoch shows that this broker was deposed, and that its log may have been replaced.
+    let may_delete = |segment: &RemoteSegment| {
+        Some(segment.id) != own
+            && segment
+                .epochs
+                .iter()
+                .all(|(epoch, _)| *epoch <= leader_epoch)
+    };
+    let mut is_waiting = false;
+    let before_start = remote
+        .segments()
+        .take_while(|(it, _)| it.start_offset < view.log_start);
+    for (segment, _) in before_start.filter(|(it, _)| it.end_offset < view.log_start) {
+        report.delete_lag_bytes += segment.size;
+        report.delete_lag_segments += 1;
+        if segment.end_offset >= low_watermark {
+            is_waiting = true;
+        } else if may_delete(segment) {
+            deletions.add(Arc::clone(segment), Reason::Unneeded);
+        }
+    }
+    let is_covered = |segment: &RemoteSegment| {
+        let mut chain = remote.whole_chain(&view.history, segment.start_offset.max(low_watermark));
+        chain.any(|span| span.offsets.end > segment.end_offset)
+    };
+    for (segment, state) in remote.unfinished() {
+        if state == SegmentState::DeleteStarted || may_delete(segment) && is_covered(segment) {
+            deletions.add(Arc::clone(segment), Reason::Unneeded);
+        }
+    }
+    is_waiting
+}

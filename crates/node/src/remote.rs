@@ -1,0 +1,133 @@
+//! [`RemoteLogs`]: the state of tiered storage that requests and background work share.
+//!
+//! Responsible for the catalogue, the calls to the store, and the reads of clients. `peers/remote_logs.rs` fills the
+//! catalogue, and decides uploads and deletions.
+//!
+//! R1  an offset from the log start on never gets `OFFSET_OUT_OF_RANGE`: a gap in the catalogue or a failure of the
+//!     store gives a retriable error
+//! R2  no lock is held while the store works, and the memory of reads is bounded
+//!
+//! Locks, outermost first: `catalogue`, `reads`, `calls`.
+
+mod calls;
+mod catalogue;
+mod events;
+mod offsets;
+mod reads;
+mod records;
+mod status;
+
+use std::{
+    collections::BTreeMap,
+    fmt,
+    sync::{Arc, OnceLock},
+};
+
+use ottla_tiering::{StoreCall, StoreReply, StoreRequest};
+use ottla_types::{Mono, PartitionIndex, TopicId};
+use parking_lot::{Mutex, RwLock};
+use tracing::error;
+
+use self::{
+    calls::{CallKind, Calls},
+    reads::Reads,
+};
+use crate::{context::NodeContext, messages::Message, partitions::Output};
+
+pub(crate) use catalogue::{SharedCatalogue, history_of, uploaded_end};
+pub(crate) use events::Event;
+pub(crate) use reads::throttle_of;
+pub(crate) use records::{RemoteRead, RemoteRecords};
+pub use status::{RemoteCounts, TieredPartition, TieringStatus};
+
+/// Id of a partition.
+pub(crate) type PartitionId = (TopicId, PartitionIndex);
+
+/// Runs the calls to the object store, for the program that runs a [`Node`](crate::Node).
+pub trait RemoteStore: fmt::Debug + Send + Sync {
+    /// Starts a call, whose reply must reach [`Node::store_replied`](crate::Node::store_replied). Must not block, and
+    /// must not call the node on this thread.
+    fn submit(&self, call: StoreCall);
+}
+
+#[derive(Debug)]
+pub(crate) struct RemoteLogs {
+    context: Arc<NodeContext>,
+    store: OnceLock<Arc<dyn RemoteStore>>,
+    catalogue: RwLock<SharedCatalogue>,
+    reads: Mutex<Reads>,
+    calls: Mutex<Calls>,
+    /// Events for the background work, which the messenger runs.
+    events: Mutex<Vec<Event>>,
+    /// Replies with indexes, for the replica fetchers.
+    indexes: Mutex<Vec<StoreReply>>,
+    /// The state of each tiered replica after its last step.
+    reports: Mutex<BTreeMap<PartitionId, TieredPartition>>,
+}
+
+impl RemoteLogs {
+    pub(crate) fn new(context: Arc<NodeContext>) -> Self {
+        Self {
+            reads: Mutex::new(Reads::new(context.static_config().tiering())),
+            context,
+            store: OnceLock::new(),
+            catalogue: RwLock::default(),
+            calls: Mutex::default(),
+            events: Mutex::default(),
+            indexes: Mutex::default(),
+            reports: Mutex::default(),
+        }
+    }
+
+    /// Turns tiered storage on, if the configuration enables it.
+    pub(crate) fn set_store(&self, store: Arc<dyn RemoteStore>) {
+        if self.context.static_config().tiering().is_enabled {
+            self.store.get_or_init(|| store);
+            self.context.serve_tiering();
+        }
+    }
+
+    pub(crate) const fn catalogue(&self) -> &RwLock<SharedCatalogue> {
+        &self.catalogue
+    }
+
+    /// Starts a call to the store, and returns its id.
+    pub(crate) fn submit(&self, now: Mono, request: StoreRequest) -> u64 {
+        let id = self.calls.lock().begin(now, &request);
+        match self.store.get() {
+            Some(store) => store.submit(StoreCall::new(id, request)),
+            None => error!("A node without an object store has called it. This is a bug."),
+        }
+        id
+    }
+
+    /// Passes a reply of the store to the part that waits for it.
+    pub(crate) fn replied(&self, now: Mono, reply: StoreReply, out: &mut Vec<Output>) {
+        let kind = self.calls.lock().end(now, &reply);
+        match kind {
+            Some(CallKind::Read) => self.read_finished(now, reply, out),
+            Some(CallKind::Indexes) => {
+                self.indexes.lock().push(reply);
+                out.push(Output::Fetch);
+            }
+            Some(_) => self.notify(Event::Replied(reply), out),
+            None => error!("The object store has replied to an unknown call. This is a bug."),
+        }
+    }
+
+    /// Passes an event to the background work.
+    pub(crate) fn notify(&self, event: Event, out: &mut Vec<Output>) {
+        if self.context.serves_tiering() {
+            self.events.lock().push(event);
+            out.push(Output::Message(Message::remote_events()));
+        }
+    }
+
+    pub(crate) fn take_events(&self) -> Vec<Event> {
+        std::mem::take(&mut self.events.lock())
+    }
+
+    pub(crate) fn take_indexes(&self) -> Vec<StoreReply> {
+        std::mem::take(&mut self.indexes.lock())
+    }
+}

@@ -1,0 +1,18 @@
+//! [`Event`]: the inputs of the background work of tiered storage that come from other threads.
+
+use ottla_storage::{SealedSegment, SegmentSummary};
+use ottla_tiering::StoreReply;
+
+use super::PartitionId;
+
+#[derive(Debug)]
+pub(crate) enum Event {
+    /// Partitions or settings have changed.
+    MetadataChanged,
+    /// The reply to an upload, a check or a deletion.
+    Replied(StoreReply),
+    /// The local segments of a replica after its maintenance, or the error.
+    Maintained(PartitionId, Result<Vec<SegmentSummary>, String>),
+    /// The segment to upload; `None` if it is gone.
+    Sealed(PartitionId, Result<Option<Box<SealedSegment>>, String>),
+}
