@@ -512,7 +512,7 @@ fn a_topic_is_not_served_while_it_is_tiered() {
 #[test]
 fn the_log_of_a_tiered_topic_is_not_opened() {
     let (lines, _guard) = capture();
-    // With this setting, which a real node refuses, the controller accepts tiered topics.
+    // With this setting, the controller accepts tiered topics. The test node has no object store.
     let settings = [("remote.log.storage.system.enable", "true")];
     let disk = MemoryFileSystem::new();
     let start = || TestNode::start(Arc::new(disk.clone()), config(&settings)).expect("a start");

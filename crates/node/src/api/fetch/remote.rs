@@ -38,7 +38,6 @@ pub(super) fn read(
     if *budget == 0 && wanted > 0 || request.max_bytes == 0 && !request.min_one {
         return false;
     }
-    *budget = budget.saturating_sub(wanted);
     let read = RemoteRead {
         offset: Offset(request.offset),
         bound: request.bound,
@@ -47,7 +46,12 @@ pub(super) fn read(
         min_one: request.min_one,
         waiter: Some(call.token),
     };
-    match call.node.remote().read(call.now.mono, partition, read) {
+    let found = call.node.remote().read(call.now.mono, partition, read);
+    // A partition that fails must not keep the others from being read.
+    if found.is_ok() {
+        *budget = budget.saturating_sub(wanted);
+    }
+    match found {
         Ok(Poll::Pending) => return false,
         Ok(Poll::Ready(RemoteRecords {
             continues_at: Some(Offset(offset)),

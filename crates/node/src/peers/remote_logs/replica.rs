@@ -146,7 +146,7 @@ impl Replica {
         }
         let is_pass = now >= self.next_pass;
         if is_pass {
-            (self.next_pass, self.must_expire) = (now + turn.interval(), true);
+            self.next_pass = now + turn.interval();
             self.lag.observe(now, self.partition.log().log_end_offset());
         }
         let mut report = self.new_report();
@@ -178,6 +178,7 @@ impl Replica {
             (self.is_maintaining, self.last_work) = (true, work);
             turn.order(&self.partition, DiskWork::Maintain(work));
         }
+        self.must_expire |= is_pass;
         self.publish(turn, report);
         Some(
             self.checks
@@ -236,7 +237,7 @@ impl Replica {
             report.problem = self.upload.problem().or_else(|| report.problem.take());
         }
         if catalogue.is_complete(id) {
-            // The list of segments is renewed at the start of a pass.
+            // Total retention waits for the list of segments that the pass has ordered.
             if !self.is_maintaining && std::mem::take(&mut self.must_expire) {
                 match retention::new_log_start(turn.now.wall, &view) {
                     Ok(start) => work.log_start = start.map(|start| (start, epoch)),

@@ -36,6 +36,11 @@ use crate::{
 /// The time for which an upload may hold its slot before it reaches the store.
 const PREPARATION_LIMIT: Duration = Duration::from_secs(60);
 
+/// The number of consecutive failures after which an attempt waits until the previous one is deleted, and the limit of
+/// that wait. Each attempt adds to the catalogue, which must not grow quickly during an outage.
+const FREE_ATTEMPTS: u32 = 3;
+const CLEANUP_WAIT: Duration = Duration::from_secs(900);
+
 /// The leader's next step towards an upload.
 pub(super) enum Next<'a> {
     Upload(&'a SegmentSummary),
@@ -131,6 +136,8 @@ pub(super) struct Upload {
     failures: u32,
     not_before: Mono,
     last_error: Option<String>,
+    /// The id of the last attempt that the store has failed.
+    last_failed: Option<Uuid>,
     /// The base offset of the last segment that was uploaded.
     last_finished: Option<Offset>,
 }
@@ -164,7 +171,12 @@ impl Upload {
         segment: &SegmentSummary,
     ) {
         let base = segment.base_offset;
-        if !self.is_idle() || turn.now.mono < self.not_before {
+        let awaits_cleanup = self.failures >= FREE_ATTEMPTS
+            && turn.now.mono < self.started + CLEANUP_WAIT
+            && self
+                .last_failed
+                .is_some_and(|id| services.deletions.contains(id));
+        if !self.is_idle() || turn.now.mono < self.not_before || awaits_cleanup {
             return;
         }
         if self.last_finished.take() == Some(base) {
@@ -254,6 +266,7 @@ impl Upload {
                             continue;
                         }
                         Err(error) => {
+                            self.last_failed = Some(segment.id);
                             services.deletions.add(segment, Reason::FailedUpload);
                             self.fail(turn, error);
                         }
