@@ -44,6 +44,7 @@ use crate::{
         metadata::{MetadataInbox, MetadataThread},
         movers, peer_clients,
     },
+    tiering::StoreRuntime,
 };
 
 /// The options for starting a node.
@@ -153,6 +154,7 @@ impl Broker {
         let descriptors = Descriptors::of_process(Arc::clone(&fs));
         let runtime = NodeRuntime::start(owns_process)?;
         let failed = Failure::default();
+        let store = StoreRuntime::start(config, owns_process, &failed)?;
         let parts = admin::Parts::new(&sasl, &tls, &metrics, clock, &failed);
         let admin = AdminListener::start(config, defaults, parts)?;
         let (now, seed) = (clock.now().wall, entropy::number()?);
@@ -216,7 +218,7 @@ impl Broker {
         };
         descriptors.share(&dispatch, runtime.get());
         let servers = Servers::new(config, &node, clock, &dispatch);
-        let mut running = Running::new(dispatch, servers, runtime);
+        let mut running = Running::new(dispatch, servers, runtime, store);
         let parts = (quorum, inboxes, listeners);
         match run(&mut running, config, parts, loading_since, is_stopped) {
             Ok(served) => update_addresses(&mut addresses, served, config),
@@ -325,6 +327,9 @@ fn run(
 ) -> Result<Vec<(String, SocketAddr)>, StartError> {
     let (dispatch, runtime) = (&running.dispatch, running.runtime.get());
     let (node, clock) = (&dispatch.node, dispatch.clock);
+    if let Some(store) = &mut running.store {
+        store.attach(dispatch)?;
+    }
     running.timers = Some(Timers::start(config, dispatch.clone(), inboxes.timers)?);
     let (started, has_started) = bounded(1);
     let inbox = inboxes.metadata;

@@ -31,6 +31,7 @@ use crate::{
     error::StartError,
     listeners::check_settings,
     network::{opa, sasl::Sasl, tls::Tls},
+    tiering,
 };
 
 /// How often the directories of a running server are read before an error counts. Its files change meanwhile.
@@ -77,6 +78,7 @@ impl DryRun {
         });
         let is_secure = run.obstacles.is_empty();
         run.obstacles.extend(opa::load(config, clock).err());
+        run.obstacles.extend(tiering::check(config).err());
         let layout = Layout::of(config);
         // A lock file that cannot be read is reported when its directory is opened.
         let is_locked = |path: &&Path| OsFileSystem.is_locked(&path.join(".lock")).unwrap_or(false);

@@ -108,6 +108,13 @@ pub enum StartError {
     /// The nodes of an [`EmbeddedCluster`](crate::EmbeddedCluster) refuse a request, or do not serve in time.
     #[error("the cluster is not ready: {0}")]
     NotReady(String),
+    /// A setting of tiered storage is invalid.
+    #[error("Tiered storage cannot be used: {reason}")]
+    #[non_exhaustive]
+    Tiering {
+        /// The setting and the cause.
+        reason: String,
+    },
 }
 
 impl StartError {

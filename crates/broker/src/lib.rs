@@ -4,7 +4,7 @@
 //! Responsible for starting and stopping in an order that loses no data, for carrying out the
 //! [`Output`](ottla_node::Output)s of the node, and for its threads: the runtime of the
 //! connections, the metadata quorum, the publication of metadata images, the timers, the replica
-//! fetchers, the log cleaners, and for each log directory the threads that do its disk I/O. Not
+//! fetchers, the log cleaners, the runtime of the remote store, and for each log directory the threads that do its disk I/O. Not
 //! responsible for the content of requests.
 //!
 //! B1  no client is served before the broker is registered and unfenced, and its logs are open
@@ -38,7 +38,8 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! The default features `tls`, `kerberos` and `console` can be turned off. A setting that needs one then stops the start.
+//! The default features `tls`, `kerberos`, `console`, `schemas`, `tiering` and `cloud` can be turned off. A setting that
+//! needs one then stops the start.
 
 #[cfg_attr(not(feature = "console"), path = "no_admin.rs")]
 mod admin;
@@ -61,6 +62,8 @@ mod running;
 mod runtime;
 mod service;
 mod threads;
+#[cfg_attr(not(feature = "tiering"), path = "no_tiering.rs")]
+mod tiering;
 #[cfg(feature = "schemas")]
 mod validation;
 

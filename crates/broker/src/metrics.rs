@@ -9,7 +9,10 @@ mod file_system;
 mod node;
 mod quorum;
 mod requests;
+#[cfg(feature = "tiering")]
+mod store;
 mod threads;
+mod tiering;
 mod topics;
 
 use std::sync::{Arc, OnceLock, Weak};
@@ -47,6 +50,9 @@ struct Shared {
     files: Arc<FileMetrics>,
     quorum: QuorumMetrics,
     threads: ThreadMetrics,
+    #[cfg(feature = "tiering")]
+    store: store::StoreMetrics,
+    remote_totals: Mutex<tiering::Totals>,
     /// Locked for a whole scrape, and by nothing else.
     meters: Mutex<Meters<RateKey>>,
 }
@@ -114,6 +120,11 @@ impl NodeMetrics {
         &self.0.threads
     }
 
+    #[cfg(feature = "tiering")]
+    pub(crate) fn store(&self) -> &store::StoreMetrics {
+        &self.0.store
+    }
+
     /// Adds the metrics of the node to `scrape`, without those of the process. Before the node has opened its log
     /// directories, and after it was dropped, there is only the state of the broker.
     ///
@@ -147,6 +158,10 @@ impl NodeMetrics {
             node::collect_broker(out, &snapshot);
             disks::collect(out, &node, &disks);
             shared.threads.collect(out);
+            let totals = &mut shared.remote_totals.lock();
+            tiering::collect(out.scrape, totals, (&node, &snapshot), now);
+            #[cfg(feature = "tiering")]
+            shared.store.collect(out, node.config().tiering());
         }
     }
 }

@@ -13,6 +13,7 @@ use crate::{
         metadata::{MetadataMessage, MetadataThread},
         publisher::log_faults,
     },
+    tiering::StoreRuntime,
 };
 
 /// How a node ends.
@@ -38,11 +39,18 @@ pub(crate) struct Running {
     /// The log movers and the log cleaners.
     pub(crate) log_workers: Vec<Threads>,
     pub(crate) runtime: NodeRuntime,
+    /// Only a broker with tiered storage has one.
+    pub(crate) store: Option<StoreRuntime>,
     has_ended: bool,
 }
 
 impl Running {
-    pub(crate) const fn new(dispatch: Dispatch, servers: Servers, runtime: NodeRuntime) -> Self {
+    pub(crate) const fn new(
+        dispatch: Dispatch,
+        servers: Servers,
+        runtime: NodeRuntime,
+        store: Option<StoreRuntime>,
+    ) -> Self {
         Self {
             dispatch,
             servers,
@@ -51,6 +59,7 @@ impl Running {
             peer_clients: Vec::new(),
             log_workers: Vec::new(),
             runtime,
+            store,
             has_ended: false,
         }
     }
@@ -103,6 +112,9 @@ impl Running {
         self.peer_clients.drain(..).for_each(Threads::stop);
         self.servers.stop(self.runtime.get(), false);
         self.servers.stop(self.runtime.get(), true);
+        if let Some(store) = self.store.take() {
+            store.stop();
+        }
         self.log_workers.drain(..).for_each(Threads::stop);
         if let Some(timers) = self.timers.take() {
             timers.stop();

@@ -19,6 +19,7 @@ pub mod replicas;
 pub mod requests;
 #[cfg(test)]
 mod tests;
+pub mod tiering;
 pub mod topics;
 
 /// All sections, in the order of the documentation.
@@ -31,6 +32,7 @@ pub static SECTIONS: &[&Section] = &[
     &certificates::SECTION,
     &logs::SECTION,
     &disks::SECTION,
+    &tiering::SECTION,
     &coordinators::SECTION,
     &dead_letters::SECTION,
     &quotas::SECTION,

@@ -61,10 +61,6 @@ pub(super) fn collect_broker(out: &mut Collector<'_>, node: &Snapshot) {
     for metric in [
         &placeholders::DEAD_GROUPS,
         &placeholders::MISCLASSIFIED_STRAYS,
-        &placeholders::TIER_UPLOADED_BYTES,
-        &placeholders::TIER_RETRIES,
-        &placeholders::TIER_LAG,
-        &placeholders::TIER_FAILED_PARTITIONS,
     ] {
         scrape.set(metric, 0);
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ottla_metrics::{
     Metric, Scrape, Value,
-    catalog::{logs, placeholders, replicas, topics},
+    catalog::{logs, replicas, topics},
 };
 use ottla_node::metrics::{LeaderMetrics, ReplicaMetrics, Snapshot, Traffic};
 
@@ -47,12 +47,11 @@ static RATES: [Column<Traffic, u64>; 3] = [
     (&topics::BYTES_OUT_RATE, |it| it.bytes_out),
 ];
 
-static PARTITIONS: [Column<ReplicaMetrics, Value>; 10] = [
+static PARTITIONS: [Column<ReplicaMetrics, Value>; 9] = [
     (&logs::SIZE, |it| it.bytes.into()),
     (&logs::START_OFFSET, |it| it.log_start.0.into()),
     (&logs::END_OFFSET, |it| it.log_end.0.into()),
     (&logs::SEGMENTS, |it| it.segments.into()),
-    (&placeholders::TIER_SIZE, |_| 0.into()),
     (&replicas::REPLICAS, |it| led(it).replicas.into()),
     (&replicas::IN_SYNC_REPLICAS, |it| led(it).in_sync.into()),
     (&replicas::UNDER_REPLICATED, |it| {

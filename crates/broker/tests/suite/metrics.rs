@@ -1,6 +1,6 @@
 //! The metrics of running nodes, compared with known workloads.
 
-mod samples;
+pub(crate) mod samples;
 
 use std::{
     io::{Read as _, Write as _},
@@ -295,11 +295,12 @@ fn a_cluster_serves_every_name_and_shows_a_stopped_node() {
         wait_for(&cluster, &format!("kafka_{name}"), expected);
     }
 
-    // Dead letters have series only for the groups that use them.
+    // Dead letters have series only for the groups that use them. The tests of tiered storage check its series.
     let others = [
         &catalog::process::SECTION,
         &catalog::cluster::SECTION,
         &catalog::dead_letters::SECTION,
+        &catalog::tiering::SECTION,
     ];
     let sections = catalog::SECTIONS
         .iter()

@@ -1,5 +1,11 @@
 //! Names that dashboards need, and for which Ottla has nothing to measure.
 
+// These were placeholders in earlier releases.
+pub use super::tiering::{
+    PARTITION_SIZE as TIER_SIZE, PROBLEM_PARTITIONS as TIER_FAILED_PARTITIONS,
+    TOTAL_COPY_BYTES as TIER_UPLOADED_BYTES, TOTAL_COPY_ERRORS as TIER_RETRIES,
+    TOTAL_COPY_LAG as TIER_LAG,
+};
 use crate::metric::declare;
 
 declare! {
@@ -21,19 +27,4 @@ declare! {
 
     /// Always 0: a metric of Confluent Server.
     MISCLASSIFIED_STRAYS: Gauge [] = Extra "kafka_server_replicamanager_straypartitionsmisclassifiedcount";
-
-    /// Always 0: Ottla has no tiered storage.
-    TIER_SIZE: Gauge ["topic", "partition"] = Extra "kafka_log_log_tiersize";
-
-    /// Always 0: Ottla has no tiered storage.
-    TIER_UPLOADED_BYTES: Counter [] = Extra "kafka_tier_tasks_archive_tierarchiver_bytespersec";
-
-    /// Always 0: Ottla has no tiered storage.
-    TIER_RETRIES: Counter [] = Extra "kafka_tier_tasks_archive_tierarchiver_retriespersec";
-
-    /// Always 0: Ottla has no tiered storage.
-    TIER_LAG: Gauge [] = Extra "kafka_tier_tasks_archive_tierarchiver_totallag";
-
-    /// Always 0: Ottla has no tiered storage.
-    TIER_FAILED_PARTITIONS: Gauge [] = Extra "kafka_tier_tasks_tiertasks_numpartitionsinerror";
 }
