@@ -1,7 +1,7 @@
 //! Brokers and clusters from `Broker::builder`, used through a real client.
 
 mod arguments;
-mod client;
+pub(crate) mod client;
 mod features;
 mod lifecycle;
 mod panics;

@@ -13,5 +13,7 @@ mod hanging_disk;
 mod metrics;
 #[cfg(feature = "schemas")]
 mod registry;
+#[cfg(feature = "tiering")]
+mod tiering;
 #[cfg(feature = "schemas")]
 mod validation;

@@ -59,3 +59,9 @@ fn the_admin_listener_needs_console() {
     let builder = Broker::builder().set("ottla.admin.listener", "no port");
     check(builder, "console", cfg!(feature = "console"));
 }
+
+#[test]
+fn tiered_storage_needs_tiering() {
+    let builder = Broker::builder().set("remote.log.storage.system.enable", true);
+    check(builder, "tiering", cfg!(feature = "tiering"));
+}
