@@ -8,6 +8,7 @@ mod create;
 mod options;
 mod registry;
 mod secure;
+mod tiered;
 
 use std::{
     ffi::OsString,
@@ -230,6 +231,14 @@ fn up(options: &Options, io: &Io) -> Result<(), String> {
             options.directory.display()
         ));
     }
+    let bucket = nodes.first().and_then(tiered::url);
+    if options.is_tiered() && bucket.is_none() {
+        return Err(format!(
+            "The cluster in {} was not created with --tiered. For tiered storage use another --dir, or stop this \
+             cluster and delete its directory.",
+            options.directory.display()
+        ));
+    }
     report_ignored_options(options, &nodes, io);
     let stopped: Vec<&Node> = nodes.iter().filter(|it| it.process().is_none()).collect();
     let registries = registry::urls(&nodes, client_properties.is_some(), io);
@@ -256,6 +265,11 @@ fn up(options: &Options, io: &Io) -> Result<(), String> {
     if !registries.is_empty() {
         io.out
             .line(format_args!("Schema registry: {}", registries.join(",")));
+    }
+    if let Some(bucket) = bucket {
+        io.out.line(format_args!(
+            "Tiered storage: {bucket} (for topics with --config remote.storage.enable=true)"
+        ));
     }
     let addresses: Vec<String> = nodes.iter().map(Node::address).collect();
     let bootstrap = format!("--bootstrap-server {}", addresses.join(","));

@@ -52,3 +52,17 @@ fn a_broker_joins_a_secure_cluster_and_restarts_with_it() {
     );
     assert_eq!(cluster.control("status").matches("broker only").count(), 2);
 }
+
+#[test]
+fn only_a_cluster_that_was_created_with_a_bucket_accepts_tiered_topics() {
+    let create =
+        "topics --bootstrap-server {B} --create --topic old --config remote.storage.enable=true";
+    let tiered = Cluster::up("--tiered --nodes 1");
+    assert!(tiered.control("up").contains("Tiered storage: file:///"));
+    assert!(tiered.directory().join("bucket").is_dir());
+    tiered.run(create).ok();
+
+    let plain = Cluster::start(1);
+    let refusal = plain.try_control("up --tiered").err;
+    assert!(refusal.contains("was not created with --tiered"));
+}

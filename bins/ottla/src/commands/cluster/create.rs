@@ -11,6 +11,7 @@ use ottla_cli::{Io, tool_for};
 use super::{
     Node, Options, registry,
     secure::{self, Credentials},
+    tiered,
 };
 
 const DEFAULT_NODES: u16 = 3;
@@ -124,6 +125,10 @@ fn write_nodes(options: &Options, ports: &Ports, voter_count: u16, io: &Io) -> i
     } else {
         "PLAINTEXT"
     };
+    let tiering = match options.is_tiered() {
+        true => tiered::create(&directory, &path)?,
+        false => String::new(),
+    };
     let cluster_id = storage(&["random-uuid"])?;
     for ((broker, controller, admin), id) in ports.iter().zip(1..) {
         let (roles, controller_listener) = match id <= voter_count {
@@ -154,7 +159,7 @@ group.initial.rebalance.delay.ms=0
 # A node that was killed can return once its session has ended.
 broker.session.timeout.ms=2000
 broker.heartbeat.interval.ms=500
-"
+{tiering}"
         );
         let config = Node::of(&directory, id).config;
         let file = config.to_string_lossy();

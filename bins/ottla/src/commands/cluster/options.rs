@@ -53,6 +53,9 @@ pub(super) enum Command {
         /// Create a CA, certificates, an admin user, ACL enforcement and a client properties file
         #[arg(long)]
         secure: bool,
+        /// Turn on tiered storage, with a directory as the bucket and delays of seconds
+        #[arg(long)]
+        tiered: bool,
         /// The number of nodes of a new cluster that are also controllers [default: all, up to 3]
         #[arg(long, value_parser = value_parser!(u16).range(1..=i64::from(MAX_NODES)))]
         voters: Option<u16>,
@@ -72,6 +75,10 @@ pub(super) enum Command {
 impl Options {
     pub(super) const fn is_secure(&self) -> bool {
         matches!(self.command, Command::Up { secure: true, .. })
+    }
+
+    pub(super) const fn is_tiered(&self) -> bool {
+        matches!(self.command, Command::Up { tiered: true, .. })
     }
 
     pub(super) const fn voters(&self) -> Option<u16> {
