@@ -70,9 +70,17 @@ fn a_file_with_five_obstacles_gets_five_findings() {
 fn a_running_server_is_no_obstacle_and_its_stored_settings_are_read() {
     let server = Server::start_new();
     let address = server.address().to_owned();
-    let create = "--create --topic t --config local.retention.ms=5";
+    let alter =
+        "--alter --broker-defaults --add-config remote.log.index.file.cache.total.size.bytes=5";
     assert_eq!(
-        ottla(&format!("topics --bootstrap-server {address} {create}")).0,
+        ottla(&format!(
+            "topics --bootstrap-server {address} --create --topic t"
+        ))
+        .0,
+        Some(0)
+    );
+    assert_eq!(
+        ottla(&format!("configs --bootstrap-server {address} {alter}")).0,
         Some(0)
     );
     let command = server::command(server.directory(), &address);
@@ -85,7 +93,7 @@ fn a_running_server_is_no_obstacle_and_its_stored_settings_are_read() {
         );
         let idle = messages(&findings, "no-effect").join("\n");
         assert!(
-            idle.contains("local.retention.ms has no effect"),
+            idle.contains("cache.total.size.bytes has no effect"),
             "{findings:#?}"
         );
     }

@@ -81,6 +81,7 @@ impl Stored {
 
     pub(super) fn check(&self, config: &BrokerConfig, report: &mut Report) {
         self.check_broker_settings(config, report);
+        self.check_tiered_topics(config, report);
         if config.identity.roles.broker {
             self.check_topics(report);
             self.check_dead_letters(config, report);
@@ -158,14 +159,27 @@ impl Stored {
         (!names.is_empty()).then(|| some_of(&names))
     }
 
-    fn check_topics(&self, report: &mut Report) {
-        if let Some(names) = self.topics_where(|it| is_on(&it.settings, "remote.storage.enable")) {
+    fn check_tiered_topics(&self, config: &BrokerConfig, report: &mut Report) {
+        let names = self.topics_where(|it| is_on(&it.settings, "remote.storage.enable"));
+        let Some(names) = names.filter(|_| !config.tiering().is_enabled) else {
+            return;
+        };
+        if config.identity.roles.broker {
             report.advise(
                 Kind::Obstacle,
-                format_args!("These topics use tiered storage, so their replicas would stay offline: {names}."),
-                "Keep the brokers that have their replicas on Apache Kafka.",
+                format_args!("These topics use tiered storage, which is not enabled on this node, so their replicas would stay offline: {names}."),
+                "Give it the other brokers' settings for tiered storage, as operate/tiered-storage.md describes.",
+            );
+        } else {
+            report.advise(
+                Kind::Warning,
+                format_args!("These topics use tiered storage, which is not enabled on this controller, so it would refuse changes of their settings: {names}."),
+                "Set remote.log.storage.system.enable=true.",
             );
         }
+    }
+
+    fn check_topics(&self, report: &mut Report) {
         if let Some(names) = self.topics_where(|it| it.has_only_replica && self.broker_count > 1) {
             report.advise(
                 Kind::Warning,

@@ -62,7 +62,9 @@ impl Server {
                 Some("Can be changed only for one listener, with ottla configs.")
             }
             _ if !self.is_ottla => None,
-            name if matches!(name, "remote.storage.enable" | "ssl.provider")
+            // Turning it off deletes the topic's history, which no preview shows.
+            "remote.storage.enable" => Some("Can be changed only with ottla configs."),
+            name if name == "ssl.provider"
                 || key.kind == Type::Class
                 || key.missing_protection.is_some() =>
             {
