@@ -40,7 +40,7 @@ class Trial:
         return process.run([self._ottla, "cluster", *line.split(), "--dir", self._home], 120)
 
     def start(self) -> None:
-        output = self.control("up --nodes 3 --port 0")
+        output = self.control("up --nodes 3 --port 0 --tiered")
         self.bootstrap = output.split()[-1]
         self.admins = re.findall(r"http://(\S+)/metrics", output)
 

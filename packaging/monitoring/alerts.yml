@@ -93,6 +93,31 @@ groups:
           summary: "The revocation list of {{ $labels.issuer }} on {{ $labels.instance }} has {{ $value | humanizeDuration }} left."
           description: "When it expires, the listener {{ $labels.listener }} refuses all certificates of this issuer."
 
+  - name: ottla-tiered-storage
+    rules:
+      - alert: OttlaRemoteStoreFailing
+        expr: ottla_tiering_store_failure_seconds{job=~"ottla.*"} > 300
+        labels: {severity: critical}
+        annotations:
+          summary: "Calls of {{ $labels.instance }} to the object store have failed for {{ $value | humanizeDuration }}."
+          description: "Old records may be unreadable, and segments stay on the local disks. Run: ottla health"
+
+      - alert: OttlaRemoteMetadataNotReady
+        expr: ottla_tiering_metadata_ready{job=~"ottla.*"} == 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the topic __remote_log_metadata."
+          description: "Run: ottla health"
+
+      - alert: OttlaUploadsOverdue
+        expr: sum by (job) (ottla_tiering_overdue_partitions{job=~"ottla.*"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} have records that should be in the object store by now."
+          description: "Run: ottla health"
+
   - name: ottla-performance
     rules:
       - alert: OttlaSlowJournal
