@@ -130,7 +130,8 @@ const DERIVED: &[(&str, &str)] = &[
     ),
     ("ottla.tiering.max.upload.delay.ms", ".max_upload_delay"),
     ("ottla.backup.enable", ".is_backup_enabled"),
-    ("ottla.restore.in.progress", ".is_being_restored"),
+    // `ottla.restore.source` is a note that `ottla restore` keeps for itself.
+    ("ottla.restore.*", ".is_being_restored"),
     ("remote.copy.lag.ms", ".copy_lag_ms"),
     ("remote.copy.lag.bytes", ".copy_lag_bytes"),
     ("remote.log.copy.disable", ".is_copy_disabled"),
