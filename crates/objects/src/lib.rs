@@ -12,6 +12,8 @@ mod keys;
 mod layout;
 mod segments;
 mod settings;
+#[cfg(test)]
+mod tests;
 
 pub use bucket::{Bucket, ObjectInfo};
 pub use error::SettingsError;

@@ -52,7 +52,7 @@ pub(crate) fn open(place: &Place) -> Result<Arc<dyn Backend>, SettingsError> {
         Place::Cloud(settings) => Ok(Arc::new(cloud::Cloud::open(settings)?)),
         #[cfg(not(feature = "cloud"))]
         Place::Cloud(settings) => Err(SettingsError::new(format_args!(
-            "This build cannot use {}:// stores. Build it with the feature \"cloud\".",
+            "This build cannot use {}:// stores. Build it with the Cargo feature `cloud`.",
             settings.scheme()
         ))),
     }

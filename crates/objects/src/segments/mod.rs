@@ -91,9 +91,8 @@ impl SegmentStore for Segments {
     }
 
     async fn check(&self, segment: &RemoteSegment) -> Result<(), StoreError> {
-        Arc::new(StoredSegment::open(self.bucket.clone(), segment).await?)
-            .check()
-            .await
+        let stored = StoredSegment::open(self.bucket.clone(), self.reads.decoders.clone(), segment);
+        Arc::new(stored.await?).check().await
     }
 
     async fn delete(&self, segment: &RemoteSegment) -> Result<(), StoreError> {

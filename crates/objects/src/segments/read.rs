@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use super::{
     cache::{Ahead, Cache, Download, Part, SegmentKey},
     readers::{Readers, Window},
-    stored::StoredSegment,
+    stored::{Decoders, StoredSegment},
 };
 use crate::{
     Bucket, ObjectKind, ObjectName,
@@ -28,6 +28,7 @@ const MANIFEST_BYTES: u64 = 16 << 10;
 
 pub(super) struct ColdReads {
     bucket: Bucket,
+    pub(super) decoders: Decoders,
     pub(super) cache: Arc<Cache>,
     readers: Mutex<Readers>,
     /// The size of a request, unless a compressed or encrypted chunk is larger.
@@ -38,6 +39,7 @@ impl ColdReads {
     pub(super) fn new(bucket: Bucket, cache_bytes: u64) -> Self {
         Self {
             bucket,
+            decoders: Decoders::new(),
             cache: Arc::new(Cache::new(cache_bytes)),
             readers: Mutex::default(),
             block_target: (cache_bytes / 16).clamp(64 << 10, MIB),
@@ -154,20 +156,23 @@ impl ColdReads {
         following: &[Arc<RemoteSegment>],
     ) {
         let next = following.first().map(|next| SegmentKey::of(next));
-        let mut window =
+        let window =
             self.readers
                 .lock()
                 .note_read(Instant::now(), key, range, next, self.cache.capacity);
         if !self.read_blocks_ahead(key, stored, range.end, window) {
             return;
         }
-        let mut covered = stored.chunks.file_size.saturating_sub(range.end);
+        let mut distance = stored.chunks.file_size - range.end;
         for segment in following.iter().take(MAX_SEGMENTS_AHEAD) {
-            window.bytes = window.bytes.saturating_sub(covered);
-            if window.bytes == 0 || !self.read_segment_ahead(segment, window) {
+            let bytes = window.bytes.saturating_sub(distance);
+            // Manifests are read a window earlier, since the downloads of their segments have to wait for them.
+            if distance >= 2 * window.bytes
+                || !self.read_segment_ahead(segment, Window { bytes, ..window })
+            {
                 return;
             }
-            covered = segment.size;
+            distance = distance.saturating_add(segment.size);
         }
     }
 
@@ -197,6 +202,9 @@ impl ColdReads {
         stored: &Arc<StoredSegment>,
         window: Window,
     ) -> bool {
+        if window.bytes == 0 {
+            return true;
+        }
         stored.indexes.stored_size() <= window.share
             && !matches!(self.cache.read_ahead(indexes(key, stored)), Ahead::NoMemory)
             && self.read_blocks_ahead(key, stored, 0, window)
@@ -224,12 +232,13 @@ impl ColdReads {
         &self,
         segment: &RemoteSegment,
     ) -> Download<impl Future<Output = StoreResult<(StoredSegment, u64)>> + use<>> {
-        let (bucket, segment) = (self.bucket.clone(), segment.clone());
+        let (bucket, decoders, segment) =
+            (self.bucket.clone(), self.decoders.clone(), segment.clone());
         Download {
             key: (SegmentKey::of(&segment), Part::Manifest),
             bytes: MANIFEST_BYTES,
             run: async move {
-                let stored = StoredSegment::open(bucket, &segment).await?;
+                let stored = StoredSegment::open(bucket, decoders, &segment).await?;
                 let memory = stored.memory();
                 Ok((stored, memory))
             },
@@ -244,7 +253,7 @@ fn indexes(
     let (stored, size) = (Arc::clone(stored), stored.indexes.stored_size());
     Download {
         key: (key, Part::Indexes),
-        bytes: 2 * size,
+        bytes: size,
         run: async move { Ok((stored.read_indexes().await?, size)) },
     }
 }

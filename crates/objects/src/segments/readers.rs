@@ -71,6 +71,9 @@ impl Readers {
             } else {
                 0
             };
+            if previous.segment == segment {
+                reader.next_segment = next_segment.or(previous.next_segment);
+            }
             let advance = range.end.saturating_sub(reached.max(range.start));
             reader.range.end = range.end.max(reached);
             reader.bytes = previous.bytes.saturating_add(advance);

@@ -4,10 +4,11 @@ use std::{ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use ottla_tiering::{RemoteSegment, SegmentIndexes};
+use tokio::sync::Semaphore;
 
 use crate::{
     Bucket, ObjectKind, ObjectName,
-    error::{StoreResult, blocking, corrupt},
+    error::{StoreResult, blocking, corrupt, unavailable},
     keys::{DataKey, KeyRing},
     layout::{
         chunks::ChunkIndex,
@@ -17,9 +18,28 @@ use crate::{
     },
 };
 
+/// Limits the threads that decode downloads. Each holds its data in both forms, of which the cache counts one.
+#[derive(Clone)]
+pub(super) struct Decoders(Arc<Semaphore>);
+
+impl Decoders {
+    pub(super) fn new() -> Self {
+        Self(Arc::new(Semaphore::new(4)))
+    }
+
+    async fn run<T: Send + 'static>(
+        self,
+        work: impl FnOnce() -> StoreResult<T> + Send + 'static,
+    ) -> StoreResult<T> {
+        let _permit = self.0.acquire().await.map_err(unavailable)?;
+        blocking(work).await
+    }
+}
+
 /// A segment whose manifest has been read.
 pub(super) struct StoredSegment {
     bucket: Bucket,
+    decoders: Decoders,
     log_key: String,
     indexes_key: String,
     pub(super) chunks: ChunkIndex,
@@ -29,7 +49,11 @@ pub(super) struct StoredSegment {
 
 impl StoredSegment {
     /// Downloads the manifest. As in the plugin, custom metadata redirects the reads of the other two objects only.
-    pub(super) async fn open(bucket: Bucket, segment: &RemoteSegment) -> StoreResult<Self> {
+    pub(super) async fn open(
+        bucket: Bucket,
+        decoders: Decoders,
+        segment: &RemoteSegment,
+    ) -> StoreResult<Self> {
         let name = ObjectName::of(segment, ObjectKind::Manifest);
         let manifest_key = bucket.full_key(&name.to_string());
         let failed = |error| bucket.failure("use", &manifest_key, &error);
@@ -56,7 +80,7 @@ impl StoredSegment {
                 .map(|it| KeyRing::open_key(keys.as_deref(), it));
             Ok((manifest, data_key.transpose()?))
         };
-        let (manifest, data_key) = blocking(parse).await.map_err(failed)?;
+        let (manifest, data_key) = decoders.clone().run(parse).await.map_err(failed)?;
         Ok(Self {
             log_key: format!("{stem}{}", ObjectKind::Log.suffix()),
             indexes_key: format!("{stem}{}", ObjectKind::Indexes.suffix()),
@@ -64,6 +88,7 @@ impl StoredSegment {
             indexes: manifest.indexes,
             data_key,
             bucket,
+            decoders,
         })
     }
 
@@ -83,15 +108,10 @@ impl StoredSegment {
         }
     }
 
-    /// The memory that [`Self::read_block`] needs.
+    /// The memory that [`Self::read_block`] needs, apart from that of the [`Decoders`].
     pub(super) fn download_memory(&self, block: &Range<u64>) -> u64 {
         let stored = self.chunks.stored_range(block);
-        let decoded = if self.chunks.is_transformed() {
-            block.end - block.start
-        } else {
-            0
-        };
-        stored.end - stored.start + decoded
+        (stored.end - stored.start).max(block.end - block.start)
     }
 
     pub(super) async fn read_block(self: Arc<Self>, block: Range<u64>) -> StoreResult<Bytes> {
@@ -102,11 +122,13 @@ impl StoredSegment {
         if !self.chunks.is_transformed() {
             return Ok(stored);
         }
-        blocking(move || {
-            let decoded = self.chunks.decode(&block, stored, self.data_key.as_ref());
-            decoded.map_err(|error| self.bucket.failure("use", &self.log_key, &error))
-        })
-        .await
+        self.decoders
+            .clone()
+            .run(move || {
+                let decoded = self.chunks.decode(&block, stored, self.data_key.as_ref());
+                decoded.map_err(|error| self.bucket.failure("use", &self.log_key, &error))
+            })
+            .await
     }
 
     pub(super) async fn read_indexes(self: Arc<Self>) -> StoreResult<SegmentIndexes> {
@@ -114,11 +136,13 @@ impl StoredSegment {
             .bucket
             .read_range(&self.indexes_key, 0..self.indexes.stored_size())
             .await?;
-        blocking(move || {
-            let decoded = self.indexes.decode(&stored, self.data_key.as_ref());
-            decoded.map_err(|error| self.bucket.failure("use", &self.indexes_key, &error))
-        })
-        .await
+        self.decoders
+            .clone()
+            .run(move || {
+                let decoded = self.indexes.decode(&stored, self.data_key.as_ref());
+                decoded.map_err(|error| self.bucket.failure("use", &self.indexes_key, &error))
+            })
+            .await
     }
 
     /// Compares the sizes of the objects with the manifest, and decodes the indexes and the end of the file.

@@ -122,9 +122,17 @@ impl Backend for Cloud {
 
     fn delete<'a>(&'a self, key: &'a str) -> Reply<'a, ()> {
         Box::pin(async move {
-            match call(self.timeout, self.client.delete(&path(key)?)).await {
-                Err(error) if error.kind() == StoreErrorKind::NotFound => Ok(()),
-                other => other,
+            let is_missing = |error: &StoreError| error.kind() == StoreErrorKind::NotFound;
+            let path = path(key)?;
+            match call(self.timeout, self.client.delete(&path)).await {
+                Err(error) if is_missing(&error) => {}
+                other => return other,
+            }
+            // Azure's answer to a deletion does not tell a missing object from a missing container.
+            match call(self.timeout, self.client.get(&path)).await {
+                Err(error) if is_missing(&error) => Ok(()),
+                Err(error) => Err(error),
+                Ok(_) => Err(unavailable("the deletion has not found it, but it exists")),
             }
         })
     }
