@@ -13,12 +13,11 @@ pub(crate) const UNSYNCED: &str = "ottla.unsynced";
 /// The marker file of a tiered log whose leader epochs do not reach back to its start.
 pub(crate) const LOST_EPOCHS: &str = "ottla.lost-epochs";
 
-/// The leader epochs, producer snapshot and segment with which a tiered log is about to restart.
-pub(crate) const STAGED: [&str; 3] = [
-    "ottla.restart-epochs.tmp",
-    "ottla.restart-snapshot.tmp",
-    "ottla.restart-segment.tmp",
-];
+/// The leader epochs and the producer snapshot with which a tiered log is about to restart.
+pub(crate) const STAGED: [&str; 2] = ["ottla.restart-epochs.tmp", "ottla.restart-snapshot.tmp"];
+
+/// The marker file of a log that is being emptied for a restart. Its other files may be old or new.
+pub(crate) const RESTARTING: &str = "ottla.restarting";
 
 /// The files of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

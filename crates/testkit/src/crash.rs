@@ -50,6 +50,7 @@ mod promises;
 mod quorum_scenario;
 mod record;
 mod state;
+mod tiered_scenario;
 
 use std::sync::Arc;
 
@@ -184,6 +185,9 @@ pub fn scenarios(seed: u64) -> Vec<Box<dyn Explore>> {
         all.push(Box::new(scenario));
     }
     all.push(Box::new(compaction_scenario::CompactionScenario { seed }));
+    for scenario in tiered_scenario::scenarios() {
+        all.push(Box::new(scenario));
+    }
     for scenario in journal_scripts::scenarios(seed) {
         all.push(Box::new(scenario));
     }

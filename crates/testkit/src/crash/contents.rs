@@ -78,13 +78,13 @@ pub(super) fn marker(id: i64, committed: bool) -> (EndTxnMarker, Vec<u8>) {
     (marker, batch.expect("a marker"))
 }
 
-/// All records of a log. Panics if they are malformed.
+/// All local records of a log. Panics if they are malformed.
 ///
 /// # Errors
 /// When the disk fails.
 pub(super) fn contents(log: &Log) -> Result<Vec<Record>, ReadError> {
     let end = log.log_end_offset();
-    let mut next = log.log_start_offset();
+    let mut next = log.local_start_offset();
     let mut found = Vec::new();
     let mut decompressor = Decompressor::new();
     while next < end {

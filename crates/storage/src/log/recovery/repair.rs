@@ -15,9 +15,9 @@ use ottla_types::Offset;
 use super::quarantine::is_quarantined;
 use crate::{
     fault::Fault,
-    file_names::{self, Kind, LOST_EPOCHS, STAGED, SegmentFileName, Suffix, UNSYNCED},
+    file_names::{self, Kind, LOST_EPOCHS, RESTARTING, STAGED, SegmentFileName, Suffix, UNSYNCED},
     fs::{Access, DirEntry, FileSystem},
-    log::scan::Scan,
+    log::{epochs, scan::Scan},
 };
 
 /// The files of a log, with their sizes, by offset.
@@ -92,6 +92,10 @@ impl Repair<'_> {
             .fs
             .read_dir(self.dir)
             .map_err(|error| Fault::new("list", self.dir, error))?;
+        if entries.iter().any(|entry| entry.name == RESTARTING) {
+            self.finish_emptying(&entries)?;
+            return self.list();
+        }
         let parse = |entry: &DirEntry| {
             let name = SegmentFileName::parse(entry.name.to_str()?)?;
             (!entry.metadata.is_dir).then_some((name, entry.metadata.len))
@@ -106,6 +110,22 @@ impl Repair<'_> {
             }
         }
         Ok(entries.iter().filter_map(parse).collect())
+    }
+
+    /// Removes the segments, snapshots and epochs that an interrupted restart has left, and then its marker.
+    fn finish_emptying(&mut self, entries: &[DirEntry]) -> Result<(), Fault> {
+        tracing::warn!(
+            "{} was being emptied to continue after its remote records. Emptying it again",
+            self.dir.display()
+        );
+        for name in entries.iter().filter_map(|entry| entry.name.to_str()) {
+            if name == epochs::FILE_NAME || SegmentFileName::parse(name).is_some() {
+                self.remove(&self.dir.join(name))?;
+            }
+        }
+        self.sync()?;
+        self.remove(&self.dir.join(RESTARTING))?;
+        self.sync()
     }
 
     fn remove(&mut self, path: &Path) -> Result<(), Fault> {

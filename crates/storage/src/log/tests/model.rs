@@ -13,6 +13,7 @@ use crate::{CleanTools, OffsetMap, fs::Crash};
 
 mod checks;
 mod history;
+mod tiered;
 
 use history::{Batch, Clean, History, Role, Row};
 
@@ -66,6 +67,7 @@ enum Step {
     ReopenClean,
     ReopenDirty,
     PowerCut(u64),
+    Tiered(tiered::Step),
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -138,7 +140,9 @@ struct World {
     history: History,
     now: i64,
     epoch: i32,
+    /// The local start, and the log start if the log is tiered.
     start: i64,
+    tiered_start: Option<i64>,
     high_watermark: i64,
     /// The offsets in the checkpoints.
     recovery_point: i64,
@@ -163,6 +167,7 @@ impl World {
             now: 1000,
             epoch: 0,
             start: 0,
+            tiered_start: None,
             high_watermark: 0,
             recovery_point: 0,
             kept_start: 0,
@@ -177,6 +182,10 @@ impl World {
 
     fn log(&self) -> &Log {
         self.log.as_ref().unwrap()
+    }
+
+    fn log_start(&self) -> i64 {
+        self.tiered_start.unwrap_or(self.start)
     }
 
     fn end(&self) -> i64 {
@@ -209,7 +218,7 @@ impl World {
             }
             Step::Checkpoint => {
                 self.recovery_point = self.log().checkpoint().unwrap().0;
-                self.kept_start = self.start;
+                self.kept_start = self.log_start();
             }
             Step::Roll => self.log().roll(self.now()).unwrap(),
             Step::Clean { keys, after_ms } => {
@@ -222,9 +231,11 @@ impl World {
             }
             Step::DeletePending => drop(self.log().delete_pending(self.now()).unwrap()),
             Step::DeleteBefore(part) => {
-                let before = between(self.start, self.high_watermark, *part);
-                self.start = self.log().delete_records_before(Offset(before)).unwrap().0;
-                assert_eq!(self.start, before);
+                let before = between(self.log_start(), self.high_watermark, *part);
+                let start = self.log().delete_records_before(Offset(before)).unwrap().0;
+                assert_eq!(start, before);
+                self.start = self.start.max(start);
+                self.tiered_start = self.tiered_start.and(Some(start));
             }
             Step::Truncate(part) => self.truncate(*part),
             Step::StartAt(by) => self.start_at((self.end() + i64::from(*by)).max(0)),
@@ -234,7 +245,7 @@ impl World {
             }
             Step::ReopenClean => {
                 self.recovery_point = self.log().close_clean().unwrap().0;
-                self.kept_start = self.start;
+                self.kept_start = self.log_start();
                 let recovered = self.open(true);
                 assert_eq!(recovered.bytes_read, 0);
             }
@@ -244,6 +255,7 @@ impl World {
                 assert_eq!((self.end(), recovered.cut), (end, None));
             }
             Step::PowerCut(seed) => self.cut_power(*seed),
+            Step::Tiered(step) => self.apply_tiered(*step),
         }
     }
 
@@ -436,7 +448,9 @@ impl World {
         let removed: Vec<i64> = removed.into_iter().map(|base| base.0).collect();
         assert_eq!(removed, expected);
         let first = self.bases()[0];
-        self.history.forget_before(first);
+        if self.tiered_start.is_none() {
+            self.history.forget_before(first);
+        }
         self.start = self.start.max(first);
     }
 
@@ -479,6 +493,7 @@ impl World {
             .unwrap();
         self.history = History::default();
         self.start = offset;
+        self.tiered_start = self.tiered_start.and(Some(offset));
         self.kept_start = offset;
         self.settled = None;
         self.lower_to(offset);
@@ -487,6 +502,7 @@ impl World {
     /// Lowers the checkpoints to the end of the log.
     fn lower_to(&mut self, end: i64) {
         self.start = self.start.min(end);
+        self.tiered_start = self.tiered_start.min(Some(end));
         self.kept_start = self.kept_start.min(end);
         self.recovery_point = self.recovery_point.min(end);
         self.first_dirty = self.first_dirty.min(end);
@@ -516,6 +532,9 @@ impl World {
             log_start_offset: Offset(self.kept_start),
             now: self.now(),
         };
+        if self.tiered_start.is_some() {
+            return self.open_tiered(start);
+        }
         let (log, recovered) = open_with(&self.fs, self.config.clone(), start);
         self.log = Some(log);
         self.forgotten = self.end();

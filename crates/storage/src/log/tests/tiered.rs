@@ -526,3 +526,30 @@ fn a_copy_takes_the_remote_part_of_its_source() {
     copy.restart_like(at(0), &source).unwrap();
     assert_eq!(bounds(&copy), (5, 5, 5));
 }
+
+#[test]
+fn a_restart_without_space_at_some_step_leaves_the_old_log() {
+    let upload = sealed(&filled(&disk()), 2);
+    let mut refusals = 0;
+    for step in 0.. {
+        let fs = disk();
+        let log = filled(&fs);
+        log.checkpoint().unwrap();
+        fs.fail_at(fs.steps() + step, std::io::ErrorKind::StorageFull);
+        if restart(&log, 0, &upload).is_ok() {
+            assert_eq!(bounds(&after_power_cut(&fs)), (0, 4, 4));
+            break;
+        }
+        // Syncs of directories and removals need no space, and their failure is final.
+        if log.fault().is_none() {
+            refusals += 1;
+            for log in [log, after_power_cut(&fs)] {
+                assert_eq!(
+                    (contents(&log).len(), log.epochs().len(), stable(&log)),
+                    (8, 4, 1)
+                );
+            }
+        }
+    }
+    assert!(refusals >= 9, "{refusals}");
+}

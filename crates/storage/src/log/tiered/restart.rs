@@ -1,22 +1,25 @@
 //! Emptying a log, to continue after the records in the remote store.
 //!
 //! ```text
-//! 1  the epochs, the producer snapshot and an empty segment are written under other names, and synced
-//! 2  the old segments and snapshots are removed, the last one first
-//! 3  the epochs and the snapshot get their names, and the directory is synced
-//! 4  the segment gets its name: from here on the new log counts
+//! 1  the epochs and the producer snapshot are written under other names, and synced
+//! 2  a marker file is created and synced: from here on a power cut leaves an empty log at its stored start
+//! 3  the new segment is created, and the snapshot and the epochs get their names
+//! 4  readers get the new log, and the old files are removed
+//! 5  the marker is removed: from here on the new log counts
 //! ```
-//! Only step 1 needs space. A power cut leaves the old log or a first part of it, a log without a segment,
-//! which opens empty at its stored start, or the new log.
+//! Only steps 1 to 3 need space, and they can be undone.
 
-use std::sync::{Arc, atomic::Ordering};
+use std::{
+    path::Path,
+    sync::{Arc, atomic::Ordering},
+};
 
 use ottla_types::{Now, Offset};
 
 use crate::{
     fault::Fault,
-    file_names::{Kind, LOST_EPOCHS, STAGED},
-    fs::{Access, remove_leftover, write_whole},
+    file_names::{Kind, LOST_EPOCHS, RESTARTING, STAGED},
+    fs::{Access, write_whole},
     log::{
         Flushing, Log, StorageError,
         epochs::{self, Epochs},
@@ -123,20 +126,17 @@ impl Log {
         let mut writer = self.lock_writer()?;
         let expiration_ms = writer.config.producer_id_expiration_ms;
         remote.producers.expire(now.wall.0, expiration_ms);
-        let prepared = self
-            .stage(&remote)
-            .map_err(StorageError::from)
-            .and_then(|()| self.leave_journal())
-            .and_then(|()| self.lower_own_recovery_point(remote.offset));
-        if let Err(error) = prepared {
-            for name in STAGED {
-                remove_leftover(&*self.fs, &self.dir.join(name));
-            }
-            return Err(error);
-        }
-        let has_lost_epochs = remote.has_lost_epochs();
+        self.leave_journal()?;
+        self.lower_own_recovery_point(remote.offset)?;
         let segment = Segment::empty(&self.fs, &self.dir, remote.offset.0, now.wall.0);
         let segment = Arc::new(segment);
+        if let Err(fault) = self.add_new_files(&mut flushing, &remote, &segment) {
+            if self.fault().is_none() {
+                self.latch_if_failed(self.undo_restart(&segment).map_err(StorageError::from))?;
+            }
+            return Err(fault.into());
+        }
+        let has_lost_epochs = remote.has_lost_epochs();
         let old = self.publish_restart(
             &segment,
             remote.log_start,
@@ -144,64 +144,109 @@ impl Log {
             remote.producers,
         );
         writer.bytes_since_index = 0;
-        let installed = self.install(&mut flushing, &old, &segment, has_lost_epochs);
+        let finished = self.remove_old_files(&mut flushing, &old, &segment, has_lost_epochs);
         self.latch_if_failed(
-            installed
+            finished
                 .map_err(StorageError::from)
                 .and_then(|()| self.write_own_checkpoints()),
         )
     }
 
-    /// Step 1.
-    fn stage(&self, remote: &RemotePart) -> Result<(), Fault> {
-        let contents = [
-            remote.epochs.encode(),
-            snapshot::encode(&remote.producers),
-            Vec::new(),
-        ];
-        for (name, bytes) in STAGED.into_iter().zip(contents) {
-            let path = self.dir.join(name);
-            let failed = |error| self.failed("write to", &path, error);
-            let file = self.fs.open(&path, Access::Create).map_err(failed)?;
-            if !bytes.is_empty() {
-                write_whole(&*file, &bytes).map_err(failed)?;
-                // Nothing relies on this file yet, so a lack of space loses nothing.
-                file.sync_data().map_err(failed)?;
-            }
+    /// Steps 1 to 3.
+    fn add_new_files(
+        &self,
+        flushing: &mut Flushing,
+        remote: &RemotePart,
+        new: &Segment,
+    ) -> Result<(), Fault> {
+        let create = |path: &Path| {
+            self.syncs.note_new_name();
+            let created = self.fs.open(path, Access::Create);
+            created.map_err(|error| self.failed("create", path, error))
+        };
+        let rename = |from: &Path, to: &Path| {
+            let renamed = self.fs.rename(from, to);
+            renamed.map_err(|error| self.failed("rename", from, error))
+        };
+        let [epochs, producers] = STAGED.map(|name| self.dir.join(name));
+        for (path, bytes) in [
+            (&epochs, remote.epochs.encode()),
+            (&producers, snapshot::encode(&remote.producers)),
+        ] {
+            let file = create(path)?;
+            // Nothing relies on this file yet, so a sync that finds no space loses nothing.
+            let written = write_whole(&*file, &bytes).and_then(|()| file.sync_data());
+            written.map_err(|error| self.failed("write to", path, error))?;
         }
+        create(&self.dir.join(RESTARTING))?;
+        self.sync_names()?;
         if remote.has_lost_epochs() {
-            let path = self.dir.join(LOST_EPOCHS);
-            let created = self.fs.open(&path, Access::Create);
-            created.map_err(|error| self.failed("create", &path, error))?;
+            create(&self.dir.join(LOST_EPOCHS))?;
         }
-        self.syncs.note_new_name();
-        Ok(())
+        create(&new.path(Kind::Log))?;
+        let path = new.path(Kind::Snapshot);
+        let is_first = new.base() == self.published.first_base.load(Ordering::Acquire);
+        let is_irreplaceable = is_first && flushing.snapshots.contains(new.base());
+        rename(&producers, &path)?;
+        flushing.snapshots.remove(new.base());
+        rename(&epochs, &self.dir.join(epochs::FILE_NAME)).or_else(|fault| {
+            // Any other snapshot of the old log can be rebuilt from its segments.
+            if is_irreplaceable {
+                self.status.latch(&fault);
+            }
+            self.remove_if_there(&path)
+                .inspect_err(|fault| self.status.latch(fault))?;
+            Err(fault)
+        })
     }
 
-    /// Steps 2 to 4.
-    fn install(
+    /// Removes the files of steps 1 to 3, after one of them has failed.
+    fn undo_restart(&self, new: &Segment) -> Result<(), Fault> {
+        for name in STAGED {
+            self.remove_if_there(&self.dir.join(name))?;
+        }
+        if self
+            .view()
+            .segments
+            .iter()
+            .all(|old| old.base() != new.base())
+        {
+            self.remove_if_there(&new.path(Kind::Log))?;
+        }
+        self.remove_marker()
+    }
+
+    /// Steps 4 and 5.
+    fn remove_old_files(
         &self,
         flushing: &mut Flushing,
         old: &[Arc<Segment>],
         new: &Segment,
         has_lost_epochs: bool,
     ) -> Result<(), Fault> {
-        let rename = |name: &str, to: &std::path::Path| {
-            let from = self.dir.join(name);
-            self.syncs.note_new_name();
-            let renamed = self.fs.rename(&from, to);
-            renamed.map_err(|error| Fault::new("rename", &from, error))
-        };
-        let [staged_epochs, staged_snapshot, staged_segment] = STAGED;
-        self.remove_all(flushing, old)?;
+        let others = old.iter().filter(|old| old.base() != new.base());
+        let others: Vec<_> = others.cloned().collect();
+        self.remove_all(flushing, &others)?;
+        flushing.snapshots.insert(new.base());
+        if others.len() < old.len() {
+            // The new segment has the files of an old one.
+            let emptied = new.create_file(0).and_then(|file| file.sync_data());
+            emptied.map_err(|error| Fault::new("cut", &new.path(Kind::Log), error))?;
+            for kind in [Kind::OffsetIndex, Kind::TimeIndex, Kind::TxnIndex] {
+                self.remove_if_there(&new.path(kind))?;
+            }
+        }
         if !has_lost_epochs {
             self.remove_if_there(&self.dir.join(LOST_EPOCHS))?;
         }
-        rename(staged_epochs, &self.dir.join(epochs::FILE_NAME))?;
-        rename(staged_snapshot, &new.path(Kind::Snapshot))?;
-        flushing.snapshots.insert(new.base());
+        self.remove_marker()
+    }
+
+    /// Removes the marker, once all other names are on disk.
+    fn remove_marker(&self) -> Result<(), Fault> {
+        self.syncs.note_new_name();
         self.sync_names()?;
-        rename(staged_segment, &new.path(Kind::Log))?;
+        self.remove_if_there(&self.dir.join(RESTARTING))?;
         self.sync_names()
     }
 }

@@ -57,7 +57,8 @@ impl Stored {
 
 impl World {
     pub(super) fn check(&self) {
-        assert_eq!(self.log().log_start_offset().0, self.start);
+        assert_eq!(self.log().log_start_offset().0, self.log_start());
+        assert_eq!(self.log().local_start_offset().0, self.start);
         let stored: Vec<Vec<Stored>> = self
             .log()
             .segments()
@@ -140,7 +141,7 @@ impl World {
     fn check_committed(&self) {
         let end = self.end();
         let bounded = |first: Option<i64>| {
-            let first = first.unwrap_or(end).max(self.start);
+            let first = first.unwrap_or(end).max(self.log_start());
             first.min(self.high_watermark)
         };
         // A log that was opened again or truncated may not know which markers were replicated, nor know
@@ -199,7 +200,7 @@ impl World {
     }
 
     fn check_epochs(&self) {
-        for (batch, row) in self.history.rows(self.start) {
+        for (batch, row) in self.history.rows(self.log_start()) {
             let epoch = self.log().epoch_at(Offset(row.offset));
             assert_eq!(epoch, Some(LeaderEpoch(batch.epoch)), "{row:?}");
         }
@@ -212,7 +213,7 @@ impl World {
             .history
             .batches
             .iter()
-            .rfind(|batch| batch.last >= self.start);
+            .rfind(|batch| batch.last >= self.log_start());
         if let Some(last) = last {
             let end = self.log().end_offset_for_epoch(LeaderEpoch(last.epoch));
             assert_eq!(end, Some((LeaderEpoch(last.epoch), Offset(self.end()))));
@@ -276,7 +277,7 @@ impl World {
                 let next = next.unwrap_or_else(|| self.end());
                 let may_go = match reason {
                     0 => next <= self.start,
-                    _ if !self.config.delete => false,
+                    _ if !self.config.delete || self.tiered_start.is_some() => false,
                     1 => size - bytes >= 1500,
                     _ => self.now - self.newest(base.0, *bytes) > self.config.retention_ms,
                 };
