@@ -45,7 +45,7 @@ pub use context::{
 };
 pub use loggers::{LogLevel, Loggers};
 pub use messages::Message;
-pub use node::{ConfigCheck, Node};
+pub use node::{BackupReport, BackupStatus, ConfigCheck, Node};
 pub use ottla_links::{Address, LinkEvent, LinkId, LinkOrder};
 #[expect(deprecated, reason = "a name from an earlier release")]
 pub use ottla_quorum::RaftCall;

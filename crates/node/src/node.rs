@@ -5,6 +5,7 @@
 //! `request/parked.rs` have those for requests, and `publish.rs` has those for metadata images.
 
 mod auto_creations;
+mod backup;
 mod compat;
 mod config_check;
 mod error_counts;
@@ -29,6 +30,7 @@ use ottla_protocol::ApiKey;
 use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
 use ottla_types::{BrokerEpoch, BrokerId, Now, RequestToken, Saturate};
 
+pub use self::backup::{BackupReport, BackupStatus};
 pub use self::config_check::ConfigCheck;
 use self::{
     auto_creations::AutoCreations, error_counts::ErrorCounts, replies::Replies,
@@ -75,6 +77,7 @@ pub struct Node {
     error_counts: ErrorCounts,
     config_check: OnceLock<Arc<dyn ConfigCheck>>,
     schema_validator: OnceLock<Arc<dyn SchemaValidator>>,
+    backup: parking_lot::Mutex<Option<BackupReport>>,
 }
 
 impl Node {
@@ -113,6 +116,7 @@ impl Node {
             error_counts: ErrorCounts::default(),
             config_check: OnceLock::new(),
             schema_validator: OnceLock::new(),
+            backup: parking_lot::Mutex::new(None),
         }
     }
 

@@ -70,7 +70,8 @@ pub use output::{CoordinatorTask, Output};
 pub(crate) use partition::{
     Acks, Append, BatchFormat, CommitWait, CopyError, Fetched, FirstBatch, FoundOffset,
     InternalRecords, Maintenance, OffsetQuery, ProduceRefusal, Produced, ProducerMarker, ReadBound,
-    ReadOutcome, ReadRequest, RemoteState, SchemaOutcome, Schemas, SharedRead, first_batch,
+    ReadOutcome, ReadRequest, RemoteState, RestoredBatches, SchemaOutcome, Schemas, SharedRead,
+    first_batch,
 };
 pub use partition::{LeaderMetrics, Partition, ReplicaMetrics};
 pub use storage::{FormatError, OpenedStorage, open_storage};

@@ -15,6 +15,7 @@
 //! registry. It holds up the requests after it, since batches of a producer must not overtake one another.
 
 mod request_checks;
+mod restore;
 mod state;
 mod transaction;
 mod waiting;
@@ -60,6 +61,7 @@ pub(crate) struct ProduceRequests<'a> {
     decompressor: Decompressor,
     requests: Vec<CheckedRequest<'a>>,
     appends: Vec<PendingAppend<'a>>,
+    restores: Vec<restore::PendingRestore>,
 }
 
 /// The properties of a request that concern all its partitions.
@@ -123,11 +125,15 @@ impl<'a> ProduceRequests<'a> {
             decompressor: Decompressor::with_limit(node.context().output_limit()),
             requests: Vec::new(),
             appends: Vec::new(),
+            restores: Vec::new(),
         }
     }
 
     /// Validates the batches of a request, and adds it.
     pub(crate) fn add(&mut self, origin: RequestOrigin<'_>, request: ProduceRequest<'a>) -> Added {
+        if origin.client_id == restore::CLIENT_ID {
+            return self.add_restore(origin, request);
+        }
         self.add_answered(origin, request, &Answers::default())
     }
 
@@ -200,6 +206,7 @@ impl<'a> ProduceRequests<'a> {
         dispatch_early: &mut dyn FnMut(Vec<Output>, Early),
     ) {
         self.append(out, dispatch_early);
+        self.append_restores(out);
         if out.iter().any(|output| matches!(output, Output::Sync(_))) {
             dispatch_early(std::mem::take(out), Early::BeforeReplies);
         }

@@ -29,6 +29,7 @@ mod produce;
 mod produce_refusal;
 mod progress;
 mod read;
+mod restore;
 mod role;
 mod schema_check;
 mod share_read;
@@ -74,6 +75,7 @@ pub(crate) use produce::{
 pub(crate) use produce_refusal::{FirstBatch, ProduceRefusal, first_batch};
 pub(crate) use progress::CommitWait;
 pub(crate) use read::{FoundOffset, OffsetQuery, ReadBound, ReadOutcome, ReadRequest};
+pub(crate) use restore::RestoredBatches;
 pub(crate) use role::LeaderAndIsr;
 pub(crate) use schema_check::{SchemaOutcome, Schemas};
 pub(crate) use share_read::SharedRead;

@@ -27,6 +27,7 @@ mod odd_requests;
 mod produce;
 mod recreated;
 mod replicas;
+mod restore;
 mod schemas;
 mod shares;
 mod streams_groups;

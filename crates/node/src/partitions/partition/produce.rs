@@ -64,12 +64,12 @@ pub(crate) struct Append<'a> {
 
 /// The properties of an append that the leader state machine needs.
 #[derive(Clone, Copy, Debug)]
-struct AppendFacts {
-    acks: Acks,
-    token: RequestToken,
-    bytes: i64,
-    sent_bytes: u64,
-    is_converted: bool,
+pub(super) struct AppendFacts {
+    pub(super) acks: Acks,
+    pub(super) token: RequestToken,
+    pub(super) bytes: i64,
+    pub(super) sent_bytes: u64,
+    pub(super) is_converted: bool,
 }
 
 impl AppendFacts {
@@ -159,6 +159,9 @@ impl Partition {
     ) -> Result<(ValidatedBatch<'a>, SchemaOutcome), ProduceRefusal> {
         let (rules, limit, validation) = {
             let config = self.config.load();
+            if config.is_being_restored() {
+                return Err(self.refusal_during_restore());
+            }
             (
                 rules(&config, produce_version),
                 config.max_decompressed_message_bytes.saturate(),
@@ -248,6 +251,13 @@ impl Partition {
         token: RequestToken,
         out: &mut Vec<Output>,
     ) -> Result<CommitWait, ErrorCode> {
+        if expected.is_none() && self.config.load().is_being_restored() {
+            // The transaction has no record here, and its marker would take the offset of a restored one.
+            return Ok(CommitWait {
+                offset: self.high_watermark(),
+                leader_epoch: self.leader_epoch(),
+            });
+        }
         let facts = AppendFacts {
             acks: Acks::All,
             token,
@@ -291,7 +301,7 @@ impl Partition {
 
     /// Appends batches with `write`, and reports them to the leader state machine. Refuses all if the leader
     /// epoch is not `expected`, if that is given.
-    fn append_in(
+    pub(super) fn append_in(
         self: &Arc<Self>,
         now: Now,
         expected: Option<LeaderEpoch>,
