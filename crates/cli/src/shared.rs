@@ -2,6 +2,7 @@
 
 pub(crate) mod admin_tool;
 pub(crate) mod api_versions;
+pub(crate) mod bucket;
 pub(crate) mod connect;
 pub(crate) mod console;
 pub(crate) mod diagnosis;

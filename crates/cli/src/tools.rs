@@ -35,6 +35,7 @@ mod share_groups;
 pub mod storage;
 mod streams_application_reset;
 mod streams_groups;
+mod tiering;
 mod top;
 pub mod topics;
 mod transactions;
@@ -134,6 +135,7 @@ tools! {
     Cluster "reassign-partitions" reassign_partitions "move replicas between brokers and log directories",
     Cluster "leader-election" leader_election "elect preferred or unclean leaders",
     Cluster "log-dirs" log_dirs "show the log directories of brokers and the sizes of their replicas",
+    Cluster "tiering" tiering "compare the bucket of tiered storage with the cluster's catalogue",
     Cluster "metadata-quorum" metadata_quorum "describe the metadata quorum, and add or remove controllers",
     Cluster "features" features "show, upgrade and downgrade feature levels",
     Cluster "client-metrics" client_metrics "manage subscriptions to client metrics",

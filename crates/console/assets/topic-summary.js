@@ -18,7 +18,10 @@ async function load() {
 /** @param {Record<string, string>} figures */
 function show(figures) {
   for (const cell of summary.querySelectorAll("[data-figure]")) {
-    const text = figures[cell.getAttribute("data-figure")] ?? "Unknown";
+    const figure = figures[cell.getAttribute("data-figure")];
+    // Only tiered topics have the optional figures. After a failed request, they stay in place.
+    if (cell.parentElement.hasAttribute("data-optional") && figure !== undefined) cell.parentElement.hidden = figure === null;
+    const text = figure ?? "Unknown";
     if (cell.textContent !== text) cell.textContent = text;
   }
   notice.textContent = figures.problem;

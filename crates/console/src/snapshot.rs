@@ -264,6 +264,12 @@ impl Topic {
             .try_fold(0_i64, |sum, it| Some(sum.saturating_add(it.offset?)))
     }
 
+    /// The index and the leader of each partition whose leader has answered.
+    pub(crate) fn leaders(&self) -> impl Iterator<Item = (i32, i32)> {
+        let positions = self.positions.iter();
+        positions.filter_map(|(index, it)| it.offset.map(|_| (*index, it.leader)))
+    }
+
     /// The indexes of the partitions whose end offset is known.
     pub(crate) fn readable_partitions(&self) -> impl Iterator<Item = i32> {
         let positions = self.positions.iter();

@@ -15,6 +15,7 @@ mod indexes;
 mod memory;
 mod record;
 mod remote_log;
+mod report;
 mod retention;
 mod scanner;
 mod search;
@@ -31,6 +32,7 @@ pub use indexes::{TransactionIndexEntry, read_leader_epochs, read_transaction_in
 pub use memory::MemorySegments;
 pub use record::{RecordError, metadata_partition, started_record, update_record};
 pub use remote_log::{RemoteLog, Span};
+pub use report::{BackupReport, PartitionReport, ReportError, TieringReport};
 pub use retention::retained_start;
 pub use segment::{RemoteSegment, SegmentState};
 pub use store::{SegmentData, SegmentIndexes, SegmentStore, StoreError, StoreErrorKind};

@@ -21,4 +21,5 @@ mod search;
 #[path = "../server/mod.rs"]
 mod server;
 mod storage;
+mod tiering;
 mod why;

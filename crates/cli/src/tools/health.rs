@@ -28,7 +28,7 @@ const FAILING: i32 = 4;
 
 pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
 
-/// Check the quorum, brokers, disks, partitions, transactions and certificates
+/// Check the quorum, brokers, disks, partitions, transactions, certificates and tiered storage
 ///
 /// The answer names the cause first, and the command to run next. Nothing is changed.
 #[derive(Debug, Parser)]
@@ -95,7 +95,11 @@ fn print_verdict(io: &Io, format: Format, health: &Health) -> i32 {
             }
         }
     }
-    match health.status {
+    exit_code(health.status)
+}
+
+pub(super) const fn exit_code(status: Status) -> i32 {
+    match status {
         Status::Healthy => GOOD,
         Status::Degraded => DEGRADED_OR_NO,
         Status::Failing => FAILING,

@@ -10,7 +10,7 @@ use ottla_client::Admin;
 
 use crate::{
     args::{options::Parsed, syntax::Syntax},
-    io::{Io, Sink, lossy},
+    io::{Io, lossy},
     java::exception::Exception,
     print::{
         log::{Level, log},
@@ -41,7 +41,7 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
         Err(exception) => return report::trace(&io, &exception),
     };
     runtime::run(&io, async {
-        let Err(exception) = execute(action, &parsed, &admin, &io.out).await else {
+        let Err(exception) = execute(action, &parsed, &admin, &io).await else {
             return 0;
         };
         report::failure(&io, &exception, || {
@@ -55,21 +55,17 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
     })
 }
 
-async fn execute(
-    action: Action,
-    parsed: &Parsed,
-    admin: &Admin,
-    out: &Sink,
-) -> Result<(), Exception> {
+async fn execute(action: Action, parsed: &Parsed, admin: &Admin, io: &Io) -> Result<(), Exception> {
+    let (out, err) = (&io.out, &io.err);
     let format = Format::parse(parsed.value("output")?)?;
     if !matches!(action, Action::List | Action::Describe) {
         format.require_text("--list and --describe")?;
     }
     match action {
         Action::Create => commands::create(admin, parsed, out).await,
-        Action::Alter => commands::alter(admin, parsed).await,
+        Action::Alter => commands::alter(admin, parsed, err).await,
         Action::List => commands::list(admin, parsed, format, out).await,
-        Action::Delete => commands::delete(admin, parsed).await,
+        Action::Delete => commands::delete(admin, parsed, err).await,
         Action::Describe => describe::describe(admin, parsed, format, out).await,
     }
 }

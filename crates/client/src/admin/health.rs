@@ -1,4 +1,5 @@
-//! One verdict on the health of a cluster: its quorum, brokers, disks, partitions, transactions and certificates.
+//! One verdict on the health of a cluster: its quorum, brokers, disks, partitions, transactions, certificates and
+//! tiered storage.
 //!
 //! A [`Monitor`] collects observations within a time limit, using only requests that Apache Kafka has too. The verdict
 //! is a function of these observations.

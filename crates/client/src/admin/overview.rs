@@ -380,7 +380,8 @@ impl Overview {
             *replica_bytes.entry(&id.topic).or_default() += size;
         }
         let topics = topics.into_iter().map(|(name, load)| TopicOverview {
-            is_internal: metadata.topics.get(&name).is_some_and(|it| it.is_internal),
+            is_internal: &*name == super::tiering::METADATA_TOPIC
+                || metadata.topics.get(&name).is_some_and(|it| it.is_internal),
             replica_bytes: replica_bytes.get(&*name).copied().unwrap_or(0),
             name: name.to_string(),
             load,

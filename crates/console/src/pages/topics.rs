@@ -10,6 +10,7 @@ mod manage;
 mod partitions;
 mod settings;
 mod summary;
+mod tiers;
 mod unused;
 
 use axum::{

@@ -12,6 +12,7 @@ use ottla_client::{
         groups::{GroupLag, GroupListing},
         health::{Health, PartitionState},
         partitions::LogDir,
+        tiering::METADATA_TOPIC,
     },
 };
 use tokio::time::Instant;
@@ -104,7 +105,9 @@ impl Snapshot {
             let replicas = described.partitions.iter().map(|it| it.replicas.len());
             let mut topic = Topic {
                 id: described.id,
-                is_internal: described.is_internal || peers.is_bookkeeping(name),
+                is_internal: described.is_internal
+                    || &**name == METADATA_TOPIC
+                    || peers.is_bookkeeping(name),
                 replication_factor: replicas.min().unwrap_or(0),
                 under_replicated: 0,
                 offline: 0,

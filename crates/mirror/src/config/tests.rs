@@ -189,6 +189,9 @@ fn policies_name_topics_and_prevent_loops() {
         assert_eq!(default.copies(topic), is_copied, "{topic}");
     }
 
+    let unfiltered = flow("topics = .*\ntopics.exclude = none");
+    assert!(unfiltered.copies("orders") && !unfiltered.copies("__remote_log_metadata"));
+
     let identity = flow(IDENTITY);
     assert_eq!(
         ["orders", "heartbeats"].map(|it| identity.remote_topic(it)),

@@ -3,6 +3,9 @@
 //! KIPs: 113, 827 (total and usable bytes), 1066 (cordoned).
 //!
 //! Unlike in Kafka, a directory whose disk hangs has the error `REQUEST_TIMED_OUT`, in addition to its replicas.
+//! Ottla's tools also get the state of tiered storage here.
+
+mod tiering;
 
 use std::{
     borrow::Cow,
@@ -121,6 +124,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
         .collect();
     let response = DescribeLogDirsResponse {
         results,
+        unknown_tags: tiering::answer(call, &request.unknown_tags, asked.as_ref()),
         ..DescribeLogDirsResponse::default()
     };
     call.respond(response)

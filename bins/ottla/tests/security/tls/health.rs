@@ -71,7 +71,8 @@ fn what_the_acls_hide_does_not_pass_for_healthy() {
             Check::Quorum,
             Check::Disks,
             Check::Partitions,
-            Check::Transactions
+            Check::Transactions,
+            Check::Tiering
         ]
     );
 
@@ -88,4 +89,47 @@ fn what_the_acls_hide_does_not_pass_for_healthy() {
         "{health}"
     );
     assert_ne!(health.can_stop(1).answer, Answer::Yes);
+}
+
+#[test]
+fn the_report_on_tiered_storage_names_only_topics_that_the_user_may_describe() {
+    let (pki, bucket) = (Pki::new(), TempDir::new().unwrap());
+    let url = format!("ottla.tiering.url=file://{}", bucket.path().display());
+    let (server, address) = pki.serve(
+        "SSL",
+        &[
+            "ssl.client.auth=required",
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users=User:ANONYMOUS",
+            "rlmm.config.remote.log.metadata.topic.num.partitions=1",
+            &url,
+        ],
+    );
+    let administer = |line: &str| {
+        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_ottla"));
+        command
+            .args(line.split(' '))
+            .args(["--bootstrap-server", server.address()]);
+        assert!(command.output().unwrap().status.success(), "{line}");
+    };
+    let bob = connector(&address, &pki.client(Some(pki.issue("bob", "bob", YEAR))));
+    let partitions = ["open", "secret"].map(|it| TopicPartition::new(it, 0));
+    let report = || block_on(Admin::new(bob.clone()).describe_tiering(1, &partitions));
+    for name in ["open", "secret"] {
+        administer(&format!(
+            "topics --create --topic {name} --config remote.storage.enable=true"
+        ));
+    }
+    let refusal = report().unwrap_err().code();
+    assert_eq!(refusal, Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED));
+
+    let allow = "acls --add --allow-principal User:CN=bob --operation describe";
+    administer(&format!("{allow} --topic open"));
+    administer(&format!("{allow} --cluster"));
+    let mut reports = (0..500).filter_map(|_| report().ok().flatten());
+    let report = reports.find(|it| it.led_partitions == 2).unwrap();
+    assert_eq!(
+        Vec::from_iter(report.partitions.iter().map(|it| &*it.topic)),
+        ["open"]
+    );
 }

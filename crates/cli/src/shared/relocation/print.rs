@@ -34,6 +34,7 @@ pub(super) fn plan(plan: &Plan) -> String {
         .moves
         .iter()
         .filter(|it| it.from.first() != it.to.first());
+    text.extend(plan.tiering_note().map(|it| it + "\n"));
     text + &format!(
         "The plan copies {} replica(s), {}, and changes {} leader(s).\n",
         plan.replicas_to_copy(),
@@ -140,6 +141,7 @@ pub(super) fn plan_json(plan: &Plan, is_executed: bool, run_warnings: &[String])
         "elections": partitions_json(&plan.elections),
         "skipped": partitions_json(&plan.skipped),
         "inFewerRacks": partitions_json(&plan.in_fewer_racks),
+        "tieredTopics": plan.tiered,
         "brokers": Vec::from_iter(brokers),
         "warnings": ([&plan.warnings(), run_warnings].concat()),
     })

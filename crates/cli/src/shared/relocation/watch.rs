@@ -70,11 +70,15 @@ impl<'a> Watch<'a> {
 
     fn show(&mut self, now: Progress) {
         let moves = format!("{} of {} partition(s)", now.moves_done, now.moves);
+        let remark = match now.has_tiered_moves {
+            true => "; tiered topics copy only what is not uploaded",
+            false => "",
+        };
         if self.err.is_terminal() {
             let bar = self
                 .bar
                 .get_or_insert_with(|| progress::bytes(self.err, now.bytes));
-            bar.set_message(format!("({moves})"));
+            bar.set_message(format!("({moves}{remark})"));
             bar.set_position(now.bytes_done);
         } else if now.moves_done == now.moves
             || self
@@ -84,7 +88,7 @@ impl<'a> Watch<'a> {
             self.last_line = Some(Instant::now());
             let (done, all) = (HumanBytes(now.bytes_done), HumanBytes(now.bytes));
             self.lines
-                .line(format_args!("Moved {moves}, {done} of {all}."));
+                .line(format_args!("Moved {moves}, {done} of {all}{remark}."));
         }
     }
 

@@ -5,7 +5,10 @@ use std::{
     time::Duration,
 };
 
-use ottla_client::{Admin, ClientError, NewPartitions, NewTopic, TopicListing, TopicResult};
+use ottla_client::{
+    Admin, ClientError, NewPartitions, NewTopic, TopicListing, TopicResult,
+    admin::tiering::METADATA_TOPIC,
+};
 use ottla_config::{Scope, find};
 use ottla_types::ErrorCode;
 use tokio::time::sleep;
@@ -176,8 +179,8 @@ fn array(items: &[i32]) -> String {
     format!("[{}]", items.join(", "))
 }
 
-pub(super) async fn alter(admin: &Admin, parsed: &Parsed) -> Result<(), Exception> {
-    let topics = matching(admin, parsed).await?;
+pub(super) async fn alter(admin: &Admin, parsed: &Parsed, err: &Sink) -> Result<(), Exception> {
+    let topics = changeable(admin, parsed, err).await?;
     ensure_found(&topics, parsed)?;
     if topics.is_empty() {
         return Ok(());
@@ -224,8 +227,8 @@ pub(super) async fn list(
     Ok(())
 }
 
-pub(super) async fn delete(admin: &Admin, parsed: &Parsed) -> Result<(), Exception> {
-    let topics = matching(admin, parsed).await?;
+pub(super) async fn delete(admin: &Admin, parsed: &Parsed, err: &Sink) -> Result<(), Exception> {
+    let topics = changeable(admin, parsed, err).await?;
     ensure_found(&topics, parsed)?;
     if topics.is_empty() {
         return Ok(());
@@ -261,6 +264,25 @@ pub(super) async fn matching(
 ) -> Result<Vec<TopicListing>, Exception> {
     let mut topics = listed(admin, parsed).await?;
     keep_matching(parsed, &mut topics)?;
+    Ok(topics)
+}
+
+/// Like [`matching`], but the catalogue of tiered storage is left out unless `--topic` is its name. Brokers do not flag it
+/// as internal, and without it, or with more partitions, the uploaded records of all topics are out of reach.
+async fn changeable(
+    admin: &Admin,
+    parsed: &Parsed,
+    err: &Sink,
+) -> Result<Vec<TopicListing>, Exception> {
+    let mut topics = matching(admin, parsed).await?;
+    if text(parsed, "topic")? != Some(METADATA_TOPIC)
+        && let Some(index) = topics.iter().position(|it| it.name == METADATA_TOPIC)
+    {
+        topics.remove(index);
+        err.line(format_args!(
+            "warning: {METADATA_TOPIC} is left unchanged, since it lists the uploaded segments of all tiered topics. Only its exact name selects it."
+        ));
+    }
     Ok(topics)
 }
 

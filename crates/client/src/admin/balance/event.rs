@@ -37,4 +37,7 @@ pub struct Progress {
     pub bytes_done: u64,
     /// Bytes to copy according to the plan.
     pub bytes: u64,
+    /// Whether the run adds replicas of [tiered topics](super::Plan::tiered). The bytes that they need not copy count
+    /// as done when their move ends.
+    pub has_tiered_moves: bool,
 }

@@ -28,6 +28,8 @@ pub struct Layout {
     pub(super) with_hidden_replicas: BTreeSet<i32>,
     /// Whether the user may not read the settings of some topics.
     pub(super) lacks_settings: bool,
+    /// The topics whose new replicas need only the records that are not uploaded.
+    pub(super) tiered: BTreeSet<Arc<str>>,
 }
 
 /// A running broker.

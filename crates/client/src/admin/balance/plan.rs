@@ -117,6 +117,9 @@ pub struct Plan {
     pub traffic_error: Option<String>,
     /// The topics whose `min.insync.replicas` exceeds the new replication factor, with that setting.
     pub below_min_isr: BTreeMap<String, usize>,
+    /// The tiered topics that get new replicas, and have a local retention shorter than their total retention. Ottla
+    /// copies only their records that are not uploaded, so the sizes of their moves are upper limits.
+    pub tiered: BTreeSet<String>,
     /// The partitions that a balance leaves alone, since a move would put writes or records at risk.
     pub(super) pinned: Vec<TopicPartition>,
     /// The partitions that refuse `acks=all` writes during their move.
@@ -209,6 +212,18 @@ impl Plan {
             ));
         }
         warnings
+    }
+
+    /// A remark on the moves of [tiered topics](Self::tiered), if there are any.
+    #[must_use]
+    pub fn tiering_note(&self) -> Option<String> {
+        (!self.tiered.is_empty()).then(|| {
+            format!(
+                "For tiered topics ({}), Ottla copies only what is not uploaded yet. Their sizes are those of the \
+                 local segments, and so upper limits.",
+                listed(&self.tiered)
+            )
+        })
     }
 
     /// Number of new replicas.

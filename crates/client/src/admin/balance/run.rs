@@ -52,6 +52,7 @@ impl Admin {
             return Err(BalanceError::Unfinished(Box::new(other)));
         }
         let mut reporter = Reporter::new(&plan.moves, on_event);
+        reporter.set_tiered_moves(!plan.tiered.is_empty());
         if !plan.moves.is_empty() {
             let mut run = Run {
                 goal: plan.goal.clone(),
@@ -88,6 +89,7 @@ impl Admin {
     ) -> Result<(), BalanceError> {
         let moves: Vec<_> = run.moves().cloned().collect();
         let mut reporter = Reporter::new(&moves, on_event);
+        reporter.set_tiered_moves(self.adds_tiered_replicas(&moves).await?);
         run.throttle = throttle.or(run.throttle);
         let mut partitions = self.finish_wave(&mut run, &mut reporter).await?;
         if self.unfinished_run().await?.as_ref() != Some(&run) {

@@ -47,6 +47,10 @@ impl<F: FnMut(Event)> Reporter<F> {
         Self { progress, on_event }
     }
 
+    pub(super) const fn set_tiered_moves(&mut self, has_tiered_moves: bool) {
+        self.progress.has_tiered_moves = has_tiered_moves;
+    }
+
     pub(super) fn emit(&mut self, event: Event) {
         (self.on_event)(event);
     }

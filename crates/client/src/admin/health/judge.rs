@@ -6,6 +6,7 @@ mod disks;
 mod followers;
 mod partitions;
 mod quorum;
+mod tiering;
 mod transactions;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -23,7 +24,7 @@ use crate::{
 };
 
 /// The order of findings: causes, then their consequences, then what can wait.
-const ORDER: [Cause; 21] = [
+const ORDER: [Cause; 29] = [
     Cause::NoBroker,
     Cause::QuorumLost,
     Cause::BrokerDown,
@@ -33,6 +34,7 @@ const ORDER: [Cause; 21] = [
     Cause::DiskFull,
     Cause::DiskStalled,
     Cause::ReplicasLost,
+    Cause::TieringOff,
     Cause::BrokenLink,
     Cause::VoterDown,
     Cause::VoterBehind,
@@ -41,7 +43,14 @@ const ORDER: [Cause; 21] = [
     Cause::UnderMinIsr,
     Cause::WritesFail,
     Cause::UnderReplicated,
+    Cause::StoreFailing,
+    Cause::StoreSlow,
+    Cause::CatalogueProblem,
+    Cause::CatalogueLoading,
     Cause::HangingTransaction,
+    Cause::TieredPartition,
+    Cause::UploadOverdue,
+    Cause::BackupOverdue,
     Cause::DiskNearlyFull,
     Cause::CertificateExpiring,
     Cause::Reassignment,
@@ -118,6 +127,7 @@ pub(super) fn judge(mut seen: Observations, started: Instant) -> Health {
             partitions::check(&seen, &states),
             transactions::check(&seen),
             certificates::check(&seen),
+            tiering::check(&seen, &states),
         ],
     };
     let result = |(check, report): (&Check, &Report)| CheckResult {
@@ -193,6 +203,7 @@ fn unanswered(seen: &Observations, error: &ClientError) -> Vec<Report> {
         skipped(),
         skipped(),
         certificates,
+        skipped(),
     ]
 }
 

@@ -10,7 +10,10 @@ use ottla_types::{ErrorCode, TopicPartition};
 use super::{BrokerState, Expiring, PartitionState};
 use crate::{
     BrokerNode, ClientError, PartitionMetadata,
-    admin::{cluster::Quorum, partitions::LogDir, transactions::HangingTransaction},
+    admin::{
+        cluster::Quorum, partitions::LogDir, tiering::TieringReport,
+        transactions::HangingTransaction,
+    },
 };
 
 const TRANSACTIONS_TOPIC: &str = "__transaction_state";
@@ -37,6 +40,8 @@ pub(super) struct Broker {
     /// The reason why the broker gave no answer.
     pub(super) silence: Option<ClientError>,
     pub(super) directories: Result<Vec<LogDir>, ClientError>,
+    /// The state of tiered storage, if the broker reports it.
+    pub(super) tiering: Result<Option<TieringReport>, ClientError>,
 }
 
 #[derive(Clone, Debug)]
@@ -84,6 +89,8 @@ pub(super) struct Partition {
     pub(super) adding: Vec<i32>,
     /// The topic's `min.insync.replicas`.
     pub(super) min_isr: Result<usize, ClientError>,
+    /// Whether the topic is known to have `remote.storage.enable`.
+    pub(super) is_tiered: bool,
 }
 
 /// The result of a search for hanging transactions.
@@ -225,6 +232,11 @@ impl Observations {
 
     pub(super) fn state_of(&self, partition: &Partition) -> PartitionState {
         PartitionState::of(&partition.metadata, |id| self.is_running(id))
+    }
+
+    pub(super) fn tiering(&self, broker: i32) -> Option<&TieringReport> {
+        let found = self.brokers.get(&broker).filter(|_| self.answers(broker))?;
+        found.tiering.as_ref().ok()?.as_ref()
     }
 
     pub(super) fn directories(&self, broker: i32) -> &[LogDir] {

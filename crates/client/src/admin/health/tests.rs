@@ -2,6 +2,7 @@
 
 mod blind_spots;
 mod properties;
+mod tiering;
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -56,6 +57,7 @@ fn broker(id: i32) -> Broker {
         },
         silence: None,
         directories: Ok(vec![disk(50 * GIB)]),
+        tiering: Ok(None),
     }
 }
 
@@ -74,6 +76,7 @@ fn partition(index: i32, replicas: &[i32]) -> Partition {
         offline: Vec::new(),
         adding: Vec::new(),
         min_isr: Ok(2),
+        is_tiered: false,
     }
 }
 

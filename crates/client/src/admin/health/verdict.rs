@@ -91,6 +91,8 @@ pub enum Check {
     Transactions,
     /// The expiry of certificates and revocation lists.
     Certificates,
+    /// The object store, the catalogue of remote segments, uploads and the backup.
+    Tiering,
 }
 
 impl Check {
@@ -102,6 +104,7 @@ impl Check {
         Self::Partitions,
         Self::Transactions,
         Self::Certificates,
+        Self::Tiering,
     ];
 
     /// A stable name for scripts, such as `quorum`.
@@ -114,6 +117,7 @@ impl Check {
             Self::Partitions => "partitions",
             Self::Transactions => "transactions",
             Self::Certificates => "certificates",
+            Self::Tiering => "tiering",
         }
     }
 }

@@ -157,6 +157,22 @@ causes! {
     Mirror = "mirror",
     /// A share group stands still, and has a dead-letter topic.
     DeadLetters = "dead-letters",
+    /// A broker has replicas of tiered topics, but no tiered storage.
+    TieringOff = "tiering-off",
+    /// A broker's calls to the object store fail.
+    StoreFailing = "store-failing",
+    /// The object store has left a call unanswered for long.
+    StoreSlow = "store-slow",
+    /// A broker cannot read or use the catalogue of remote segments.
+    CatalogueProblem = "catalogue-problem",
+    /// A broker has not read the catalogue of remote segments to its end.
+    CatalogueLoading = "catalogue-loading",
+    /// A broker reports a problem with a tiered replica.
+    TieredPartition = "tiered-partition",
+    /// Records have waited too long for their upload.
+    UploadOverdue = "upload-overdue",
+    /// The last backup is too old.
+    BackupOverdue = "backup-overdue",
 }
 
 impl Diagnosis {

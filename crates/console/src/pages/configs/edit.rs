@@ -3,7 +3,7 @@
 use std::slice;
 
 use axum::response::Response;
-use ottla_client::{Admin, AlterConfig, ConfigResource};
+use ottla_client::{Admin, AlterConfig, ConfigResource, admin::tiering::METADATA_TOPIC};
 use ottla_types::Saturate;
 
 use super::{Row, catalog, describe, hazards::Proposal, section, units};
@@ -55,6 +55,9 @@ pub(crate) async fn change(
     if may_delete_records(name, row.value(), new) {
         change = change
             .destructive("With this value, the brokers may delete records that they keep now.");
+        if resource.kind == ConfigResource::TOPIC && resource.name == METADATA_TOPIC {
+            change = change.warning("This topic lists the uploaded segments of all tiered topics. A segment whose record is deleted cannot be read any more.");
+        }
     }
     change = row.no_effect.iter().fold(change, Change::warning);
     let alterations = slice::from_ref(&alteration);
@@ -159,6 +162,7 @@ fn may_delete_records(name: &str, old: &str, new: Option<&str>) -> bool {
     match name.strip_prefix("log.").unwrap_or(name) {
         "retention.ms" | "retention.bytes" => new.is_none_or(|new| limit(new) < limit(old)),
         "cleanup.policy" => new != Some(old),
+        "remote.storage.enable" => old.eq_ignore_ascii_case("true") && new != Some(old),
         _ => false,
     }
 }
@@ -172,5 +176,15 @@ mod tests {
         let cases = [("-1", "5"), ("9", "5"), ("5", "9"), ("5", "-1")];
         let results = cases.map(|(old, new)| may_delete_records("retention.ms", old, Some(new)));
         assert_eq!(results, [true, true, false, false]);
+        assert!(may_delete_records(
+            "remote.storage.enable",
+            "true",
+            Some("false")
+        ));
+        assert!(!may_delete_records(
+            "remote.storage.enable",
+            "false",
+            Some("true")
+        ));
     }
 }

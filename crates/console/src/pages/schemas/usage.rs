@@ -5,7 +5,7 @@ use std::time::Duration;
 use askama::Template;
 use axum::{Extension, response::Response};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use ottla_client::Admin;
+use ottla_client::{Admin, admin::tiering::METADATA_TOPIC};
 use ottla_operations::{
     records::Topic,
     schemas::{Codec, Entry, Guid, Part, SchemaId, Version},
@@ -82,7 +82,11 @@ pub(super) async fn page(
     let subject = Subject::open(&visit, name).await?;
     let _slot = slots.long().await?;
     let listed = visit.admin().list_topics().await?.into_iter();
-    let topics = Vec::from_iter(listed.filter(|it| !it.is_internal).map(|it| it.name));
+    let topics = Vec::from_iter(
+        listed
+            .filter(|it| !it.is_internal && it.name != METADATA_TOPIC)
+            .map(|it| it.name),
+    );
     let (record, name_error) = match record_name(&subject).await {
         Ok(record) => (record, None),
         Err(error) => (None, Some(error)),

@@ -3,7 +3,7 @@
 use askama::Template;
 use axum::response::Response;
 
-use super::contents::Contents;
+use super::{contents::Contents, tiers::Tiers};
 use crate::{
     error::Result,
     format, links,
@@ -28,6 +28,7 @@ struct Page<'a> {
     matches: usize,
     rows: Vec<(&'a str, &'a Topic)>,
     contents: Contents,
+    tiers: Tiers,
 }
 
 pub(super) async fn page(visit: Visit) -> Result<Response> {
@@ -66,9 +67,12 @@ pub(super) async fn page(visit: Visit) -> Result<Response> {
         _ => SortKey::Text(name),
     });
     let (matches, rows) = (rows.len(), list.page(rows));
-    if !needs_all {
-        contents = Contents::load(visit.admin(), &rows).await;
-    }
+    let shown_contents = async {
+        if !needs_all {
+            contents = Contents::load(visit.admin(), &rows).await;
+        }
+    };
+    let (tiers, ()) = tokio::join!(Tiers::load(visit.admin(), &rows), shown_contents);
     render(&Page {
         frame: visit.frame(Section::Topics, "Topics").showing(&snapshot),
         is_stale,
@@ -77,6 +81,7 @@ pub(super) async fn page(visit: Visit) -> Result<Response> {
         matches,
         rows,
         contents,
+        tiers,
         list,
     })
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use askama::Template;
 use axum::response::Response;
-use ottla_client::{Admin, NewPartitions};
+use ottla_client::{Admin, NewPartitions, admin::tiering::METADATA_TOPIC};
 use serde_json::json;
 
 use super::describe::{Described, all_succeeded};
@@ -29,6 +29,8 @@ struct Page {
     partitions: usize,
     /// The fewest replicas that a partition has.
     replicas: usize,
+    /// Whether the topic is the catalogue of tiered storage, which only gets other replicas here.
+    is_catalogue: bool,
 }
 
 pub(super) async fn page(visit: Visit, Name(name): Name) -> Result<Response> {
@@ -40,6 +42,7 @@ pub(super) async fn page(visit: Visit, Name(name): Name) -> Result<Response> {
         frame,
         header,
         path: links::topic(&name),
+        is_catalogue: name == METADATA_TOPIC,
         name,
         partitions: topic.partitions.len(),
         replicas: replicas.min().unwrap_or(1),
@@ -48,6 +51,11 @@ pub(super) async fn page(visit: Visit, Name(name): Name) -> Result<Response> {
 
 /// The topic that `form` changes. A confirmation does not apply to a new topic of the same name.
 async fn target(admin: &Admin, name: &str, form: &Fields) -> Result<Described> {
+    if name == METADATA_TOPIC {
+        return Err(Error::invalid(format!(
+            "Nothing was changed: {name} lists the uploaded segments of all tiered topics, which would be out of reach afterwards."
+        )));
+    }
     let topic = Described::load(admin, name).await?;
     if form
         .get("topic_id")

@@ -2,9 +2,15 @@
 
 use askama::Template;
 use axum::response::Response;
-use ottla_client::{PartitionMetadata, admin::health::PartitionState};
+use ottla_client::{
+    PartitionMetadata,
+    admin::{health::PartitionState, tiering::PartitionReport},
+};
 
-use super::describe::Described;
+use super::{
+    describe::Described,
+    tiers::{Tiered, Tiers, lag_text},
+};
 use crate::{
     error::{Error, Result},
     format,
@@ -28,6 +34,8 @@ struct Page<'a> {
     size: String,
     chart: Chart,
     offset_error: Option<&'a Error>,
+    tiered: Option<&'a Tiered>,
+    tier_error: Option<&'a Error>,
     list: Listing,
     rows: Vec<Row<'a>>,
 }
@@ -38,11 +46,28 @@ struct Row<'a> {
     start: Option<i64>,
     end: Option<i64>,
     size: Option<i64>,
+    /// The leader's report, if the topic is tiered.
+    tier: Option<&'a PartitionReport>,
 }
 
 impl Row<'_> {
     fn records(&self) -> Option<i64> {
         Some(self.end?.saturating_sub(self.start?).max(0))
+    }
+
+    fn local_start(&self) -> Option<i64> {
+        self.tier.map(|it| it.local_start.0)
+    }
+
+    fn remote_size(&self) -> Option<u64> {
+        self.tier.map(|it| it.remote_bytes)
+    }
+
+    fn upload_lag(&self) -> String {
+        self.tier.map_or_else(
+            || format::duration(None::<i64>),
+            |it| lag_text(it.upload_lag),
+        )
     }
 
     fn missing_replicas(&self) -> usize {
@@ -58,6 +83,8 @@ pub(super) async fn page(visit: Visit, Name(name): Name) -> Result<Response> {
     let (ranges, snapshot) = tokio::join!(described.ranges(visit.admin()), visit.snapshot());
     let (snapshot, health) = (snapshot?, visit.health().await);
     let topic = snapshot.topics.get(&*name);
+    let tiers = Tiers::load(visit.admin(), topic.map(|it| (&*name, it)).as_slice()).await;
+    let tiered = tiers.topic(&name);
     let series = Series::TopicRecords(name);
     if let Some(rate) = topic.and_then(|it| it.records_per_second()) {
         visit.history().record(series.clone(), rate);
@@ -75,6 +102,7 @@ pub(super) async fn page(visit: Visit, Name(name): Name) -> Result<Response> {
             start,
             end,
             size,
+            tier: tiered.and_then(|it| it.partition(partition.index)),
         }
     });
     let mut rows: Vec<_> = rows.collect();
@@ -84,6 +112,12 @@ pub(super) async fn page(visit: Visit, Name(name): Name) -> Result<Response> {
         "replicas" => SortKey::number(row.missing_replicas()),
         "records" => SortKey::number(row.records()),
         "size" => SortKey::number(row.size),
+        "remote" => SortKey::number(row.remote_size()),
+        "upload" => SortKey::number(
+            row.tier
+                .and_then(|it| it.upload_lag)
+                .map(|it| it.as_secs_f64()),
+        ),
         _ => SortKey::number(row.partition.index),
     });
     let (frame, header) = described.heading(&visit, TopicTab::Partitions);
@@ -103,6 +137,8 @@ pub(super) async fn page(visit: Visit, Name(name): Name) -> Result<Response> {
             visit.history().points(&series),
         ),
         offset_error: ranges.values().find_map(|it| it.as_ref().err()),
+        tiered,
+        tier_error: tiers.error.as_ref(),
         rows: list.page(rows),
         list,
     })

@@ -6,7 +6,10 @@ use axum::{
 };
 use serde_json::json;
 
-use super::contents::Contents;
+use super::{
+    contents::Contents,
+    tiers::{Tiered, Tiers},
+};
 use crate::{
     error::{Error, Result},
     format,
@@ -20,7 +23,12 @@ pub(super) async fn figures(visit: Visit, Name(name): Name) -> Result<Response> 
     let topic = topic.ok_or_else(|| {
         Error::not_found("The latest sample of the cluster does not have this topic.")
     })?;
-    let contents = Contents::load(visit.admin(), &[(&name, topic)]).await;
+    let topics = [(&*name, topic)];
+    let (contents, tiers) = tokio::join!(
+        Contents::load(visit.admin(), &topics),
+        Tiers::load(visit.admin(), &topics)
+    );
+    let tiered = tiers.topic(&name);
     let groups = match (topic.readers.len(), &snapshot.group_error) {
         (count, None) => Some(format::count(count)),
         (0, Some(_)) => None,
@@ -29,15 +37,19 @@ pub(super) async fn figures(visit: Visit, Name(name): Name) -> Result<Response> 
     let unhealthy = [
         (topic.offline, "Offline"),
         (topic.under_replicated, "Under-replicated"),
+        (tiered.map_or(0, Tiered::overdue), "Upload overdue"),
     ];
     let unhealthy = unhealthy.into_iter().filter(|(count, _)| *count > 0);
     let unhealthy =
         unhealthy.map(|(count, state)| format!("{state}: {}.", format::plural(count, "partition")));
     let error = contents.error.as_ref().or(snapshot.group_error.as_ref());
+    let error = error.or(tiers.error.as_ref());
     let problems = unhealthy.chain(error.map(|it| format!("Some figures are unknown: {it}")));
     let figures = json!({
         "records": contents.records_text(&name),
         "size": topic.size_text(),
+        "remote": tiered.map(Tiered::remote_size),
+        "uploadLag": tiered.map(Tiered::upload_lag),
         "rate": format::rate(topic.records_per_second()),
         "partitions": format::count(topic.partitions()),
         "replicas": format::count(topic.replication_factor),

@@ -39,7 +39,11 @@ pub(super) fn is_harmless(finding: &Finding, absent: &BTreeSet<i32>, is_repair: 
         Cause::Reassignment
         | Cause::DiskNearlyFull
         | Cause::HangingTransaction
-        | Cause::CertificateExpiring => true,
+        | Cause::CertificateExpiring
+        | Cause::StoreSlow
+        | Cause::TieredPartition
+        | Cause::UploadOverdue
+        | Cause::BackupOverdue => true,
         _ => false,
     }
 }

@@ -50,6 +50,10 @@ impl Plan {
                 }
             }
         }
+        let copying = plan.moves.iter().filter(|it| !it.added().is_empty());
+        let topics = copying.map(|it| &it.partition.topic);
+        let tiered = topics.filter(|it| layout.tiered.contains(*it));
+        plan.tiered = tiered.map(ToString::to_string).collect();
         let [mut before, mut after] = loads;
         let is_running = |broker: usize| layout.brokers.contains_key(&brokers.ids[broker]);
         add_skews(&mut before, brokers, |it| {

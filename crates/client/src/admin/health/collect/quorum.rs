@@ -130,15 +130,15 @@ pub(super) fn most_current(survey: &Survey, view: &QuorumView) -> Option<(i32, A
 /// finding, so the map is empty if the quorum is dynamic or the setting cannot be read.
 pub(super) async fn configured_voters(source: &Source<'_>) -> BTreeMap<i32, Option<String>> {
     let values = source
-        .setting(
+        .settings(
             &[ConfigResource::broker(source.id)],
-            "controller.quorum.voters",
+            ["controller.quorum.voters"],
         )
         .await;
     let lists = values
         .into_iter()
         .flatten()
-        .filter_map(|(_, value)| value.ok());
+        .filter_map(|(_, values)| values.ok().and_then(|[list]| list));
     let mut voters = BTreeMap::new();
     for list in lists {
         voters.extend(list.split(',').filter_map(|voter| {

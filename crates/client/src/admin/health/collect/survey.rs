@@ -10,8 +10,7 @@ use futures_util::{
 use ottla_protocol::{
     ApiKey,
     messages::{
-        DescribeClusterRequest, DescribeClusterResponse, DescribeLogDirsRequest, MetadataRequest,
-        MetadataResponse,
+        DescribeClusterRequest, DescribeClusterResponse, MetadataRequest, MetadataResponse,
     },
 };
 use tokio::time::{Instant, sleep, sleep_until};
@@ -23,6 +22,7 @@ use crate::{
         cluster::{Quorum, quorum},
         health::{Expiring, observations::Broker},
         partitions::{LogDir, log_dirs},
+        tiering::{self, TieringReport},
     },
 };
 
@@ -47,7 +47,7 @@ pub(super) struct Survey {
     registered: BTreeMap<i32, BrokerNode>,
     greetings: BTreeMap<i32, Result<Greeting, ClientError>>,
     pub(super) quorums: BTreeMap<i32, Result<Quorum, ClientError>>,
-    directories: BTreeMap<i32, Result<Vec<LogDir>, ClientError>>,
+    directories: BTreeMap<i32, Result<Storage, ClientError>>,
     /// The most telling error of a bootstrap address.
     failure: Option<ClientError>,
 }
@@ -59,12 +59,15 @@ struct Greeting {
     certificates: Vec<(String, i64)>,
 }
 
+/// The log directories of a broker, and the report on tiered storage that came with them.
+type Storage = (Vec<LogDir>, Result<Option<TieringReport>, ClientError>);
+
 enum Event {
     Greeted(i32, Result<Greeting, ClientError>),
     Described(
         i32,
         Result<Quorum, ClientError>,
-        Result<Vec<LogDir>, ClientError>,
+        Box<Result<Storage, ClientError>>,
     ),
 }
 
@@ -86,7 +89,7 @@ pub(super) async fn run(pool: &Pool, plan: &Plan) -> Survey {
             }
             Event::Described(id, quorum, directories) => {
                 survey.quorums.insert(id, quorum);
-                survey.directories.insert(id, directories);
+                survey.directories.insert(id, *directories);
             }
         }
     }
@@ -149,21 +152,20 @@ async fn greet(connection: Arc<Connection>) -> Result<Greeting, ClientError> {
 
 async fn describe(pool: &Pool, plan: &Plan, id: i32, address: Address) -> Event {
     let directories = async {
-        let mut request = DescribeLogDirsRequest {
-            topics: (!plan.lists_replicas).then(Vec::new),
-            ..DescribeLogDirsRequest::default()
-        };
-        let found = log_dirs::described(&pool.call(&address, plan.until, &request).await?)?;
-        if plan.lists_replicas || !found.iter().any(LogDir::hangs) {
-            return Ok(found);
+        let mut request = tiering::request((!plan.lists_replicas).then(Vec::new));
+        let mut reply = pool.call(&address, plan.until, &request).await?;
+        let mut found = log_dirs::described(&reply)?;
+        if !plan.lists_replicas && found.iter().any(LogDir::hangs) {
+            // The status depends on the replicas of the hanging disk.
+            request.topics = None;
+            reply = pool.call(&address, plan.until, &request).await?;
+            found = log_dirs::described(&reply)?;
         }
-        // The status depends on the replicas of the hanging disk.
-        request.topics = None;
-        log_dirs::described(&pool.call(&address, plan.until, &request).await?)
+        Ok((found, tiering::reported(&reply)))
     };
     let (quorum, directories) =
         join(describe_quorum(pool, &address, plan.until), directories).await;
-    Event::Described(id, quorum, directories)
+    Event::Described(id, quorum, Box::new(directories))
 }
 
 /// The state of the quorum. An election that ends before `deadline` is waited for.
@@ -239,11 +241,17 @@ impl Survey {
             let listed = listing.map_or(&self.registered, |it| &it.brokers).get(id);
             let answering = self.registered.get(id).filter(|_| greeting.is_ok());
             if let Some(node) = listed.or(answering) {
-                let directories = self.directories.get(id).cloned();
+                let storage = self.directories.get(id).cloned();
+                let (directories, tiering) = match storage.unwrap_or(Err(ClientError::Disconnected))
+                {
+                    Ok((directories, tiering)) => (Ok(directories), tiering),
+                    Err(error) => (Err(error.clone()), Err(error)),
+                };
                 let broker = Broker {
                     node: node.clone(),
                     silence: greeting.as_ref().err().cloned(),
-                    directories: directories.unwrap_or(Err(ClientError::Disconnected)),
+                    directories,
+                    tiering,
                 };
                 brokers.insert(*id, broker);
             }

@@ -34,8 +34,11 @@ use crate::{
 /// The most topics in one request for settings.
 const TOPICS_PER_REQUEST: usize = 1000;
 
-/// The `min.insync.replicas` of each topic, with the time at which it was read.
-pub(super) type Settings = BTreeMap<Arc<str>, (Instant, Result<usize, ClientError>)>;
+/// The `min.insync.replicas` and the `remote.storage.enable` of each topic, with the time at which they were read.
+pub(super) type Settings = BTreeMap<Arc<str>, (Instant, Result<(usize, bool), ClientError>)>;
+
+/// The values of some settings of a resource, with its name.
+type Values<const N: usize> = (String, Result<[Option<String>; N], ClientError>);
 
 /// The broker that is asked.
 pub(super) struct Source<'a> {
@@ -55,8 +58,9 @@ pub(super) struct Details {
 impl Details {
     pub(super) fn add_to(mut self, topology: &mut Topology) {
         for partition in &mut topology.partitions {
-            if let Some((_, min_isr)) = self.settings.get(&partition.id.topic) {
-                partition.min_isr = min_isr.clone();
+            if let Some((_, settings)) = self.settings.get(&partition.id.topic) {
+                partition.min_isr = settings.clone().map(|(min_isr, _)| min_isr);
+                partition.is_tiered = matches!(settings, Ok((_, true)));
             }
             let reassignment = self.reassignments.remove(&partition.id);
             partition.adding = reassignment.map(|it| it.adding).unwrap_or_default();
@@ -103,6 +107,7 @@ impl Source<'_> {
                 offline: it.offline_replicas,
                 adding: Vec::new(),
                 min_isr: Err(unread.clone()),
+                is_tiered: false,
             });
             topology.partitions.extend(partitions);
         }
@@ -114,7 +119,7 @@ impl Source<'_> {
     /// `has_replicas` says whether the log directories in `seen` list their replicas.
     pub(super) async fn details(&self, seen: &Observations, has_replicas: bool) -> Details {
         let (settings, reassignments, omission) = join3(
-            self.min_isr(seen),
+            self.topic_settings(seen),
             self.reassignments(seen),
             self.hidden_topics(seen, has_replicas),
         )
@@ -127,7 +132,7 @@ impl Source<'_> {
     }
 
     /// The settings of all topics. Those of under-replicated topics decide the status, and are always read anew.
-    async fn min_isr(&self, seen: &Observations) -> Settings {
+    async fn topic_settings(&self, seen: &Observations) -> Settings {
         let mut known = self.monitor.memory().settings.clone();
         let mut due = BTreeSet::new();
         for partition in seen.partitions() {
@@ -142,7 +147,8 @@ impl Source<'_> {
         known.retain(|topic, (at, _)| at.elapsed() < REFRESH_INTERVAL && !due.contains(&**topic));
         let due = Vec::from_iter(due.into_iter().map(ConfigResource::topic));
         for topics in due.chunks(TOPICS_PER_REQUEST) {
-            let values = self.setting(topics, "min.insync.replicas").await;
+            let keys = ["min.insync.replicas", "remote.storage.enable"];
+            let values = self.settings(topics, keys).await;
             let values = values.unwrap_or_else(|error| {
                 Vec::from_iter(
                     topics
@@ -151,26 +157,31 @@ impl Source<'_> {
                 )
             });
             for (topic, value) in values {
-                let number = value.and_then(|it| it.trim().parse().map_err(|_| unset()));
-                known.insert(topic.into(), (Instant::now(), number));
+                let parsed = value.and_then(|[min_isr, is_tiered]| {
+                    let min_isr = min_isr.and_then(|it| it.trim().parse().ok());
+                    let is_tiered =
+                        is_tiered.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"));
+                    Ok((min_isr.ok_or_else(unset)?, is_tiered))
+                });
+                known.insert(topic.into(), (Instant::now(), parsed));
             }
         }
         self.monitor.memory().settings.clone_from(&known);
         known
     }
 
-    /// The value of `key` for each of `resources`, by name.
-    pub(super) async fn setting(
+    /// The values of `keys` for each of `resources`.
+    pub(super) async fn settings<const N: usize>(
         &self,
         resources: &[ConfigResource],
-        key: &'static str,
-    ) -> Result<Vec<(String, Result<String, ClientError>)>, ClientError> {
+        keys: [&'static str; N],
+    ) -> Result<Vec<Values<N>>, ClientError> {
         let mut request = DescribeConfigsRequest::default();
         for resource in resources {
             request.resources.push(DescribeConfigsResource {
                 resource_type: resource.kind,
                 resource_name: resource.name.clone().into(),
-                configuration_keys: Some(vec![key.into()]),
+                configuration_keys: Some(keys.map(Into::into).into()),
                 ..DescribeConfigsResource::default()
             });
         }
@@ -182,12 +193,11 @@ impl Source<'_> {
         let results = reply.decode(DescribeConfigsResponse::decode)?.results;
         let values = results.iter().map(|result| {
             let checked = ClientError::check(result.error_code, result.error_message.as_deref());
-            let entry = result.configs.iter().find(|it| it.name == key);
-            let value = entry.and_then(|it| it.value.as_deref()).map(str::to_owned);
-            (
-                result.resource_name.to_string(),
-                checked.and_then(|()| value.ok_or_else(unset)),
-            )
+            let values = keys.map(|key| {
+                let entry = result.configs.iter().find(|it| it.name == key)?;
+                entry.value.as_deref().map(str::to_owned)
+            });
+            (result.resource_name.to_string(), checked.map(|()| values))
         });
         Ok(values.collect())
     }

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The findings of a health check that say nothing about replication, or that the followers' progress replaces.
-const LEFT_OUT: [Cause; 7] = [
+const LEFT_OUT: [Cause; 9] = [
     Cause::VoterDown,
     Cause::VoterBehind,
     Cause::UnderReplicated,
@@ -25,6 +25,8 @@ const LEFT_OUT: [Cause; 7] = [
     Cause::HangingTransaction,
     Cause::DiskNearlyFull,
     Cause::CertificateExpiring,
+    Cause::UploadOverdue,
+    Cause::BackupOverdue,
 ];
 
 /// The size of each replica, by broker and partition.

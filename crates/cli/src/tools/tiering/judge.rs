@@ -1,0 +1,347 @@
+//! The report as a function of what an audit has read. Nothing here reads a clock or the network.
+
+use std::{collections::BTreeMap, fmt::Display, sync::Arc};
+
+use indicatif::HumanBytes;
+use jiff::Timestamp;
+use ottla_client::{ClientError, ErrorCode, TopicPartition, admin::health::Status};
+use ottla_objects::ObjectName;
+use ottla_tiering::{METADATA_TOPIC, RemoteSegment, SegmentState, StoreError, StoreErrorKind};
+use ottla_types::text::{Escaped, Quoted};
+use serde_json::json;
+
+use super::{
+    catalogue::View,
+    gaps::Coverage,
+    objects::{Checks, is_fault},
+    report::{Cause, Check, Item, Report, counted, sentence},
+    topics::Topics,
+};
+
+/// The prefix of Ottla's own objects, such as those of the backup.
+const OWN_PREFIX: &str = "ottla/";
+
+const MISSING: Cause = Cause {
+    name: "missing-object",
+    check: Check::Segments,
+    status: Status::Failing,
+    noun: "segment",
+    state: "with a missing object",
+    advice: "Consumers cannot read these offsets from the bucket. Check that this is the cluster's bucket and prefix, \
+             and that no lifecycle rule expires its objects. Restore the objects from their versions, or give the \
+             offsets up with `ottla delete-records`.",
+};
+const DAMAGED: Cause = Cause {
+    name: "damaged-object",
+    state: "with an incomplete or damaged object",
+    advice: "Consumers cannot read all these offsets from the bucket. Restore the objects from their versions, or \
+             give the offsets up with `ottla delete-records`.",
+    ..MISSING
+};
+const GAP: Cause = Cause {
+    name: "gap",
+    check: Check::Offsets,
+    status: Status::Failing,
+    noun: "offset range",
+    state: "neither on the leader's disk nor in a remote segment",
+    advice: "Consumers cannot read past them. Check whether __remote_log_metadata has lost records, for example by \
+             retention. Unknown objects may still hold the records. `ottla delete-records` gives the offsets up.",
+};
+const UNFINISHED_UPLOAD: Cause = Cause {
+    name: "unfinished-upload",
+    check: Check::Cleanup,
+    status: Status::Degraded,
+    noun: "upload",
+    state: "not finished",
+    advice: "No record is lost, but the objects take space. Leaders delete an abandoned upload, Apache Kafka's only when \
+             it expires. `ottla health` shows whether the store fails.",
+};
+const UNFINISHED_DELETION: Cause = Cause {
+    name: "unfinished-deletion",
+    noun: "deletion",
+    advice: "The objects may still exist. Check that the brokers may delete objects. `ottla health` shows whether the \
+             store fails.",
+    ..UNFINISHED_UPLOAD
+};
+const RETIRED: Cause = Cause {
+    name: "deleted-topic",
+    check: Check::Cleanup,
+    status: Status::Healthy,
+    noun: "topic",
+    state: "deleted or no longer tiered, with segments left",
+    advice: "That is normal shortly after the change. Ottla's brokers delete the segments in the background. Apache \
+             Kafka does not retry after a failure.",
+};
+const UNKNOWN: Cause = Cause {
+    name: "unknown-object",
+    check: Check::Objects,
+    status: Status::Healthy,
+    noun: "object",
+    state: "not in the catalogue",
+    advice: "They may belong to another cluster, to an earlier life of this one, or to an upload that completed after \
+             its deletion. Find their owner before you delete them.",
+};
+
+/// The facts that an audit has read.
+pub(super) struct Evidence {
+    /// The start of the audit, in ms since the Unix epoch.
+    pub(super) started_ms: i64,
+    /// The catalogue after the listing and the checks.
+    pub(super) catalogue: View,
+    /// The key and the size of each object.
+    pub(super) listing: Result<Vec<(String, u64)>, StoreError>,
+    pub(super) checks: Checks,
+    /// The topics after the catalogue was read.
+    pub(super) topics: Topics,
+    /// The reason why topics that the ACLs hide may have gone unnoticed.
+    pub(super) hosted_error: Option<ClientError>,
+    pub(super) coverage: Coverage,
+}
+
+pub(super) fn judge(seen: &Evidence, grace_ms: i64, report: &mut Report) {
+    judge_catalogue(&seen.catalogue, report);
+    match &seen.listing {
+        Ok(_) => judge_segments(seen, report),
+        Err(error) => {
+            let reason = format!("The bucket was not listed: {}", sentence(error));
+            report.skip(Check::Segments, reason.clone());
+            report.skip(Check::Objects, reason);
+        }
+    }
+    judge_offsets(seen, report);
+    judge_unfinished(seen, grace_ms, report);
+    judge_retired(seen, report);
+    if let Ok(listing) = &seen.listing {
+        judge_objects(&seen.catalogue, listing, report);
+    }
+}
+
+fn total(sizes: impl Iterator<Item = u64>) -> HumanBytes {
+    HumanBytes(sizes.fold(0, u64::saturating_add))
+}
+
+fn judge_catalogue(view: &View, report: &mut Report) {
+    let logs = || view.readable().map(|(_, log)| log);
+    let segments = counted(logs().map(|it| it.len()).sum(), "segment");
+    let detail = format!("{segments} of {}", counted(logs().count(), "partition"));
+    report.set_detail(Check::Catalogue, detail);
+    if let Some((index, reason)) = view.unread.first_key_value() {
+        report.skip_all(&format!(
+            "The segments in {} of {METADATA_TOPIC} were not checked. Partition {index}: {reason}",
+            counted(view.unread.len(), "partition")
+        ));
+    }
+}
+
+fn segment_item(segment: &RemoteSegment, problem: impl Display) -> Item {
+    let (topic, partition) = (&*segment.topic, segment.partition.0);
+    let (first, last) = (segment.start_offset.0, segment.end_offset.0);
+    let problem = problem.to_string();
+    Item {
+        line: format!(
+            "{}-{partition}, offsets {first} to {last}: {}",
+            Escaped(topic),
+            sentence(&problem)
+        ),
+        fields: json!({
+            "topic": topic,
+            "topicId": segment.topic_id.to_string(),
+            "partition": partition,
+            "firstOffset": first,
+            "lastOffset": last,
+            "segmentId": segment.id.to_string(),
+            "bytes": segment.size,
+            "problem": problem,
+        }),
+    }
+}
+
+/// Whether consumers may still ask for records of `segment`.
+fn is_needed(seen: &Evidence, segment: &RemoteSegment) -> bool {
+    let (view, topic_id) = (&seen.catalogue, segment.topic_id);
+    let log = view.catalogue.partition(topic_id, segment.partition);
+    let partition = TopicPartition::new(Arc::clone(&segment.topic), segment.partition.0);
+    let log_start = seen.coverage.0.get(&partition).and_then(|it| it.log_start);
+    view.knows(topic_id, segment.partition)
+        && log.and_then(|it| it.state(segment.id)) == Some(SegmentState::CopyFinished)
+        && !seen.topics.is_retired(&segment.topic, topic_id)
+        && log_start.is_none_or(|it| it <= segment.end_offset.0)
+}
+
+fn judge_segments(seen: &Evidence, report: &mut Report) {
+    let checks = &seen.checks;
+    let failed = checks
+        .failed
+        .iter()
+        .filter(|(segment, _)| is_needed(seen, segment));
+    let (faults, unanswered): (Vec<_>, Vec<_>) = failed.partition(|(_, error)| is_fault(error));
+    let (missing, damaged): (Vec<_>, Vec<_>) = faults
+        .into_iter()
+        .partition(|(_, error)| error.kind() == StoreErrorKind::NotFound);
+    report.add(MISSING, &missing, |(segment, error)| {
+        segment_item(segment, error)
+    });
+    report.add(DAMAGED, &damaged, |(segment, error)| {
+        segment_item(segment, error)
+    });
+    let unchecked = unanswered.len() + checks.untried;
+    if unchecked > 0 {
+        let first = unanswered.first().copied().or_else(|| checks.failed.last());
+        let reason = first.map(|(_, error)| sentence(error)).unwrap_or_default();
+        report.skip(
+            Check::Segments,
+            format!(
+                "{} could not be checked: {reason}",
+                counted(unchecked, "segment")
+            ),
+        );
+    }
+    let depth = match checks.is_data_verified {
+        true => "read and verified",
+        false => "complete; the records were not read",
+    };
+    let (passed, bytes) = (
+        counted(checks.passed, "segment"),
+        HumanBytes(checks.passed_bytes),
+    );
+    report.set_detail(Check::Segments, format!("{passed} with {bytes} {depth}"));
+}
+
+fn judge_offsets(seen: &Evidence, report: &mut Report) {
+    let (mut gaps, mut unchecked, mut passed) = (Vec::new(), Vec::new(), 0);
+    for (partition, covered) in &seen.coverage.0 {
+        match &covered.gaps {
+            Ok(found) if found.is_empty() => passed += 1,
+            Ok(found) if covered.is_confirmed => {
+                gaps.extend(found.iter().map(|it| (partition, it)))
+            }
+            Ok(_) => unchecked.push((partition, "Its offsets kept changing.".to_owned())),
+            Err(error) => unchecked.push((partition, sentence(error))),
+        }
+    }
+    report.add(GAP, &gaps, |(partition, gap)| Item {
+        line: format!(
+            "{}, offsets {} to {}",
+            Escaped(&partition.to_string()),
+            gap.start,
+            gap.end - 1
+        ),
+        fields: json!({
+            "topic": *partition.topic,
+            "partition": partition.partition.0,
+            "firstOffset": gap.start,
+            "lastOffset": gap.end - 1,
+        }),
+    });
+    report.set_detail(
+        Check::Offsets,
+        format!("{} without a gap", counted(passed, "tiered partition")),
+    );
+    if let Some((partition, reason)) = unchecked.first() {
+        let (count, name) = (counted(unchecked.len(), "partition"), partition.to_string());
+        report.skip(
+            Check::Offsets,
+            format!(
+                "The offsets of {count} were not checked. {}: {reason}",
+                Escaped(&name)
+            ),
+        );
+    }
+    let described = seen.topics.described.iter();
+    let unsure = described.filter_map(|(name, it)| Some((name, it.is_tiered.as_ref().err()?)));
+    let unsure = Vec::from_iter(seen.topics.refused.iter().chain(unsure));
+    if let Some((name, error)) = unsure.first() {
+        let hint = match error.code() {
+            Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => {
+                " The audit needs DESCRIBE and DESCRIBE_CONFIGS on all topics."
+            }
+            _ => "",
+        };
+        let count = counted(unsure.len(), "topic");
+        let reason = format!(
+            "{count} could not be described. {}: {}{hint}",
+            Quoted(name),
+            sentence(error)
+        );
+        report.skip(Check::Offsets, reason.clone());
+        report.skip(Check::Cleanup, reason);
+    }
+    if let Some(error) = &seen.hosted_error {
+        let reason = "ACLs may hide tiered topics, and the log directories that would show them were not described";
+        report.skip(Check::Offsets, format!("{reason}: {}", sentence(error)));
+    }
+}
+
+fn judge_unfinished(seen: &Evidence, grace_ms: i64, report: &mut Report) {
+    let (mut uploads, mut deletions, mut recent) = (Vec::new(), Vec::new(), 0);
+    for (segment, state) in seen
+        .catalogue
+        .readable()
+        .flat_map(|(_, log)| log.unfinished())
+    {
+        let deleting_since = seen.catalogue.deleting_since.get(&segment.id);
+        let since = deleting_since.copied().unwrap_or(segment.started_at.0);
+        match state {
+            _ if seen.started_ms.saturating_sub(since) < grace_ms => recent += 1,
+            SegmentState::CopyStarted => uploads.push((segment, since)),
+            _ => deletions.push((segment, since)),
+        }
+    }
+    let describe = |(segment, since): &(&Arc<RemoteSegment>, i64)| {
+        let time =
+            Timestamp::from_millisecond(*since).map(|it| it.strftime("%F %T UTC").to_string());
+        segment_item(
+            segment,
+            format_args!("started at {}", time.unwrap_or_else(|_| since.to_string())),
+        )
+    };
+    report.add(UNFINISHED_UPLOAD, &uploads, describe);
+    report.add(UNFINISHED_DELETION, &deletions, describe);
+    let overdue = uploads.len() + deletions.len();
+    report.set_detail(
+        Check::Cleanup,
+        format!("uploads and deletions: {recent} under way, {overdue} overdue"),
+    );
+}
+
+fn judge_retired(seen: &Evidence, report: &mut Report) {
+    let mut topics = BTreeMap::<_, (usize, u64)>::new();
+    for ((id, _), log) in seen.catalogue.readable() {
+        if seen.topics.is_retired(log.topic(), id) {
+            let (count, bytes) = topics.entry((log.topic(), id)).or_default();
+            *count += log.len();
+            *bytes = bytes.saturating_add(total(log.segments().map(|(it, _)| it.size)).0);
+        }
+    }
+    report.add(RETIRED, &Vec::from_iter(topics), |((name, id), (count, bytes))| Item {
+        line: format!("{} with the id {id}: {}, {}", Escaped(name), counted(*count, "segment"), HumanBytes(*bytes)),
+        fields: json!({"topic": name, "topicId": id.to_string(), "segments": count, "bytes": bytes}),
+    });
+}
+
+/// Whether the catalogue had no segment with this object at any time during the listing.
+fn is_unknown(view: &View, key: &str) -> bool {
+    let Some(name) = ObjectName::parse(key) else {
+        return !key.starts_with(OWN_PREFIX);
+    };
+    let log = view.catalogue.partition(name.topic_id, name.partition);
+    let segment = log.and_then(|it| it.segment(name.id));
+    let is_listed = segment.is_some_and(|(it, _)| ObjectName::of(it, name.kind) == name);
+    let is_just_deleted = view.just_deleted.iter().any(|it| it.contains(&name.id));
+    view.knows(name.topic_id, name.partition) && !is_listed && !is_just_deleted
+}
+
+fn judge_objects(view: &View, listing: &[(String, u64)], report: &mut Report) {
+    let unknown = Vec::from_iter(listing.iter().filter(|(key, _)| is_unknown(view, key)));
+    report.add(UNKNOWN, &unknown, |(key, size)| Item {
+        line: format!("{}, {}", Quoted(key), HumanBytes(*size)),
+        fields: json!({"key": key, "bytes": size}),
+    });
+    let detail = format!(
+        "{} with {}; {} unknown",
+        counted(listing.len(), "object"),
+        total(listing.iter().map(|it| it.1)),
+        unknown.len()
+    );
+    report.set_detail(Check::Objects, detail);
+}
