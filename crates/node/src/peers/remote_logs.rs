@@ -15,8 +15,8 @@
 //! U2  a leader uploads, expires and raises the log start only after it has read the catalogue to its end as the leader
 //! U3  a finished segment is deleted only if it ends before the log start of all live replicas, or if the controller's
 //!     current metadata shows that its topic is deleted or no longer tiered
-//! U4  another broker's unfinished upload is deleted only if finished segments cover its offsets, since it may finish at
-//!     any time
+//! U4  an unfinished upload of another process is deleted only if it is an hour old and finished segments cover its
+//!     offsets, since it may finish at any time
 
 mod deletions;
 mod janitor;

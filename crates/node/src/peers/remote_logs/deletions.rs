@@ -23,6 +23,8 @@ pub(super) enum Reason {
     Unneeded,
     /// This broker's own upload will never be finished. Its objects may be newer than their deletion by another broker.
     FailedUpload,
+    /// An old upload is unfinished. The deletion does not start if it finishes after all.
+    Abandoned,
     /// Tiering of the topic is off. The deletion does not start if it is turned on again.
     TieringOff,
 }
@@ -143,6 +145,7 @@ impl Deletion {
             return false;
         }
         match catalogue.log(id).and_then(|log| log.state(segment.id)) {
+            Some(SegmentState::CopyFinished) if self.reason == Reason::Abandoned => return true,
             Some(SegmentState::CopyStarted | SegmentState::CopyFinished) => {
                 if self.reason == Reason::TieringOff
                     && !is_tiering_abandoned(turn.image, &segment.topic)

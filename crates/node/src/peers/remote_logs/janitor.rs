@@ -91,7 +91,12 @@ impl Janitor {
                 (self.stage, Some(now + POLL))
             }
             Stage::CatchingUp(_) => {
-                let suspects = std::mem::take(&mut self.suspects);
+                let mut suspects = std::mem::take(&mut self.suspects);
+                // Another broker may have deleted some meanwhile.
+                suspects.retain(|it| {
+                    let log = catalogue.log((it.topic_id, it.partition));
+                    log.is_some_and(|log| log.state(it.id).is_some())
+                });
                 for segments in suspects.chunk_by(|a, b| a.topic_id == b.topic_id) {
                     delete(turn.image, segments, deletions);
                 }

@@ -245,8 +245,8 @@ impl Replica {
                 }
             }
             let own = self.upload.segment_id();
-            is_waiting |=
-                retention::delete_unneeded(&view, (epoch, own), &mut services.deletions, report);
+            let (wall, deletions) = (turn.now.wall, &mut services.deletions);
+            is_waiting |= retention::delete_unneeded(wall, &view, (epoch, own), deletions, report);
         }
         (work, is_waiting)
     }

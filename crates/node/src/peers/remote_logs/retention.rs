@@ -13,6 +13,10 @@ use super::{
 };
 use crate::remote::TieredPartition;
 
+/// The age at which an unfinished upload counts as abandoned. A former leader's upload may still run, and in Apache Kafka
+/// it then displaces the segment that covers it, so its deletion would leave those offsets unreadable there.
+const ABANDONED_AFTER_MS: i64 = 3_600_000;
+
 /// The checks by which a replica finds remote segments in its own store before it deletes their local copies (U1).
 #[derive(Debug, Default)]
 pub(super) struct Checks {
@@ -196,6 +200,7 @@ fn all_spans(view: &View<'_>) -> Vec<Span> {
 /// Orders the deletion of segments before the log start, and of unfinished ones (U3, U4). `own` is the running upload.
 /// Returns whether a deletion waits for the followers' log start.
 pub(super) fn delete_unneeded(
+    now: WallMs,
     view: &View<'_>,
     (leader_epoch, own): (LeaderEpoch, Option<Uuid>),
     deletions: &mut Deletions,
@@ -230,8 +235,11 @@ pub(super) fn delete_unneeded(
         chain.any(|span| span.offsets.end > segment.end_offset)
     };
     for (segment, state) in remote.unfinished() {
-        if state == SegmentState::DeleteStarted || may_delete(segment) && is_covered(segment) {
+        let is_old = now.0.saturating_sub(segment.started_at.0) >= ABANDONED_AFTER_MS;
+        if state == SegmentState::DeleteStarted {
             deletions.add(Arc::clone(segment), Reason::Unneeded);
+        } else if is_old && may_delete(segment) && is_covered(segment) {
+            deletions.add(Arc::clone(segment), Reason::Abandoned);
         }
     }
     is_waiting
