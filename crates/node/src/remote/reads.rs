@@ -5,6 +5,7 @@
 //!
 //! D1  running reads and kept results take at most `MEMORY` bytes, plus the excess of oversized first batches
 //! D2  at most `remote.log.reader.threads` reads run, and `remote.log.reader.max.pending.tasks` wait
+//! D3  with a quota, a read of records starts only while the unfinished ones ask for less than one second's bytes
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -86,6 +87,8 @@ pub(super) struct Reads {
     entries: BTreeMap<Key, Entry>,
     /// The sum of the entries' charges.
     charged: usize,
+    /// The part of `charged` for unfinished reads of records, which the throttle has not seen yet.
+    unfinished: usize,
     queue: VecDeque<(Key, StoreRequest)>,
     /// The running reads, by the id of their call.
     running: BTreeMap<u64, Key>,
@@ -114,6 +117,7 @@ impl Reads {
         Self {
             entries: BTreeMap::new(),
             charged: 0,
+            unfinished: 0,
             queue: VecDeque::new(),
             running: BTreeMap::new(),
             blocked: BTreeSet::new(),
@@ -177,8 +181,11 @@ impl Reads {
     }
 
     /// Whether a read of `charge` bytes may start now. Evicts results to create room.
-    fn admit(&mut self, now: Mono, charge: usize, config: &TieringConfig) -> bool {
-        if self.queue.len() >= config.max_pending_reads {
+    fn admit(&mut self, now: Mono, key: Key, charge: usize, config: &TieringConfig) -> bool {
+        let rate = config.fetch_quota.bytes_per_second;
+        let may_exceed_quota = key.purpose != Purpose::Search
+            && rate.is_some_and(|rate| self.unfinished >= rate.max(1).saturate());
+        if may_exceed_quota || self.queue.len() >= config.max_pending_reads {
             return false;
         }
         if self.charged + charge > MEMORY {
@@ -218,7 +225,7 @@ impl RemoteLogs {
             StoreRequest::Fetch(query) => query.max_bytes.max(MIN_CHARGE),
             _ => MIN_CHARGE,
         };
-        if !reads.admit(now, charge, config.tiering()) {
+        if !reads.admit(now, key, charge, config.tiering()) {
             add_waiter(&mut reads.blocked, waiter);
             return;
         }
@@ -230,6 +237,9 @@ impl RemoteLogs {
             ended_at: now,
         };
         reads.charged += charge;
+        if key.purpose != Purpose::Search {
+            reads.unfinished += charge;
+        }
         reads.entries.insert(key, entry);
         reads.queue.push_back((key, request));
         self.run_queued(now, &mut reads);
@@ -257,7 +267,12 @@ impl RemoteLogs {
             reads.throttle.passed(now, bytes.saturate());
         }
         let key = reads.running.remove(&reply.id);
-        if let Some(entry) = key.and_then(|key| reads.entries.get_mut(&key)) {
+        if let Some(key) = key
+            && let Some(entry) = reads.entries.get_mut(&key)
+        {
+            if key.purpose != Purpose::Search {
+                reads.unfinished -= entry.charge;
+            }
             // `Calls` has logged the error.
             let state = reply.result.map_or(State::Failed, State::Done);
             if let State::Running(waiters) = std::mem::replace(&mut entry.state, state) {
