@@ -1,7 +1,7 @@
 //! `ottla-sim`: simulates clusters with faults of processes, networks and disks.
 //!
-//! Each seed has a run with random faults, and a short failover run. A run that violates an invariant panics in a
-//! thread that is named after the seed, and the program prints the options that repeat it.
+//! Each seed has a run with random faults, a short failover run, and on request a run with tiered storage. A run that
+//! violates an invariant panics in a thread that is named after the seed, and the program prints the options that repeat it.
 #![expect(
     clippy::print_stdout,
     clippy::print_stderr,
@@ -22,7 +22,7 @@ use std::{
 
 use ottla_testkit::{
     history::History,
-    world::{BUGS, DEFECTS, Report, failover, run_with, with_log},
+    world::{BUGS, DEFECTS, Report, failover, run_with, tiered, with_log},
 };
 
 use self::options::{Options, Run};
@@ -187,6 +187,7 @@ fn run_named(seed: u64, run: Run, options: &Options) -> Option<Report> {
     let simulate = || match run {
         Run::Random => run_with(seed, &options.scenario, options.defect),
         Run::Failover(kind) => failover::run(seed, kind, options.fault),
+        Run::Tiered => tiered::run(seed),
     };
     thread::scope(|scope| {
         let named = thread::Builder::new().name(format!("seed {seed}"));

@@ -13,7 +13,7 @@ usage: ottla-sim [--seeds COUNT] [--from SEED] [--seed SEED] [--kind KIND] [--ke
                  [--nodes COUNT] [--plant-bug NAME|all]   for runs with random faults
                  [--fault FAULT]                          for failover runs
        ottla-sim --history FILE...   checks the history that real clients have written
-KIND:  random, failover (a mix of the others), {}
+KIND:  random, tiered, failover (a mix of the following), {}
 FAULT: {}",
         names(KINDS),
         names(FAULTS)
@@ -35,6 +35,7 @@ fn find<T: Copy>(table: &[(&str, T)], name: &str) -> Option<T> {
 pub(crate) enum Run {
     Random,
     Failover(Kind),
+    Tiered,
 }
 
 /// The runs of each seed.
@@ -119,6 +120,7 @@ impl Options {
             "--kind" => {
                 self.selection = match value {
                     "random" => Selection::Only(Run::Random),
+                    "tiered" => Selection::Only(Run::Tiered),
                     "failover" => Selection::Failover,
                     _ => Selection::Only(Run::Failover(find(KINDS, value)?)),
                 };
@@ -148,6 +150,7 @@ impl Options {
     pub(crate) fn replay(&self, seed: u64, run: Run) -> String {
         let kind = match run {
             Run::Random => "random",
+            Run::Tiered => "tiered",
             Run::Failover(kind) => kind.name(),
         };
         format!("--seed {seed} --kind {kind}{}", self.shape)
@@ -170,6 +173,7 @@ mod tests {
             ("--kind failover", &[single]),
             ("--fault paused", &[single]),
             ("--nodes 5", &[Run::Random]),
+            ("--kind tiered", &[Run::Tiered]),
             ("--kind slow", &[Run::Failover(Kind::Slow)]),
         ] {
             assert_eq!(parse(line).unwrap().runs(1), runs, "{line}");
@@ -184,6 +188,8 @@ mod tests {
             "--kind random --fault paused",
             "--kind slow --fault killed",
             "--kind slow --nodes 5",
+            "--kind tiered --nodes 5",
+            "--kind tiered --fault killed",
             "--fault paused --plant-bug all",
             "--fault unknown",
             "--kind",

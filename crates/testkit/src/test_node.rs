@@ -23,6 +23,7 @@ use ottla_protocol::{
 };
 use ottla_quorum::{MetadataLogError, Quorum};
 use ottla_security::Identity;
+use ottla_tiering::StoreReply;
 use ottla_types::{BrokerEpoch, BrokerId, Mono, Now, Offset, RequestToken, Saturate as _, Uuid};
 
 pub(crate) use start::{CLUSTER, number_starts_from};
@@ -529,6 +530,14 @@ impl TestNode {
             self.quorum.link_event(self.now, link, event);
             self.turn_quorum();
         }
+        self.settle();
+    }
+
+    /// Passes on the reply to a call of the remote store.
+    pub(crate) fn store_replied(&mut self, reply: StoreReply) {
+        let mut out = Vec::new();
+        self.node.store_replied(self.now, reply, &mut out);
+        self.order(out);
         self.settle();
     }
 

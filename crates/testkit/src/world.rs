@@ -20,7 +20,7 @@
 //! ```
 //!
 //! [`history`](crate::history) defines the anomalies. [`failover`] has short runs with one fault, which check the
-//! time until writes resume. [`Cluster`] has the same nodes for scripted tests.
+//! time until writes resume. [`tiered`] has runs with an object store. [`Cluster`] has the same nodes for scripted tests.
 
 mod clients;
 mod cluster;
@@ -41,6 +41,7 @@ mod replicas;
 mod requests;
 mod run;
 mod tasks;
+pub mod tiered;
 mod timeline;
 mod trouble;
 mod turns;
@@ -56,6 +57,7 @@ use std::{
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
 use ottla_protocol::Request;
+use ottla_tiering::StoreReply;
 use ottla_types::{BrokerId, Mono, RequestToken, Saturate as _, SplitMix64, WallMs};
 
 use self::{
@@ -66,6 +68,7 @@ use self::{
     network::{Network, Parcel, Passage, Retransmission, Stream},
     outage::Outage,
     tasks::{PendingCall, TaskId},
+    tiered::{Tiering, TieringEvent},
     timeline::Timeline,
     voters::VoterChanges,
     workload::Workload,
@@ -125,6 +128,10 @@ enum Event {
     Restart,
     /// The brokers run their periodic tasks, in the round of this number.
     Housekeeping(usize),
+    /// Something happens in the store, or for tiered topics.
+    Tiering(TieringEvent),
+    /// The reply of the store reaches a node, if its machine is still in this `life`.
+    StoreReply(usize, u64, Box<StoreReply>),
 }
 
 /// The state of the simulation.
@@ -143,6 +150,8 @@ pub(crate) struct World {
     ledger: Ledger,
     /// `None` if the run has no share group.
     deliveries: Option<Deliveries>,
+    /// `None` if no broker has tiering enabled.
+    tiering: Option<Tiering>,
     timeline: Timeline,
     waits: Waits,
     faults: SplitMix64,
@@ -181,6 +190,7 @@ impl World {
     ) -> Self {
         let mut seeds = SplitMix64::new(seed);
         let nodes = configs.len();
+        let has_tiering = configs.iter().any(|it| it.tiering().is_enabled);
         let mut world = Self {
             now: Mono(0),
             events: BTreeMap::new(),
@@ -193,6 +203,7 @@ impl World {
             history: History::default(),
             ledger: Ledger::default(),
             deliveries: None,
+            tiering: None,
             timeline: Timeline::default(),
             waits: Waits::default(),
             faults: SplitMix64::new(seeds.next()),
@@ -214,6 +225,9 @@ impl World {
             world.after(Duration::from_millis(7) * 10, Event::Start(place));
         }
         world.after(Duration::ZERO, Event::Housekeeping(0));
+        if has_tiering {
+            world.enable_tiering(seeds.next());
+        }
         world
     }
 
@@ -248,7 +262,10 @@ impl World {
                 Event::Resume(task) => return Some(task),
                 Event::Arrive(place, parcel) => self.arrive(place, parcel),
                 Event::Retransmit(stream) => self.retransmit(stream),
-                Event::Wake(place) | Event::Turn(place) | Event::RepairDisks(place) => {
+                Event::Wake(place)
+                | Event::Turn(place)
+                | Event::RepairDisks(place)
+                | Event::StoreReply(place, ..) => {
                     self.on_node_event(place, event);
                 }
                 Event::Outage(random) => self.begin_random_outage(random),
@@ -259,6 +276,7 @@ impl World {
                 Event::Start(place) => self.start(place),
                 Event::Restart => self.go_on_restarting(),
                 Event::Housekeeping(round) => self.run_housekeeping(round),
+                Event::Tiering(event) => self.on_tiering_event(event),
             }
         }
         self.now = end;
@@ -331,6 +349,12 @@ impl World {
                 node.resume_data_disk();
                 node.resume_metadata_disk();
             }
+            Event::StoreReply(_, life, reply) => {
+                node.stall(passed);
+                if life == machine.life {
+                    node.store_replied(*reply);
+                }
+            }
             _ if machine.wakes_at == Some(now) => {
                 machine.wakes_at = None;
                 if now.since(machine.wakes.0) > WAKES_TIME {
@@ -366,6 +390,7 @@ impl World {
             assert!(machine.has_bad_disk, "node {}: {fault}", place + 1);
             machine.has_bad_disk = false;
             machine.disk.limit_space(None);
+            self.look_after_tiering(place);
             self.crash(place, false);
             // After the faults it is repaired soon, since recovery must end in time.
             let longest = if self.phase == Phase::Trouble {
@@ -392,6 +417,7 @@ impl World {
             drop(node.node().close());
             self.carry(parcels);
             self.check_node(place);
+            self.look_after_tiering(place);
             self.crash(place, false);
             let pause = Duration::from_millis(self.faults.below(3_000));
             return self.after(pause, Event::Start(place));
@@ -409,6 +435,7 @@ impl World {
             self.at(due, Event::Wake(place));
         }
         self.check_node(place);
+        self.look_after_tiering(place);
     }
 
     fn carry(&mut self, parcels: impl IntoIterator<Item = (Mono, usize, Parcel)>) {

@@ -182,6 +182,7 @@ async fn errors_are_not_cached_and_a_check_uses_no_cache() {
     );
 }
 
+/// KAFKA-15481: a download raced with the removal of the same entry from the cache.
 #[tokio::test(start_paused = true)]
 async fn a_download_that_was_forgotten_in_flight_is_not_cached() {
     let (_, store) = Memory::store("");

@@ -16,6 +16,7 @@ use ottla_types::{BrokerId, ErrorCode, PartitionIndex, TopicId, TopicPartition};
 use super::tasks::{Client, Executor, TaskId};
 use crate::Response;
 
+pub(super) use consumer::visible_records;
 pub(super) use producer::{FIRST_ID, PRODUCE};
 pub(super) use share_group::Deliveries;
 
@@ -38,6 +39,26 @@ pub(super) fn spawn(executor: &mut Executor) -> Vec<TaskId> {
         producers.push(executor.spawn(async move |client| producer::run(client, number).await));
     }
     for protocol in [transactions::Protocol::V1, transactions::Protocol::V2] {
+        producers
+            .push(executor.spawn(async move |client| transactions::run(client, protocol).await));
+    }
+    producers
+}
+
+/// Starts the producers and the share group of a tiered run, and returns the tasks of the producers. The group begins
+/// late, when its first records are only in the store.
+pub(super) fn spawn_for_tiering(executor: &mut Executor, has_both_protocols: bool) -> Vec<TaskId> {
+    executor.world().deliveries = Some(Deliveries::default());
+    executor.spawn(async |client| {
+        client.pause(40_000).await;
+        share_group::run(client, 0).await;
+    });
+    let mut producers = Vec::new();
+    for number in 0..PARTITIONS.unsigned_abs() {
+        producers.push(executor.spawn(async move |client| producer::run(client, number).await));
+    }
+    let older = has_both_protocols.then_some(transactions::Protocol::V1);
+    for protocol in older.into_iter().chain([transactions::Protocol::V2]) {
         producers
             .push(executor.spawn(async move |client| transactions::run(client, protocol).await));
     }

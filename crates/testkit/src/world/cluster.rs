@@ -22,14 +22,15 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Several nodes on a simulated network, without random faults or clients.
 ///
-/// Nodes are named by their ids, which start at 1. Methods that take a topic act on its partition 0.
+/// Nodes are named by their ids, which start at 1. Methods that take a topic act on its partition 0. If the settings
+/// enable tiering, the brokers share a simulated store.
 ///
 /// # Panics
 /// All methods panic if a node or topic that they need is missing, if an administrative request is refused, or if
 /// they have waited for two simulated minutes.
 #[derive(Debug)]
 pub struct Cluster {
-    world: World,
+    pub(super) world: World,
 }
 
 impl Cluster {
@@ -105,7 +106,7 @@ impl Cluster {
             .expect("a running node")
     }
 
-    /// The values in a node's replica, from its log start offset on. Empty if it has no replica.
+    /// The values on the disk of a node's replica, from its log start offset on. Empty if it has no replica.
     #[must_use]
     pub fn values(&self, id: i32, topic: &str) -> Vec<String> {
         let records = replicas::everything(self.node(id), topic, 0);
@@ -225,6 +226,7 @@ impl Cluster {
     /// Deletes the records before an offset.
     pub fn delete_records(&mut self, topic: &str, before: i64) {
         let leader = self.leader(topic).expect("a leader");
+        self.world.allow_deletion(topic, 0, before);
         self.change(leader, &requests::delete_records(topic, 0, before));
     }
 
@@ -242,7 +244,7 @@ impl Cluster {
         broker.expect("a running broker").config.identity.node_id.0
     }
 
-    fn change<R: Request>(&mut self, id: i32, change: &Change<R>) {
+    pub(super) fn change<R: Request>(&mut self, id: i32, change: &Change<R>) {
         let response = self.ask(id, change.version, &change.request);
         assert_eq!(
             (change.outcome)(&response),

@@ -19,7 +19,7 @@ use super::{
     workload,
 };
 
-pub(super) use changes::administer;
+pub(super) use changes::{administer, random_partition, reassign};
 
 /// How long the operator waits for one step of a procedure before giving up.
 const STEP_TIMEOUT: Duration = Duration::from_secs(20);
@@ -46,7 +46,7 @@ pub(super) async fn run(client: &Client) {
     expect_health(client).await;
 }
 
-async fn run_procedure(client: &Client) {
+pub(super) async fn run_procedure(client: &Client) {
     let Some(id) = client.choose(client.nodes(|_, _| true)) else {
         return;
     };
@@ -172,7 +172,7 @@ async fn add_or_remove_broker(client: &Client) {
         client
             .within(STEP_TIMEOUT, |world| world.machines[place].is_running())
             .await;
-        changes::reassign(client).await;
+        reassign(client).await;
     } else if let Some(id) = client.choose(client.nodes(|_, is_voter| !is_voter)) {
         client.world().draining = Some(id);
         remove_broker(client, id).await;
@@ -236,7 +236,7 @@ impl Client {
     }
 
     /// The registered brokers that are not being removed.
-    fn assignable_brokers(&self) -> Vec<BrokerId> {
+    pub(super) fn assignable_brokers(&self) -> Vec<BrokerId> {
         let world = self.world();
         let brokers = world.image.cluster().brokers().map(|it| it.id);
         brokers.filter(|id| world.draining != Some(*id)).collect()

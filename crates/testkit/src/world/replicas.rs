@@ -109,8 +109,12 @@ pub(super) fn find(node: &TestNode, topic: &str, index: i32) -> Option<Arc<Parti
 
 /// The batches of a replica, from the one that contains `start` on.
 fn batches_from(partition: &Partition, start: Offset) -> Vec<u8> {
+    batches_between(partition, start, partition.log().log_end_offset())
+}
+
+/// The local batches of a replica, from the one that contains `start` up to `end`.
+pub(super) fn batches_between(partition: &Partition, start: Offset, end: Offset) -> Vec<u8> {
     let log = partition.log();
-    let end = log.log_end_offset();
     let (mut bytes, mut next) = (Vec::new(), start);
     while next < end {
         let slice = log.read(next, 1 << 20, end, true).expect("a log");
@@ -121,14 +125,19 @@ fn batches_from(partition: &Partition, start: Offset) -> Vec<u8> {
     bytes
 }
 
-/// The records of a replica from its log start offset on. The markers decide which are aborted, not the index of
-/// aborted transactions that readers depend on.
+/// The records on the disk of a replica, from its log start offset on.
 fn records(partition: &Partition) -> Vec<(i64, Record)> {
-    let start = partition.log().log_start_offset();
+    let start = partition.log().local_start_offset();
+    records_in(&batches_from(partition, start), start)
+}
+
+/// The records of some batches from `start` on. The markers decide which are aborted, not the index of aborted
+/// transactions that readers depend on.
+pub(super) fn records_in(bytes: &[u8], start: Offset) -> Vec<(i64, Record)> {
     let mut found: Vec<(i64, Record)> = Vec::new();
     // The positions in `found` of each producer's open transaction.
     let mut open = BTreeMap::<_, Vec<usize>>::new();
-    for batch in batches(&batches_from(partition, start)) {
+    for batch in batches(bytes) {
         let batch = batch.expect("a batch");
         let producer = batch.header().producer_id();
         if batch.header().is_control() {
@@ -151,7 +160,7 @@ fn records(partition: &Partition) -> Vec<(i64, Record)> {
     found
 }
 
-fn is_abort_marker(batch: &BatchView<'_>) -> bool {
+pub(super) fn is_abort_marker(batch: &BatchView<'_>) -> bool {
     let mut decompressor = Decompressor::new();
     let marker = batch.records(&mut decompressor).expect("records").next();
     let key = marker.expect("a marker").expect("a record").key;

@@ -213,3 +213,42 @@ pub(super) fn delete_records(topic: &str, index: i32, before: i64) -> Change<imp
         },
     }
 }
+
+pub(super) fn delete_topic(name: &str) -> Change<impl Request + use<>> {
+    Change {
+        version: 6,
+        request: m::DeleteTopicsRequest {
+            topics: vec![m::delete_topics_request::DeleteTopicState {
+                name: Some(name.to_owned().into()),
+                ..Default::default()
+            }],
+            timeout_ms: TIMEOUT_MS,
+            ..Default::default()
+        },
+        outcome: |response| response.read(m::DeleteTopicsResponse::decode).responses[0].error_code,
+    }
+}
+
+/// Moves the replica of the broker that gets the request to the log directory `path`.
+pub(super) fn move_replica(topic: &str, index: i32, path: &str) -> Change<impl Request + use<>> {
+    use m::alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
+    Change {
+        version: 2,
+        request: m::AlterReplicaLogDirsRequest {
+            dirs: vec![AlterReplicaLogDir {
+                path: path.to_owned().into(),
+                topics: vec![AlterReplicaLogDirTopic {
+                    name: topic.to_owned().into(),
+                    partitions: vec![index],
+                    ..Default::default()
+                }],
+                ..Default::default()
+            }],
+            ..Default::default()
+        },
+        outcome: |response| {
+            let response = response.read(m::AlterReplicaLogDirsResponse::decode);
+            response.results[0].partitions[0].error_code
+        },
+    }
+}

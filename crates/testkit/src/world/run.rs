@@ -228,7 +228,7 @@ impl World {
 }
 
 /// Timeouts that expire within a run.
-const SHORT_TIMEOUTS: [(&str, &str); 14] = [
+pub(super) const SHORT_TIMEOUTS: [(&str, &str); 14] = [
     // Messages to coordinators that the simulated network loses are not sent again before this.
     ("request.timeout.ms", "5000"),
     ("group.consumer.min.heartbeat.interval.ms", "1000"),

@@ -45,6 +45,9 @@ impl World {
         log::enter(now, place);
         let node = TestNode::open(disk, machine.config.clone(), clocks);
         let mut node = node.unwrap_or_else(|error| panic!("node {} starts: {error}", place + 1));
+        if let Some(tiering) = self.tiering.as_mut().filter(|_| machine.is_broker()) {
+            tiering.connect(place, &node);
+        }
         if let Some(bug) = self.bug {
             bug.spoil_node(&mut node);
         }

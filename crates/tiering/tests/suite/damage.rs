@@ -18,7 +18,7 @@ fn flip(bytes: &mut Bytes, random: &mut Random) {
 }
 
 #[test]
-fn a_damaged_offset_or_time_index_changes_no_answer() {
+fn kafka_15511_a_damaged_offset_or_time_index_changes_no_answer() {
     let mut noticed = 0;
     for seed in 0..150 {
         let mut random = Random::new(seed);

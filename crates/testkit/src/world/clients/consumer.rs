@@ -152,7 +152,7 @@ impl<'a> Cursor<'a> {
 
 /// The records that a consumer returns to its application, and the offset after the last batch. As in Apache Kafka's
 /// client, a producer's batches are skipped from the first offset of its aborted transaction up to its next marker.
-fn visible_records(data: &PartitionData<'_>) -> (Vec<(i64, String)>, i64) {
+pub(in crate::world) fn visible_records(data: &PartitionData<'_>) -> (Vec<(i64, String)>, i64) {
     let bytes = data.records.as_ref().map(|it| it.to_vec());
     let bytes = bytes
         .transpose()

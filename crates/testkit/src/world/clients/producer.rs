@@ -81,6 +81,10 @@ impl Batch {
         sequence: Option<Sequence>,
         transactional_id: Option<&str>,
     ) -> Result<i64, ErrorCode> {
+        // A tiered run needs many segments rather than many records, which take most of its time.
+        if client.world().tiering.is_some() {
+            client.pause(300).await;
+        }
         let leader = client.leader(TOPIC, self.index).await;
         let mut builder = BatchBuilder::new();
         if let Some(Sequence { id, epoch, next }) = sequence {

@@ -54,6 +54,11 @@ impl Deliveries {
         );
     }
 
+    /// Whether a member has received a record.
+    pub(in crate::world) fn has(&self, index: i32, offset: i64) -> bool {
+        self.delivered.contains(&(index, offset))
+    }
+
     /// Checks that the group has received each committed record of a replica from `start` on. Earlier ones were deleted,
     /// even if a power cut has brought them back.
     pub(in crate::world) fn check(&self, index: i32, replica: &Replica, start: i64) {
@@ -215,6 +220,12 @@ impl Member<'_> {
             .collect();
         let response = self.client.call(broker, 1, &request).await?;
         let response = response.read(ShareFetchResponse::decode);
+        for it in response.responses.iter().flat_map(|it| &it.partitions) {
+            let (name, code) = (partition(it.partition_index), it.error_code);
+            let ranges = it.acquired_records.iter();
+            let ranges: Vec<_> = ranges.map(|it| it.first_offset..=it.last_offset).collect();
+            tracing::debug!("The share group acquires {ranges:?} of {name}, with {code}");
+        }
         check(response.error_code)?;
         // The session also has the partitions of earlier fetches.
         let partitions = response.responses.iter().flat_map(|it| &it.partitions);

@@ -55,12 +55,12 @@ pub(in crate::world) async fn administer(client: &Client, replication_factor: us
     }
 }
 
-pub(super) fn random_partition(client: &Client) -> i32 {
+pub(in crate::world) fn random_partition(client: &Client) -> i32 {
     client.below(PARTITIONS.saturate()).saturate()
 }
 
 /// Reassigns a random partition to two or three random brokers.
-pub(super) async fn reassign(client: &Client) {
+pub(in crate::world) async fn reassign(client: &Client) {
     let mut brokers = client.shuffled(client.assignable_brokers());
     brokers.truncate(if client.one_in(2) { 2 } else { 3 });
     let change = Move::new(

@@ -1,0 +1,105 @@
+//! Brokers that have not loaded the catalogue, and replicas that move.
+
+use ottla_tiering::SegmentState;
+
+use super::{A_WHILE, CATALOGUE_BROKER, OK, Operation, Script, T, check_retriable, size_of};
+use crate::world::requests;
+
+/// A cluster in which broker 1 leads, and cannot load the catalogue until [`CATALOGUE_BROKER`] starts again.
+fn with_unloaded_leader() -> Script {
+    let mut script = Script::with_remote_records(&[]);
+    script.stop(1);
+    script.stop(CATALOGUE_BROKER);
+    script.start_and_wait(1);
+    script.elect(T, 1);
+    assert!(!script.status(1).is_catalogue_loaded);
+    script
+}
+
+/// KAFKA-15181: reads were answered from metadata that was not fully loaded.
+#[test]
+fn remote_reads_get_retriable_errors_until_the_catalogue_is_loaded() {
+    let mut script = with_unloaded_leader();
+    check_retriable(script.fetch(T, 0).error_code);
+    // A search by time, the largest timestamp, and the last uploaded offset.
+    for timestamp in [0, -3, -5] {
+        check_retriable(script.list_offset(T, timestamp).unwrap_err());
+    }
+    let local = script.fetch(T, 8);
+    assert!(local.error_code == OK && size_of(&local) > 0, "{local:?}");
+
+    script.start_and_wait(CATALOGUE_BROKER);
+    script.check_readable_from(T, 0);
+    assert_eq!(script.list_offset(T, 0), Ok(0));
+}
+
+/// KAFKA-15260: uploads and retention ran on metadata that was not fully loaded.
+#[test]
+fn a_leader_uploads_and_deletes_nothing_until_the_catalogue_is_loaded() {
+    let mut script = with_unloaded_leader();
+    script.write(T, 4);
+    script.run_for(A_WHILE);
+    assert_eq!(script.starts(1, T), Some((0, 8)));
+    assert_eq!(script.called_for(Operation::Copy), [0, 2, 4, 6]);
+
+    script.start_and_wait(CATALOGUE_BROKER);
+    script.wait_for_local_start(T, 12);
+    assert_eq!(script.called_for(Operation::Copy), [0, 2, 4, 6, 8, 10]);
+    assert_eq!(script.called_for(Operation::Delete), [0; 0]);
+    script.check_readable_from(T, 0);
+}
+
+/// KAFKA-16105: a broker that got a replica again lacked the metadata from the time without it.
+#[test]
+fn a_replica_that_returns_to_a_broker_knows_all_uploads() {
+    let mut script = Script::with_remote_records(&[]);
+    for (replica, local_start) in [(3, 12), (1, 16)] {
+        script.reassign(T, &[replica]);
+        script.until("the replica has moved", |it| it.isr(T) == [replica]);
+        script.write(T, 4);
+        script.wait_for_local_start(T, local_start);
+        script.check_readable_from(T, 0);
+    }
+    assert_eq!(
+        script.called_for(Operation::Copy),
+        [0, 2, 4, 6, 8, 10, 12, 14]
+    );
+    assert!(script.segments(T, SegmentState::DeleteStarted).is_empty());
+}
+
+/// KAFKA-16711: after a move between log directories, the highest remote offset was lost and local retention stopped.
+#[test]
+fn tiering_goes_on_after_a_move_between_log_directories() {
+    let mut script = Script::with_remote_records(&[]);
+    for id in [1, 2] {
+        let is_in = |it: &Script, path| it.replica(id, T).unwrap().log().dir().starts_with(path);
+        let target = if is_in(&script, "/a") { "/b" } else { "/a" };
+        script.change(id, &requests::move_replica(T, 0, target));
+        script.until("the replica has moved", |it| is_in(it, target));
+        assert_eq!(script.starts(id, T), Some((0, 8)));
+    }
+    script.check_readable_from(T, 0);
+    script.write(T, 4);
+    script.wait_for_local_start(T, 12);
+    assert_eq!(script.called_for(Operation::Copy), [0, 2, 4, 6, 8, 10]);
+
+    script.kill(2);
+    script.start_and_wait(2);
+    script.elect(T, 2);
+    script.check_readable_from(T, 0);
+}
+
+#[test]
+fn a_new_follower_can_start_after_the_uploaded_segments() {
+    for (skips_uploaded, local_start) in [("false", 0), ("true", 8)] {
+        let mut script =
+            Script::new(&[("follower.fetch.last.tiered.offset.enable", skips_uploaded)]);
+        script.create(T, &[1], &[]);
+        script.write(T, 9);
+        script.until("all is uploaded", |it| it.uploaded(T) == [0, 2, 4, 6]);
+        script.reassign(T, &[2]);
+        script.until("the replica has moved", |it| it.isr(T) == [2]);
+        assert_eq!(script.starts(2, T), Some((0, local_start)));
+        script.check_readable_from(T, 0);
+    }
+}
