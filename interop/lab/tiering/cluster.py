@@ -178,6 +178,13 @@ class Cluster:
 
         wait(lambda: all(map(is_arranged, range(len(layout)))), f"{topic} has the in-sync replicas {layout}")
 
+    def audit(self, id: int) -> None:
+        """Has Ottla verify all remote segments, with the settings of a node."""
+        if self.ottla:
+            options = ["--verify-data", "--server-config", str(self.properties(id)), "--bootstrap-server", self.bootstrap]
+            with (self.home / "audit.txt").open("ab") as report:
+                process.run([self.ottla, "tiering", "audit", *options], PATIENCE_S, stdout=report)
+
     def wait_in_sync(self) -> None:
         """Waits until each running node reports that all are unfenced, and in the ISR of each of their partitions."""
 

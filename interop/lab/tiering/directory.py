@@ -29,7 +29,7 @@ class Directory:
     def __init__(self, cache: Path, home: Path, is_transformed: bool) -> None:
         """With `is_transformed`, segments are compressed and encrypted."""
         self.root, self.is_transformed = home / "bucket", is_transformed
-        self.root.mkdir(parents=True)
+        (self.root / PREFIX).mkdir(parents=True)
         self.url = (self.root / PREFIX).as_uri()
         plugin = [f"storage.backend.class={PLUGIN}.storage.filesystem.FileSystemStorage", f"storage.root={self.root}", f"key.prefix={PREFIX}",
                   "chunk.size=10000", "custom.metadata.fields.include=REMOTE_SIZE"]

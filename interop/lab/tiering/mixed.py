@@ -57,6 +57,7 @@ def replace(apache: Apache, ottla: Path | None, work: Path) -> str:
         for reading in readings:
             load.check(reading, is_whole=False)
         load.wait_until_remote()
+        cluster.audit(1)
         load.check_uploads_stay()
         return f"the history was complete after each of {len(readings)} replacements; at the end {load.check(load.read())}"
 

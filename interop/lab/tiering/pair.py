@@ -51,6 +51,7 @@ class Pair:
             self._cluster.arrange(load.topic, layout)
             load.wait_until_remote()
             result = load.check(load.read())
+        self._cluster.audit(OURS)
         load.check_uploads_stay()
         segments = [self._bucket.segments(load.topic, index) for index in PARTITIONS]
         for some in segments:

@@ -77,6 +77,7 @@ class Trial:
             load.wait_for_progress()
         for reading in self._readings:
             load.check(reading, is_whole=False)
+        self._cluster.audit(1)
         load.check_uploads_stay()
         return f"after {len(faults)} faults, {load.check(load.read())}; {load.aborted()} aborted records were skipped"
 
