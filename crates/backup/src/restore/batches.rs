@@ -1,0 +1,255 @@
+//! Reads the stored batches, and prepares them for the target.
+
+use std::{ops::Range, sync::Arc};
+
+use bytes::{Bytes, BytesMut};
+use ottla_records::{
+    AnyBatch, BatchBuilder, BatchError, Decompressor, HEADER_LEN, LeaderEpoch, Offset,
+    ProducerEpoch, ProducerId, TimestampType, any_batches, control::EndTxnMarker, recompute_crc,
+    stamp,
+};
+use ottla_tiering::{RemoteSegment, SegmentStore as _, StoreError};
+
+use super::{Source, origin::Origin};
+use crate::{
+    archive::{Archive, corrupt},
+    state::Chunk,
+};
+
+/// The bit that is set in restored producer ids. No controller assigns such ids, so none collides with a new producer.
+pub(super) const RESTORED_PRODUCER: i64 = 1 << 62;
+const PRODUCER_ID_AT: usize = 43;
+const READ_BYTES: u64 = 4 << 20;
+
+#[derive(Clone, Debug)]
+pub(super) enum Object {
+    Segment(Arc<RemoteSegment>),
+    Chunk(Arc<Archive>, Chunk),
+}
+
+/// A range of offsets, and the object that has its batches.
+#[derive(Clone, Debug)]
+pub(super) struct Piece {
+    pub(super) object: Object,
+    pub(super) offsets: Range<i64>,
+}
+
+impl Piece {
+    pub(super) fn size(&self) -> u64 {
+        match &self.object {
+            Object::Segment(segment) => segment.size,
+            Object::Chunk(_, chunk) => chunk.size,
+        }
+    }
+
+    pub(super) fn name(&self) -> String {
+        match &self.object {
+            Object::Segment(segment) => format!("segment {}", segment.id),
+            Object::Chunk(_, chunk) => format!("chunk {}", chunk.name),
+        }
+    }
+}
+
+/// Returns the batches of an object in blocks, after it has checked their checksums and offsets.
+pub(super) struct BlockReader<'a> {
+    source: &'a Source,
+    piece: &'a Piece,
+    position: u64,
+    /// The start of a batch that the last read has cut.
+    rest: BytesMut,
+    last_offset: i64,
+}
+
+impl<'a> BlockReader<'a> {
+    pub(super) fn new(source: &'a Source, piece: &'a Piece) -> Self {
+        Self {
+            source,
+            piece,
+            position: 0,
+            rest: BytesMut::new(),
+            last_offset: -1,
+        }
+    }
+
+    /// The next whole batches; `None` at the end of the piece. A failed read can be repeated.
+    pub(super) async fn next(&mut self) -> Result<Option<Bytes>, StoreError> {
+        if self.last_offset >= self.piece.offsets.end - 1 {
+            return Ok(None);
+        }
+        if self.position >= self.piece.size() {
+            return match self.rest.len() {
+                0 => Ok(None),
+                _ => Err(corrupt("it ends within a batch")),
+            };
+        }
+        let (read, end) = match &self.piece.object {
+            Object::Segment(segment) => {
+                let range = self.position..segment.size.min(self.position + READ_BYTES);
+                let read = self.source.segments.read(segment, range, &[]).await?;
+                (read, segment.next_offset().0)
+            }
+            Object::Chunk(archive, chunk) => (archive.chunk(chunk).await?, chunk.end),
+        };
+        self.position += read.len() as u64;
+        self.rest.extend_from_slice(&read);
+        let mut length = 0;
+        for batch in any_batches(&self.rest) {
+            let batch = batch.map_err(corrupt)?;
+            batch.check_crc().map_err(corrupt)?;
+            // The checksum does not cover the offset.
+            let last = batch.header().last_offset().0;
+            let first = match batch {
+                AnyBatch::V2(batch) => batch.base_offset().0,
+                AnyBatch::Legacy(_) => last,
+            };
+            if first <= self.last_offset || last < first || last >= end {
+                return Err(corrupt(format_args!("the offset {first} is out of order")));
+            }
+            self.last_offset = last;
+            length += batch.bytes().len();
+        }
+        Ok(Some(self.rest.split_to(length).freeze()))
+    }
+}
+
+/// The part of `batch` within `offsets`, in the current format and with a restored producer id; `None` if there is none.
+pub(super) fn prepare(
+    batch: &AnyBatch<'_>,
+    offsets: &Range<i64>,
+    decompressor: &mut Decompressor,
+) -> Result<Option<Vec<u8>>, StoreError> {
+    let base = batch.base_offset(decompressor).map_err(corrupt)?.0;
+    let next = batch.header().last_offset().next().0;
+    let kept = base.max(offsets.start)..next.min(offsets.end);
+    let mut bytes = match batch {
+        _ if kept.is_empty() => return Ok(None),
+        AnyBatch::V2(_) if kept == (base..next) => batch.bytes().to_vec(),
+        _ => rebuild(batch, kept, decompressor)?,
+    };
+    if let AnyBatch::V2(batch) = batch
+        && batch.has_producer_id()
+        && let Some((header, payload)) = bytes.split_first_chunk_mut::<HEADER_LEN>()
+    {
+        let id = batch.producer_id().0 | RESTORED_PRODUCER;
+        header[PRODUCER_ID_AT..][..8].copy_from_slice(&id.to_be_bytes());
+        recompute_crc(header, payload);
+    }
+    Ok(Some(bytes))
+}
+
+fn rebuild(
+    batch: &AnyBatch<'_>,
+    kept: Range<i64>,
+    decompressor: &mut Decompressor,
+) -> Result<Vec<u8>, StoreError> {
+    let header = batch.header();
+    let mut builder = BatchBuilder::new()
+        .base_offset(Offset(kept.start))
+        .compression(header.compression().map_err(corrupt)?);
+    if header.timestamp_type() == Some(TimestampType::LogAppendTime) {
+        builder = builder.log_append_time(header.max_timestamp());
+    }
+    if let AnyBatch::V2(batch) = batch {
+        let (id, epoch) = (batch.producer_id(), batch.producer_epoch());
+        builder = builder.producer(id, epoch, batch.base_sequence());
+        if batch.is_transactional() {
+            builder = builder.transactional();
+        }
+        if batch.is_control() {
+            builder = builder.control();
+        }
+    }
+    for record in batch.records(decompressor).map_err(corrupt)? {
+        let record = record.map_err(corrupt)?;
+        if kept.contains(&record.offset.0) {
+            builder.append_view(&record);
+        }
+    }
+    builder.keep_last_offset(Offset(kept.end - 1));
+    builder.build().map_err(corrupt)
+}
+
+/// The offset and timestamp of each record, and whether it is a transaction marker.
+pub(super) fn visit_times(
+    block: &[u8],
+    decompressor: &mut Decompressor,
+    mut visit: impl FnMut(i64, i64, bool),
+) -> Result<(), BatchError> {
+    for batch in any_batches(block) {
+        let batch = batch?;
+        let is_marker = matches!(batch, AnyBatch::V2(it) if it.is_control());
+        for record in batch.records(decompressor)? {
+            let record = record?;
+            visit(record.offset.0, record.timestamp, is_marker);
+        }
+    }
+    Ok(())
+}
+
+/// A batch without records, after which the log ends at `end`.
+pub(super) fn filler(end: i64) -> Result<Vec<u8>, StoreError> {
+    let last = Offset(end - 1);
+    let mut builder = BatchBuilder::new().base_offset(last);
+    builder.keep_last_offset(last);
+    builder.build().map_err(corrupt)
+}
+
+pub(super) fn abort_marker(
+    (id, epoch): (i64, i16),
+    offset: i64,
+    timestamp: i64,
+) -> Result<Vec<u8>, StoreError> {
+    let marker = EndTxnMarker {
+        committed: false,
+        coordinator_epoch: 0,
+    };
+    let batch = marker.batch(ProducerId(id), ProducerEpoch(epoch), timestamp);
+    let mut batch = batch.map_err(corrupt)?;
+    if let Some(header) = batch.first_chunk_mut() {
+        stamp(header, Offset(offset), LeaderEpoch::NONE);
+    }
+    Ok(batch)
+}
+
+pub(crate) fn fuzz(bytes: &[u8]) {
+    if let Some(origin) = str::from_utf8(bytes).ok().and_then(Origin::parse) {
+        assert_eq!(Origin::parse(&origin.to_string()), Some(origin));
+    }
+    for batch in any_batches(bytes).flatten() {
+        drop(prepare(&batch, &(1..3), &mut Decompressor::new()));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_records::{BatchView, Compression, RecordDraft, WallMs};
+
+    use super::*;
+
+    #[test]
+    fn a_cut_batch_keeps_its_offsets_and_its_transaction_and_gets_a_restored_producer() {
+        let mut builder = BatchBuilder::new()
+            .base_offset(Offset(10))
+            .compression(Compression::Lz4)
+            .producer(ProducerId(7), ProducerEpoch(2), 0)
+            .transactional();
+        for time in 100..104 {
+            builder.append(&RecordDraft::new(WallMs(time), None, Some(b"v")));
+        }
+        let bytes = builder.build().unwrap();
+        let (batch, _) = AnyBatch::parse(&bytes).unwrap();
+        let decompressor = &mut Decompressor::new();
+        assert_eq!(prepare(&batch, &(14..20), decompressor).unwrap(), None);
+        for (offsets, expected) in [(0..20, 10..14), (11..13, 11..13)] {
+            let prepared = prepare(&batch, &offsets, decompressor).unwrap().unwrap();
+            let (view, _) = BatchView::parse(&prepared).unwrap();
+            view.check_crc().unwrap();
+            assert!(view.is_transactional());
+            assert_eq!(view.producer_id().0, RESTORED_PRODUCER + 7);
+            let mut found = Vec::new();
+            let visit = |offset, time, _| found.push((offset, time));
+            visit_times(&prepared, decompressor, visit).unwrap();
+            assert_eq!(found, Vec::from_iter(expected.map(|it| (it, it + 90))));
+        }
+    }
+}

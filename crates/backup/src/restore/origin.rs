@@ -1,0 +1,176 @@
+//! [`Origin`]: the value of `ottla.restore.source`, and the other settings of a restored topic.
+
+use std::{collections::BTreeMap, fmt};
+
+use ottla_types::{TopicId, Uuid};
+
+use crate::state::Settings;
+
+pub(super) const SOURCE: &str = "ottla.restore.source";
+pub(super) const IN_PROGRESS: &str = "ottla.restore.in.progress";
+pub(super) const TIERED: &str = "remote.storage.enable";
+
+/// Settings that name the brokers of the lost cluster, or an earlier restore.
+const DROPPED: [&str; 4] = [
+    "follower.replication.throttled.replicas",
+    "leader.replication.throttled.replicas",
+    IN_PROGRESS,
+    SOURCE,
+];
+/// The local retention of a topic whose settings are unknown, while its retention is off.
+const LOCAL_RETENTION_MS: &str = "3600000";
+
+type Map = BTreeMap<String, String>;
+
+/// The source of a restored topic. The text is words of the form `key=value`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Origin {
+    pub(super) topic: TopicId,
+    pub(super) until: Option<i64>,
+    /// The value of `--backup` that selects the states that were used.
+    pub(super) backup: Option<String>,
+    /// The time of the last upload that was used. A source that is still running adds later ones.
+    pub(super) last_upload: i64,
+    /// A hash of the objects and offsets of all partitions.
+    pub(super) digest: String,
+    pub(super) skipped_segments: Vec<Uuid>,
+    /// The settings that take effect when retention is enabled. `None` stands for the cluster's default.
+    pub(super) deferred: BTreeMap<String, Option<String>>,
+}
+
+impl Origin {
+    /// `None` if the text is not that of this version.
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        let mut origin = Self::default();
+        for word in text.strip_prefix("version=1 ")?.split(' ') {
+            match word.split_once('=')? {
+                ("topic", id) => origin.topic = id.parse().ok()?,
+                ("until", time) => origin.until = Some(time.parse().ok()?),
+                ("backup", name) => origin.backup = Some(name.to_owned()),
+                ("upload", time) => origin.last_upload = time.parse().ok()?,
+                ("digest", digest) => digest.clone_into(&mut origin.digest),
+                ("skip", id) => origin.skipped_segments.push(id.parse().ok()?),
+                (key, value) => {
+                    let value = (!value.is_empty()).then(|| value.to_owned());
+                    origin.deferred.insert(key.to_owned(), value);
+                }
+            }
+        }
+        Some(origin)
+    }
+}
+
+impl fmt::Display for Origin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (topic, upload, digest) = (self.topic, self.last_upload, &self.digest);
+        write!(f, "version=1 topic={topic} upload={upload} digest={digest}")?;
+        if let Some(until) = self.until {
+            write!(f, " until={until}")?;
+        }
+        if let Some(backup) = &self.backup {
+            write!(f, " backup={backup}")?;
+        }
+        for id in &self.skipped_segments {
+            write!(f, " skip={id}")?;
+        }
+        for (key, value) in &self.deferred {
+            write!(f, " {key}={}", value.as_deref().unwrap_or_default())?;
+        }
+        Ok(())
+    }
+}
+
+/// The settings that a topic is to have in the end: its own, and the inherited ones for which the target has other `defaults`.
+pub(super) fn final_settings(original: &Settings, defaults: &Map) -> Map {
+    let inherited = original.inherited.iter();
+    let differing = inherited.filter(|(key, value)| defaults.get(*key) != Some(value));
+    let all = differing.chain(&original.own);
+    let mut settings = Map::from_iter(all.map(|(key, value)| (key.clone(), value.clone())));
+    // The source was restored itself, and its retention was still off.
+    let earlier = settings.get(SOURCE).and_then(|it| Origin::parse(it));
+    for (key, value) in earlier.into_iter().flat_map(|it| it.deferred) {
+        match value {
+            Some(value) => settings.insert(key, value),
+            None => settings.remove(&key),
+        };
+    }
+    settings.retain(|key, _| !DROPPED.contains(&key.as_str()));
+    settings
+}
+
+/// Turns retention off in `settings`, and returns the values that it has replaced. A tiered topic keeps its local retention
+/// and uploads at once, since its disks would fill otherwise.
+pub(super) fn hold_retention(
+    settings: &mut Map,
+    defaults: &Map,
+    is_known: bool,
+) -> BTreeMap<String, Option<String>> {
+    let value = |key: &str| Some(settings.get(key).or_else(|| defaults.get(key))?.trim());
+    let mut held = vec![("retention.ms", "-1"), ("retention.bytes", "-1")];
+    if value(TIERED).is_some_and(|it| it.eq_ignore_ascii_case("true")) {
+        let local = |key, total| match value(key) {
+            Some("-2") | None => value(total).unwrap_or("-1"),
+            Some(local) => local,
+        };
+        let local_ms = if is_known || settings.contains_key("local.retention.ms") {
+            local("local.retention.ms", "retention.ms")
+        } else {
+            LOCAL_RETENTION_MS
+        };
+        held.push(("local.retention.ms", local_ms));
+        let local_bytes = local("local.retention.bytes", "retention.bytes");
+        held.push(("local.retention.bytes", local_bytes));
+        for (key, at_once) in [
+            ("remote.log.copy.disable", "false"),
+            ("remote.copy.lag.ms", "0"),
+        ] {
+            if value(key).is_some_and(|it| it != at_once) {
+                held.push((key, at_once));
+            }
+        }
+    }
+    let held = Vec::from_iter(held.iter().map(|it| (it.0.to_owned(), it.1.to_owned())));
+    let replaced = held.into_iter().map(|(key, value)| {
+        let before = settings.insert(key.clone(), value);
+        (key, before.map(|it| it.trim().to_owned()))
+    });
+    replaced.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{id, map};
+
+    #[test]
+    fn a_topic_keeps_its_retention_through_two_restores_and_other_defaults() {
+        let defaults = map(&[("retention.ms", "7"), ("cleanup.policy", "delete")]);
+        let original = Settings {
+            own: map(&[(TIERED, "true"), (DROPPED[0], "0:1")]),
+            inherited: map(&[("retention.ms", "30"), ("cleanup.policy", "delete")]),
+        };
+        let wanted = final_settings(&original, &defaults);
+        assert_eq!(wanted, map(&[(TIERED, "true"), ("retention.ms", "30")]));
+
+        let mut held = wanted.clone();
+        let origin = Origin {
+            topic: id(1),
+            until: Some(5),
+            backup: Some("c/i/1".to_owned()),
+            skipped_segments: vec![id(2)],
+            deferred: hold_retention(&mut held, &defaults, true),
+            ..Origin::default()
+        };
+        assert_eq!(held["retention.ms"], "-1");
+        assert_eq!(held["local.retention.ms"], "30");
+        assert_eq!(Origin::parse(&origin.to_string()).as_ref(), Some(&origin));
+        assert_eq!(Origin::parse("version=2 topic=x"), None);
+
+        held.insert(SOURCE.to_owned(), origin.to_string());
+        let restored = Settings {
+            own: held,
+            inherited: Map::new(),
+        };
+        assert_eq!(final_settings(&restored, &defaults), wanted);
+    }
+}

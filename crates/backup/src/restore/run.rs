@@ -1,0 +1,280 @@
+//! Carries a [`Plan`] out.
+
+use std::{collections::BTreeMap, ops::Range, time::Duration};
+
+use bytes::Bytes;
+use futures_util::{StreamExt as _, stream};
+use ottla_client::{Admin, AlterConfig, ConfigResource, TopicPartition};
+use ottla_records::{Decompressor, any_batches};
+use ottla_tiering::StoreError;
+
+use super::{
+    Plan, access,
+    batches::{BlockReader, Object, Piece, prepare},
+    origin::IN_PROGRESS,
+    partition::PartitionPlan,
+    plan::TopicPlan,
+    writer::{self, Writer},
+};
+use crate::{
+    Context, Error,
+    archive::{corrupt, is_lasting},
+};
+
+const CONCURRENT_PARTITIONS: usize = 8;
+const READ_ATTEMPTS: u32 = 4;
+
+/// The progress of a run.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub enum Event<'a> {
+    /// This many more bytes of [`Plan::size`] are done.
+    Copied(u64),
+    /// The partition waits until the cluster has uploaded more of it.
+    Waiting(&'a TopicPartition),
+    /// The partition has all its records.
+    Finished(&'a TopicPartition),
+}
+
+/// The result of a run. `Display` shows it to the user.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Summary {
+    /// The topics that are restored and accept producers.
+    pub topics: Vec<String>,
+    /// The failures. Their topics stay closed to producers until another run finishes them.
+    pub failures: Vec<Error>,
+    /// The number of transactions that got an abort marker in a partition.
+    pub aborted_transactions: u64,
+    /// The number of ACLs that were created.
+    pub acls: usize,
+    /// The number of users, clients and addresses whose quotas were set.
+    pub quotas: usize,
+    /// The number of groups whose offsets were set.
+    pub groups: usize,
+    /// The plan's sentence about missing records.
+    pub(super) loss: String,
+}
+
+/// The copy of one partition.
+struct PartitionCopy<'a> {
+    plan: &'a Plan,
+    topic: &'a TopicPlan,
+    name: &'a TopicPartition,
+    writer: Writer<'a>,
+    report: &'a dyn Fn(Event<'_>),
+}
+
+impl Plan {
+    /// Restores into the cluster of `admin`. A topic that fails does not stop the others.
+    ///
+    /// # Errors
+    /// When the plan has obstacles, or the ACLs or a topic cannot be created. No records are written then.
+    pub async fn run(&self, admin: &Admin, report: &dyn Fn(Event<'_>)) -> Result<Summary, Error> {
+        if self.has_obstacles() {
+            return Err(Error(
+                "The plan has obstacles. Nothing was changed.".to_owned(),
+            ));
+        }
+        if self.needs_super_user {
+            access::require_super_user(admin).await?;
+        }
+        // Brokers apply metadata in order, so none has a topic without its ACLs.
+        access::create_acls(admin, &self.acls).await?;
+        for topic in &self.topics {
+            create(admin, topic).await?;
+        }
+        let mut summary = Summary {
+            acls: self.acls.len(),
+            loss: self.loss(),
+            ..Summary::default()
+        };
+        let mut logs = self.copy_all(admin, report, &mut summary).await;
+        let mut failed_groups = Vec::new();
+        for group in &self.groups {
+            match group.commit(admin, &logs).await {
+                Ok(count) => summary.groups += usize::from(count > 0),
+                Err(error) => {
+                    summary.failures.push(error);
+                    failed_groups.push(group);
+                }
+            }
+        }
+        // The next run sets offsets only in unfinished topics.
+        logs.retain(|of, _| failed_groups.iter().all(|it| !it.offsets.contains_key(of)));
+        for topic in &self.topics {
+            let mut names = topic.partition_names();
+            if names.all(|(name, _)| logs.contains_key(&name)) {
+                let change = [AlterConfig::delete(IN_PROGRESS)];
+                match alter(admin, &topic.name, &change).await {
+                    Ok(()) => summary.topics.push(topic.name.clone()),
+                    Err(error) => summary.failures.push(error),
+                }
+            }
+        }
+        // Quotas come last, since they might throttle the restore.
+        for quota in &self.quotas {
+            match access::set_quota(admin, quota).await {
+                Ok(()) => summary.quotas += 1,
+                Err(error) => summary.failures.push(error),
+            }
+        }
+        Ok(summary)
+    }
+
+    /// Returns the start and the end of each log that is complete.
+    async fn copy_all(
+        &self,
+        admin: &Admin,
+        report: &dyn Fn(Event<'_>),
+        summary: &mut Summary,
+    ) -> BTreeMap<TopicPartition, Range<i64>> {
+        let mut work = Vec::new();
+        for topic in &self.topics {
+            work.extend(
+                topic
+                    .partition_names()
+                    .map(|(name, plan)| (topic, name, plan)),
+            );
+        }
+        // Chunks come first, since a source that is still running prunes them.
+        work.sort_by_key(|it| {
+            it.2.pieces
+                .iter()
+                .any(|it| matches!(it.object, Object::Segment(_)))
+        });
+        let client = &writer::client(admin);
+        let copies = stream::iter(&work).map(async |(topic, name, partition)| {
+            let copy = async {
+                let writer = Writer::open(client, name.clone()).await?;
+                let copy = PartitionCopy {
+                    plan: self,
+                    topic,
+                    name,
+                    writer,
+                    report,
+                };
+                copy.run(partition).await
+            };
+            (name, Box::pin(copy).await)
+        });
+        let (mut copies, mut logs) = (
+            copies.buffer_unordered(CONCURRENT_PARTITIONS),
+            BTreeMap::new(),
+        );
+        while let Some((name, result)) = copies.next().await {
+            match result {
+                Ok((log, aborted)) => {
+                    report(Event::Finished(name));
+                    summary.aborted_transactions += aborted;
+                    logs.insert(name.clone(), log);
+                }
+                Err(error) => summary.failures.push(Error(format!("{name}: {error}"))),
+            }
+        }
+        logs
+    }
+}
+
+impl TopicPlan {
+    fn partition_names(&self) -> impl Iterator<Item = (TopicPartition, &PartitionPlan)> {
+        let partitions = (0..).zip(&self.partitions);
+        partitions.map(|(index, plan)| (TopicPartition::new(&*self.name, index), plan))
+    }
+}
+
+async fn create(admin: &Admin, topic: &TopicPlan) -> Result<(), Error> {
+    if topic.is_resumed {
+        let settings = topic.settings.iter();
+        let changes = Vec::from_iter(settings.map(|(key, value)| AlterConfig::set(key, value)));
+        return alter(admin, &topic.name, &changes).await;
+    }
+    let created = admin.create_topics(&[topic.new_topic()]).await;
+    let created = created.and_then(|all| all.into_iter().try_for_each(|it| it.result));
+    created.context(format_args!("create the topic {}", topic.name))
+}
+
+pub(super) async fn alter(
+    admin: &Admin,
+    topic: &str,
+    changes: &[AlterConfig],
+) -> Result<(), Error> {
+    let altered = admin
+        .alter_configs(&ConfigResource::topic(topic), changes)
+        .await;
+    altered.context(format_args!("change the settings of {topic}"))
+}
+
+impl PartitionCopy<'_> {
+    /// Returns the start and the end of the log, and the number of transactions that were aborted.
+    async fn run(mut self, partition: &PartitionPlan) -> Result<(Range<i64>, u64), Error> {
+        let (mut aborted, mut previous_end) = (0, partition.offsets.start);
+        for piece in &partition.pieces {
+            let start = piece.offsets.start;
+            // The gap may have had the marker of a transaction. The producer's next marker must not commit it.
+            if previous_end < start && self.writer.end() <= start {
+                aborted += self.writer.abort_open(start).await?;
+            }
+            previous_end = piece.offsets.end;
+            let done = self.copy(piece).await?;
+            (self.report)(Event::Copied(piece.size().saturating_sub(done)));
+        }
+        aborted += self.writer.abort_open(i64::MAX).await?;
+        if partition.pieces.is_empty() {
+            self.writer.skip_to(partition.offsets.end).await?;
+        }
+        Ok((self.writer.bounds().await?, aborted))
+    }
+
+    /// Returns the number of bytes that it has reported.
+    async fn copy(&mut self, piece: &Piece) -> Result<u64, Error> {
+        if piece.offsets.end <= self.writer.end() {
+            return Ok(0);
+        }
+        let unreadable = |error| unreadable(piece, &error);
+        let mut reader = BlockReader::new(&self.plan.source, piece);
+        let (mut decompressor, mut done) = (Decompressor::new(), 0);
+        while let Some(block) = next_block(&mut reader).await.map_err(unreadable)? {
+            for batch in any_batches(&block) {
+                let batch = batch.map_err(corrupt);
+                let prepared = batch.and_then(|it| prepare(&it, &piece.offsets, &mut decompressor));
+                if let Some(batch) = prepared.map_err(unreadable)? {
+                    let batch = self.plan.unfinished.revoke(batch).map_err(unreadable)?;
+                    self.writer.add(&batch).await?;
+                }
+            }
+            done += block.len() as u64;
+            (self.report)(Event::Copied(block.len() as u64));
+            if let Some(segment_bytes) = self.topic.tiered_segment_bytes {
+                let on_wait = || (self.report)(Event::Waiting(self.name));
+                self.writer.wait_for_uploads(segment_bytes, on_wait).await?;
+            }
+        }
+        Ok(done)
+    }
+}
+
+async fn next_block(reader: &mut BlockReader<'_>) -> Result<Option<Bytes>, StoreError> {
+    for attempt in 1..READ_ATTEMPTS {
+        match reader.next().await {
+            Err(error) if !is_lasting(&error) => {
+                tokio::time::sleep(Duration::from_secs(attempt.into())).await;
+            }
+            result => return result,
+        }
+    }
+    reader.next().await
+}
+
+fn unreadable(piece: &Piece, error: &StoreError) -> Error {
+    let remedy = match &piece.object {
+        Object::Segment(segment) if is_lasting(error) => {
+            format!(" To continue without it, add --skip-segment={}", segment.id)
+        }
+        _ => String::new(),
+    };
+    Error(format!(
+        "Cannot read the {}: {error}.{remedy}",
+        piece.name()
+    ))
+}

@@ -1,0 +1,88 @@
+//! [`Target`]: the cluster into which topics are restored, as it is before the restore.
+
+use std::collections::BTreeMap;
+
+use ottla_client::{Admin, ClientError, ConfigResource, ErrorCode, NewTopic};
+use ottla_tiering::METADATA_TOPIC;
+use ottla_types::TopicId;
+
+use super::origin::{IN_PROGRESS, Origin, SOURCE, TIERED};
+use crate::{BackupId, Context, Error};
+
+/// The name with which the cluster is asked about new topics. No topic is created.
+pub(super) const PROBE: &str = "ottla-restore-probe";
+
+#[derive(Debug, Default)]
+pub(super) struct Target {
+    pub(super) backup_id: Option<BackupId>,
+    pub(super) topics: BTreeMap<String, ExistingTopic>,
+    /// The settings of a new topic.
+    pub(super) defaults: BTreeMap<String, String>,
+    pub(super) has_tiering: bool,
+}
+
+#[derive(Debug)]
+pub(super) struct ExistingTopic {
+    pub(super) id: TopicId,
+    pub(super) origin: Option<Origin>,
+    pub(super) is_in_progress: bool,
+}
+
+impl Target {
+    pub(super) async fn read(admin: &Admin) -> Result<Self, Error> {
+        let probe = NewTopic::new(PROBE).partitions(1).replication_factor(1);
+        let with_flag = probe.clone().config(IN_PROGRESS, "true");
+        let validated = admin.validate_topic(&with_flag).await;
+        let validated = validated.context("create topics for a restore in this cluster")?;
+        let defaults = validated.map(|it| it.configs).unwrap_or_default();
+        let tiered = probe
+            .config(TIERED, "true")
+            .config("cleanup.policy", "delete");
+        let has_tiering = match admin.validate_topic(&tiered).await {
+            Err(error) if error.code() == Some(ErrorCode::INVALID_CONFIG) => false,
+            result => result.context("check the cluster").map(|_| true)?,
+        };
+        let metadata = admin.describe_all_partitions().await;
+        let metadata = metadata.context("list the topics")?;
+        let own = metadata.cluster_id.as_deref();
+        let own = own.zip(metadata.topics.get(METADATA_TOPIC));
+        let names = metadata.topics.keys();
+        let resources = Vec::from_iter(names.map(|it| ConfigResource::topic(&**it)));
+        let keys = [SOURCE, IN_PROGRESS];
+        let settings = admin.describe_config_keys(&resources, &keys).await;
+        let mut topics = BTreeMap::new();
+        for ((name, topic), entries) in metadata.topics.iter().zip(settings) {
+            let entries = match entries {
+                // The topic then counts as one that no restore has created.
+                Err(error) if is_hidden(&error) => Vec::new(),
+                result => result.context(format_args!("read the settings of {name}"))?,
+            };
+            let value = |key| entries.iter().find(|it| it.name == key)?.value.as_deref();
+            let existing = ExistingTopic {
+                id: topic.id,
+                origin: value(SOURCE).and_then(Origin::parse),
+                is_in_progress: value(IN_PROGRESS) == Some("true"),
+            };
+            topics.insert(name.to_string(), existing);
+        }
+        Ok(Self {
+            backup_id: own.map(|(cluster, topic)| BackupId::new(cluster, topic.id)),
+            topics,
+            defaults,
+            has_tiering,
+        })
+    }
+
+    /// The topics whose restore has not finished.
+    pub(super) fn interrupted(&self) -> impl Iterator<Item = (&str, &Origin)> {
+        let topics = self.topics.iter().filter(|it| it.1.is_in_progress);
+        topics.filter_map(|(name, topic)| Some((name.as_str(), topic.origin.as_ref()?)))
+    }
+}
+
+fn is_hidden(error: &ClientError) -> bool {
+    matches!(
+        error.code(),
+        Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+    )
+}

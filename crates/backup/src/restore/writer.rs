@@ -1,0 +1,322 @@
+//! [`Writer`]: appends stored batches to one partition of the target.
+//!
+//! Each request names the log end that it expects, and the leader refuses it at any other. So after a failure the writer asks
+//! where the log ends, and sends only the batches from there on.
+
+use std::{collections::VecDeque, ops::Range, sync::Arc, time::Duration};
+
+use ottla_client::{
+    Admin, ClientError, ErrorCode, Isolation, TopicPartition,
+    admin::OffsetQuery,
+    protocol::{
+        Records,
+        messages::{
+            ProduceRequest, ProduceResponse,
+            produce_request::{PartitionProduceData, TopicProduceData},
+        },
+    },
+};
+use ottla_records::{BatchHeader, batches};
+use ottla_types::{Saturate, TopicId};
+use tokio::time::{Instant, sleep};
+
+use super::batches::{abort_marker, filler};
+use crate::{Context, Error};
+
+/// The client id by which a leader knows the requests of a restore.
+const CLIENT_ID: &str = "__ottla_restore";
+/// The smallest `segment.bytes`, which a request should not exceed.
+const REQUEST_BYTES: usize = 1 << 20;
+const REPLICATION_TIMEOUT_MS: i32 = 20_000;
+const RETRY_TIME: Duration = Duration::from_secs(120);
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
+/// The bytes that may wait for their upload, in addition to the two segments that cannot be uploaded yet.
+const UPLOAD_BACKLOG_BYTES: u64 = 512 << 20;
+const UPLOAD_STALL_TIME: Duration = Duration::from_secs(900);
+const UPLOAD_PAUSE: Duration = Duration::from_secs(1);
+
+/// A client whose Produce requests are those of a restore.
+pub(super) fn client(admin: &Admin) -> Admin {
+    let mut connector = admin.cluster().connector().clone();
+    CLIENT_ID.clone_into(&mut connector.config.client_id);
+    Admin::new(connector)
+}
+
+/// Repeats `attempt` after errors that may pass, such as those of a topic that a broker does not know yet.
+pub(super) async fn retry<T>(
+    mut attempt: impl AsyncFnMut() -> Result<T, ClientError>,
+) -> Result<T, ClientError> {
+    let deadline = Instant::now() + RETRY_TIME;
+    loop {
+        match attempt().await {
+            Err(error) if may_pass(&error) && Instant::now() < deadline => sleep(RETRY_PAUSE).await,
+            result => return result,
+        }
+    }
+}
+
+fn may_pass(error: &ClientError) -> bool {
+    let is_other_end = error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE);
+    error.is_retriable() || matches!(error, ClientError::Timeout(_)) || is_other_end
+}
+
+/// The requests that are not known to be uploaded, each with the offset after it and its size.
+#[derive(Debug, Default)]
+struct Backlog(VecDeque<(i64, u64)>);
+
+impl Backlog {
+    fn forget_before(&mut self, uploaded_end: i64) {
+        self.0.retain(|it| it.0 > uploaded_end);
+    }
+
+    /// The bytes before `stable_end`. Those after it wait for the end of a transaction, which only more writes bring.
+    fn size_before(&self, stable_end: i64) -> u64 {
+        let stable = self.0.iter().filter(|it| it.0 <= stable_end);
+        stable.map(|it| it.1).sum()
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Writer<'a> {
+    client: &'a Admin,
+    partition: TopicPartition,
+    /// The leader and the topic's id.
+    leader: Option<(i32, TopicId)>,
+    /// The end of the target's log.
+    log_end: i64,
+    /// Batches that follow it, and the offset after them.
+    pending: Vec<u8>,
+    pending_end: i64,
+    backlog: Backlog,
+}
+
+impl<'a> Writer<'a> {
+    pub(super) async fn open(client: &'a Admin, partition: TopicPartition) -> Result<Self, Error> {
+        let mut writer = Self {
+            client,
+            partition,
+            leader: None,
+            log_end: 0,
+            pending: Vec::new(),
+            pending_end: 0,
+            backlog: Backlog::default(),
+        };
+        writer.log_end = writer
+            .ask(OffsetQuery::Latest, Isolation::ReadUncommitted)
+            .await?;
+        Ok(writer)
+    }
+
+    /// The offset after all batches that were added.
+    pub(super) fn end(&self) -> i64 {
+        self.log_end.max(self.pending_end)
+    }
+
+    /// Adds a batch, unless the log has it.
+    pub(super) async fn add(&mut self, batch: &[u8]) -> Result<(), Error> {
+        let header = BatchHeader::parse(batch).context("read a batch")?;
+        // A leader cannot append batches together that do not fit into one segment.
+        let is_far = header.last_offset().0.saturating_sub(self.log_end) > i32::MAX.into();
+        if is_far || self.pending.len() + batch.len() > REQUEST_BYTES {
+            self.flush().await?;
+        }
+        if header.next_offset().0 > self.end() {
+            self.pending.extend_from_slice(batch);
+            self.pending_end = header.next_offset().0;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn flush(&mut self) -> Result<(), Error> {
+        let size = self.pending.len().saturate();
+        let mut has_failed = false;
+        let attempt = async || {
+            if std::mem::replace(&mut has_failed, true) {
+                self.catch_up().await?;
+            }
+            self.send().await
+        };
+        retry(attempt).await.context("append to the log")?;
+        self.backlog.0.push_back((self.log_end, size));
+        Ok(())
+    }
+
+    /// Finds the leader again, and drops the pending batches that the log has.
+    async fn catch_up(&mut self) -> Result<(), ClientError> {
+        self.leader = None;
+        let end = self
+            .offset(OffsetQuery::Latest, Isolation::ReadUncommitted)
+            .await?;
+        // If the log has lost records, the leader goes on refusing, and the next run continues at its end.
+        self.log_end = self.log_end.max(end);
+        let appended = batches(&self.pending).flatten();
+        let appended = appended.take_while(|it| it.next_offset().0 <= end);
+        let length: usize = appended.map(|it| it.size_in_bytes()).sum();
+        self.pending.drain(..length);
+        Ok(())
+    }
+
+    async fn send(&mut self) -> Result<(), ClientError> {
+        if self.pending.is_empty() {
+            return Ok(());
+        }
+        let (leader, topic_id) = match self.leader {
+            Some(known) => known,
+            None => *self.leader.insert(self.find_leader().await?),
+        };
+        let request = ProduceRequest {
+            transactional_id: Some(self.log_end.to_string().into()),
+            acks: -1,
+            timeout_ms: REPLICATION_TIMEOUT_MS,
+            topic_data: vec![TopicProduceData {
+                topic_id,
+                partition_data: vec![PartitionProduceData {
+                    index: self.partition.partition.0,
+                    records: Some(Records::View(&self.pending)),
+                    ..PartitionProduceData::default()
+                }],
+                ..TopicProduceData::default()
+            }],
+            ..ProduceRequest::default()
+        };
+        let connection = self.client.cluster().node(leader).await?;
+        let reply = connection.call(&request).await?;
+        let response = reply.decode(ProduceResponse::decode)?;
+        let mut answers = response
+            .responses
+            .iter()
+            .flat_map(|it| &it.partition_responses);
+        let answer = answers.next().ok_or(ClientError::Disconnected)?;
+        ClientError::check(answer.error_code, answer.error_message.as_deref())?;
+        self.log_end = self.pending_end;
+        self.pending.clear();
+        Ok(())
+    }
+
+    async fn find_leader(&self) -> Result<(i32, TopicId), ClientError> {
+        let TopicPartition { topic, partition } = &self.partition;
+        let metadata = self
+            .client
+            .describe_partitions(&[Arc::clone(topic)])
+            .await?;
+        let leader = metadata.partition(topic, partition.0).map(|it| it.leader);
+        let id = metadata.topics.get(topic).map(|it| it.id);
+        let found = leader.filter(|it| *it >= 0).zip(id);
+        found.ok_or(ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE))
+    }
+
+    /// An offset of the target's log; -1 if it has no such offset.
+    async fn offset(&self, query: OffsetQuery, isolation: Isolation) -> Result<i64, ClientError> {
+        let queries = [(self.partition.clone(), query)];
+        let mut answers = self.client.partition_offsets(&queries, isolation).await;
+        let answer = answers
+            .remove(&self.partition)
+            .ok_or(ClientError::Disconnected)?;
+        Ok(answer?.map_or(-1, |it| it.offset))
+    }
+
+    async fn ask(&self, query: OffsetQuery, isolation: Isolation) -> Result<i64, Error> {
+        let offset = retry(async || self.offset(query, isolation).await).await;
+        offset.context("read the offsets of the log")
+    }
+
+    /// Aborts the open transactions, with markers before the offset `limit`. Returns their number.
+    pub(super) async fn abort_open(&mut self, limit: i64) -> Result<u64, Error> {
+        self.flush().await?;
+        let producers = retry(async || self.client.producers_of(&self.partition, None).await);
+        let mut open = producers.await.context("find the open transactions")?;
+        open.retain(|it| it.transaction_start_offset.is_some());
+        open.sort_by_key(|it| it.producer_id);
+        for producer in &open {
+            if self.end() >= limit {
+                return Err(Error(format!(
+                    "The gap before offset {limit} has no room for the markers that abort the transactions before it."
+                )));
+            }
+            let id = (producer.producer_id, producer.producer_epoch);
+            let marker = abort_marker(id, self.end(), producer.last_timestamp_ms);
+            self.add(&marker.context("build a marker")?).await?;
+        }
+        self.flush().await?;
+        Ok(open.len().saturate())
+    }
+
+    /// Makes a log without records end at `end`.
+    pub(super) async fn skip_to(&mut self, end: i64) -> Result<(), Error> {
+        if end <= 0 {
+            return Ok(());
+        }
+        self.add(&filler(end).context("build a batch")?).await?;
+        self.flush().await?;
+        let before = [(self.partition.clone(), end)];
+        match self
+            .client
+            .delete_records(&before)
+            .await
+            .remove(&self.partition)
+        {
+            // A compacted topic keeps the empty batch, which consumers skip.
+            Some(Err(error)) if error.code() != Some(ErrorCode::POLICY_VIOLATION) => {
+                Err(error).context("move the log start")
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Waits while the leader's uploads are far behind, so that the disks do not fill. Calls `on_wait` if it waits.
+    pub(super) async fn wait_for_uploads(
+        &mut self,
+        segment_bytes: u64,
+        on_wait: impl FnOnce(),
+    ) -> Result<(), Error> {
+        let limit = segment_bytes
+            .saturating_mul(2)
+            .saturating_add(UPLOAD_BACKLOG_BYTES);
+        let (mut on_wait, mut progress) = (Some(on_wait), (-1, Instant::now()));
+        while self.backlog.size_before(i64::MAX) > limit {
+            let uploaded = self
+                .ask(OffsetQuery::LatestTiered, Isolation::ReadUncommitted)
+                .await?;
+            self.backlog.forget_before(uploaded + 1);
+            let stable_end = self
+                .ask(OffsetQuery::Latest, Isolation::ReadCommitted)
+                .await?;
+            if self.backlog.size_before(stable_end) <= limit {
+                break;
+            }
+            if uploaded > progress.0 {
+                progress = (uploaded, Instant::now());
+            } else if progress.1.elapsed() > UPLOAD_STALL_TIME {
+                return Err(Error(
+                    "The cluster has uploaded nothing of it for 15 minutes. `ottla health` shows the cause.".to_owned(),
+                ));
+            }
+            if let Some(on_wait) = on_wait.take() {
+                on_wait();
+            }
+            sleep(UPLOAD_PAUSE).await;
+        }
+        Ok(())
+    }
+
+    /// The start and the end of the log, after the last flush.
+    pub(super) async fn bounds(&self) -> Result<Range<i64>, Error> {
+        let start = self
+            .ask(OffsetQuery::Earliest, Isolation::ReadUncommitted)
+            .await?;
+        Ok(start..self.log_end)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_backlog_has_what_can_be_uploaded_and_is_not() {
+        let mut backlog = Backlog([(10, 1), (20, 2), (30, 4), (40, 8)].into());
+        backlog.forget_before(15);
+        assert_eq!(backlog.size_before(i64::MAX), 14);
+        assert_eq!(backlog.size_before(35), 6);
+    }
+}

@@ -1,0 +1,192 @@
+//! [`State`]: the contents of one backup. Times are in ms since 1970.
+
+use std::collections::BTreeMap;
+
+use ottla_client::admin::acls::Acl;
+use ottla_types::TopicId;
+
+/// A cluster at one time.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct State {
+    /// The time at which the topics were listed. It is also the name of the object.
+    pub(crate) time: i64,
+    pub(crate) topics: Vec<Topic>,
+    pub(crate) acls: Option<Part<Vec<Acl>>>,
+    pub(crate) quotas: Option<Part<Vec<Quota>>>,
+    /// The last time at which all groups could be listed.
+    pub(crate) groups_listed_at: Option<i64>,
+    pub(crate) groups: Vec<Group>,
+}
+
+/// A value, and the time by which it had been read. If that is before the state's time, a later read has failed (B2).
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Part<T> {
+    pub(crate) read_at: i64,
+    pub(crate) value: T,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Topic {
+    pub(crate) name: String,
+    pub(crate) id: TopicId,
+    pub(crate) replication_factor: i16,
+    /// Whether the backup has its batches.
+    pub(crate) is_copied: bool,
+    pub(crate) settings: Option<Part<Settings>>,
+    pub(crate) partitions: Vec<Partition>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Settings {
+    /// The settings of the topic itself.
+    pub(crate) own: BTreeMap<String, String>,
+    /// The brokers' defaults for the [`Settings::INHERITED`] keys that the topic does not set.
+    pub(crate) inherited: BTreeMap<String, String>,
+}
+
+impl Settings {
+    /// The keys that decide which records a topic keeps and accepts. Another cluster may have other defaults.
+    pub(crate) const INHERITED: [&str; 10] = [
+        "cleanup.policy",
+        "delete.retention.ms",
+        "local.retention.bytes",
+        "local.retention.ms",
+        "max.compaction.lag.ms",
+        "max.message.bytes",
+        "message.timestamp.type",
+        "min.compaction.lag.ms",
+        "retention.bytes",
+        "retention.ms",
+    ];
+
+    pub(crate) fn get(&self, key: &str) -> Option<&str> {
+        let value = self.own.get(key).or_else(|| self.inherited.get(key));
+        value.map(|it| it.trim())
+    }
+
+    pub(crate) fn is_compacted(&self) -> bool {
+        let policies = self.get("cleanup.policy").unwrap_or_default();
+        policies.split(',').any(|it| it.trim() == "compact")
+    }
+
+    pub(crate) fn is_tiered(&self) -> bool {
+        self.get("remote.storage.enable")
+            .is_some_and(|it| it.eq_ignore_ascii_case("true"))
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Partition {
+    /// The time of the first backup that listed it.
+    pub(crate) seen_at: i64,
+    pub(crate) bounds: Option<Part<Bounds>>,
+    /// The batches that a restore uses.
+    pub(crate) set: Option<ChunkSet>,
+    /// A new full set that has not reached the log end yet. It then replaces `set`.
+    pub(crate) next_set: Option<ChunkSet>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Bounds {
+    pub(crate) start: i64,
+    /// The high watermark.
+    pub(crate) end: i64,
+    pub(crate) leader_epoch: i32,
+}
+
+/// The batches of one pass over a log, from its start on. Chunks of two sets must never be mixed: the later set may lack the
+/// tombstone of a record that the earlier set has.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ChunkSet {
+    pub(crate) started_at: i64,
+    /// The set has everything that was in the log at this time.
+    pub(crate) read_at: i64,
+    /// The last time at which a read found that compaction had removed records; 0 for never.
+    pub(crate) compacted_at: i64,
+    pub(crate) next_offset: i64,
+    /// The leader epoch of the last batch; -1 if there is none.
+    pub(crate) last_epoch: i32,
+    /// The leader epoch of the partition at the last read.
+    pub(crate) checked_epoch: i32,
+    /// The size of the set when it first reached the log end.
+    pub(crate) full_size: u64,
+    pub(crate) chunks: Vec<Chunk>,
+}
+
+impl ChunkSet {
+    pub(crate) fn size(&self) -> u64 {
+        let sizes = self.chunks.iter().map(|it| it.size);
+        sizes.fold(0, u64::saturating_add)
+    }
+}
+
+/// An object with all batches that the log had from `start` up to `end`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Chunk {
+    pub(crate) name: String,
+    pub(crate) start: i64,
+    pub(crate) end: i64,
+    pub(crate) size: u64,
+    /// The CRC-32C of the batches.
+    pub(crate) checksum: u32,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Quota {
+    /// The type of each part of the entity, and its name unless it is the default.
+    pub(crate) entity: BTreeMap<String, Option<String>>,
+    pub(crate) values: BTreeMap<String, f64>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Group {
+    pub(crate) id: String,
+    pub(crate) is_share: bool,
+    pub(crate) offsets: Part<Vec<GroupOffset>>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct GroupOffset {
+    pub(crate) topic: TopicId,
+    pub(crate) partition: i32,
+    pub(crate) offset: i64,
+    pub(crate) metadata: String,
+}
+
+impl State {
+    pub(crate) fn topic(&self, id: TopicId) -> Option<&Topic> {
+        self.topics.iter().find(|it| it.id == id)
+    }
+
+    pub(crate) fn chunks(&self) -> impl Iterator<Item = &Chunk> {
+        let partitions = self.topics.iter().flat_map(|it| &it.partitions);
+        let sets = partitions.flat_map(|it| it.set.iter().chain(&it.next_set));
+        sets.flat_map(|it| &it.chunks)
+    }
+
+    /// The time of the oldest part; `None` if a part of the cluster was never read. A part of a partition that was never read
+    /// counts from the time at which the partition appeared.
+    pub(crate) fn complete_at(&self) -> Option<i64> {
+        let mut oldest = self.time.min(self.groups_listed_at?);
+        oldest = oldest.min(self.acls.as_ref()?.read_at);
+        oldest = oldest.min(self.quotas.as_ref()?.read_at);
+        for group in &self.groups {
+            oldest = oldest.min(group.offsets.read_at);
+        }
+        for topic in &self.topics {
+            for partition in &topic.partitions {
+                let times = [
+                    topic.settings.as_ref().map(|it| it.read_at),
+                    partition.bounds.as_ref().map(|it| it.read_at),
+                    match &partition.set {
+                        None if !topic.is_copied => Some(self.time),
+                        set => set.as_ref().map(|it| it.read_at),
+                    },
+                ];
+                let times = times.map(|it| it.unwrap_or(partition.seen_at));
+                oldest = times.into_iter().fold(oldest, i64::min);
+            }
+        }
+        Some(oldest)
+    }
+}
