@@ -118,6 +118,14 @@ groups:
           summary: "{{ $value }} partitions of {{ $labels.job }} have records that should be in the object store by now."
           description: "Run: ottla health"
 
+      - alert: OttlaBackupStale
+        expr: max by (job) (ottla_backup_overdue{job=~"ottla.*"}) == 1 or max by (job) (ottla_backup_writer{job=~"ottla.*"}) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup of {{ $labels.job }} is overdue, or no broker writes it."
+          description: "A restore would lack recent settings, group offsets and compacted records. Run: ottla health"
+
   - name: ottla-performance
     rules:
       - alert: OttlaSlowJournal

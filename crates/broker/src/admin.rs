@@ -3,7 +3,8 @@
 //! The listener has its own threads, so it answers while the node recovers its logs or shuts down, and its work never occupies
 //! a thread that serves Kafka's clients. The rest of the crate uses only [`AdminListener`].
 //!
-//! The thread of automatic balancing lives here too, since it is another client of the node. It needs no HTTP port.
+//! The threads of automatic balancing and of the backup live here too, since they are other clients of the node. They need no
+//! HTTP port.
 //!
 //! A1  visitors of the console and the registry get neither the node's key nor its login, and only those are admitted
 //!     whom a Kafka listener would admit
@@ -11,6 +12,8 @@
 //! A3  the default address never keeps a node from starting
 
 mod agent;
+#[cfg(feature = "backup")]
+mod backup;
 mod balancer;
 mod certificates;
 mod clients;
@@ -102,6 +105,11 @@ impl Shared {
     fn node(&self) -> Option<Arc<Node>> {
         self.node.get()?.upgrade()
     }
+
+    fn serving_node(&self) -> Option<Arc<Node>> {
+        let is_serving = *self.phase.lock() == Phase::Serving && !self.parts.failed.is_set();
+        self.node().filter(|_| is_serving)
+    }
 }
 
 /// The HTTP ports of a node, of which there may be none. Dropping it closes them and ends their threads.
@@ -113,6 +121,8 @@ pub(crate) struct AdminListener {
     /// The thread ends when the sender is dropped.
     running: Option<(watch::Sender<()>, JoinHandle<()>)>,
     balancer: Option<balancer::Thread>,
+    #[cfg(feature = "backup")]
+    backup: Option<backup::Thread>,
 }
 
 impl AdminListener {
@@ -137,6 +147,8 @@ impl AdminListener {
             registry_url: None,
             running: None,
             balancer: None,
+            #[cfg(feature = "backup")]
+            backup: backup::Thread::start(&shared)?,
         };
         if config.identity.roles.broker {
             let thread = balancer::Thread::start(&shared);
@@ -237,6 +249,8 @@ impl AdminListener {
 impl Drop for AdminListener {
     fn drop(&mut self) {
         drop(self.balancer.take());
+        #[cfg(feature = "backup")]
+        drop(self.backup.take());
         if let Some((stop, thread)) = self.running.take() {
             drop(stop);
             if thread.join().is_err() {

@@ -38,8 +38,8 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! The default features `tls`, `kerberos`, `console`, `schemas`, `tiering` and `cloud` can be turned off. A setting that
-//! needs one then stops the start.
+//! The default features `tls`, `kerberos`, `console`, `schemas`, `tiering`, `cloud` and `backup` can be turned off. A
+//! setting that needs one then stops the start.
 
 #[cfg_attr(not(feature = "console"), path = "no_admin.rs")]
 mod admin;

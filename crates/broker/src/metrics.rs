@@ -3,6 +3,7 @@
 //! The state machines own their counters, and know no names of metrics. Everything that needs a clock is measured in
 //! the modules below this one, each of which also writes its values to a scrape.
 
+mod backup;
 mod connections;
 mod disks;
 mod file_system;
@@ -160,6 +161,7 @@ impl NodeMetrics {
             shared.threads.collect(out);
             let totals = &mut shared.remote_totals.lock();
             tiering::collect(out.scrape, totals, (&node, &snapshot), now);
+            backup::collect(out.scrape, &node, now);
             #[cfg(feature = "tiering")]
             shared.store.collect(out, node.config().tiering());
         }

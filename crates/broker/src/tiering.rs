@@ -36,18 +36,12 @@ const STOP_TIMEOUT: Duration = Duration::from_millis(500);
 /// The store of a broker, and the runtime for calls to it. Clones share both, and do not keep the runtime alive.
 #[derive(Clone)]
 pub(crate) struct Tiering {
-    bucket: Bucket,
     segments: Arc<Segments>,
     runtime: Handle,
     failure: Failure,
 }
 
 impl Tiering {
-    #[expect(dead_code, reason = "for the backup")]
-    pub(crate) const fn bucket(&self) -> &Bucket {
-        &self.bucket
-    }
-
     pub(crate) fn segments(&self) -> &Segments {
         &self.segments
     }
@@ -84,6 +78,10 @@ fn open_bucket(config: &BrokerConfig) -> Result<Option<(Bucket, StoreSettings)>,
     if !config.tiering().is_enabled || !config.identity.roles.broker {
         return Ok(None);
     }
+    if config.tiering().is_backup_enabled && !cfg!(feature = "backup") {
+        let reason = "ottla.backup.enable is set, but this program was built without the Cargo feature `backup`".to_owned();
+        return Err(StartError::Tiering { reason });
+    }
     let invalid = |error: ottla_objects::SettingsError| StartError::Tiering {
         reason: error.to_string(),
     };
@@ -117,8 +115,7 @@ impl StoreRuntime {
             .map_err(StartError::system("start the runtime of tiered storage"))?;
         info!("Tiered storage uses {}", Escaped(settings.location()));
         let tiering = Tiering {
-            segments: Arc::new(Segments::new(bucket.clone(), &settings)),
-            bucket,
+            segments: Arc::new(Segments::new(bucket, &settings)),
             runtime: runtime.handle().clone(),
             failure: failure.clone(),
         };

@@ -2,6 +2,7 @@
 
 use crate::{Metric, Section};
 
+pub mod backup;
 pub mod certificates;
 pub mod cluster;
 pub mod connections;
@@ -33,6 +34,7 @@ pub static SECTIONS: &[&Section] = &[
     &logs::SECTION,
     &disks::SECTION,
     &tiering::SECTION,
+    &backup::SECTION,
     &coordinators::SECTION,
     &dead_letters::SECTION,
     &quotas::SECTION,

@@ -27,7 +27,6 @@ use tracing::{error, info, warn};
 use super::{
     STOP_TIMEOUT, Shared,
     clients::{self, PerCertificate},
-    health::Phase,
 };
 
 /// The time between two steps.
@@ -135,13 +134,6 @@ fn settings(config: &BrokerConfig) -> Settings {
     settings.skew_delay = number("ottla.balance.skew.delay.ms").map(Duration::from_millis);
     settings.repair_delay = number("ottla.balance.repair.delay.ms").map(Duration::from_millis);
     settings
-}
-
-impl Shared {
-    fn serving_node(&self) -> Option<Arc<ottla_node::Node>> {
-        let is_serving = *self.phase.lock() == Phase::Serving && !self.parts.failed.is_set();
-        self.node().filter(|_| is_serving)
-    }
 }
 
 impl Host for Shared {

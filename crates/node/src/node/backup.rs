@@ -20,6 +20,8 @@ pub struct BackupReport {
     pub problem: Option<String>,
     /// The number of backups that have failed in whole or in part.
     pub failures: u64,
+    /// The number of topics whose records are neither tiered nor in the backup.
+    pub unprotected_topics: usize,
 }
 
 impl BackupReport {
@@ -32,6 +34,7 @@ impl BackupReport {
             complete_at: None,
             problem: None,
             failures: 0,
+            unprotected_topics: 0,
         }
     }
 }
@@ -48,6 +51,8 @@ pub struct BackupStatus {
     pub problem: Option<String>,
     /// The number of backups that have failed in whole or in part.
     pub failures: u64,
+    /// The number of topics whose records are neither tiered nor in the backup.
+    pub unprotected_topics: usize,
 }
 
 impl Node {
@@ -69,6 +74,7 @@ impl Node {
             is_overdue: since(report.complete_at.unwrap_or(report.started_at)) > report.max_age,
             problem: report.problem,
             failures: report.failures,
+            unprotected_topics: report.unprotected_topics,
         })
     }
 }

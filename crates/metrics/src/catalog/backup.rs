@@ -1,0 +1,23 @@
+//! The backup in the bucket of tiered storage.
+
+use crate::metric::declare;
+
+declare! {
+    title: "Backup",
+    introduction: "`ottla_backup_writer` is served by all brokers with `ottla.backup.enable`, once the cluster has a topic. The others are served only by the broker that writes the [backup](../operate/backup.md).",
+
+    /// 1 if this broker writes the backup; otherwise 0.
+    WRITER: Gauge [] = Ottla "ottla_backup_writer";
+
+    /// The age in seconds of the oldest part of the newest backup. Absent until the broker knows a complete backup.
+    AGE: Gauge [] = Ottla "ottla_backup_age_seconds";
+
+    /// 1 if the backup is older than four of its intervals and than 20 s, or the first one is that late; otherwise 0.
+    OVERDUE: Gauge [] = Ottla "ottla_backup_overdue";
+
+    /// Backups that have failed in whole or in part, since this broker began to write them.
+    FAILURES: Counter [] = Ottla "ottla_backup_failures_total";
+
+    /// Topics that are neither tiered nor compacted. The backup has their settings, but none of their records.
+    UNPROTECTED_TOPICS: Gauge [] = Ottla "ottla_backup_unprotected_topics";
+}
