@@ -28,6 +28,7 @@ mod producer_perf_test;
 mod profile;
 mod reassign_partitions;
 mod replica_verification;
+mod restore;
 mod schemas;
 mod search;
 mod share_consumer_perf_test;
@@ -136,6 +137,7 @@ tools! {
     Cluster "leader-election" leader_election "elect preferred or unclean leaders",
     Cluster "log-dirs" log_dirs "show the log directories of brokers and the sizes of their replicas",
     Cluster "tiering" tiering "compare the bucket of tiered storage with the cluster's catalogue",
+    Cluster "restore" restore "rebuild topics, or a lost cluster, from the bucket of tiered storage",
     Cluster "metadata-quorum" metadata_quorum "describe the metadata quorum, and add or remove controllers",
     Cluster "features" features "show, upgrade and downgrade feature levels",
     Cluster "client-metrics" client_metrics "manage subscriptions to client metrics",

@@ -16,6 +16,7 @@ mod mirror;
 mod page;
 mod profiles;
 mod replicas;
+mod restore;
 mod schemas;
 mod search;
 #[path = "../server/mod.rs"]

@@ -37,7 +37,7 @@ fn create(cluster: &Cluster, name: &str, setting: &str) {
 
 /// Repeats `attempt` until it succeeds.
 #[track_caller]
-fn until<T>(mut attempt: impl FnMut() -> Result<T, String>) -> T {
+pub(crate) fn until<T>(mut attempt: impl FnMut() -> Result<T, String>) -> T {
     let mut last = String::new();
     for _ in 0..600 {
         match attempt() {
@@ -94,7 +94,7 @@ fn files(directory: &Path) -> Vec<PathBuf> {
 }
 
 /// The response of node 1's console to a GET, or to a POST of `form`.
-fn console(cluster: &Cluster, path: &str, form: Option<&str>) -> String {
+pub(crate) fn console(cluster: &Cluster, path: &str, form: Option<&str>) -> String {
     let settings = fs::read_to_string(cluster.directory().join("node-1.properties")).unwrap();
     let address = settings
         .lines()
