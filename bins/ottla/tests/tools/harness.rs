@@ -82,11 +82,23 @@ impl Cluster {
 
     /// A cluster with these options of `ottla cluster up`.
     pub(crate) fn up(options: &str) -> Self {
+        Self::up_with(options, "")
+    }
+
+    /// `settings` are lines of a properties file. The nodes get them as `KAFKA_` variables, so a restart drops them.
+    pub(crate) fn up_with(options: &str, settings: &str) -> Self {
         let mut cluster = Self {
             directory: TempDir::new().unwrap(),
             bootstrap: String::new(),
         };
-        let out = cluster.control(&format!("up --port 0 {options}"));
+        let mut up = command("", &format!("cluster up --port 0 {options} --dir"));
+        for (key, value) in settings.lines().filter_map(|it| it.split_once('=')) {
+            up.env(
+                format!("KAFKA_{}", key.to_uppercase().replace('.', "_")),
+                value,
+            );
+        }
+        let out = finish(up.arg(cluster.directory()), "").ok();
         let addresses = out.lines().filter_map(|line| line.split_once(" runs at "));
         let addresses: Vec<_> = addresses.map(|(_, address)| address).collect();
         cluster.bootstrap = addresses.join(",");

@@ -105,6 +105,7 @@ fn fill(site: &Site) {
     site.ok("delete-records --offset-json-file delete");
     set_offset(site, "billing", "plain:0", 4);
     set_offset(site, "billing", "plain:1", 10);
+    site.ok("share-groups --reset-offsets --execute --group workers --topic prices --to-latest");
     site.ok("acls --add --allow-principal User:alice --operation Read --topic pa --resource-pattern-type prefixed");
     site.ok("acls --add --deny-principal User:* --operation Alter --cluster");
     site.ok("configs --alter --user alice --add-config producer_byte_rate=1024");
@@ -116,7 +117,7 @@ fn fill(site: &Site) {
 }
 
 /// The records, and the other things that a restore must bring back unchanged.
-fn contents(site: &Site) -> (Vec<Vec<Record>>, [String; 3]) {
+fn contents(site: &Site) -> (Vec<Vec<Record>>, [String; 4]) {
     let records = PARTITIONS.map(|(topic, partition)| site.read(topic, partition));
     let schema = format!(
         "schemas show plain-value --schema-registry {}",
@@ -124,6 +125,7 @@ fn contents(site: &Site) -> (Vec<Vec<Record>>, [String; 3]) {
     );
     let others = [
         site.ok("acls --list"),
+        site.ok("share-groups --describe --group workers"),
         site.ok("configs --describe --user alice"),
         site.cluster.run(&schema).ok(),
     ];
@@ -226,6 +228,8 @@ fn a_cluster_that_has_lost_all_disks_is_restored_and_its_consumers_continue() {
             .ok_or_else(|| format!("{now:?}"))
     });
     check_source(&new, &source);
+    // The last node of a cluster takes seconds to stop.
+    new.lose();
 }
 
 /// Checks that the new cluster uploads and deletes only objects of its own.
@@ -303,6 +307,46 @@ fn a_topic_is_restored_into_its_running_cluster_up_to_a_point_in_time() {
         unknown.err.contains("The bucket has no topic other."),
         "{unknown:?}"
     );
+}
+
+#[test]
+fn a_point_in_time_that_cuts_a_transaction_in_one_partition_aborts_it_in_all() {
+    let bucket = TempDir::new().unwrap();
+    let site = Site::start(1, bucket.path(), "");
+    site.ok("topics --create --topic pair --partitions 2");
+    block_on(async {
+        let producer = site.transactional("pairer").await;
+        for (value, timestamp) in [("whole", None), ("cut", Some(now() + 600_000))] {
+            producer.begin_transaction().unwrap();
+            send(&producer, &record("pair", 0, value)).await;
+            send(
+                &producer,
+                &ProduceRecord {
+                    timestamp,
+                    ..record("pair", 1, value)
+                },
+            )
+            .await;
+            producer.commit_transaction().await.unwrap();
+        }
+        producer.close().await;
+    });
+    until(|| {
+        let ends = site.offsets("pair", "latest");
+        (ends == [4, 4])
+            .then_some(())
+            .ok_or_else(|| format!("{ends:?}"))
+    });
+    // Neither an upload nor a backup shows that the record with the later timestamp was written by then.
+    let point = now();
+    site.ok("configs --alter --topic pair --add-config remote.storage.enable=true");
+    site.await_uploads("pair");
+    site.restore(&format!(
+        "--topic pair --as copy --backup none --until {point} --execute"
+    ))
+    .ok();
+    assert_eq!(site.offsets("copy", "latest"), [4, 2]);
+    assert_eq!([0, 1].map(|it| site.values("copy", it)), [["whole"]; 2]);
 }
 
 /// Changes a bit of the object whose path has all `words`, or of the last such object. Returns its path and contents.
@@ -396,6 +440,13 @@ fn damage_is_named_and_stops_only_its_partition_and_a_restore_continues() {
     let (code, skipped) = new.restore_json(&format!(
         "--topic large --as gap --no-acls {skip} --execute"
     ));
+    new.ok("configs --alter --topic gap --add-config local.retention.ms=1");
+    until(|| {
+        let local = new.offsets("gap", "earliest-local");
+        (local == [5])
+            .then_some(())
+            .ok_or_else(|| format!("{local:?}"))
+    });
     let offsets = Vec::from_iter(new.read("gap", 0).iter().map(|it| it.0));
     assert_eq!((code, offsets), (3, vec![0, 1, 2, 4]), "{skipped:#}");
 

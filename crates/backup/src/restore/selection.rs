@@ -71,7 +71,9 @@ pub(super) fn select<'b>(
             (None, [only]) => *only,
             (None, []) => {
                 let name = Escaped(name);
-                return Err(Error(format!("The bucket has no topic {name}.")));
+                return Err(Error(format!(
+                    "The bucket has no topic {name}. If it was deleted, --until with an earlier time may find its backup."
+                )));
             }
             (None, _) => {
                 let choices = ids.iter().map(|id| format!("--topic {name}:{id}"));

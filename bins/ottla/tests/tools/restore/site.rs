@@ -27,6 +27,7 @@ ottla.tiering.max.upload.delay.ms=600
 remote.log.manager.task.interval.ms=100
 offsets.topic.num.partitions=2
 transaction.state.log.num.partitions=2
+share.coordinator.state.topic.num.partitions=1
 ";
 pub(super) const TIERED: &str = "--config remote.storage.enable=true";
 pub(super) const AUTHORIZER: &str =
@@ -73,16 +74,13 @@ pub(super) async fn send(producer: &Producer, record: &ProduceRecord<'_>) -> i64
 }
 
 impl Site {
-    /// `settings` are more lines for the file of each node.
+    /// `settings` are lines of a properties file.
     pub(super) fn start(nodes: u16, bucket: &Path, settings: &str) -> Self {
-        let cluster = Cluster::up(&format!("--nodes {nodes} --tiered"));
-        cluster.control("down");
-        let url = format!("ottla.tiering.url=file://{}\n", bucket.display());
-        for id in 1..=nodes {
-            let path = cluster.directory().join(format!("node-{id}.properties"));
-            let text = fs::read_to_string(&path).unwrap() + &url + HASTY + settings;
-            fs::write(&path, text).unwrap();
-        }
+        let settings = format!(
+            "ottla.tiering.url=file://{}\n{HASTY}{settings}",
+            bucket.display()
+        );
+        let cluster = Cluster::up_with(&format!("--nodes {nodes} --tiered"), &settings);
         let out = cluster.control("up");
         let registry = out
             .lines()
