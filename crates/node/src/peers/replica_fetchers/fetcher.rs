@@ -174,7 +174,7 @@ impl Fetcher {
         }
     }
 
-    /// Fetches a held partition again: at once, or after a pause if its restart has failed.
+    /// Fetches a held partition again after a pause, which grows only while its restarts fail.
     pub(super) fn release(
         &mut self,
         id: Id,
@@ -182,6 +182,10 @@ impl Fetcher {
         outcome: Outcome,
         settings: &FetchSettings,
     ) {
+        if let (Some(member), Ok(())) = (self.members.get_mut(&id), &outcome) {
+            // In a long pause, the leader may delete the next segment too, again and again.
+            member.pause = Duration::ZERO;
+        }
         self.try_later(id, now, settings);
         self.others_from = Some(now + FIRST_PAUSE);
         if let (Some(member), Err(reason)) = (self.members.get(&id), outcome) {

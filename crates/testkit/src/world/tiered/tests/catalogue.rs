@@ -2,7 +2,7 @@
 
 use ottla_tiering::SegmentState;
 
-use super::{A_WHILE, CATALOGUE_BROKER, OK, Operation, Script, T, check_retriable, size_of};
+use super::{A_WHILE, CATALOGUE_BROKER, FAILS, OK, Operation, Script, T, check_retriable, size_of};
 use crate::world::requests;
 
 /// A cluster in which broker 1 leads, and cannot load the catalogue until [`CATALOGUE_BROKER`] starts again.
@@ -102,4 +102,18 @@ fn a_new_follower_can_start_after_the_uploaded_segments() {
         assert_eq!(script.starts(2, T), Some((0, local_start)));
         script.check_readable_from(T, 0);
     }
+}
+
+#[test]
+fn a_new_follower_catches_up_with_a_leader_that_deletes_its_segments_quickly() {
+    let mut script = Script::with_remote_records(&[]);
+    script.force(Operation::Indexes, FAILS);
+    script.reassign(T, &[1, 2, 3]);
+    script.run_for(A_WHILE);
+    script.heal_store();
+    for _ in 0..30 {
+        script.write(T, 1);
+        script.run_for(A_WHILE / 30);
+    }
+    assert_eq!(script.isr(T), [1, 2, 3]);
 }
