@@ -385,6 +385,9 @@ impl World {
             return;
         };
         let fault = node.metadata_fault().map(ToString::to_string);
+        // A broker of a tiered run survives the failure of one of its log directories, and its operator restarts it.
+        let failed = || Some(node.node().directories().failed().next()?.1.to_string());
+        let fault = fault.or_else(|| self.tiering.as_ref().and_then(|_| failed()));
         if let Some(fault) = fault.or_else(|| node.fatal().map(str::to_owned)) {
             // The process ends when its disk fails, and starts again when the disk is repaired.
             assert!(machine.has_bad_disk, "node {}: {fault}", place + 1);

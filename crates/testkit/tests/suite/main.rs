@@ -4,4 +4,5 @@
 mod crash;
 mod failover;
 mod power_cut;
+mod tiered;
 mod world;

@@ -227,6 +227,8 @@ impl Member<'_> {
             tracing::debug!("The share group acquires {ranges:?} of {name}, with {code}");
         }
         check(response.error_code)?;
+        let mut all = response.responses.iter().flat_map(|it| &it.partitions);
+        let has_moved = all.any(|it| it.error_code == ErrorCode::NOT_LEADER_OR_FOLLOWER);
         // The session also has the partitions of earlier fetches.
         let partitions = response.responses.iter().flat_map(|it| &it.partitions);
         let partitions: Vec<_> = partitions
@@ -239,6 +241,11 @@ impl Member<'_> {
         }
         for data in partitions {
             self.acknowledge(broker, data).await?;
+        }
+        // A broker answers an error at once, without records. The only member of a tiered run has all partitions, so
+        // its session must forget those that have moved.
+        if has_moved && self.client.world().tiering.is_some() {
+            return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         }
         Ok(())
     }
