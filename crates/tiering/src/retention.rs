@@ -1,7 +1,5 @@
 //! The total retention of a tiered log: `retention.ms` and `retention.bytes`, applied to its remote segments.
 
-use std::collections::BTreeSet;
-
 use ottla_types::{Offset, WallMs};
 
 use crate::{RemoteSegment, Span};
@@ -10,7 +8,7 @@ use crate::{RemoteSegment, Span};
 ///
 /// `spans` are in offset order, and `local_only_bytes` is the size of the local segments that they do not cover. A span
 /// expires when its segment's largest timestamp is older than `retention_ms`, or when the log has at least
-/// `retention_bytes` without it. A segment with several spans is counted once.
+/// `retention_bytes` without it. Only the first span may count as more than its own bytes, so no byte counts twice.
 #[must_use]
 pub fn retained_start(
     spans: &[Span],
@@ -37,11 +35,12 @@ pub fn retained_start(
     start
 }
 
-/// The size of each span's segment, or 0 if an earlier span has the same segment.
+/// The size of each span's segment. It is 0 for a later span that is only a part of its segment, as after a leader
+/// change, since the size of that part is not known.
 fn sizes(spans: &[Span]) -> impl Iterator<Item = u64> {
-    let mut counted = BTreeSet::new();
-    spans.iter().map(move |span| {
-        if counted.insert(u128::from_be_bytes(span.segment.id.0)) {
+    spans.iter().enumerate().map(|(index, span)| {
+        let whole = span.segment.start_offset..span.segment.next_offset();
+        if index == 0 || span.offsets == whole {
             span.segment.size
         } else {
             0

@@ -60,6 +60,15 @@ fn kafka_15479_a_segment_with_several_epochs_counts_once() {
 }
 
 #[test]
+fn a_log_within_its_limit_stays_whole_when_segments_overlap() {
+    let segments = [(1, 0..10), (2, 10..20), (3, 11..21), (4, 21..31)];
+    let catalogue = uploaded(segments.map(|(id, it)| segment(id, it.clone(), &[(0, it.start)])));
+    let spans = spans(&catalogue, &history(&[(0, 0)], 31), 0);
+    let starts = [310, 201, 200].map(|limit| by_size(&spans, 0, limit));
+    assert_eq!(starts, [None, None, Some(10)]);
+}
+
+#[test]
 fn kafka_17062_abandoned_uploads_do_not_count() {
     let mut catalogue = three();
     for id in 10..20 {
