@@ -85,6 +85,8 @@ pub struct SearchQuery {
     pub timestamp: WallMs,
     /// The segments in offset order, each with the range of its offsets that count.
     pub segments: Vec<(Arc<RemoteSegment>, std::ops::Range<Offset>)>,
+    /// Whether only the records with the largest timestamp count.
+    pub finds_largest: bool,
 }
 
 impl SearchQuery {
@@ -94,6 +96,7 @@ impl SearchQuery {
         Self {
             timestamp,
             segments: Vec::new(),
+            finds_largest: false,
         }
     }
 }

@@ -27,22 +27,37 @@ impl RemoteLogs {
         if !partition.log().is_tiered() {
             return Ok(Poll::Ready(local));
         }
-        let timestamp = match query {
+        let (purpose, timestamp) = match query {
             OffsetQuery::LatestTiered | OffsetQuery::PendingUpload => {
                 return self.upload_offset(partition, query).map(Poll::Ready);
             }
-            OffsetQuery::Timestamp(timestamp) => WallMs(timestamp),
+            OffsetQuery::Timestamp(timestamp) => (Purpose::Search, WallMs(timestamp)),
             OffsetQuery::MaxTimestamp => {
                 let spans = self.remote_part(partition)?;
-                match spans.iter().map(|it| it.segment.max_timestamp).max() {
-                    Some(largest) if largest >= local.timestamp => largest,
-                    _ => return Ok(Poll::Ready(local)),
+                if spans
+                    .iter()
+                    .all(|it| it.segment.max_timestamp < local.timestamp)
+                {
+                    return Ok(Poll::Ready(local));
                 }
+                // The largest timestamp of any other segment may belong to a record outside the log.
+                let is_whole =
+                    |it: &&Span| it.offsets == (it.segment.start_offset..it.segment.next_offset());
+                let reached = spans
+                    .iter()
+                    .filter(is_whole)
+                    .map(|it| it.segment.max_timestamp);
+                (
+                    Purpose::LargestTimestamp,
+                    reached.fold(WallMs(0), WallMs::max),
+                )
             }
             _ => return Ok(Poll::Ready(local)),
         };
-        let found = self.search(now, partition, timestamp, waiter)?;
-        Ok(found.map(|found| match found {
+        let found = self.search(now, partition, (purpose, timestamp), waiter)?;
+        let counts =
+            |it: &FoundOffset| purpose == Purpose::Search || it.timestamp >= local.timestamp;
+        Ok(found.map(|found| match found.filter(counts) {
             Some(found) if found.offset < partition.visible_end(bound) => found,
             Some(_) => FoundOffset::NONE,
             None => local,
@@ -100,19 +115,19 @@ impl RemoteLogs {
         }
     }
 
-    /// The first remote record whose timestamp is at least `timestamp`. The caller has searched the local segments
+    /// The first remote record whose timestamp is at least `timestamp`, or the largest of them. The caller has searched the local segments
     /// before, so none is missed if they are deleted meanwhile.
     fn search(
         &self,
         now: Mono,
         partition: &Partition,
-        timestamp: WallMs,
+        (purpose, timestamp): (Purpose, WallMs),
         waiter: RequestToken,
     ) -> Result<Poll<Option<FoundOffset>>, ErrorCode> {
         let key = Key {
             partition: partition.id(),
             leader_epoch: partition.leader_epoch(),
-            purpose: Purpose::Search,
+            purpose,
             position: timestamp.0,
         };
         let log = partition.log();
@@ -122,7 +137,9 @@ impl RemoteLogs {
                 State::Running(_) => return Ok(Poll::Pending),
                 State::Failed => return Err(ErrorCode::KAFKA_STORAGE_ERROR),
                 State::Done(StoreOutcome::Found(Some(found)))
-                    if found.offset >= log.log_start_offset() =>
+                    if found.offset >= log.log_start_offset()
+                        && (purpose == Purpose::Search
+                            || log.local_start_offset() <= entry.examined_to) =>
                 {
                     return Ok(Poll::Ready(Some(FoundOffset {
                         offset: found.offset,
@@ -142,6 +159,7 @@ impl RemoteLogs {
         let spans = self.remote_part(partition)?;
         let examined_to = spans.last().map_or(Offset(0), |last| last.offsets.end);
         let mut query = SearchQuery::new(timestamp);
+        query.finds_largest = purpose == Purpose::LargestTimestamp;
         let spans = spans.into_iter();
         let candidates = spans.filter(|span| span.segment.max_timestamp >= timestamp);
         query.segments = candidates.map(|it| (it.segment, it.offsets)).collect();

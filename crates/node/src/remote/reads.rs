@@ -38,6 +38,7 @@ pub(super) enum Purpose {
     Uncommitted,
     Committed,
     Search,
+    LargestTimestamp,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

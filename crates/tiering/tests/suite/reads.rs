@@ -63,6 +63,23 @@ fn a_search_finds_the_record_of_a_simple_model() {
 }
 
 #[test]
+fn the_largest_timestamp_is_found_within_any_offsets() {
+    for seed in 0..100 {
+        let mut random = Random::new(seed);
+        let partition = Partition::random(&mut random);
+        let start = random.below(partition.next);
+        let end = partition.next - random.below(2) * random.below(partition.next);
+        let first = partition.expected_record(0, start, end);
+        let larger = |(_, time, _): &(i64, i64, _)| partition.expected_record(time + 1, start, end);
+        let mut query = partition.search_query(0, start, end);
+        query.finds_largest = true;
+        let found = partition.store.search(query).unwrap();
+        let found = found.map(|found| (found.offset.0, found.timestamp.0, found.leader_epoch));
+        assert_eq!(found, std::iter::successors(first, larger).last());
+    }
+}
+
+#[test]
 fn kafka_15388_a_fetch_in_a_gap_continues_after_it() {
     let mut partition = Partition::default();
     for next in [5, 20] {
