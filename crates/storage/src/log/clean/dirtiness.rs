@@ -80,6 +80,10 @@ impl Log {
             let closed = view.segments.len() - 1;
             // The segment with the first unstable record, and those behind it, cannot be compacted.
             let mut end = view.floor(stable).min(closed);
+            if self.log_start_offset() < start {
+                // A tombstone must outlive the values before it, and remote segments are never compacted.
+                end = 0;
+            }
             let first = view.floor(first_dirty).min(end);
             let mut oldest = i64::MAX;
             for index in first..end {

@@ -553,3 +553,21 @@ fn a_restart_without_space_at_some_step_leaves_the_old_log() {
     }
     assert!(refusals >= 9, "{refusals}");
 }
+
+#[test]
+fn a_log_with_a_remote_part_is_not_compacted() {
+    let log = open_new(&MemoryFileSystem::new());
+    for _ in 0..6 {
+        try_append(&log, &batch(&["a"], 0), LeaderEpoch(1)).unwrap();
+        log.roll(at(0)).unwrap();
+    }
+    let dirty_bytes = || {
+        let end = log.log_end_offset();
+        log.dirtiness(at(0).wall, end, None).unwrap().dirty_bytes
+    };
+    assert!(dirty_bytes() > 0);
+    try_offload(&log, 4).unwrap();
+    assert_eq!(dirty_bytes(), 0);
+    log.delete_records_before(Offset(4)).unwrap();
+    assert!(dirty_bytes() > 0);
+}
