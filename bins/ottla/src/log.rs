@@ -144,8 +144,12 @@ impl Subscriber for Log {
     }
 
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        metadata.is_event()
-            && level_of(*metadata.level()) <= self.loggers.level_of(metadata.target())
+        let mut level = level_of(*metadata.level());
+        // This library reports each retry. The node reports the calls that fail.
+        if level == LogLevel::Info && metadata.target().starts_with("object_store::") {
+            level = LogLevel::Debug;
+        }
+        metadata.is_event() && level <= self.loggers.level_of(metadata.target())
     }
 
     fn event(&self, event: &Event<'_>) {

@@ -171,6 +171,9 @@ fn convert(error: &object_store::Error) -> StoreError {
 /// elements can repeat the request's key id and session token.
 fn summary(error: &object_store::Error) -> String {
     let mut text = error.to_string();
+    if let Some(short) = without_request_details(&text) {
+        text = short;
+    }
     let cause = std::iter::successors(error.source(), |&it| it.source()).last();
     if let Some(cause) = cause
         .map(ToString::to_string)
@@ -196,4 +199,13 @@ fn summary(error: &object_store::Error) -> String {
     }
     text.truncate(text.floor_char_boundary(1000));
     Escaped(text.trim_end()).to_string()
+}
+
+/// The method, the server and the cause of a failed request. The callers name the object.
+fn without_request_details(text: &str) -> Option<String> {
+    let (request, cause) = text.split_once("Error performing ")?.1.split_once(" - ")?;
+    let (method, url) = request.split_once(' ')?;
+    let (scheme, rest) = url.split_once("://")?;
+    let server = rest.split(['/', '?', ' ']).next()?;
+    Some(format!("{method} {scheme}://{server}: {cause}"))
 }
