@@ -23,7 +23,7 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-use ottla_tiering::{StoreCall, StoreReply, StoreRequest};
+use ottla_tiering::{RemoteSegment, StoreCall, StoreReply, StoreRequest};
 use ottla_types::{Mono, PartitionIndex, TopicId};
 use parking_lot::{Mutex, RwLock};
 use tracing::error;
@@ -59,8 +59,8 @@ pub(crate) struct RemoteLogs {
     calls: Mutex<Calls>,
     /// Events for the background work, which the messenger runs.
     events: Mutex<Vec<Event>>,
-    /// Replies with indexes, for the replica fetchers.
-    indexes: Mutex<Vec<StoreReply>>,
+    /// The replies for the replica fetchers.
+    follower_replies: Mutex<Vec<StoreReply>>,
     /// The state of each tiered replica after its last step.
     reports: Mutex<BTreeMap<PartitionId, TieredPartition>>,
 }
@@ -74,7 +74,7 @@ impl RemoteLogs {
             catalogue: RwLock::default(),
             calls: Mutex::default(),
             events: Mutex::default(),
-            indexes: Mutex::default(),
+            follower_replies: Mutex::default(),
             reports: Mutex::default(),
         }
     }
@@ -94,6 +94,19 @@ impl RemoteLogs {
     /// Starts a call to the store, and returns its id.
     pub(crate) fn submit(&self, now: Mono, request: StoreRequest) -> u64 {
         let id = self.calls.lock().begin(now, &request);
+        self.start_call(id, request)
+    }
+
+    /// Like [`Self::submit`], for the check of a segment that a follower wants to skip.
+    pub(crate) fn check_for_follower(&self, now: Mono, segment: Arc<RemoteSegment>) -> u64 {
+        let id = self
+            .calls
+            .lock()
+            .begin_as(now, CallKind::Skip, Some(&segment));
+        self.start_call(id, StoreRequest::Check(segment))
+    }
+
+    fn start_call(&self, id: u64, request: StoreRequest) -> u64 {
         match self.store.get() {
             Some(store) => store.submit(StoreCall::new(id, request)),
             None => error!("A node without an object store has called it. This is a bug."),
@@ -106,8 +119,8 @@ impl RemoteLogs {
         let kind = self.calls.lock().end(now, &reply);
         match kind {
             Some(CallKind::Read) => self.read_finished(now, reply, out),
-            Some(CallKind::Indexes) => {
-                self.indexes.lock().push(reply);
+            Some(CallKind::Indexes | CallKind::Skip) => {
+                self.follower_replies.lock().push(reply);
                 out.push(Output::Fetch);
             }
             Some(_) => self.notify(Event::Replied(reply), out),
@@ -127,7 +140,7 @@ impl RemoteLogs {
         std::mem::take(&mut self.events.lock())
     }
 
-    pub(crate) fn take_indexes(&self) -> Vec<StoreReply> {
-        std::mem::take(&mut self.indexes.lock())
+    pub(crate) fn take_follower_replies(&self) -> Vec<StoreReply> {
+        std::mem::take(&mut self.follower_replies.lock())
     }
 }

@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use bytes::Bytes;
-use ottla_types::{PartitionIndex, TopicId, Uuid};
+use ottla_types::{Offset, PartitionIndex, TopicId, Uuid};
 
 use crate::{
     RecordError, RemoteLog, RemoteSegment, SegmentState,
@@ -27,10 +27,11 @@ pub struct Change {
     pub state: SegmentState,
 }
 
-/// The remote segments of all partitions. Finished deletions are forgotten.
+/// The remote segments of all partitions. Of the deleted ones, it keeps only the highest end of each partition.
 #[derive(Clone, Debug, Default)]
 pub struct Catalogue {
     partitions: BTreeMap<(TopicId, PartitionIndex), RemoteLog>,
+    deleted_ends: BTreeMap<(TopicId, PartitionIndex), Offset>,
 }
 
 impl Catalogue {
@@ -60,6 +61,12 @@ impl Catalogue {
         self.partitions.iter().map(|(key, log)| (*key, log))
     }
 
+    /// The highest end, exclusive, of a partition's finished segments whose deletion has started.
+    #[must_use]
+    pub fn deleted_end(&self, topic_id: TopicId, index: PartitionIndex) -> Option<Offset> {
+        self.deleted_ends.get(&(topic_id, index)).copied()
+    }
+
     fn start(&mut self, mut segment: RemoteSegment) -> Option<Change> {
         let change = Change {
             topic_id: segment.topic_id,
@@ -81,6 +88,12 @@ impl Catalogue {
     fn update(&mut self, change: Change, custom_metadata: Option<Bytes>) -> Option<Change> {
         let key = (change.topic_id, change.partition);
         let log = self.partitions.get_mut(&key)?;
+        if change.state == SegmentState::DeleteStarted
+            && let Some((segment, SegmentState::CopyFinished)) = log.segment(change.id)
+        {
+            let end = self.deleted_ends.entry(key).or_insert(Offset(0));
+            *end = segment.next_offset().max(*end);
+        }
         let is_applied = log.update(change.id, change.state, custom_metadata);
         if log.is_empty() {
             self.partitions.remove(&key);

@@ -30,7 +30,7 @@ pub use catalogue::{Catalogue, Change};
 pub use history::History;
 pub use indexes::{TransactionIndexEntry, read_leader_epochs, read_transaction_index};
 pub use memory::MemorySegments;
-pub use record::{RecordError, metadata_partition, started_record, update_record};
+pub use record::{RecordError, check_record, metadata_partition, started_record, update_record};
 pub use remote_log::{RemoteLog, Span};
 pub use report::{BackupReport, PartitionReport, ReportError, TieringReport};
 pub use retention::retained_start;

@@ -165,6 +165,18 @@ pub(crate) enum Event {
     PartitionDeletion,
 }
 
+/// Checks that a value may be appended to `__remote_log_metadata`. Types, versions and states of later releases pass.
+///
+/// # Errors
+/// If no release can have written the value.
+pub fn check_record(value: &[u8]) -> Result<(), RecordError> {
+    use RecordError::{UnknownState, UnknownType, UnknownVersion};
+    match decode(value) {
+        Ok(_) | Err(UnknownType(_) | UnknownVersion(_) | UnknownState(_)) => Ok(()),
+        Err(error) => Err(error),
+    }
+}
+
 pub(crate) fn decode(value: &[u8]) -> Result<Event, RecordError> {
     let mut reader = Reader::new(value);
     let frame = reader.uvarint()?;

@@ -2,6 +2,7 @@
 
 #[cfg(feature = "cloud")]
 mod hanging_store;
+mod losses;
 mod support;
 
 use std::fs;
@@ -87,13 +88,7 @@ fn a_new_replica_skips_the_remote_segments_and_serves_them_as_leader() {
     let local_start = tiered.fill();
     let new = (1..=3).find(|id| tiered.first_local_segment(*id).is_none());
     let new = new.unwrap();
-    let targets = [(partition(), vec![new])].into();
-    let moved = tiered.admin(async |it| it.reassign_partitions(&targets, false).await);
-    assert!(moved.values().all(Result::is_ok), "{moved:?}");
-    eventually("the end of the move", || {
-        let moves = tiered.admin(async |it| it.list_partition_reassignments().await);
-        moves.unwrap().is_empty()
-    });
+    tiered.move_to(new);
     assert!(tiered.first_local_segment(new) >= Some(local_start));
     let restarts = "kafka_server_brokertopicmetrics_buildremotelogauxstaterequests_total";
     assert!(tiered.samples(new).get(restarts, &[]) >= Some(1.0));

@@ -31,6 +31,7 @@ use ottla_protocol::{
     },
 };
 use ottla_records::Decompressor;
+use ottla_tiering::METADATA_TOPIC;
 use ottla_types::{ErrorCode, Mono, Now, RequestToken, Saturate, TopicId};
 
 use self::{
@@ -339,6 +340,10 @@ impl<'a> ProduceRequests<'a> {
                 &mut self.decompressor,
             )
             .map_err(|refusal| refused_by(&partition, refusal))?;
+        if partition.topic() == METADATA_TOPIC {
+            request_checks::check_catalogue_records(bytes_of(data), &mut self.decompressor)
+                .map_err(|refusal| refused_by(&partition, refusal))?;
+        }
         let is_repeated = match schemas {
             SchemaOutcome::Passed => false,
             SchemaOutcome::Repeated => true,

@@ -194,6 +194,12 @@ impl ReplicaFetchers {
                 None => self.links.fail(context),
             }
         }
+        for (id, until) in self.restarts.extended() {
+            let fetcher = self.assigned.get(&id);
+            if let Some(fetcher) = fetcher.and_then(|it| self.fetchers.get_mut(it)) {
+                fetcher.hold(id, until);
+            }
+        }
         for (id, outcome) in ended {
             self.restart_ended(now.mono, id, outcome);
         }

@@ -19,6 +19,8 @@ pub(super) enum CallKind {
     Check,
     Delete,
     Indexes,
+    /// A check of a segment that a new follower wants to skip.
+    Skip,
     Read,
 }
 
@@ -29,6 +31,7 @@ impl CallKind {
             Self::Check => "Checks of uploaded segments",
             Self::Delete => "Deletions",
             Self::Indexes => "Downloads for new followers",
+            Self::Skip => "Checks for new followers",
             Self::Read => "Reads",
         }
     }
@@ -42,6 +45,7 @@ impl CallKind {
             }
             Self::Delete => "The objects stay until a later attempt succeeds",
             Self::Indexes => "The followers stay out of the ISR",
+            Self::Skip => "The followers copy all that their leaders have on disk",
             Self::Read => "Consumers of old records retry",
         }
     }
@@ -85,6 +89,15 @@ impl Calls {
             StoreRequest::Search(query) => (CallKind::Read, query.segments.first().map(|it| &it.0)),
             _ => (CallKind::Read, None),
         };
+        self.begin_as(now, kind, segment)
+    }
+
+    pub(super) fn begin_as(
+        &mut self,
+        now: Mono,
+        kind: CallKind,
+        segment: Option<&Arc<RemoteSegment>>,
+    ) -> u64 {
         self.last_id += 1;
         let call = Call {
             kind,
@@ -137,7 +150,7 @@ impl Calls {
             CallKind::Delete => (&mut counts.delete_requests, &mut counts.delete_errors),
             CallKind::Indexes => (&mut counts.restart_requests, &mut counts.restart_errors),
             CallKind::Read => (&mut counts.fetch_requests, &mut counts.fetch_errors),
-            CallKind::Check => return,
+            CallKind::Check | CallKind::Skip => return,
         };
         *requests += 1;
         *errors += u64::from(reply.result.is_err());

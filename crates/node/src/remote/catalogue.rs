@@ -1,6 +1,6 @@
 //! [`SharedCatalogue`]: the contents of `__remote_log_metadata`, and how far they can be trusted.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_storage::Log;
 use ottla_tiering::{Catalogue, History, RemoteLog, metadata_partition};
@@ -17,6 +17,8 @@ pub(crate) struct SharedCatalogue {
     pub(crate) current_as_of: BTreeMap<PartitionIndex, Mono>,
     /// The metadata partitions with a record that could not be applied, and its description.
     pub(crate) unreadable: BTreeMap<PartitionIndex, String>,
+    /// The metadata partitions whose first records were removed before this broker read them.
+    pub(crate) truncated: BTreeSet<PartitionIndex>,
     /// The reason why the metadata topic cannot be read or written.
     pub(crate) problem: Option<String>,
 }
@@ -41,6 +43,12 @@ impl SharedCatalogue {
     pub(crate) fn is_complete(&self, id: PartitionId) -> bool {
         let place = self.place_of(id).filter(|_| self.is_loaded(id));
         place.is_some_and(|it| !self.unreadable.contains_key(&it))
+    }
+
+    /// Whether records about a partition may have been removed from the metadata topic.
+    pub(crate) fn is_truncated(&self, id: PartitionId) -> bool {
+        self.place_of(id)
+            .is_some_and(|it| self.truncated.contains(&it))
     }
 
     /// The segments of a partition; `None` if it has none.

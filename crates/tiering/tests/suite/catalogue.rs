@@ -81,3 +81,18 @@ fn the_segments_of_a_topic_share_its_name() {
     assert_eq!((names.len(), log_of(&catalogue).topic()), (4, "orders"));
     assert!(names.iter().all(|name| Arc::ptr_eq(name, names[0])));
 }
+
+#[test]
+fn only_the_deletion_of_a_finished_segment_shows_that_its_offsets_have_expired() {
+    let (finished, abandoned) = (segment(1, 0..10, &[(0, 0)]), segment(2, 10..20, &[(0, 10)]));
+    let mut catalogue = uploaded([finished.clone()]);
+    let end = |it: &Catalogue| it.deleted_end(TOPIC, PartitionIndex(0)).map(|it| it.0);
+    for state in [CopyStarted, DeleteStarted, DeleteFinished] {
+        step(&mut catalogue, &abandoned, state);
+    }
+    assert_eq!(end(&catalogue), None);
+    for state in [DeleteStarted, DeleteFinished] {
+        step(&mut catalogue, &finished, state);
+        assert_eq!(end(&catalogue), Some(10));
+    }
+}

@@ -118,7 +118,7 @@ impl Tiered {
         Samples::of(self.cluster.node(node).unwrap())
     }
 
-    fn connector(&self) -> Connector {
+    pub(super) fn connector(&self) -> Connector {
         connector(self.cluster.bootstrap_servers())
     }
 
@@ -129,6 +129,17 @@ impl Tiered {
     pub(super) fn alter(&self, changes: &[AlterConfig]) -> Result<(), ClientError> {
         let topic = ConfigResource::topic(TOPIC);
         self.admin(async |admin| admin.alter_configs(&topic, changes).await)
+    }
+
+    /// Makes `node` the only replica.
+    pub(super) fn move_to(&self, node: i32) {
+        let targets = [(partition(), vec![node])].into();
+        let moved = self.admin(async |it| it.reassign_partitions(&targets, false).await);
+        assert!(moved.values().all(Result::is_ok), "{moved:?}");
+        eventually("the end of the move", || {
+            let moves = self.admin(async |it| it.list_partition_reassignments().await);
+            moves.unwrap().is_empty()
+        });
     }
 
     /// The leader's answer to ListOffsets; `None` if it has no such offset, or fails.
@@ -145,6 +156,7 @@ impl Tiered {
                 let value = value(offset);
                 let record = ProduceRecord {
                     topic: TOPIC,
+                    key: Some(b"key"),
                     value: Some(value.as_bytes()),
                     ..ProduceRecord::default()
                 };
@@ -171,6 +183,11 @@ impl Tiered {
         let offsets = Vec::from_iter(read.iter().map(|(offset, _)| *offset));
         assert_eq!(offsets, Vec::from_iter(start..self.end));
         assert!(read.iter().all(|(offset, text)| *text == value(*offset)));
+    }
+
+    /// The offset of the first record that a consumer from the beginning gets.
+    pub(super) fn first_record(&self) -> Option<i64> {
+        block_on(self.consume()).first().map(|(offset, _)| *offset)
     }
 
     async fn consume(&self) -> Vec<(i64, String)> {

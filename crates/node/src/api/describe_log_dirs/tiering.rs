@@ -12,8 +12,8 @@ use ottla_types::Saturate;
 use ottla_wire::UnknownTags;
 
 use crate::{
-    TieredPartition,
     admission::{Operation, Resource},
+    remote::TieredPartition,
     request::Call,
 };
 

@@ -1,8 +1,10 @@
-//! Checks of a whole produce request, before those of its partitions.
+//! Checks of a produce request, other than those that each partition makes.
 
 use std::collections::BTreeMap;
 
 use ottla_protocol::messages::{ProduceRequest, produce_request::TopicProduceData};
+use ottla_records::{AnyBatch, Decompressor};
+use ottla_tiering::{METADATA_TOPIC, check_record};
 use ottla_types::ErrorCode;
 
 use super::bytes_of;
@@ -73,4 +75,24 @@ fn names_each_once(topics: &[TopicProduceData<'_>]) -> bool {
         .collect();
     named.sort_unstable();
     named.is_sorted_by(|before, after| before < after)
+}
+
+/// Refuses a batch for `__remote_log_metadata` that has any other data, since no broker can read past such a record.
+#[cold]
+pub(super) fn check_catalogue_records(
+    batch: &[u8],
+    decompressor: &mut Decompressor,
+) -> Result<(), ProduceRefusal> {
+    let mut check = || -> Result<(), Box<dyn std::error::Error>> {
+        for record in AnyBatch::parse(batch)?.0.records(decompressor)? {
+            check_record(record?.value.unwrap_or_default())?;
+        }
+        Ok(())
+    };
+    check().map_err(|error| ProduceRefusal {
+        message: Some(format!(
+            "{METADATA_TOPIC} takes only the records of tiered storage: {error}."
+        )),
+        ..ProduceRefusal::bare(ErrorCode::INVALID_RECORD)
+    })
 }

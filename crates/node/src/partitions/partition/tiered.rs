@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
+use ottla_records::{AnyBatch, any_batches};
 use ottla_storage::{
-    AbortedTransaction, LocalRetention, RestartError, SealedSegment, SegmentSummary, StorageError,
+    AbortedTransaction, LocalRetention, ReadError, RestartError, SealedSegment, SegmentSummary,
+    StorageError,
 };
 use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset};
 
@@ -88,6 +90,7 @@ impl Partition {
                 self.log().delete_records_before(start)?;
             }
         }
+        self.skip_offsets_without_epoch()?;
         let (log, high_watermark) = (self.log(), self.high_watermark());
         log.roll_if_old(now)?;
         if work.roll.is_some() && log.segments().last().map(|(base, _)| *base) == work.roll {
@@ -102,6 +105,34 @@ impl Partition {
         }
         log.delete_pending(now)?;
         log.segment_summaries()
+    }
+
+    /// Raises the log start to the first leader epoch if no record lies before it, as in the copy of a compacted log.
+    /// Offsets without an epoch can be neither uploaded nor matched with remote segments.
+    fn skip_offsets_without_epoch(&self) -> Result<(), StorageError> {
+        let log = self.log();
+        let start = log.log_start_offset();
+        if start < log.local_start_offset() || log.epoch_at(start).is_some() {
+            return Ok(());
+        }
+        let _appending = self.append_lock.lock();
+        let (log, committed) = (self.log(), start..=self.high_watermark());
+        let first = log.epochs().first().map(|(_, offset)| *offset);
+        let Some(first) = first.filter(|it| committed.contains(it)) else {
+            return Ok(());
+        };
+        match log.read(start, 1, first.next(), true) {
+            Ok(slice) => {
+                let batch = any_batches(&slice.data).next().and_then(Result::ok);
+                if matches!(batch, Some(AnyBatch::V2(it)) if it.header().base_offset() >= first) {
+                    log.delete_records_before(first)?;
+                }
+                Ok(())
+            }
+            Err(ReadError::Storage(error)) => Err(error),
+            // The log start has moved.
+            Err(_) => Ok(()),
+        }
     }
 
     /// Prepares a closed segment for its upload. Waits for the disk.

@@ -304,7 +304,12 @@ impl CatalogueReader {
                     cursor.on_records(turn, *place, data, (catalogue, &mut self.changed))
                 }
                 (_, Some(found)) if found.error_code.is_none() && found.offset >= 0 => {
-                    cursor.on_offset(&sent, Offset(found.offset))
+                    let before = cursor.next;
+                    let outcome = cursor.on_offset(&sent, Offset(found.offset));
+                    if cursor.next > before {
+                        catalogue.truncated.insert(*place);
+                    }
+                    outcome
                 }
                 (_, Some(found)) => Err(Fault::Retriable(found.error_code)),
                 (None, None) => Err(Fault::Retriable(ErrorCode::NETWORK_EXCEPTION)),

@@ -239,7 +239,7 @@ impl Replica {
         if catalogue.is_complete(id) {
             // Total retention waits for the list of segments that the pass has ordered.
             if !self.is_maintaining && std::mem::take(&mut self.must_expire) {
-                match retention::new_log_start(turn.now.wall, &view) {
+                match retention::new_log_start(turn.now.wall, &view, catalogue) {
                     Ok(start) => work.log_start = start.map(|start| (start, epoch)),
                     Err(problem) => report.problem = Some(problem),
                 }

@@ -2,16 +2,18 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use ottla_tiering::{RemoteSegment, SegmentState, Span, StoreError, StoreRequest, retained_start};
+use ottla_tiering::{
+    METADATA_TOPIC, RemoteSegment, SegmentState, Span, StoreError, StoreRequest, retained_start,
+};
 use ottla_types::{LeaderEpoch, Mono, Offset, Uuid, WallMs, text::Escaped};
-use tracing::info;
+use tracing::{info, warn};
 
 use super::{
     Caller, Services, Turn,
     deletions::{Deletions, Reason},
     replica::View,
 };
-use crate::remote::TieredPartition;
+use crate::remote::{SharedCatalogue, TieredPartition};
 
 /// The age at which an unfinished upload counts as abandoned. A former leader's upload may still run, and in Apache Kafka
 /// it then displaces the segment that covers it, so its deletion would leave those offsets unreadable there.
@@ -126,7 +128,11 @@ fn expired_end(
 }
 
 /// The offset to which a leader must raise the log start, or the description of a gap in the catalogue.
-pub(super) fn new_log_start(now: WallMs, view: &View<'_>) -> Result<Option<Offset>, String> {
+pub(super) fn new_log_start(
+    now: WallMs,
+    view: &View<'_>,
+    catalogue: &SharedCatalogue,
+) -> Result<Option<Offset>, String> {
     let (name, start) = (view.partition.name(), view.log_start);
     if start < view.local_start && view.partition.log().epoch_at(start).is_none() {
         return Err(format!(
@@ -139,10 +145,19 @@ pub(super) fn new_log_start(now: WallMs, view: &View<'_>) -> Result<Option<Offse
     let first = spans.first().map_or(view.local_start, |it| {
         it.offsets.start.min(view.local_start)
     });
-    if first > start {
-        // The checkpoint of the log start was older than the deletion of these segments.
+    // The checkpoint of the log start can be older than the deletion of segments.
+    let id = view.partition.id();
+    let deleted_end = catalogue.segments.deleted_end(id.0, id.1);
+    if let Some(end) = deleted_end.map(|it| it.min(first)).filter(|it| *it > start) {
         info!(
-            "The log start of {name} rises from {start} to {first}, since no remote segment has those offsets."
+            "The log start of {name} rises from {start} to {end}, since those remote segments were deleted."
+        );
+        return Ok(Some(end));
+    }
+    if first > start && !catalogue.is_truncated(id) {
+        warn!(
+            "The log start of {name} rises from {start} to {first}, since {METADATA_TOPIC} has never listed those \
+             offsets. Unless they were deleted before their upload, run `ottla tiering audit`."
         );
         return Ok(Some(first));
     }
@@ -164,10 +179,11 @@ pub(super) fn new_log_start(now: WallMs, view: &View<'_>) -> Result<Option<Offse
             return Ok(Some(retained));
         }
     }
-    let ends = spans.iter().map(|span| span.offsets.end);
+    let ends = [start]
+        .into_iter()
+        .chain(spans.iter().map(|span| span.offsets.end));
     let next_starts = spans
         .iter()
-        .skip(1)
         .map(|span| span.offsets.start)
         .chain([view.local_start]);
     match ends

@@ -99,9 +99,14 @@ pub(super) fn next_segment<'a>(turn: &Turn<'_>, view: &View<'a>, is_urgent: bool
              shows whether it hangs"
         ))
     } else if view.partition.log().epoch_at(position).is_none() {
+        let log = view.partition.log();
+        let end = log
+            .epochs()
+            .first()
+            .map_or_else(|| log.log_end_offset(), |it| it.1);
         Next::Blocked(format!(
-            "offset {position} has no leader epoch, as in old message formats, and cannot be uploaded. Delete those \
-             records, or turn tiering off"
+            "the records before offset {end} have no leader epoch, as in old message formats, and cannot be uploaded. \
+             Delete those records, or turn tiering off"
         ))
     } else {
         Next::Upload(segment)

@@ -5,6 +5,9 @@
 //! segment's leader epochs and producer snapshot. If a step fails, the partition is fetched again, and the leader's
 //! response starts another attempt.
 //!
+//! Records that the leader still has are skipped only if this broker finds all their segments in its store, since the
+//! follower may replace the last replica that has them.
+//!
 //! Spec: KIP-405, KIP-1023.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -16,7 +19,7 @@ use ottla_protocol::messages::{
     list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic},
     offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic},
 };
-use ottla_tiering::{RemoteSegment, StoreOutcome, StoreReply, StoreRequest};
+use ottla_tiering::{RemoteSegment, SegmentState, StoreOutcome, StoreReply, StoreRequest};
 use ottla_types::{BrokerId, LeaderEpoch, Mono, Now, Offset};
 use tracing::info;
 
@@ -30,7 +33,7 @@ use crate::{
 /// Timestamps of ListOffsets.
 const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
-/// The longest time of an attempt.
+/// The longest time of an attempt, counted from its last check of a segment.
 pub(super) const TIME_LIMIT: Duration = Duration::from_secs(60);
 /// The longest wait for a segment to appear in the catalogue, and the pause between two looks.
 const CATALOGUE_WAIT: Duration = Duration::from_secs(15);
@@ -40,15 +43,17 @@ const POLL: Duration = Duration::from_millis(100);
 enum Stage {
     /// The request for the leader's log start is to be sent, or unanswered; likewise in the next three.
     LogStart,
+    LocalStart,
     /// The request for the last uploaded offset.
     Uploaded,
-    LocalStart,
     /// The request for the end of the epoch before that of the leader's local start.
     EpochBefore(Offset, LeaderEpoch),
     /// The search for segments with this offset in this epoch.
     Locating(Offset, LeaderEpoch),
     /// The request for the end of the first candidate's last epoch.
     Confirming(Vec<Arc<RemoteSegment>>),
+    /// The segment to continue after, and those still to be checked. The store call with this id checks another one.
+    Checking(Arc<RemoteSegment>, Vec<Arc<RemoteSegment>>, Option<u64>),
     /// The store call with this id downloads the indexes.
     Downloading(Arc<RemoteSegment>, Option<u64>),
 }
@@ -61,6 +66,9 @@ struct Restart {
     attempt: u64,
     started: Mono,
     log_start: Offset,
+    /// Whether the follower may still skip uploaded records that its leader has, and then the leader's local start.
+    may_skip: bool,
+    skips_from: Option<Offset>,
     stage: Stage,
     is_asking: bool,
 }
@@ -108,6 +116,8 @@ impl Restarts {
             attempt: self.attempts,
             started: now,
             log_start: Offset::NONE,
+            may_skip: false,
+            skips_from: None,
             stage: Stage::LogStart,
             is_asking: false,
         };
@@ -116,6 +126,13 @@ impl Restarts {
 
     pub(super) fn cancel(&mut self, id: Id) {
         self.all.remove(&id);
+    }
+
+    /// The attempts whose time limit the last step has extended, with that limit.
+    pub(super) fn extended(&self) -> impl Iterator<Item = (Id, Mono)> {
+        let all = self.all.iter();
+        all.filter(|(_, it)| it.started == self.checked_at)
+            .map(|(id, it)| (*id, it.started + TIME_LIMIT))
     }
 
     pub(super) fn next_deadline(&self) -> Option<Mono> {
@@ -153,8 +170,13 @@ impl Restarts {
     ) -> Vec<((Id, u64), OutgoingRequest)> {
         self.checked_at = now.mono;
         let mut requests = Vec::new();
-        let replies = node.remote().take_indexes();
-        let is_downloading = |it: &&Restart| matches!(it.stage, Stage::Downloading(_, Some(_)));
+        let replies = node.remote().take_follower_replies();
+        let is_downloading = |it: &&Restart| {
+            matches!(
+                it.stage,
+                Stage::Checking(.., Some(_)) | Stage::Downloading(_, Some(_))
+            )
+        };
         let mut downloads = self.all.values().filter(is_downloading).count();
         self.all.retain(|id, restart| {
             let outcome = restart.step(node, now, (&replies, &mut downloads), out);
@@ -178,18 +200,19 @@ impl Restart {
         Ok(Some(match &mut self.stage {
             Stage::LogStart => {
                 self.log_start = read_offset(answer)?.0;
-                if may_skip_uploaded(node, &self.partition) {
-                    Stage::Uploaded
-                } else {
-                    Stage::LocalStart
-                }
+                self.may_skip = may_skip_uploaded(node, &self.partition);
+                Stage::LocalStart
+            }
+            Stage::LocalStart if std::mem::take(&mut self.may_skip) => {
+                self.skips_from = Some(read_offset(answer)?.0);
+                Stage::Uploaded
             }
             Stage::Uploaded => match read_offset(answer) {
                 Ok((last, epoch)) if last >= self.log_start.max(log_end) => {
                     Stage::Locating(last, epoch)
                 }
                 // Nothing is uploaded, or the leader has not loaded its catalogue.
-                _ => Stage::LocalStart,
+                _ => self.skip_nothing(),
             },
             Stage::LocalStart => match read_offset(answer)? {
                 (start, _) if start <= self.log_start.max(log_end) => return Ok(None),
@@ -204,15 +227,35 @@ impl Restart {
                 let (epoch, end) = read_epoch_end(answer)?;
                 let segment = candidates.remove(0);
                 if last_epoch(&segment) == epoch && end > segment.end_offset {
-                    Stage::Downloading(segment, None)
+                    let skipped = self.skipped_segments(node, &segment);
+                    Stage::Checking(segment, skipped, None)
                 } else if candidates.is_empty() {
                     return Err("the remote segments differ from the leader's log".to_owned());
                 } else {
                     Stage::Confirming(std::mem::take(candidates))
                 }
             }
-            Stage::Locating(..) | Stage::Downloading(..) => return Ok(None),
+            Stage::Locating(..) | Stage::Checking(..) | Stage::Downloading(..) => return Ok(None),
         }))
+    }
+
+    /// The stage that leads to a copy of all local records of the leader.
+    const fn skip_nothing(&mut self) -> Stage {
+        self.skips_from = None;
+        Stage::LocalStart
+    }
+
+    /// The finished segments up to `last` with records that the leader also has on its disk.
+    fn skipped_segments(&self, node: &Node, last: &RemoteSegment) -> Vec<Arc<RemoteSegment>> {
+        let catalogue = node.remote().catalogue().read();
+        let Some((log, from)) = catalogue.log(self.partition.id()).zip(self.skips_from) else {
+            return Vec::new();
+        };
+        log.segments()
+            .take_while(|(it, _)| it.start_offset <= last.end_offset)
+            .filter(|(it, state)| it.end_offset >= from && *state == SegmentState::CopyFinished)
+            .map(|(it, _)| Arc::clone(it))
+            .collect()
     }
 
     fn request(&self, local: BrokerId) -> Option<OutgoingRequest> {
@@ -222,7 +265,7 @@ impl Restart {
             Stage::LocalStart => self.list_offsets(local, EARLIEST_LOCAL),
             Stage::EpochBefore(_, epoch) => self.epoch_end(local, LeaderEpoch(epoch.0 - 1)),
             Stage::Confirming(candidates) => self.epoch_end(local, last_epoch(candidates.first()?)),
-            Stage::Locating(..) | Stage::Downloading(..) => return None,
+            Stage::Locating(..) | Stage::Checking(..) | Stage::Downloading(..) => return None,
         })
     }
 
@@ -233,7 +276,27 @@ impl Restart {
         (replies, downloads): (&[StoreReply], &mut usize),
         out: &mut Vec<Output>,
     ) -> Option<Outcome> {
+        if let Stage::Checking(.., call) = &mut self.stage
+            && let Some(reply) = replies.iter().find(|reply| Some(reply.id) == *call)
+        {
+            (*call, self.started) = (None, now.mono);
+            *downloads = downloads.saturating_sub(1);
+            if reply.result.is_err() {
+                self.stage = self.skip_nothing();
+            }
+        }
+        if let Stage::Checking(last, unchecked, None) = &self.stage
+            && unchecked.is_empty()
+        {
+            self.stage = Stage::Downloading(Arc::clone(last), None);
+        }
+        let has_room = *downloads < node.config().tiering().max_follower_tasks;
         match &mut self.stage {
+            Stage::Checking(_, unchecked, call @ None) if has_room => {
+                *downloads += 1;
+                let check = |segment| node.remote().check_for_follower(now.mono, segment);
+                *call = unchecked.pop().map(check);
+            }
             Stage::Locating(offset, epoch) => {
                 let catalogue = node.remote().catalogue().read();
                 let log = catalogue
@@ -248,9 +311,7 @@ impl Restart {
                     )));
                 }
             }
-            Stage::Downloading(segment, call @ None)
-                if *downloads < node.config().tiering().max_follower_tasks =>
-            {
+            Stage::Downloading(segment, call @ None) if has_room => {
                 *downloads += 1;
                 let request = StoreRequest::Indexes(Arc::clone(segment));
                 *call = Some(node.remote().submit(now.mono, request));
