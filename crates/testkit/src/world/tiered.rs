@@ -167,6 +167,8 @@ impl World {
         settings.extend([
             ("min.insync.replicas", min_isr),
             ("replica.lag.time.max.ms", "4000"),
+            // Wrong clocks differ by up to two hours, and the catalogue's records have the time of their broker.
+            ("log.message.timestamp.after.max.ms", "7200000"),
             ("offsets.topic.num.partitions", "1"),
             ("transaction.state.log.num.partitions", "1"),
             ("share.coordinator.state.topic.num.partitions", "1"),

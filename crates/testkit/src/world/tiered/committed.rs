@@ -1,9 +1,12 @@
 //! A copy of all batches that were ever committed to a partition. It is what the nodes' answers are compared with.
 
-use std::{collections::BTreeMap, ops::Range};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
 use ottla_records::{BatchView, batches};
-use ottla_types::ProducerId;
+use ottla_types::{LeaderEpoch, ProducerId};
 
 use crate::world::replicas::is_abort_marker;
 
@@ -33,6 +36,8 @@ pub(super) struct CommittedLog {
     batches: Vec<Batch>,
     /// The indexes of the batches of each producer's open transaction.
     open: BTreeMap<ProducerId, Vec<usize>>,
+    /// The leader epoch of the last batch.
+    pub(super) last_epoch: Option<LeaderEpoch>,
 }
 
 impl CommittedLog {
@@ -54,13 +59,8 @@ impl CommittedLog {
         let header = batch.header();
         assert_eq!(header.base_offset().0, self.end(), "V7: a gap in a log");
         let visibility = if header.is_control() {
-            let outcome = match is_abort_marker(batch) {
-                true => Visibility::Hidden,
-                false => Visibility::Visible,
-            };
-            for index in self.open.remove(&header.producer_id()).unwrap_or_default() {
-                self.batches[index].visibility = outcome;
-            }
+            self.decide(batch);
+            self.open.remove(&header.producer_id());
             Visibility::Hidden
         } else if header.is_transactional() {
             let open = self.open.entry(header.producer_id()).or_default();
@@ -69,6 +69,7 @@ impl CommittedLog {
         } else {
             Visibility::Visible
         };
+        self.last_epoch = Some(header.partition_leader_epoch());
         let position = self.bytes.len();
         self.bytes.extend_from_slice(batch.bytes());
         self.batches.push(Batch {
@@ -77,6 +78,39 @@ impl CommittedLog {
             max_timestamp: header.max_timestamp(),
             visibility,
         });
+    }
+
+    /// Gives the open transaction of a marker's producer its outcome, which must never change.
+    fn decide(&mut self, marker: &BatchView<'_>) {
+        let outcome = match is_abort_marker(marker) {
+            true => Visibility::Hidden,
+            false => Visibility::Visible,
+        };
+        let producer = marker.header().producer_id();
+        for index in self.open.get(&producer).into_iter().flatten() {
+            let before = std::mem::replace(&mut self.batches[*index].visibility, outcome);
+            assert!(
+                before == Visibility::Open || before == outcome,
+                "S5: a transaction of {producer:?} has two outcomes"
+            );
+        }
+    }
+
+    /// The first offset of the transactions without a committed marker.
+    pub(super) fn first_open(&self) -> Option<i64> {
+        let first = self.open.values().filter_map(|it| it.first()).min()?;
+        Some(self.batches[*first].offsets.start)
+    }
+
+    /// Takes the outcomes of open transactions from the uncommitted batches that follow this log.
+    pub(super) fn decide_by(&mut self, uncommitted: &[u8]) {
+        let mut decided = BTreeSet::new();
+        for batch in batches(uncommitted) {
+            let batch = batch.expect("a whole batch");
+            if batch.header().is_control() && decided.insert(batch.header().producer_id()) {
+                self.decide(&batch);
+            }
+        }
     }
 
     /// The batches from the one that contains `offset` on.

@@ -85,6 +85,7 @@ impl World {
                     *self.report.counts.entry(name).or_default() += 1;
                 }
                 observed.copy_committed(&replica);
+                observed.follow_markers(&replica);
                 observed.allow_retention(&replica, &image, node.now().wall);
                 changed.extend(
                     observed
@@ -142,6 +143,20 @@ impl Observed {
                 "S1: {name} has only offsets from {local_start} on, and none from {from} on was committed"
             );
             self.log.append(&batches_between(replica, from, to));
+        }
+    }
+
+    /// A log that is opened again, as after a move, takes a transaction as ended even if its marker is not committed.
+    /// That is safe, since the coordinator has stored the outcome before. The marker must be in that log, though.
+    fn follow_markers(&mut self, replica: &Partition) {
+        let (log, end) = (replica.log(), Offset(self.log.end()));
+        let stable = log.last_stable_offset(replica.high_watermark());
+        if self.log.first_open().is_some_and(|it| it < stable.0)
+            && log.fault().is_none()
+            && log.epoch_at(end.plus(-1)) == self.log.last_epoch
+        {
+            let uncommitted = batches_between(replica, end, log.log_end_offset());
+            self.log.decide_by(&uncommitted);
         }
     }
 
