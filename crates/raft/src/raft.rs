@@ -300,15 +300,24 @@ impl Raft {
     #[must_use]
     pub fn is_caught_up(&self) -> bool {
         match &self.role {
-            Role::Leader(_) => self.high_watermark.is_some(),
+            Role::Leader(_) => self.high_watermark.is_some_and(|it| self.is_current(it)),
             Role::Follower(follower) => {
                 let known = follower.leader_high_watermark;
-                follower.has_fetched && known >= Offset(0) && known <= self.log.end()
+                follower.has_fetched && known <= self.log.end() && self.is_current(known)
             }
             Role::Unattached(_) | Role::Prospective(_) | Role::Candidate(_) | Role::Resigned(_) => {
                 false
             }
         }
+    }
+
+    /// Whether a high watermark covers a record of this epoch. Until it does, a new leader has the one that it knew
+    /// before, which after a restart is the end of its snapshot.
+    fn is_current(&self, high_watermark: Offset) -> bool {
+        let epoch = self.election.epoch;
+        let snapshot = self.log.latest_snapshot().filter(|it| it.epoch == epoch);
+        high_watermark > self.log.end_of_epoch(LeaderEpoch(epoch.0 - 1)).end
+            || snapshot.is_some_and(|it| high_watermark >= it.end_offset)
     }
 
     /// End of the log.

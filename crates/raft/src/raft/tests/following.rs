@@ -199,3 +199,23 @@ fn an_observer_finds_the_leader_and_never_asks_for_votes() {
         })
     ));
 }
+
+#[test]
+fn a_high_watermark_from_before_the_epoch_of_the_leader_is_not_caught_up_with() {
+    let mut node = Node::follower();
+    let stale = FetchResponse {
+        records_from: Some(Offset(10)),
+        high_watermark: Offset(4),
+        ..node.empty_answer()
+    };
+    node.answer_fetch(stale);
+    let (end, epoch) = (Offset(11), LeaderEpoch(EPOCH));
+    node.give(Input::Appended { end, epoch });
+    assert!(!node.raft.is_caught_up());
+    let current = FetchResponse {
+        high_watermark: end,
+        ..node.empty_answer()
+    };
+    node.answer_fetch(current);
+    assert!(node.raft.is_caught_up());
+}
