@@ -287,3 +287,24 @@ fn an_audit_finds_no_fault_while_segments_are_uploaded_and_expire() {
         assert_eq!((faults, starts.len()), (Vec::new(), 3));
     });
 }
+
+#[test]
+fn a_search_does_not_skip_remote_records_that_come_late() {
+    let cluster = Cluster::up("--nodes 1 --tiered");
+    create(&cluster, "cold", "retention.ms=-1");
+    produce(cluster.bootstrap(), ("cold", 1), RECORD_BYTES, |it| it < 3);
+    await_offset(&cluster, "cold", "earliest-local", 3);
+    let quota = "remote.log.manager.fetch.max.bytes.per.second=1";
+    tool(
+        &cluster,
+        &format!("configs --alter --broker 1 --add-config {quota}"),
+    )
+    .ok();
+    let ran = until(|| {
+        let ran = tool(&cluster, "search cold --key none");
+        let is_whole = ran.err.starts_with("0 matches in 3 of 3 offsets");
+        if is_whole { Err(ran.err) } else { Ok(ran) }
+    });
+    assert!(ran.err.contains("is in the object store"), "{ran:?}");
+    assert_ne!(ran.code, Some(0));
+}

@@ -222,6 +222,40 @@ impl Topic {
         Ok(fetched.collect())
     }
 
+    /// Replaces the gaps that begin before the local start with retriable errors. An empty response there means that the
+    /// broker still waits for its object store.
+    async fn explain_gaps(&self, wants: &[Want], results: &mut [Result<Fetched, ClientError>]) {
+        let mut gaps: Vec<_> = wants.iter().zip(results).collect();
+        gaps.retain(
+            |(want, result)| matches!(result, Ok(Fetched::GapUntil(end)) if *end > want.offset),
+        );
+        let partitions: Vec<_> = gaps.iter().map(|(want, _)| want.partition).collect();
+        let starts = self.offsets(
+            &partitions,
+            OffsetQuery::EarliestLocal,
+            Isolation::default(),
+        );
+        for ((want, result), start) in gaps.into_iter().zip(starts.await) {
+            match start {
+                Ok(Some(start)) if start > want.offset => {
+                    let text = format!(
+                        "Offset {} is in the object store, which does not answer in time.",
+                        want.offset
+                    );
+                    *result = Err(ClientError::api_with(
+                        ErrorCode::REQUEST_TIMED_OUT,
+                        Some(&text),
+                    ));
+                }
+                // A broker that does not know the query has no tiered storage.
+                Err(error) if error.code() != Some(ErrorCode::UNSUPPORTED_VERSION) => {
+                    *result = Err(error)
+                }
+                Ok(_) | Err(_) => {}
+            }
+        }
+    }
+
     /// Replaces the errors of partitions whose log start has passed the requested offset.
     async fn explain_deletions(
         &self,
@@ -277,6 +311,7 @@ impl Source for Topic {
                 result.unwrap_or(Ok(Fetched::GapUntil(want.offset)))
             }));
         }
+        self.explain_gaps(wants, &mut results).await;
         self.explain_deletions(wants, &mut results).await;
         results
     }
