@@ -112,7 +112,7 @@ structs! {
     Settings { own, inherited }
     Partition { seen_at, bounds, set, next_set }
     Bounds { start, end, leader_epoch }
-    ChunkSet { started_at, read_at, compacted_at, next_offset, last_epoch, checked_epoch, full_size, chunks }
+    ChunkSet { started_at, read_at, compacted_at, next_offset, last_epoch, checked_epoch, may_lack_tombstones, full_size, chunks }
     Chunk { name, start, end, size, checksum }
     Quota { entity, values }
     Group { id, is_share, offsets }

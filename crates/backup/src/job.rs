@@ -22,6 +22,9 @@ use crate::{
     utc,
 };
 
+/// The clocks of two brokers may differ by this much without a report.
+const MAX_CLOCK_LAG_MS: i64 = 10_000;
+
 /// A topic to back up, from the broker's metadata. A client's listing would leave out topics for which it lacks a right.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -61,11 +64,12 @@ impl ListedTopic {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Outcome {
-    /// The time at which the oldest part of the state was read; `None` if a part has never been read.
+    /// The time at which the oldest part of the state was read, and never later than the clock; `None` if a part has never
+    /// been read, or its age is unknown.
     pub complete_at: Option<WallMs>,
     /// The parts that could not be read, and the failures of the pruning.
     pub problems: Vec<Error>,
-    /// The topics whose records are neither tiered nor copied.
+    /// The topics whose records are neither uploaded nor copied.
     pub unprotected: Vec<String>,
 }
 
@@ -76,6 +80,8 @@ pub struct Job {
     previous: State,
     /// The time of the newest state that this job has written or listed.
     newest_seen: Option<i64>,
+    /// That of the last [`Outcome`].
+    complete_at: Option<i64>,
     pruner: Pruner,
 }
 
@@ -92,7 +98,15 @@ struct Round<'a> {
 impl Round<'_> {
     /// The clock, but never before the time of the state.
     fn now(&self) -> i64 {
-        (self.clock)().0.max(self.time)
+        self.wall().max(self.time)
+    }
+
+    fn wall(&self) -> i64 {
+        (self.clock)().0
+    }
+
+    fn is_clock_behind(&self) -> bool {
+        self.time.saturating_sub(self.wall()) > MAX_CLOCK_LAG_MS
     }
 }
 
@@ -104,6 +118,7 @@ impl Job {
             archive: Archive { bucket, id },
             previous: State::default(),
             newest_seen: None,
+            complete_at: None,
             pruner: Pruner::default(),
         }
     }
@@ -146,6 +161,13 @@ impl Job {
             clock,
             time: listed_at.max(times.last().map_or(0, |it| it.saturating_add(1))),
         };
+        if round.is_clock_behind() {
+            problems.push(Error(format!(
+                "The newest backup is dated {}, later than this broker's clock. Until a clock is corrected or that time has \
+                 come, backups get wrong times, and none are pruned.",
+                utc(times.last().copied().unwrap_or_default())
+            )));
+        }
         let mut state = carry_over(&self.previous, topics, round.time);
         // The groups come before the log ends, so that no offset lies beyond its partition.
         round.read_access(&mut state, &mut problems).await;
@@ -159,13 +181,17 @@ impl Job {
         times.push(state.time);
         self.newest_seen = Some(state.time);
         problems.extend(self.pruner.run(&self.archive, &state, &times).await);
-        let is_unprotected = |topic: &&Topic| {
-            let settings = topic.settings.as_ref();
-            !topic.is_copied && settings.is_some_and(|it| !it.value.is_tiered())
+        let now = round.wall();
+        self.complete_at = match state.complete_at() {
+            // This round has read all parts.
+            Some(time) if time >= state.time => Some(listed_at),
+            // A part is from an earlier round, whose time was wrong.
+            Some(time) if time > now => self.complete_at.filter(|it| *it <= now),
+            time => time,
         };
-        let unprotected = state.topics.iter().filter(is_unprotected);
+        let unprotected = state.topics.iter().filter(|it| it.is_unprotected());
         let outcome = Outcome {
-            complete_at: state.complete_at().map(WallMs),
+            complete_at: self.complete_at.map(WallMs),
             problems,
             unprotected: unprotected.map(|it| it.name.clone()).collect(),
         };
@@ -284,5 +310,33 @@ mod tests {
         archive.put_state(&others).await.unwrap();
         assert_eq!(job.has_other_writer().await, Ok(true));
         assert_eq!(job.has_other_writer().await, Ok(false));
+    }
+
+    #[tokio::test]
+    async fn a_state_from_the_future_and_a_topic_without_uploads_are_reported() {
+        let (_directory, archive) = testing::archive("c", 1);
+        let mut before = full_state();
+        let topic = &mut before.topics[0];
+        let own = [
+            ("remote.storage.enable", "true"),
+            ("remote.log.copy.disable", "true"),
+        ];
+        topic.settings.as_mut().unwrap().value.own = testing::map(&own);
+        topic.is_copied = false;
+        let topics = [ListedTopic::new(topic.name.clone(), topic.id, 1, 3)];
+        before.time = 50_000;
+        archive.put_state(&before).await.unwrap();
+
+        let mut job = Job::new(archive.bucket.clone(), archive.id.clone());
+        let (admin, clock) = (unreachable_cluster(), || WallMs(500));
+        let outcome = job.round(&admin, &topics, Duration::ZERO, &clock).await;
+        let outcome = outcome.unwrap();
+        assert!(
+            outcome.problems[0]
+                .0
+                .contains("later than this broker's clock")
+        );
+        assert_eq!(outcome.complete_at, None);
+        assert_eq!(outcome.unprotected, ["prices"]);
     }
 }

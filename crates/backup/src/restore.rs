@@ -11,6 +11,7 @@ mod groups;
 mod inventory;
 mod json;
 mod lineage;
+mod notes;
 mod origin;
 mod partition;
 mod plan;

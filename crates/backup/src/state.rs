@@ -36,6 +36,14 @@ pub(crate) struct Topic {
     pub(crate) partitions: Vec<Partition>,
 }
 
+impl Topic {
+    /// Whether its new records are known to reach the bucket neither as segments nor as chunks.
+    pub(crate) fn is_unprotected(&self) -> bool {
+        let settings = self.settings.as_ref();
+        !self.is_copied && settings.is_some_and(|it| !it.value.is_uploaded())
+    }
+}
+
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Settings {
     /// The settings of the topic itself.
@@ -69,9 +77,17 @@ impl Settings {
         policies.split(',').any(|it| it.trim() == "compact")
     }
 
-    pub(crate) fn is_tiered(&self) -> bool {
-        self.get("remote.storage.enable")
+    pub(crate) fn is_on(&self, key: &str) -> bool {
+        self.get(key)
             .is_some_and(|it| it.eq_ignore_ascii_case("true"))
+    }
+
+    pub(crate) fn is_tiered(&self) -> bool {
+        self.is_on("remote.storage.enable")
+    }
+
+    pub(crate) fn is_uploaded(&self) -> bool {
+        self.is_tiered() && !self.is_on("remote.log.copy.disable")
     }
 }
 
@@ -108,6 +124,8 @@ pub(crate) struct ChunkSet {
     pub(crate) last_epoch: i32,
     /// The leader epoch of the partition at the last read.
     pub(crate) checked_epoch: i32,
+    /// Whether its first pass took longer than `delete.retention.ms`, while compaction removed records.
+    pub(crate) may_lack_tombstones: bool,
     /// The size of the set when it first reached the log end.
     pub(crate) full_size: u64,
     pub(crate) chunks: Vec<Chunk>,
@@ -162,6 +180,14 @@ impl State {
         let partitions = self.topics.iter().flat_map(|it| &it.partitions);
         let sets = partitions.flat_map(|it| it.set.iter().chain(&it.next_set));
         sets.flat_map(|it| &it.chunks)
+    }
+
+    /// The time by which its group offsets and log ends had been read.
+    pub(crate) fn last_read(&self) -> i64 {
+        let groups = self.groups.iter().map(|it| it.offsets.read_at);
+        let partitions = self.topics.iter().flat_map(|it| &it.partitions);
+        let bounds = partitions.filter_map(|it| Some(it.bounds.as_ref()?.read_at));
+        groups.chain(bounds).fold(self.time, i64::max)
     }
 
     /// The time of the oldest part; `None` if a part of the cluster was never read. A part of a partition that was never read

@@ -73,6 +73,7 @@ pub(crate) fn full_state() -> State {
         next_offset: 20,
         last_epoch: 2,
         checked_epoch: 3,
+        may_lack_tombstones: false,
         full_size: 70,
         chunks: vec![Chunk {
             name: "0000000000900-chunk".to_owned(),

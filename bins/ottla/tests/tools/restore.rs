@@ -179,6 +179,10 @@ fn a_cluster_that_has_lost_all_disks_is_restored_and_its_consumers_continue() {
         plan.contains("MISSING: offsets 6-7") && plan.contains("--execute"),
         "{plan}"
     );
+    assert!(
+        plan.contains("does not read their input again. --until"),
+        "{plan}"
+    );
     assert_eq!(new.ok("topics --list"), "__remote_log_metadata\nfresh\n");
     let (code, answer) = new.restore_json("--execute");
     let restored = json!(["_schemas", "payments", "plain", "prices", "scratch"]);
@@ -275,8 +279,24 @@ fn a_topic_is_restored_into_its_running_cluster_up_to_a_point_in_time() {
 
     let (code, taken) = site.restore_json("--topic orders --execute");
     assert_eq!((code, &taken["result"]), (1, &Value::Null), "{taken:#}");
-    site.restore("--topic orders --as whole --no-groups --execute")
+    assert!(
+        taken["plan"]["obstacles"][0]
+            .to_string()
+            .contains("is the source"),
+        "{taken:#}"
+    );
+    let everything = site.restore("");
+    assert!(
+        everything.err.contains("only this cluster's own backup"),
+        "{everything:?}"
+    );
+    let whole = site
+        .restore("--topic orders --as whole --no-groups --execute")
         .ok();
+    assert!(
+        whole.contains("--enable-retention --execute --topic=whole "),
+        "{whole}"
+    );
     assert_eq!(site.read("whole", 0), site.read("orders", 0));
 
     let (code, answer) = site.restore_json(&format!(
@@ -451,7 +471,8 @@ fn damage_is_named_and_stops_only_its_partition_and_a_restore_continues() {
     assert_eq!((code, offsets), (3, vec![0, 1, 2, 4]), "{skipped:#}");
 
     fs::write(segment, intact).unwrap();
-    let (code, resumed) = new.restore_json(options);
+    // The retention of the first run stays.
+    let (code, resumed) = new.restore_json("--no-acls --execute");
     assert_eq!(
         (code, &resumed["plan"]["topics"][0]["resumed"]),
         (0, &json!(true)),

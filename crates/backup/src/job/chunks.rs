@@ -1,6 +1,6 @@
 //! Copies the batches of compacted topics to chunks.
 //!
-//! C1  a set has every tombstone and marker that follows one of its records in the log, up to the set's end
+//! C1  a set has every tombstone and marker that follows one of its records in the log, up to the set's end, or is marked as one that may not
 //! C2  a set follows one history of the log; after a truncation it is replaced, not continued
 //! C3  a set stays in use until its successor has reached the log end
 
@@ -102,6 +102,7 @@ impl ChunkSet {
             next_offset: bounds.start,
             last_epoch: -1,
             checked_epoch: bounds.leader_epoch,
+            may_lack_tombstones: false,
             full_size: 0,
             chunks: Vec::new(),
         }
@@ -142,7 +143,7 @@ impl Round<'_> {
         };
         let mut problems = Vec::new();
         for is_full in [false, true] {
-            let deadline = self.now().saturating_add(budget.as_millis().saturate());
+            let deadline = self.wall().saturating_add(budget.as_millis().saturate());
             let steps = stream::iter(&mut work).map(|(source, partition)| {
                 let metadata = &metadata;
                 async move {
@@ -170,6 +171,8 @@ impl Round<'_> {
         for topic in &mut state.topics {
             let settings = topic.settings.as_ref();
             let keep_ms = settings.and_then(|it| it.value.get("delete.retention.ms")?.parse().ok());
+            // While the time of the states stands still, the age of a set is unknown.
+            let keep_ms = keep_ms.filter(|_| !self.is_clock_behind());
             for (index, partition) in (0..).zip(&mut topic.partitions) {
                 if !topic.is_copied {
                     (partition.set, partition.next_set) = (None, None);
@@ -226,7 +229,7 @@ impl Round<'_> {
         let Some(next) = &mut partition.next_set else {
             return Ok(());
         };
-        if self.now() > deadline {
+        if self.wall() > deadline {
             return Ok(());
         }
         if next.chunks.is_empty() {
@@ -269,8 +272,10 @@ impl Round<'_> {
             if !fetched || set.may_miss_tombstone(&increment, self.now(), keep_ms) {
                 return Ok(Progress::Broken);
             }
+            set.may_lack_tombstones |=
+                set.may_miss_tombstone(&increment, self.now(), source.delete_retention_ms);
             is_done = increment.next_offset >= bounds.end;
-            let is_late = self.now() >= deadline;
+            let is_late = self.wall() >= deadline;
             if is_done || is_late || increment.bytes.len() >= CHUNK_BYTES {
                 if !self.store(source, set, &increment).await? {
                     return Ok(Progress::Broken);

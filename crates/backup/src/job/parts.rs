@@ -131,7 +131,7 @@ impl Round<'_> {
             if let Some(entries) = succeeded(result, problems) {
                 let settings = settings_of(entries);
                 topic.is_copied =
-                    settings.is_compacted() || listed.is_always_copied && !settings.is_tiered();
+                    settings.is_compacted() || listed.is_always_copied && !settings.is_uploaded();
                 topic.settings = Some(self.part(settings));
             }
         }

@@ -13,12 +13,13 @@ use ottla_client::{
         create_acls_request::AclCreation, metadata_request::MetadataRequestTopic,
     },
 };
+use ottla_types::text::joined;
 use tokio::time::Instant;
 
-use super::{Options, Plan, target::PROBE};
+use super::{Options, Plan, choice::Backup, target::PROBE};
 use crate::{
     Context, Error,
-    state::{Part, Quota, State},
+    state::{Part, Quota},
     utc,
 };
 
@@ -62,10 +63,11 @@ fn noted<'p, T>(
 pub(super) async fn plan(
     plan: &mut Plan,
     admin: &Admin,
-    state: &State,
+    backup: Option<&Backup>,
     options: &Options,
 ) -> Result<(), Error> {
-    if options.topics.is_empty() {
+    let newest = backup.map(|it| &it.newest);
+    if let Some(state) = newest.filter(|_| options.topics.is_empty()) {
         let existing = quotas_of(admin).await?;
         for quota in noted(
             state.quotas.as_ref(),
@@ -85,13 +87,23 @@ pub(super) async fn plan(
     if options.skips_acls {
         return Ok(());
     }
-    if state.acls.is_none() {
+    if newest.is_some_and(|it| it.acls.is_none()) {
         let text = "The ACLs could never be read. Create them yourself, and then use --no-acls.";
         plan.obstacles.push(text.to_owned());
         return Ok(());
     }
-    let stored = noted(state.acls.as_ref(), ("ACLs", state.time), &mut plan.notes);
-    if stored.is_empty() {
+    let stored = newest.map(|it| noted(it.acls.as_ref(), ("ACLs", it.time), &mut plan.notes));
+    let stored = stored.unwrap_or_default();
+    let states = backup
+        .into_iter()
+        .flat_map(|it| it.before.iter().chain(&it.earlier).chain([&it.base]));
+    let earlier = Vec::from_iter(
+        states
+            .flat_map(|it| &it.acls)
+            .flat_map(|it| &it.value)
+            .cloned(),
+    );
+    if stored.is_empty() && earlier.is_empty() && options.new_name.is_none() {
         return Ok(());
     }
     let (existing, has_authorizer) = match admin.describe_acls(&AclFilter::default()).await {
@@ -99,14 +111,22 @@ pub(super) async fn plan(
         result => (result.context("read the ACLs")?, true),
     };
     let existing = BTreeSet::from_iter(existing);
+    let mut in_force = existing.clone();
     if options.topics.is_empty() {
         plan.acls
             .extend(stored.iter().filter(|it| !existing.contains(it)).cloned());
-    } else {
-        for topic in &plan.topics {
-            plan.acls
-                .extend(of_topic(stored, &existing, &topic.source_name, &topic.name));
-        }
+        in_force.extend(stored.iter().cloned());
+    }
+    for topic in &plan.topics {
+        let is_deleted = newest.is_some_and(|it| it.topic(topic.origin.topic).is_none());
+        let rules = Rules {
+            stored,
+            earlier: if is_deleted { &earlier } else { &[] },
+            existing: &in_force,
+        };
+        let (acls, obstacle) = rules.of_topic(&topic.source_name, &topic.name);
+        plan.acls.extend(acls);
+        plan.obstacles.extend(obstacle);
     }
     if !has_authorizer && !plan.acls.is_empty() {
         plan.obstacles.push(
@@ -198,18 +218,74 @@ fn covers(acl: &Acl, topic: &str) -> bool {
         }
 }
 
-/// The ACLs that give `new_name` the rules that `name` had, and change the rules of no other topic.
-fn of_topic(stored: &[Acl], existing: &BTreeSet<Acl>, name: &str, new_name: &str) -> BTreeSet<Acl> {
-    let is_in_force = |acl: &Acl| existing.contains(acl) && covers(acl, new_name);
-    let needed = stored
-        .iter()
-        .filter(|it| covers(it, name) && !is_in_force(it));
-    let literal = needed.map(|acl| {
-        let mut acl = acl.clone();
-        (acl.resource_name, acl.pattern_type) = (new_name.to_owned(), PatternType::LITERAL);
-        acl
-    });
-    literal.filter(|it| !existing.contains(it)).collect()
+/// Whether the ACL allows the principal of `reader` to read from its host.
+fn lets_read(acl: &Acl, reader: &Acl) -> bool {
+    acl.permission == Permission::ALLOW
+        && [AclOperation::READ, AclOperation::ALL].contains(&acl.operation)
+        && (acl.principal == reader.principal || acl.principal == "User:*")
+        && (acl.host == reader.host || acl.host == "*")
+}
+
+/// The ACLs that bear on a restored topic.
+struct Rules<'a> {
+    /// Those of the newest state.
+    stored: &'a [Acl],
+    /// Those around the point in time, if the topic was deleted since. Its ACLs may have been deleted with it.
+    earlier: &'a [Acl],
+    /// Those of the target.
+    existing: &'a BTreeSet<Acl>,
+}
+
+impl Rules<'_> {
+    /// The ACLs that give `new_name` the rules of `name`, and change the rules of no other topic. Denials come from all
+    /// sources, and rights only from the newest state. The text is an obstacle, if the topic would still have more readers.
+    fn of_topic(&self, name: &str, new_name: &str) -> (BTreeSet<Acl>, Option<String>) {
+        let existing = self.existing;
+        let others = self.earlier.iter().chain(existing);
+        let denials = others
+            .clone()
+            .filter(|it| it.permission == Permission::DENY);
+        let is_in_force = |acl: &Acl| existing.contains(acl) && covers(acl, new_name);
+        let needed = self.stored.iter().chain(denials);
+        let literal = needed
+            .filter(|it| covers(it, name) && !is_in_force(it))
+            .map(|acl| {
+                let mut acl = acl.clone();
+                (acl.resource_name, acl.pattern_type) = (new_name.to_owned(), PatternType::LITERAL);
+                acl
+            });
+        let new = BTreeSet::from_iter(literal.filter(|it| !existing.contains(it)));
+
+        let current = Vec::from_iter(
+            self.stored
+                .iter()
+                .chain(existing)
+                .filter(|it| covers(it, name)),
+        );
+        let present = Vec::from_iter(existing.iter().filter(|it| covers(it, new_name)));
+        let is_new_reader =
+            |acl: &Acl| lets_read(acl, acl) && !current.iter().any(|it| lets_read(it, acl));
+        let readers = present.iter().filter(|it| is_new_reader(it));
+        let readers = BTreeSet::from_iter(readers.map(|it| &it.principal));
+        let obstacle = if !readers.is_empty() {
+            Some(format!(
+                "Existing ACLs let {} read {new_name}, but not {name}. Choose another name with --as, or set up the ACLs of \
+                 {new_name} yourself and use --no-acls.",
+                joined(readers)
+            ))
+        } else if new.is_empty()
+            && present.is_empty()
+            && others.into_iter().any(|it| covers(it, name))
+        {
+            Some(format!(
+                "The source of {new_name} had ACLs, but none would cover the restored topic, so it may be open to everybody. \
+                 Create its ACLs first, or use --no-acls."
+            ))
+        } else {
+            None
+        };
+        (new, obstacle)
+    }
 }
 
 pub(super) async fn create_acls(admin: &Admin, acls: &[Acl]) -> Result<(), Error> {
@@ -258,10 +334,58 @@ mod tests {
         ];
         let of = |existing: &[Acl], new_name| {
             let existing = BTreeSet::from_iter(existing.iter().cloned());
-            Vec::from_iter(of_topic(&stored, &existing, "orders", new_name))
+            let rules = Rules {
+                stored: &stored,
+                earlier: &[],
+                existing: &existing,
+            };
+            let (acls, obstacle) = rules.of_topic("orders", new_name);
+            assert_eq!(obstacle, None);
+            Vec::from_iter(acls)
         };
         assert_eq!(of(&[], "orders"), [acl("orders", PatternType::LITERAL)]);
         assert_eq!(of(&stored, "copy"), [acl("copy", PatternType::LITERAL)]);
         assert_eq!(of(&stored, "orders-2"), []);
+    }
+
+    fn denial(name: &str) -> Acl {
+        let mut acl = acl(name, PatternType::LITERAL);
+        acl.permission = Permission::DENY;
+        acl
+    }
+
+    #[test]
+    fn a_deleted_topic_gets_its_denials_back_but_not_its_rights() {
+        let earlier = [acl("pay", PatternType::LITERAL), denial("pay")];
+        let of = |earlier| {
+            let rules = Rules {
+                stored: &[],
+                earlier,
+                existing: &BTreeSet::new(),
+            };
+            rules.of_topic("pay", "pay")
+        };
+        assert_eq!(of(&earlier[..]), ([denial("pay")].into(), None));
+        let (acls, obstacle) = of(&earlier[..1]);
+        assert!(acls.is_empty() && obstacle.unwrap().contains("open to everybody"));
+    }
+
+    #[test]
+    fn a_new_name_gives_the_records_to_no_new_reader() {
+        let existing = BTreeSet::from([acl("app-", PatternType::PREFIXED), denial("app-pay")]);
+        let rules = Rules {
+            stored: &[],
+            earlier: &[],
+            existing: &existing,
+        };
+        let obstacle = rules.of_topic("secret", "app-copy").1.unwrap();
+        assert!(
+            obstacle.contains("let User:alice read app-copy"),
+            "{obstacle}"
+        );
+        assert_eq!(
+            rules.of_topic("app-pay", "app-copy"),
+            ([denial("app-copy")].into(), None)
+        );
     }
 }

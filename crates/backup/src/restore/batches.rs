@@ -9,15 +9,19 @@ use ottla_records::{
     stamp,
 };
 use ottla_tiering::{RemoteSegment, SegmentStore as _, StoreError};
+use ottla_types::Uuid;
 
 use super::{Source, origin::Origin};
 use crate::{
-    archive::{Archive, corrupt},
+    Error,
+    archive::{Archive, corrupt, is_lasting},
     state::Chunk,
 };
 
 /// The bit that is set in restored producer ids. No controller assigns such ids, so none collides with a new producer.
-pub(super) const RESTORED_PRODUCER: i64 = 1 << 62;
+const RESTORED_PRODUCER: i64 = 1 << 62;
+/// The bits from this one on count the earlier restores of a batch.
+const GENERATION: i64 = 1 << 48;
 const PRODUCER_ID_AT: usize = 43;
 const READ_BYTES: u64 = 4 << 20;
 
@@ -35,11 +39,37 @@ pub(super) struct Piece {
 }
 
 impl Piece {
-    pub(super) fn size(&self) -> u64 {
+    fn object_size(&self) -> u64 {
         match &self.object {
             Object::Segment(segment) => segment.size,
             Object::Chunk(_, chunk) => chunk.size,
         }
+    }
+
+    /// The bytes of its batches. For a part of an object, that is an estimate from the offsets.
+    pub(super) fn size(&self) -> u64 {
+        let all = match &self.object {
+            Object::Segment(segment) => segment.next_offset().0.abs_diff(segment.start_offset.0),
+            Object::Chunk(_, chunk) => chunk.end.abs_diff(chunk.start),
+        };
+        let own = self.offsets.end.abs_diff(self.offsets.start).min(all);
+        let size = u128::from(self.object_size()) * u128::from(own) / u128::from(all.max(1));
+        u64::try_from(size).unwrap_or(u64::MAX)
+    }
+
+    pub(super) fn segment_id(&self) -> Option<Uuid> {
+        match &self.object {
+            Object::Segment(segment) => Some(segment.id),
+            Object::Chunk(..) => None,
+        }
+    }
+
+    pub(super) fn unreadable(&self, error: &StoreError) -> Error {
+        let id = self.segment_id().filter(|_| is_lasting(error));
+        let remedy =
+            id.map(|id| format!(" Repair it, or to continue without it, add --skip-segment={id}"));
+        let (name, remedy) = (self.name(), remedy.unwrap_or_default());
+        Error(format!("Cannot read the {name}: {error}.{remedy}"))
     }
 
     pub(super) fn name(&self) -> String {
@@ -76,7 +106,7 @@ impl<'a> BlockReader<'a> {
         if self.last_offset >= self.piece.offsets.end - 1 {
             return Ok(None);
         }
-        if self.position >= self.piece.size() {
+        if self.position >= self.piece.object_size() {
             return match self.rest.len() {
                 0 => Ok(None),
                 _ => Err(corrupt("it ends within a batch")),
@@ -112,6 +142,17 @@ impl<'a> BlockReader<'a> {
     }
 }
 
+/// The id of a producer in the target. Each cluster counts its producers from 0, so an id from an earlier restore moves on to
+/// the next generation, and stays apart from those that the source has assigned.
+pub(super) const fn restored_producer(id: i64) -> i64 {
+    let id = if id >= RESTORED_PRODUCER {
+        (id - RESTORED_PRODUCER) + GENERATION
+    } else {
+        id
+    };
+    id | RESTORED_PRODUCER
+}
+
 /// The part of `batch` within `offsets`, in the current format and with a restored producer id; `None` if there is none.
 pub(super) fn prepare(
     batch: &AnyBatch<'_>,
@@ -130,7 +171,7 @@ pub(super) fn prepare(
         && batch.has_producer_id()
         && let Some((header, payload)) = bytes.split_first_chunk_mut::<HEADER_LEN>()
     {
-        let id = batch.producer_id().0 | RESTORED_PRODUCER;
+        let id = restored_producer(batch.producer_id().0);
         header[PRODUCER_ID_AT..][..8].copy_from_slice(&id.to_be_bytes());
         recompute_crc(header, payload);
     }

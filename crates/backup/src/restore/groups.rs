@@ -8,8 +8,12 @@ use ottla_client::{
 };
 use ottla_types::{Saturate, text::Quoted};
 
-use super::{Options, Plan, choice::Backup};
-use crate::{Context, Error, utc};
+use super::{
+    Options, Plan,
+    choice::{self, Backup},
+    plan::TopicPlan,
+};
+use crate::{Context, Error, state::State, utc};
 
 #[derive(Debug)]
 pub(super) struct GroupPlan {
@@ -86,6 +90,8 @@ pub(super) async fn plan(
     if plan.groups.is_empty() {
         return Ok(());
     }
+    plan.notes
+        .extend(lost_output(&plan.topics, backup, state).await?);
     let existing = admin.list_groups(&GroupFilter::default()).await;
     for group in existing.context("list the groups")? {
         if !group.state.is_inactive() && plan.groups.iter().any(|it| it.id == group.id) {
@@ -96,6 +102,48 @@ pub(super) async fn plan(
         }
     }
     Ok(())
+}
+
+/// Whether the bucket has the records of `topics` up to their log ends in `state`, apart from gaps and unprotected topics.
+fn has_ends(topics: &[TopicPlan], state: &State) -> bool {
+    topics.iter().filter(|it| !it.is_unprotected).all(|topic| {
+        let listed = state.topic(topic.origin.topic).into_iter();
+        let mut pairs = listed.flat_map(|it| &it.partitions).zip(&topic.partitions);
+        pairs.all(|(listed, plan)| {
+            let both = listed.bounds.as_ref().zip(plan.lost_from());
+            both.is_none_or(|(bounds, lost_from)| bounds.value.end <= lost_from)
+        })
+    })
+}
+
+/// A note if the offsets in `state` may be ahead of what their groups have written to the restored topics.
+async fn lost_output(
+    topics: &[TopicPlan],
+    backup: &Backup,
+    state: &State,
+) -> Result<Option<String>, Error> {
+    if has_ends(topics, state) {
+        return Ok(None);
+    }
+    let times = &backup.times[..backup.times.partition_point(|it| *it < state.time)];
+    let safe = choice::last_state(&backup.archive, times, |it| has_ends(topics, it)).await?;
+    let remedy = safe.map_or_else(
+        || {
+            "No backup is early enough to avoid that; reset such groups to an earlier time."
+                .to_owned()
+        },
+        |it| {
+            format!(
+                "--until {} ({}) avoids that, and leaves later records out.",
+                it.last_read(),
+                utc(it.last_read())
+            )
+        },
+    );
+    Ok(Some(format!(
+        "The group offsets are newer than the last records of some partitions. An application that wrote the missing records \
+         does not read their input again. {remedy}"
+    )))
 }
 
 fn clamp(offset: i64, log: &Range<i64>) -> i64 {

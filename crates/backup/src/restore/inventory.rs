@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_objects::{ObjectKind, ObjectName};
-use ottla_tiering::{RemoteSegment, SegmentStore as _};
+use ottla_tiering::{RemoteSegment, SegmentStore as _, StoreErrorKind};
 use ottla_types::{TopicId, Uuid};
 
 use super::{CONCURRENT_READS, Source};
@@ -34,6 +34,8 @@ pub(super) struct Unusable {
     pub(super) reason: String,
     /// Its manifest, which still tells the history of the log.
     pub(super) manifest: Option<Arc<RemoteSegment>>,
+    /// Whether its objects exist, so that a repair or another key may bring its records back.
+    pub(super) is_damaged: bool,
 }
 
 impl Inventory {
@@ -82,23 +84,27 @@ async fn describe_one(
     (start, id): (i64, Uuid),
     names: &[ObjectName],
 ) -> Result<Result<Arc<RemoteSegment>, Unusable>, Error> {
-    let unusable = |reason, manifest| {
+    let unusable = |reason, manifest, is_damaged| {
         Ok(Err(Unusable {
             start,
             id,
             reason,
             manifest,
+            is_damaged,
         }))
     };
     let Some(name) = names.iter().find(|it| it.kind == ObjectKind::Manifest) else {
-        return unusable("it has no manifest".to_owned(), None);
+        return unusable("it has no manifest".to_owned(), None, false);
     };
     let segment = match source.segments.describe(&name.to_string()).await {
-        Err(error) if is_lasting(&error) => return unusable(error.to_string(), None),
+        Err(error) if is_lasting(&error) => return unusable(error.to_string(), None, false),
         result => Arc::new(result.context("read a manifest")?),
     };
     match source.segments.check(&segment).await {
-        Err(error) if is_lasting(&error) => unusable(error.to_string(), Some(segment)),
+        Err(error) if is_lasting(&error) => {
+            let is_damaged = error.kind() == StoreErrorKind::Corrupt;
+            unusable(error.to_string(), Some(segment), is_damaged)
+        }
         result => result.context("check a segment").map(|()| Ok(segment)),
     }
 }

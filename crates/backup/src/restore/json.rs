@@ -18,6 +18,7 @@ fn partition((index, plan): (usize, &PartitionPlan)) -> Value {
         "bytes": plan.size(),
         "missing": Vec::from_iter(plan.missing.iter().map(range)),
         "damage": plan.damage,
+        "unreadableSegments": Vec::from_iter(plan.unreadable.keys().map(ToString::to_string)),
         "notes": plan.notes,
     })
 }

@@ -1,6 +1,6 @@
 //! [`PartitionPlan`]: the objects from which one partition is restored, and the offsets that will be missing (B4).
 
-use std::{fmt::Write as _, ops::Range, sync::Arc};
+use std::{collections::BTreeMap, fmt::Write as _, ops::Range, sync::Arc};
 
 use ottla_records::Decompressor;
 use ottla_tiering::StoreError;
@@ -21,7 +21,7 @@ use crate::{
     utc,
 };
 
-/// After the cut of `--until`, this many bytes are searched for earlier records.
+/// After the cut of `--until`, this many bytes are searched for earlier records, and before it for transactions.
 const SEARCH_BYTES: usize = 64 << 20;
 
 /// What is known about a partition of the source.
@@ -31,8 +31,8 @@ pub(super) struct Facts<'a> {
     pub(super) set: Option<(Arc<Archive>, &'a ChunkSet)>,
     pub(super) bounds: Option<Bounds>,
     pub(super) until: Option<i64>,
-    /// The log end at a time before `until`.
-    pub(super) end_before: Option<i64>,
+    /// The log start and end at a time before `until`.
+    pub(super) before: Option<Range<i64>>,
     /// Later uploads are ignored.
     pub(super) last_upload: Option<i64>,
     pub(super) skipped_segments: &'a [Uuid],
@@ -44,8 +44,12 @@ pub(super) struct PartitionPlan {
     /// The log start and the log end after the restore, without abort markers.
     pub(super) offsets: Range<i64>,
     pub(super) missing: Vec<Range<i64>>,
-    /// Objects that cannot be used, and may have more records than `missing` names.
+    /// Objects that cannot be used.
     pub(super) damage: Vec<String>,
+    /// Whether more records may be lost than `missing` names.
+    pub(super) has_unknown_loss: bool,
+    /// The segments among the pieces that are known to be damaged, each with the reason. The copy fails at the first.
+    pub(super) unreadable: BTreeMap<Uuid, String>,
     pub(super) notes: Vec<String>,
     pub(super) last_upload: i64,
     /// The transactions whose marker lies after the cut.
@@ -69,6 +73,7 @@ impl PartitionPlan {
         .unwrap_or_else(|| {
             let text = "The bucket has nothing of this partition, and its size is unknown.";
             plan.damage.push(text.to_owned());
+            plan.has_unknown_loss = true;
             0..0
         });
         for piece in &plan.pieces {
@@ -77,21 +82,38 @@ impl PartitionPlan {
         }
         let end = plan.pieces.last().map_or(known.end, |it| it.offsets.end);
         known.end = known.end.max(end);
-        plan.pieces.retain(|piece| match &piece.object {
-            Object::Segment(segment) => !facts.skipped_segments.contains(&segment.id),
-            Object::Chunk(..) => true,
-        });
+        let is_skipped = |id| facts.skipped_segments.contains(&id);
+        plan.pieces
+            .retain(|it| !it.segment_id().is_some_and(is_skipped));
         if let Some(until) = facts.until {
-            let cut = plan.cut(source, until, facts.end_before).await?;
-            let without_records = facts.end_before.filter(|_| plan.pieces.is_empty());
-            known.end = cut
-                .or(without_records)
-                .unwrap_or(known.end)
-                .max(known.start);
+            let end_before = facts.before.as_ref().map(|it| it.end);
+            let cut = plan.cut(source, until, end_before).await?;
+            known.end = cut.unwrap_or(known.end).max(known.start);
             write!(plan.identity, "cut {}", cut.unwrap_or(-1)).unwrap_or_default();
         }
+        if let Some(before) = facts.before.as_ref().filter(|it| it.start < known.start) {
+            plan.notes.push(format!(
+                "After the last backup before the point in time, the log start moved past {}. Some of that may have been \
+                 deleted before the point in time, or written after it.",
+                offsets(&(before.start..known.start))
+            ));
+            known.start = before.start;
+        }
+        let used = Vec::from_iter(plan.pieces.iter().filter_map(Piece::segment_id));
+        plan.unreadable.retain(|id, _| used.contains(id));
         plan.account(known);
         Ok(plan)
+    }
+
+    /// Whether offsets are missing before the restored log end.
+    pub(super) fn has_gap(&self) -> bool {
+        self.missing.iter().any(|it| it.start < self.offsets.end)
+    }
+
+    /// The first of the missing offsets that no restored record follows.
+    pub(super) fn lost_from(&self) -> Option<i64> {
+        let last = self.missing.last()?;
+        (last.end >= self.offsets.end).then_some(last.start)
     }
 
     pub(super) fn size(&self) -> u64 {
@@ -128,9 +150,9 @@ impl PartitionPlan {
             match archive.chunk(chunk).await {
                 Err(error) if is_lasting(&error) => {
                     self.damage.push(format!(
-                        "The chunk {} is unreadable ({error}), so the records from offset {} on are left out. An earlier \
-                         backup may have them.",
-                        chunk.name, chunk.start
+                        "The chunk {} is unreadable ({error}), so the records from offset {} on are left out. Backups \
+                         from before {} have another copy of the partition, if any are left.",
+                        chunk.name, chunk.start, utc(set.started_at)
                     ));
                     break;
                 }
@@ -140,6 +162,11 @@ impl PartitionPlan {
                 object: Object::Chunk(Arc::clone(archive), chunk.clone()),
                 offsets: chunk.start.max(start)..chunk.end,
             });
+        }
+        if set.may_lack_tombstones {
+            let text = "Its copy took longer than delete.retention.ms, and may lack tombstones and abort markers. Deleted \
+                        keys and aborted records may come back.";
+            self.notes.push(text.to_owned());
         }
         if facts.until.is_some_and(|until| set.compacted_at > until) {
             self.notes.push(format!(
@@ -190,11 +217,27 @@ impl PartitionPlan {
             ));
             end = bounds.end;
         }
-        let spans = lineage.cover(&usable, start..end).into_iter();
-        self.pieces.extend(spans.map(|(segment, offsets)| Piece {
-            object: Object::Segment(segment),
-            offsets,
-        }));
+        let mut spans = lineage.cover(&usable, start..end);
+        // Damaged segments fill the gaps, so that their records are given up only by --skip-segment.
+        let damaged = unusable.iter().filter(|it| it.is_damaged);
+        self.unreadable = damaged
+            .clone()
+            .map(|it| (it.id, it.reason.clone()))
+            .collect();
+        let mut damaged = Vec::from_iter(damaged.filter_map(|it| it.manifest.clone()));
+        damaged.retain(|it| it.started_at.0 <= last_upload);
+        let starts = [start].into_iter().chain(spans.iter().map(|it| it.1.end));
+        let gaps = starts.zip(spans.iter().map(|it| it.1.start).chain([end]));
+        let gaps = Vec::from_iter(gaps.filter(|(from, to)| from < to));
+        for (from, to) in gaps {
+            spans.extend(lineage.cover(&damaged, from..to));
+        }
+        spans.sort_by_key(|it| it.1.start);
+        self.pieces
+            .extend(spans.into_iter().map(|(segment, offsets)| Piece {
+                object: Object::Segment(segment),
+                offsets,
+            }));
         for segment in unusable {
             self.report(&segment, start);
         }
@@ -226,7 +269,11 @@ impl PartitionPlan {
             false if segment.manifest.is_none() && reach > from => self.notes.push(format!(
                 "{text} Another upload covers its start, but it may have reached further."
             )),
-            false => self.damage.push(text),
+            false => {
+                let is_last = self.pieces.last().is_none_or(|it| it.offsets.start <= from);
+                self.has_unknown_loss |= is_last && segment.manifest.is_none();
+                self.damage.push(text);
+            }
         }
     }
 
@@ -247,10 +294,13 @@ impl PartitionPlan {
             written: written.unwrap_or(0),
             ..Search::default()
         };
-        for piece in &self.pieces {
+        // The pieces from this one on were read without a break.
+        let mut first_read = 0;
+        for (index, piece) in self.pieces.iter().enumerate() {
             let is_early =
                 matches!(&piece.object, Object::Segment(it) if it.max_timestamp.0 <= until);
             if search.cut.is_none() && (is_early || piece.offsets.end <= search.written) {
+                (first_read, search.transactions) = (index + 1, Tracker::default());
                 continue;
             }
             match search.read(source, piece).await {
@@ -258,7 +308,7 @@ impl PartitionPlan {
                 Err(error) if search.cut.is_some() && is_lasting(&error) => {
                     search.bytes = SEARCH_BYTES
                 }
-                result => result.context(format_args!("read the {}", piece.name()))?,
+                result => result.map_err(|error| piece.unreadable(&error))?,
             }
             if search.bytes >= SEARCH_BYTES {
                 break;
@@ -267,6 +317,11 @@ impl PartitionPlan {
         let Some(cut) = search.cut else {
             return Ok(None);
         };
+        if !search.look_back(source, &self.pieces[..first_read]).await? {
+            let text = "The records of a transaction that ends after the cut were not found. It is aborted here, but may stay \
+                        committed in other partitions.";
+            self.notes.push(text.to_owned());
+        }
         self.unfinished = search.transactions.unfinished;
         self.pieces.retain(|it| it.offsets.start < cut);
         if let Some(last) = self.pieces.last_mut() {
@@ -325,6 +380,32 @@ impl Search {
             self.bytes += self.cut.map_or(0, |_| block.len());
         }
         Ok(())
+    }
+
+    /// Searches the `earlier` pieces for the records of markers after the cut. Returns false if it gives up.
+    async fn look_back(&mut self, source: &Source, earlier: &[Piece]) -> Result<bool, Error> {
+        let mut bytes = 0;
+        for piece in earlier.iter().rev() {
+            if !self.transactions.needs_earlier() {
+                break;
+            }
+            if bytes >= SEARCH_BYTES {
+                return Ok(false);
+            }
+            let (mut reader, mut tracker) = (BlockReader::new(source, piece), Tracker::default());
+            loop {
+                let block = match reader.next().await {
+                    Ok(Some(block)) => block,
+                    Ok(None) => break,
+                    Err(error) if is_lasting(&error) => return Ok(false),
+                    Err(error) => return Err(piece.unreadable(&error)),
+                };
+                tracker.read(&block, &piece.offsets, None);
+                bytes += block.len();
+            }
+            self.transactions.prepend(&tracker);
+        }
+        Ok(true)
     }
 }
 

@@ -7,7 +7,7 @@ use std::{
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_client::{Admin, NewTopic, admin::acls::Acl};
-use ottla_types::Saturate;
+use ottla_types::{Saturate, TopicId};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::{
@@ -15,13 +15,18 @@ use super::{
     choice::{self, Backup},
     groups::{self, GroupPlan},
     inventory::Inventory,
+    notes,
     origin::{self, IN_PROGRESS, Origin, SOURCE, TIERED},
     partition::{Facts, PartitionPlan},
     selection::{self, Selected},
-    target::Target,
+    target::{self, ExistingTopic, Target},
     transactions::Unfinished,
 };
-use crate::{Error, state::Quota, utc};
+use crate::{
+    Error,
+    state::{Quota, Settings, Topic},
+    utc,
+};
 
 /// The most partitions of one topic. An object's name can claim any number.
 const MAX_PARTITIONS: i32 = 100_000;
@@ -33,6 +38,8 @@ pub struct Plan {
     pub(super) source: Source,
     /// The name and the time of the backup.
     pub(super) backup: Option<(String, i64)>,
+    /// Whether the target has written it.
+    pub(super) is_own_backup: bool,
     pub(super) until: Option<i64>,
     pub(super) topics: Vec<TopicPlan>,
     /// The topics that an earlier run has finished.
@@ -55,6 +62,10 @@ pub(super) struct TopicPlan {
     pub(super) source_name: String,
     pub(super) origin: Origin,
     pub(super) is_resumed: bool,
+    /// Whether the source was not set up to put its records in the bucket.
+    pub(super) is_unprotected: bool,
+    /// The time of its last state, if it was deleted between the point in time and the next state.
+    pub(super) unknown_after: Option<i64>,
     pub(super) replication_factor: Option<i16>,
     /// The settings during the restore.
     pub(super) settings: BTreeMap<String, String>,
@@ -99,9 +110,7 @@ impl Plan {
         let backup = backup.as_ref();
         let selected = selection::select(&inventory, backup, &target, options, &mut notes)?;
         if selected.is_empty() && backup.is_none() {
-            return Err(Error(
-                "The bucket has no segments and no backup of another cluster. Check the URL and its prefix.".to_owned(),
-            ));
+            return Err(nothing_to_restore(&inventory, &target));
         }
         let planner = Planner {
             source: &source,
@@ -113,6 +122,8 @@ impl Plan {
         let mut plan = Self {
             source: source.clone(),
             backup: backup.map(|it| (it.archive.id.to_string(), it.base.time)),
+            is_own_backup: backup
+                .is_some_and(|it| target.backup_id.as_ref() == Some(&it.archive.id)),
             until: options.until,
             topics: Vec::new(),
             finished: Vec::new(),
@@ -131,8 +142,8 @@ impl Plan {
             plan.unfinished.merge(&partition.unfinished);
         }
         plan.check_skipped(&inventory, options);
+        access::plan(&mut plan, admin, backup, options).await?;
         if let Some(backup) = backup {
-            access::plan(&mut plan, admin, &backup.newest, options).await?;
             groups::plan(&mut plan, admin, backup, options).await?;
         }
         Ok(plan)
@@ -144,17 +155,19 @@ impl Plan {
         !self.obstacles.is_empty()
     }
 
-    /// Whether the bucket has unusable objects, or gaps between the records of a partition.
+    /// Whether the bucket has unusable objects, or lacks records that it should have. Records after the last one of a
+    /// partition do not count, nor those of a topic that was neither uploaded nor compacted.
     #[must_use]
     pub fn has_damage(&self) -> bool {
-        let mut partitions = self.topics.iter().flat_map(|it| &it.partitions);
-        partitions.any(|it| {
-            let mut missing = it.missing.iter();
-            !it.damage.is_empty() || missing.any(|gap| it.offsets.contains(&gap.start))
+        self.topics.iter().any(|topic| {
+            topic.partitions.iter().any(|it| {
+                let is_expected = topic.is_unprotected && it.pieces.is_empty();
+                !it.damage.is_empty() || !it.unreadable.is_empty() || it.has_gap() && !is_expected
+            })
         })
     }
 
-    /// The bytes that the run reads.
+    /// The bytes that the run copies. For parts of objects, that is an estimate.
     #[must_use]
     pub fn size(&self) -> u64 {
         let partitions = self.topics.iter().flat_map(|it| &it.partitions);
@@ -171,21 +184,7 @@ impl Plan {
     ) -> Result<(), Error> {
         let name = planner.options.new_name.as_ref().unwrap_or(&selected.name);
         let existing = planner.target.topics.get(name);
-        let earlier = existing.and_then(|it| it.origin.as_ref());
-        let earlier = earlier.filter(|it| it.topic == selected.id);
-        let obstacle = match (existing, earlier) {
-            (Some(_), None) => Some(format!(
-                "The topic {name} exists. Delete it, leave it out with --exclude, or restore it under another name with --as."
-            )),
-            (_, Some(earlier)) if earlier.until != self.until => Some(format!(
-                "The topic {name} is from a restore {}. Use the same option, or delete the topic.",
-                earlier.until.map_or_else(
-                    || "without --until".to_owned(),
-                    |it| format!("with --until {it}")
-                )
-            )),
-            _ => None,
-        };
+        let obstacle = existing.and_then(|it| conflict(name, it, selected.id, self.until));
         if obstacle.is_some() {
             self.obstacles.extend(obstacle);
             return Ok(());
@@ -194,10 +193,12 @@ impl Plan {
             self.finished.push(name.clone());
             return Ok(());
         }
-        let topic = planner.topic(selected, name, earlier).await?;
+        let earlier = existing.and_then(|it| it.origin.as_ref());
+        let topic = planner.topic(admin, selected, name, earlier).await?;
         match earlier {
             Some(earlier) if earlier.digest != topic.origin.digest => self.obstacles.push(format!(
-                "The restore of {name} began with other objects than the bucket has now, and cannot continue. Delete the topic, and run again."
+                "The restore of {name} began with other objects than the bucket has now, and cannot continue. Restore it \
+                 under another name with --as. The unfinished topic may have records that the bucket no longer has."
             )),
             Some(_) => {}
             None => {
@@ -228,10 +229,56 @@ impl Plan {
     }
 }
 
+fn nothing_to_restore(inventory: &Inventory, target: &Target) -> Error {
+    let own = target.backup_id.as_ref();
+    let time = own.and_then(|it| inventory.backups.get(it)?.last());
+    let has_own_segments = inventory.topics.keys().any(|it| target.has_id(*it));
+    let contents = match time {
+        Some(time) => format!("backup, of {}", utc(*time)),
+        None if has_own_segments => "segments".to_owned(),
+        None if inventory.topics.is_empty() && inventory.backups.is_empty() => {
+            return Error(
+                "The bucket has no segments and no backup. Check the URL and its prefix."
+                    .to_owned(),
+            );
+        }
+        None => return Error("The bucket has no topic to restore.".to_owned()),
+    };
+    Error(format!(
+        "The bucket has only this cluster's own {contents}. Restore one topic with --topic NAME --as NEW_NAME, or all of them \
+         into an empty cluster."
+    ))
+}
+
+/// The obstacle, unless `existing` is the same restore of `source`. No text advises a deletion, which could destroy the only
+/// copy of some records.
+fn conflict(
+    name: &str,
+    existing: &ExistingTopic,
+    source: TopicId,
+    until: Option<i64>,
+) -> Option<String> {
+    let reason = match existing.origin.as_ref().filter(|it| it.topic == source) {
+        _ if existing.id == source => {
+            "is the source. Do not delete it, since that deletes its segments too".to_owned()
+        }
+        None => "exists".to_owned(),
+        Some(earlier) if earlier.until == until => return None,
+        Some(Origin {
+            until: Some(time), ..
+        }) => format!("is from a restore with --until {time}"),
+        Some(_) => "is from a restore without --until".to_owned(),
+    };
+    Some(format!(
+        "The topic {name} {reason}. Restore under another name with --topic and --as, or leave it out with --exclude."
+    ))
+}
+
 impl Planner<'_> {
     /// `earlier` is the origin of the interrupted restore that this one continues.
     async fn topic(
         &self,
+        admin: &Admin,
         selected: &Selected<'_>,
         name: &str,
         earlier: Option<&Origin>,
@@ -250,8 +297,23 @@ impl Planner<'_> {
         let identities = Vec::from_iter(partitions.iter().map(|it| it.identity.as_str()));
         origin.digest = format!("{:032x}", xxh3_128(identities.join("\n").as_bytes()));
 
-        let (mut settings, defaults) = (self.settings(selected), &self.target.defaults);
-        let mut notes = self.notes(selected);
+        let defaults = &self.target.defaults;
+        let mut settings = match earlier {
+            // The topic has the --config of the earlier runs.
+            Some(_) => {
+                let (own, inherited) = (target::own_settings(admin, name).await?, BTreeMap::new());
+                origin::final_settings(&Settings { own, inherited }, defaults)
+            }
+            None => self.original_settings(selected),
+        };
+        settings.extend(self.options.settings.iter().cloned());
+        let mut notes = notes::of_topic(selected.listed.zip(self.backup));
+        let namesake = self.target.topics.get(&selected.name);
+        if name != selected.name && namesake.is_some_and(|it| it.id != selected.id) {
+            notes.push(
+                "The source is not this cluster's topic of that name, but another one.".to_owned(),
+            );
+        }
         let is_on = |it: &String| it.trim().eq_ignore_ascii_case("true");
         if !self.target.has_tiering && settings.remove(TIERED).is_some_and(|it| is_on(&it)) {
             notes.push(
@@ -268,7 +330,14 @@ impl Planner<'_> {
         let segment_bytes = segment_bytes.and_then(|it| it.trim().parse().ok());
         let is_tiered = settings.get(TIERED).is_some_and(is_on);
         let original_factor = selected.listed.map(|it| it.replication_factor);
+        let listed = selected.listed;
+        let state = self
+            .backup
+            .filter(|it| listed.is_some() && it.base.topic(selected.id).is_none());
         Ok(TopicPlan {
+            is_unprotected: listed.is_some_and(Topic::is_unprotected)
+                && self.before(selected).is_none_or(Topic::is_unprotected),
+            unknown_after: state.map(|it| it.state_of(selected.id).time),
             name: name.to_owned(),
             source_name: selected.name.clone(),
             origin,
@@ -281,9 +350,8 @@ impl Planner<'_> {
         })
     }
 
-    /// The settings that the topic is to have in the end.
-    fn settings(&self, selected: &Selected<'_>) -> BTreeMap<String, String> {
-        let mut settings = match selected.listed.and_then(|it| it.settings.as_ref()) {
+    fn original_settings(&self, selected: &Selected<'_>) -> BTreeMap<String, String> {
+        match selected.listed.and_then(|it| it.settings.as_ref()) {
             Some(original) => origin::final_settings(&original.value, &self.target.defaults),
             // Only such a topic has segments in the bucket.
             None if self.inventory.topics.contains_key(&selected.id) => {
@@ -291,59 +359,12 @@ impl Planner<'_> {
                 settings.map(|it| (it.0.to_owned(), it.1.to_owned())).into()
             }
             None => BTreeMap::new(),
-        };
-        settings.extend(self.options.settings.iter().cloned());
-        settings
+        }
     }
 
-    fn notes(&self, selected: &Selected<'_>) -> Vec<String> {
-        let Some((topic, backup)) = selected.listed.zip(self.backup) else {
-            return vec![
-                "No backup lists this topic. Unknown: its settings, replication factor, ACLs and group offsets, its log ends, \
-                 and partitions after the last one with a segment (see --partitions). If the topic or records of it were \
-                 deleted and are still in the bucket, they come back."
-                    .to_owned(),
-            ];
-        };
-        let mut notes = Vec::new();
-        if backup.newest.topic(topic.id).is_none() {
-            notes
-                .push("This topic was deleted after the point in time, and comes back.".to_owned());
-        }
-        let state = backup.base.topic(topic.id).map(|_| &backup.base);
-        let time = state.or(backup.before.as_ref()).map_or(0, |it| it.time);
-        match &topic.settings {
-            None => notes.push("Its settings could never be read, and are unknown.".to_owned()),
-            Some(settings) if settings.read_at < time => {
-                notes.push(format!(
-                    "Its settings are older, from {}.",
-                    utc(settings.read_at)
-                ));
-            }
-            Some(settings) if !topic.is_copied && !settings.value.is_tiered() => {
-                notes.push(
-                    "It was neither tiered nor compacted, so the backup has none of its records."
-                        .to_owned(),
-                );
-            }
-            Some(_) => {}
-        }
-        for (index, partition) in topic.partitions.iter().enumerate() {
-            let bounds = partition.bounds.as_ref().map(|it| it.read_at);
-            match (bounds, partition.set.as_ref().map(|it| it.read_at)) {
-                (None, _) => notes.push(format!(
-                    "The log start and end of partition {index} are unknown."
-                )),
-                (Some(older), _) | (_, Some(older)) if older < time => {
-                    notes.push(format!(
-                        "The backup of partition {index} is older, from {}.",
-                        utc(older)
-                    ));
-                }
-                _ => {}
-            }
-        }
-        notes
+    /// The topic in the last state before the point in time.
+    fn before(&self, selected: &Selected<'_>) -> Option<&Topic> {
+        self.backup?.before.as_ref()?.topic(selected.id)
     }
 
     async fn partitions(
@@ -365,9 +386,7 @@ impl Planner<'_> {
             )));
         }
         let archive = self.backup.map(|it| Arc::new(it.archive.clone()));
-        let before = self
-            .backup
-            .and_then(|it| it.before.as_ref()?.topic(selected.id));
+        let before = self.before(selected);
         let plans = stream::iter(0..count).map(async |index| {
             let place: usize = index.saturate();
             let listed = selected.listed.and_then(|it| it.partitions.get(place));
@@ -377,7 +396,7 @@ impl Planner<'_> {
                 set: archive.clone().zip(listed.and_then(|it| it.set.as_ref())),
                 bounds: listed.and_then(|it| Some(it.bounds.as_ref()?.value)),
                 until: origin.until,
-                end_before: before.map(|it| it.value.end),
+                before: before.map(|it| it.value.start..it.value.end),
                 last_upload: earlier.map(|it| it.last_upload),
                 skipped_segments: &origin.skipped_segments,
             };
@@ -385,5 +404,36 @@ impl Planner<'_> {
             plan.map_err(|error| Error(format!("{}-{index}: {error}", selected.name)))
         });
         plans.buffered(CONCURRENT_PARTITIONS).try_collect().await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::id;
+
+    #[test]
+    fn no_obstacle_advises_deleting_a_topic() {
+        let restored = ExistingTopic {
+            id: id(2),
+            origin: Some(Origin {
+                topic: id(1),
+                ..Origin::default()
+            }),
+            is_in_progress: false,
+        };
+        assert_eq!(conflict("t", &restored, id(1), None), None);
+        for (source, until, reason) in [
+            (2, None, "is the source. Do not delete"),
+            (3, None, "exists"),
+            (1, Some(5), "without --until"),
+        ] {
+            let text = conflict("t", &restored, id(source), until).unwrap();
+            assert!(text.contains(reason) && text.contains("--as"), "{text}");
+            assert!(
+                source == 2 || !text.to_lowercase().contains("delete"),
+                "{text}"
+            );
+        }
     }
 }

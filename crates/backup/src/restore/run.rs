@@ -30,6 +30,10 @@ const READ_ATTEMPTS: u32 = 4;
 pub enum Event<'a> {
     /// This many more bytes of [`Plan::size`] are done.
     Copied(u64),
+    /// A read of the bucket has begun.
+    ReadStarted,
+    /// A read of the bucket has ended.
+    ReadEnded,
     /// The partition waits until the cluster has uploaded more of it.
     Waiting(&'a TopicPartition),
     /// The partition has all its records.
@@ -44,7 +48,7 @@ pub struct Summary {
     pub topics: Vec<String>,
     /// The failures. Their topics stay closed to producers until another run finishes them.
     pub failures: Vec<Error>,
-    /// The number of transactions that got an abort marker in a partition.
+    /// The number of transactions that got an abort marker in a partition, also in place of another marker.
     pub aborted_transactions: u64,
     /// The number of ACLs that were created.
     pub acls: usize,
@@ -62,6 +66,8 @@ struct PartitionCopy<'a> {
     topic: &'a TopicPlan,
     name: &'a TopicPartition,
     writer: Writer<'a>,
+    /// The number of abort markers that were written.
+    aborted: u64,
     report: &'a dyn Fn(Event<'_>),
 }
 
@@ -152,6 +158,7 @@ impl Plan {
                     topic,
                     name,
                     writer,
+                    aborted: 0,
                     report,
                 };
                 copy.run(partition).await
@@ -208,22 +215,28 @@ pub(super) async fn alter(
 impl PartitionCopy<'_> {
     /// Returns the start and the end of the log, and the number of transactions that were aborted.
     async fn run(mut self, partition: &PartitionPlan) -> Result<(Range<i64>, u64), Error> {
-        let (mut aborted, mut previous_end) = (0, partition.offsets.start);
+        let mut previous_end = partition.offsets.start;
         for piece in &partition.pieces {
             let start = piece.offsets.start;
             // The gap may have had the marker of a transaction. The producer's next marker must not commit it.
             if previous_end < start && self.writer.end() <= start {
-                aborted += self.writer.abort_open(start).await?;
+                self.aborted += self.writer.abort_open(start).await?;
             }
             previous_end = piece.offsets.end;
+            let reason = piece
+                .segment_id()
+                .and_then(|it| partition.unreadable.get(&it));
+            if let Some(reason) = reason.filter(|_| self.writer.end() < piece.offsets.end) {
+                return Err(piece.unreadable(&corrupt(reason)));
+            }
             let done = self.copy(piece).await?;
             (self.report)(Event::Copied(piece.size().saturating_sub(done)));
         }
-        aborted += self.writer.abort_open(i64::MAX).await?;
+        self.aborted += self.writer.abort_open(i64::MAX).await?;
         if partition.pieces.is_empty() {
             self.writer.skip_to(partition.offsets.end).await?;
         }
-        Ok((self.writer.bounds().await?, aborted))
+        Ok((self.writer.bounds().await?, self.aborted))
     }
 
     /// Returns the number of bytes that it has reported.
@@ -231,20 +244,26 @@ impl PartitionCopy<'_> {
         if piece.offsets.end <= self.writer.end() {
             return Ok(0);
         }
-        let unreadable = |error| unreadable(piece, &error);
+        let unreadable = |error| piece.unreadable(&error);
         let mut reader = BlockReader::new(&self.plan.source, piece);
         let (mut decompressor, mut done) = (Decompressor::new(), 0);
-        while let Some(block) = next_block(&mut reader).await.map_err(unreadable)? {
+        while let Some(block) = next_block(&mut reader, self.report)
+            .await
+            .map_err(unreadable)?
+        {
             for batch in any_batches(&block) {
                 let batch = batch.map_err(corrupt);
                 let prepared = batch.and_then(|it| prepare(&it, &piece.offsets, &mut decompressor));
                 if let Some(batch) = prepared.map_err(unreadable)? {
-                    let batch = self.plan.unfinished.revoke(batch).map_err(unreadable)?;
-                    self.writer.add(&batch).await?;
+                    let marker = self.plan.unfinished.revoke(&batch).map_err(unreadable)?;
+                    let end = self.writer.end();
+                    self.writer.add(marker.as_ref().unwrap_or(&batch)).await?;
+                    self.aborted += u64::from(marker.is_some() && self.writer.end() > end);
                 }
             }
-            done += block.len() as u64;
-            (self.report)(Event::Copied(block.len() as u64));
+            let bytes = (block.len() as u64).min(piece.size() - done);
+            done += bytes;
+            (self.report)(Event::Copied(bytes));
             if let Some(segment_bytes) = self.topic.tiered_segment_bytes {
                 let on_wait = || (self.report)(Event::Waiting(self.name));
                 self.writer.wait_for_uploads(segment_bytes, on_wait).await?;
@@ -254,27 +273,18 @@ impl PartitionCopy<'_> {
     }
 }
 
-async fn next_block(reader: &mut BlockReader<'_>) -> Result<Option<Bytes>, StoreError> {
+async fn next_block(
+    reader: &mut BlockReader<'_>,
+    report: &dyn Fn(Event<'_>),
+) -> Result<Option<Bytes>, StoreError> {
+    report(Event::ReadStarted);
+    let mut result = reader.next().await;
     for attempt in 1..READ_ATTEMPTS {
-        match reader.next().await {
-            Err(error) if !is_lasting(&error) => {
-                tokio::time::sleep(Duration::from_secs(attempt.into())).await;
-            }
-            result => return result,
+        if result.as_ref().is_err_and(|it| !is_lasting(it)) {
+            tokio::time::sleep(Duration::from_secs(attempt.into())).await;
+            result = reader.next().await;
         }
     }
-    reader.next().await
-}
-
-fn unreadable(piece: &Piece, error: &StoreError) -> Error {
-    let remedy = match &piece.object {
-        Object::Segment(segment) if is_lasting(error) => {
-            format!(" To continue without it, add --skip-segment={}", segment.id)
-        }
-        _ => String::new(),
-    };
-    Error(format!(
-        "Cannot read the {}: {error}.{remedy}",
-        piece.name()
-    ))
+    report(Event::ReadEnded);
+    result
 }

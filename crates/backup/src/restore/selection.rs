@@ -40,10 +40,8 @@ pub(super) fn select<'b>(
     let mut wanted = Vec::from_iter(options.topics.iter().map(|it| split(it)));
     let is_everything = wanted.is_empty();
     // The objects that the target itself uploads are no source, unless a topic is copied under a new name.
-    let is_targets = |id: &TopicId| {
-        let own = target.topics.values().find(|it| it.id == *id);
-        own.is_some_and(|it| is_everything || it.origin.is_some())
-    };
+    let is_targets =
+        |id: &TopicId| is_everything && target.has_id(*id) || target.is_result(*id, options);
     let stored = Vec::from_iter(inventory.topics.iter().filter(|it| !is_targets(it.0)));
     match backup {
         Some(_) if is_everything => wanted.extend(listed.iter().map(|it| (&*it.name, None))),
@@ -71,9 +69,7 @@ pub(super) fn select<'b>(
             (None, [only]) => *only,
             (None, []) => {
                 let name = Escaped(name);
-                return Err(Error(format!(
-                    "The bucket has no topic {name}. If it was deleted, --until with an earlier time may find its backup."
-                )));
+                return Err(Error(format!("The bucket has no topic {name}.")));
             }
             (None, _) => {
                 let choices = ids.iter().map(|id| format!("--topic {name}:{id}"));
@@ -90,9 +86,15 @@ pub(super) fn select<'b>(
         let name = &*topic.name;
         let is_relevant = is_everything || selected.iter().any(|it| it.name == name);
         if is_relevant && !is_excluded(name) && selected.iter().all(|it| it.id != *id) {
+            let owner = match target.has_id(*id) {
+                true => "They belong to this cluster's topic",
+                false => {
+                    "That topic was deleted, is newer than the backup, or belongs to another cluster"
+                }
+            };
             notes.push(format!(
-                "The bucket also has segments of {name} with the id {id}, which are not restored. That topic was deleted, \
-                 is newer than the backup, or belongs to another cluster. --topic {name}:{id} restores it."
+                "The bucket also has segments of {name} with the id {id}, which are not restored. {owner}. \
+                 --topic {name}:{id} restores it."
             ));
         }
     }
@@ -123,6 +125,8 @@ mod tests {
             archive: testing::archive("c", 1).1,
             newest: full_state(),
             base: full_state(),
+            times: Vec::new(),
+            earlier: None,
             before: None,
         };
         let inventory = inventory(&[("prices", 2), ("deleted", 3)]);

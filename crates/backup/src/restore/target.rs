@@ -6,7 +6,10 @@ use ottla_client::{Admin, ClientError, ConfigResource, ErrorCode, NewTopic};
 use ottla_tiering::METADATA_TOPIC;
 use ottla_types::TopicId;
 
-use super::origin::{IN_PROGRESS, Origin, SOURCE, TIERED};
+use super::{
+    Options,
+    origin::{IN_PROGRESS, Origin, SOURCE, TIERED},
+};
 use crate::{BackupId, Context, Error};
 
 /// The name with which the cluster is asked about new topics. No topic is created.
@@ -21,7 +24,7 @@ pub(super) struct Target {
     pub(super) has_tiering: bool,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct ExistingTopic {
     pub(super) id: TopicId,
     pub(super) origin: Option<Origin>,
@@ -73,11 +76,37 @@ impl Target {
         })
     }
 
+    pub(super) fn has_id(&self, id: TopicId) -> bool {
+        self.topics.values().any(|it| it.id == id)
+    }
+
+    /// Whether the topic is no source for `options`, since it is an unfinished restore, or the result of an earlier run.
+    pub(super) fn is_result(&self, id: TopicId, options: &Options) -> bool {
+        let topic = self.topics.iter().find(|it| it.1.id == id);
+        topic.is_some_and(|(name, it)| {
+            it.is_in_progress || it.origin.is_some() && options.covers(name)
+        })
+    }
+
     /// The topics whose restore has not finished.
     pub(super) fn interrupted(&self) -> impl Iterator<Item = (&str, &Origin)> {
         let topics = self.topics.iter().filter(|it| it.1.is_in_progress);
         topics.filter_map(|(name, topic)| Some((name.as_str(), topic.origin.as_ref()?)))
     }
+}
+
+/// The settings that are set on a topic itself.
+pub(super) async fn own_settings(
+    admin: &Admin,
+    name: &str,
+) -> Result<BTreeMap<String, String>, Error> {
+    let (resources, mut settings) = ([ConfigResource::topic(name)], BTreeMap::new());
+    for entries in admin.describe_each_config(&resources, false).await {
+        let entries = entries.context(format_args!("read the settings of {name}"))?;
+        let own = entries.into_iter().filter(|it| it.is_set_on(&resources[0]));
+        settings.extend(own.filter_map(|it| Some((it.name, it.value?))));
+    }
+    Ok(settings)
 }
 
 fn is_hidden(error: &ClientError) -> bool {

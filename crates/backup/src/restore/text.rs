@@ -26,11 +26,16 @@ fn length<T>(items: &[T], noun: &str) -> String {
     count(items.len() as u64, noun)
 }
 
+/// A size, in the form that the progress has too.
 fn size(bytes: u64) -> String {
     let units = [(40, "TiB"), (30, "GiB"), (20, "MiB"), (10, "KiB")];
-    let unit = units.into_iter().find(|(shift, _)| bytes >> shift >= 10);
-    let (shift, name) = unit.unwrap_or((0, "bytes"));
-    format!("{} {name}", bytes >> shift)
+    match units.into_iter().find(|(shift, _)| bytes >> shift > 0) {
+        Some((shift, name)) => {
+            let hundredths = (u128::from(bytes) * 100 + (1 << (shift - 1))) >> shift;
+            format!("{}.{:02} {name}", hundredths / 100, hundredths % 100)
+        }
+        None => format!("{bytes} B"),
+    }
 }
 
 impl Plan {
@@ -41,35 +46,48 @@ impl Plan {
         let missing: i128 = missing
             .map(|it| i128::from(it.end) - i128::from(it.start))
             .sum();
-        let damaged = partitions.filter(|it| !it.damage.is_empty()).count() as u64;
-        let mut text = match missing {
-            0 if damaged > 0 => String::new(),
-            0 => "The bucket shows no gap.".to_owned(),
-            _ => format!("Missing: {}.", count(missing, "offset")),
-        };
-        if damaged > 0 {
-            text += &format!(
-                " An unknown number of records may be missing in {}.",
-                count(damaged, "partition")
-            );
+        let unknown = partitions.clone().filter(|it| it.has_unknown_loss).count() as u64;
+        let unreadable: usize = partitions.map(|it| it.unreadable.len()).sum();
+        let mut sentences = Vec::new();
+        if missing > 0 {
+            sentences.push(format!("Missing: {}.", count(missing, "offset")));
         }
-        text += &match &self.backup {
-            Some((_, time)) if self.until.is_some_and(|until| until < *time) => String::new(),
-            Some((_, time)) => format!(
-                " Changes after {} are unknown: records that were not uploaded are lost, and deletions are undone.",
+        if unreadable > 0 {
+            sentences.push(format!("Damaged: {}.", count(unreadable as u64, "segment")));
+        }
+        if unknown > 0 {
+            let partitions = count(unknown, "partition");
+            sentences.push(format!(
+                "An unknown number of records may be missing in {partitions}."
+            ));
+        }
+        for topic in &self.topics {
+            sentences.extend(topic.unknown_after.map(|time| {
+                let (name, time) = (Escaped(&topic.source_name), utc(time));
+                format!("Records of {name} after {time} are unknown, since no later backup has the topic.")
+            }));
+        }
+        if sentences.is_empty() && !self.has_damage() {
+            sentences.push("The bucket shows no gap.".to_owned());
+        }
+        sentences.extend(match &self.backup {
+            Some((_, time)) if self.until.is_some_and(|until| until < *time) => None,
+            Some((_, time)) => Some(format!(
+                "Changes after {} are unknown: records that were not uploaded are lost, and deletions are undone.",
                 utc(*time)
-            ),
-            None => {
-                " Without a backup, it is unknown how many records were never uploaded.".to_owned()
-            }
-        };
-        text.trim_start().to_owned()
+            )),
+            None => Some("Without a backup, it is unknown how many records were never uploaded.".to_owned()),
+        });
+        sentences.join(" ")
     }
 }
 
 impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.backup {
+            Some((id, time)) if self.is_own_backup => {
+                writeln!(f, "Backup: {id} (this cluster's), of {}", utc(*time))?
+            }
             Some((id, time)) => writeln!(f, "Backup: {id}, of {}", utc(*time))?,
             None => writeln!(f, "Backup: none; only uploaded segments are restored")?,
         }
@@ -114,7 +132,14 @@ impl fmt::Display for Plan {
             writeln!(f, "{}", self.loss())?;
             writeln!(
                 f,
-                "Transactions that are open at the end of a partition or before a gap are aborted, even if they were committed later."
+                "Transactions that are open at the end of a partition are aborted, even if they were committed later."
+            )?;
+        }
+        let mut partitions = self.topics.iter().flat_map(|it| &it.partitions);
+        if partitions.any(|it| it.has_gap() && !it.pieces.is_empty()) {
+            writeln!(
+                f,
+                "A transaction across a gap is split: its records before the gap are aborted, and those after it stay committed."
             )?;
         }
         for obstacle in &self.obstacles {
@@ -164,6 +189,13 @@ impl fmt::Display for TopicPlan {
             }
             for damage in &partition.damage {
                 writeln!(f, "    MISSING: {}", Escaped(damage))?;
+            }
+            for (id, reason) in &partition.unreadable {
+                writeln!(
+                    f,
+                    "    DAMAGED: {}. The topic stays closed until you repair the segment, or add --skip-segment={id}",
+                    Escaped(reason)
+                )?;
             }
             for note in &partition.notes {
                 writeln!(f, "    Note: {}", Escaped(note))?;

@@ -276,8 +276,8 @@ impl<'a> Writer<'a> {
                 let new = Vec::from_iter(now.difference(&self.unprotected));
                 if !new.is_empty() {
                     warn!(
-                        "The backup has none of the records of these topics, which are neither tiered nor compacted: {}. \
-                         Set remote.storage.enable=true for those that need it.",
+                        "The backup lacks the records of these topics, which are neither uploaded nor compacted: {}. \
+                         Set remote.storage.enable=true and remote.log.copy.disable=false for those that need it.",
                         Escaped(first_of(&new))
                     );
                 }

@@ -8,7 +8,7 @@ mod progress;
 use std::{cell::Cell, ffi::OsString};
 
 use clap::CommandFactory as _;
-use ottla_backup::restore::{Plan, RetentionPlan, Source, Summary};
+use ottla_backup::restore::{Event, Plan, RetentionPlan, Source, Summary};
 use ottla_client::Admin;
 use ottla_types::text::Escaped;
 use serde_json::json;
@@ -80,7 +80,14 @@ impl Command<'_> {
         self.say(format_args!("Bucket: {}\n", Escaped(&store.location)));
         let source = Source::new(store.bucket, store.segments);
         let options = arguments.options();
-        let plan = Box::pin(Plan::make(source, &self.admin, &options)).await;
+        let plan = Box::pin(Plan::make(source, &self.admin, &options));
+        let plan = progress::with_ticks(plan, |elapsed| {
+            let seconds = elapsed.as_secs();
+            io.err.line(format_args!(
+                "Planning: still reading the bucket and the cluster after {seconds} s."
+            ));
+        });
+        let plan = plan.await;
         let plan = plan.map_err(failure)?;
         self.say(&plan);
         let summary = match arguments.execute && !plan.has_obstacles() {
@@ -107,16 +114,24 @@ impl Command<'_> {
     async fn execute(&self, plan: &Plan) -> Result<Summary, Exception> {
         let progress = Progress::new(&self.io.err, plan.size());
         self.is_unfinished.set(true);
-        let summary = Box::pin(plan.run(&self.admin, &|event| progress.on(event))).await;
+        let summary = {
+            let report = |event: Event<'_>| progress.on(event);
+            let run = Box::pin(plan.run(&self.admin, &report));
+            progress::with_ticks(run, |_| progress.tick()).await
+        };
         drop(progress);
         let has_failures = summary.as_ref().is_ok_and(|it| !it.failures.is_empty());
         self.is_unfinished.set(has_failures);
         let summary = summary.map_err(failure)?;
         self.say(format_args!("\n{summary}"));
         if !summary.topics.is_empty() {
+            // Other restored topics may still need their old records.
+            let is_partial = !self.arguments.options().topics.is_empty();
+            let topics = summary.topics.iter().filter(|_| is_partial);
+            let topics = String::from_iter(topics.map(|it| format!(" --topic={}", Escaped(it))));
             self.say(format_args!(
                 "Retention is off in the restored topics, so that it does not delete their old records at once. When the \
-                 consumers have caught up, run:\n  ottla restore --enable-retention {}\n",
+                 consumers have caught up, run:\n  ottla restore --enable-retention --execute{topics} {}\n",
                 self.arguments.connection.shell_options()
             ));
         }

@@ -152,6 +152,7 @@ async fn every_kind_of_loss_is_named() {
     let plan = log.plan(Facts::default()).await;
     assert_eq!(plan.missing, [0..10, 20..30, 40..50]);
     assert_eq!(plan.damage.len(), 3, "{:?}", plan.damage);
+    assert!(plan.has_unknown_loss);
 
     let skipping = Facts {
         skipped_segments: &[id(3)],
@@ -204,7 +205,7 @@ async fn a_point_in_time_cuts_at_the_first_later_record_that_may_have_been_writt
     ] {
         let facts = Facts {
             until: Some(until),
-            end_before,
+            before: end_before.map(|end| 0..end),
             ..bounded(0, 9, 0)
         };
         let plan = log.plan(facts).await;
@@ -251,4 +252,60 @@ async fn a_changed_record_or_offset_in_a_segment_fails_its_read() {
         let read = BlockReader::new(&log.source, &plan.pieces[0]).next().await;
         assert!(read.is_err_and(|it| is_lasting(&it)), "{position}");
     }
+}
+
+#[tokio::test]
+async fn missing_first_segments_are_a_gap_and_a_missing_tail_is_not() {
+    let log = Log::new();
+    log.upload(1, 10..20, &[(0, 0)]).await;
+    let plan = log.plan(bounded(0, 20, 0)).await;
+    assert_eq!((plan.has_gap(), plan.lost_from()), (true, None));
+    let plan = log.plan(bounded(10, 25, 0)).await;
+    assert_eq!((plan.has_gap(), plan.lost_from()), (false, Some(20)));
+}
+
+#[tokio::test]
+async fn records_that_may_have_existed_at_the_point_in_time_are_missing() {
+    let log = Log::new();
+    for (before, start) in [(0..10, 10), (0..0, 0)] {
+        let facts = Facts {
+            until: Some(5),
+            before: Some(before),
+            ..bounded(start, 10, 0)
+        };
+        let plan = log.plan(facts).await;
+        assert!(plan.has_gap());
+        assert_eq!((plan.missing, plan.offsets), (vec![0..10], 10..10));
+    }
+}
+
+#[tokio::test]
+async fn a_part_of_a_segment_has_a_part_of_its_size() {
+    let log = Log::new();
+    let segment = log.upload(1, 0..10, &[(0, 0)]).await;
+    let facts = Facts {
+        until: Some(4),
+        ..Facts::default()
+    };
+    assert_eq!(log.plan(facts).await.size(), segment.size / 2);
+}
+
+#[tokio::test]
+async fn a_segment_that_fails_its_check_is_left_out_only_on_request() {
+    let log = Log::new();
+    let segment = log.upload(1, 0..10, &[(0, 0)]).await;
+    log.upload(2, 10..20, &[(0, 0)]).await;
+    let intact = log.plan(Facts::default()).await;
+    let key = ObjectName::of(&segment, ObjectKind::Log).to_string();
+    log.source.bucket.put(&key, "x".into()).await.unwrap();
+    let plan = log.plan(Facts::default()).await;
+    assert!(plan.unreadable.contains_key(&id(1)));
+    assert_eq!((plan.missing, plan.identity), (vec![], intact.identity));
+    let skipping = Facts {
+        skipped_segments: &[id(1)],
+        ..Facts::default()
+    };
+    let plan = log.plan(skipping).await;
+    assert!(plan.unreadable.is_empty() && !plan.has_unknown_loss);
+    assert_eq!(plan.missing, [0..10]);
 }

@@ -1,23 +1,43 @@
 //! The progress of a restore on standard error: a bar on a terminal, otherwise a line every few seconds.
 
-use std::{cell::Cell, time::Duration};
+use std::{
+    cell::{Cell, RefCell},
+    pin::pin,
+    time::Duration,
+};
 
 use indicatif::{HumanBytes, ProgressBar};
 use ottla_backup::restore::Event;
 use ottla_types::text::Escaped;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use crate::{io::Sink, print::progress};
 
-/// The time between two lines of progress, where there is no bar.
+/// The time between two lines of progress.
 const INTERVAL: Duration = Duration::from_secs(5);
+
+/// Runs `work`, and meanwhile calls `tick` every few seconds with the time since the start.
+pub(super) async fn with_ticks<T>(work: impl Future<Output = T>, tick: impl Fn(Duration)) -> T {
+    let (mut work, start) = (pin!(work), Instant::now());
+    loop {
+        match timeout(INTERVAL, &mut work).await {
+            Ok(result) => return result,
+            Err(_) => tick(start.elapsed()),
+        }
+    }
+}
 
 /// Dropping it removes the bar.
 pub(super) struct Progress<'a> {
     err: &'a Sink,
     bar: ProgressBar,
     total: u64,
-    next_line: Cell<Instant>,
+    /// Whether bytes were copied since the last tick.
+    has_advanced: Cell<bool>,
+    /// The number of reads of the bucket that are under way.
+    reads: Cell<usize>,
+    /// The partition that has begun to wait for uploads since bytes were last copied.
+    waiting: RefCell<Option<String>>,
 }
 
 impl<'a> Progress<'a> {
@@ -26,21 +46,36 @@ impl<'a> Progress<'a> {
             err,
             bar: progress::bytes(err, total),
             total,
-            next_line: Cell::new(Instant::now() + INTERVAL),
+            has_advanced: Cell::new(false),
+            reads: Cell::new(0),
+            waiting: RefCell::new(None),
         }
     }
 
     pub(super) fn on(&self, event: Event<'_>) {
-        let remark = match event {
+        match event {
             Event::Copied(bytes) => {
                 self.bar.inc(bytes);
-                String::new()
+                self.bar.set_message("");
+                self.has_advanced.set(true);
+                self.waiting.take();
             }
-            Event::Waiting(partition) => format!("({} waits for uploads)", Escaped(partition)),
-            _ => return,
+            Event::ReadStarted => self.reads.update(|it| it + 1),
+            Event::ReadEnded => self.reads.update(|it| it.saturating_sub(1)),
+            Event::Waiting(partition) => *self.waiting.borrow_mut() = Some(partition.to_string()),
+            _ => {}
+        }
+    }
+
+    /// Shows the progress, and if there was none since the last call, what the restore waits for.
+    pub(super) fn tick(&self) {
+        let remark = match &*self.waiting.borrow() {
+            _ if self.has_advanced.take() => String::new(),
+            _ if self.reads.get() > 0 => "(waiting for the object store)".to_owned(),
+            Some(partition) => format!("({} waits for uploads)", Escaped(partition)),
+            None => "(waiting for the cluster)".to_owned(),
         };
-        if self.bar.is_hidden() && Instant::now() >= self.next_line.get() {
-            self.next_line.set(Instant::now() + INTERVAL);
+        if self.bar.is_hidden() {
             let (done, total) = (HumanBytes(self.bar.position()), HumanBytes(self.total));
             let line = format!("Restoring: {done} of {total} {remark}");
             self.err.line(format_args!("{}.", line.trim_end()));
