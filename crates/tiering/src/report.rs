@@ -28,6 +28,8 @@ pub struct TieringReport {
     pub catalogue_problem: Option<String>,
     /// The time for which calls to the store have failed, and the last error.
     pub store_failure: Option<(Duration, String)>,
+    /// Whether the store answers, and `store_failure` is about an object that is missing or cannot be decoded.
+    pub is_object_fault: bool,
     /// The age of the oldest call that the store has not answered, other than an upload.
     pub oldest_call: Option<Duration>,
     /// The state of the backup, if this broker writes it.
@@ -55,6 +57,8 @@ pub struct BackupReport {
     pub is_overdue: bool,
     /// The reason why the last attempt has failed.
     pub problem: Option<String>,
+    /// The number of topics whose records are neither uploaded nor in the backup.
+    pub unprotected_topics: u32,
 }
 
 /// The state of one tiered replica.
@@ -124,11 +128,13 @@ impl TieringReport {
             put_duration(w, *time);
             put_text(w, error);
         });
+        w.bool(self.is_object_fault);
         put_optional(&mut w, self.oldest_call, put_duration);
         put_optional(&mut w, self.backup.as_ref(), |w, backup| {
             put_optional(w, backup.age, put_duration);
             w.bool(backup.is_overdue);
             put_optional(w, backup.problem.as_deref(), put_text);
+            w.uvarint(backup.unprotected_topics);
         });
         w.uvarint(self.led_partitions);
         put_number(&mut w, self.remote_bytes);
@@ -155,12 +161,14 @@ impl TieringReport {
             is_catalogue_loaded: r.bool()?,
             catalogue_problem: optional(r, text)?,
             store_failure: optional(r, |r| Ok((duration(r)?, text(r)?)))?,
+            is_object_fault: r.bool()?,
             oldest_call: optional(r, duration)?,
             backup: optional(r, |r| {
                 Ok(BackupReport {
                     age: optional(r, duration)?,
                     is_overdue: r.bool()?,
                     problem: optional(r, text)?,
+                    unprotected_topics: r.uvarint()?,
                 })
             })?,
             led_partitions: r.uvarint()?,
@@ -295,11 +303,13 @@ mod tests {
             is_catalogue_loaded: true,
             catalogue_problem: Some("c".to_owned()),
             store_failure: Some((Duration::from_millis(1), "s".to_owned())),
+            is_object_fault: true,
             oldest_call: seconds(2),
             backup: Some(BackupReport {
                 age: seconds(3),
                 is_overdue: true,
                 problem: Some("b".to_owned()),
+                unprotected_topics: 14,
             }),
             led_partitions: 4,
             remote_bytes: 5,

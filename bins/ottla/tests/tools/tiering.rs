@@ -192,6 +192,18 @@ fn health_plans_and_pages_know_tiered_topics_and_protect_the_catalogue() {
         moved.contains("; tiered topics copy only what is not uploaded."),
         "{moved}"
     );
+    tool(
+        &cluster,
+        "configs --alter --topic plain --add-config ottla.restore.in.progress=true",
+    )
+    .ok();
+    await_page(&cluster, "/topics", &[">being restored</span>"]);
+    await_page(&cluster, "/topics/plain/summary", &["is being restored"]);
+    verdict(
+        cluster.bootstrap(),
+        "",
+        "Degraded: 1 topic is being restored and refuses writes.",
+    );
     let deleted = tool(&cluster, "topics --delete --topic .*a.*");
     assert!(deleted.err.contains("is left unchanged"), "{deleted:?}");
     let left = tool(&cluster, "topics --list --output json").json();

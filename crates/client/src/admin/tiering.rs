@@ -12,15 +12,20 @@
 //! # }
 //! ```
 
+use std::time::Duration;
+
 use ottla_protocol::messages::{
     DescribeLogDirsRequest, DescribeLogDirsResponse,
     describe_log_dirs_request::DescribableLogDirTopic,
 };
 pub use ottla_tiering::{BackupReport, METADATA_TOPIC, PartitionReport, TieringReport};
-use ottla_types::{ErrorCode, TopicPartition};
+use ottla_types::{ErrorCode, TopicPartition, text::Escaped};
 
-use super::partitions::requests::by_topic;
+use super::{partitions::requests::by_topic, why::text::roughly};
 use crate::{Admin, ClientError, Reply};
+
+/// The age from which an unanswered call to the store explains why something waits.
+const NOTICEABLE_WAIT: Duration = Duration::from_secs(2);
 
 impl Admin {
     /// The report of `broker`, with its tiered replicas among `partitions`. Without `partitions`, the report has some of
@@ -90,4 +95,19 @@ pub(crate) fn reported(reply: &Reply) -> Result<Option<TieringReport>, ClientErr
     report.transpose().map_err(|error| {
         ClientError::api_with(ErrorCode::UNSUPPORTED_VERSION, Some(&error.to_string()))
     })
+}
+
+/// A sentence about the calls of `broker` to the object store, if they fail or hang.
+pub(crate) fn store_trouble(broker: i32, report: &TieringReport) -> Option<String> {
+    if let Some((_, error)) = &report.store_failure {
+        let error = Escaped(error.trim_end_matches('.'));
+        return Some(format!(
+            "Calls of broker {broker} to the store fail ({error})."
+        ));
+    }
+    let wait = report.oldest_call.filter(|it| *it >= NOTICEABLE_WAIT)?;
+    let wait = roughly(wait.as_secs_f64());
+    Some(format!(
+        "The store has not answered broker {broker} for {wait}."
+    ))
 }

@@ -7,7 +7,9 @@ use std::{
 };
 
 use futures_util::{StreamExt, stream::FuturesUnordered};
-use ottla_client::{Admin, ClientError, ErrorCode, TopicPartition, Uuid};
+use ottla_client::{
+    Admin, ClientError, ErrorCode, Isolation, TopicPartition, Uuid, admin::OffsetQuery,
+};
 use ottla_operations::records::{Budget, Direction, Keep, Plan, Range, Scan, Step, Stop, Topic};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
@@ -176,16 +178,38 @@ async fn read(
     let range = Range::new(unread.partition.partition.0, unread.offset, unread.end, 0);
     let mut plan = Plan::new(vec![range], Direction::Forward);
     plan.keep = Keep::Preview;
-    let mut scan = Scan::new(topic?, plan, Budget::new(1, 1 << 20, MAX_TIME));
+    let topic = topic?;
+    let mut scan = Scan::new(topic.clone(), plan, Budget::new(1, 1 << 20, MAX_TIME));
     loop {
         let next = match (scan.step().await?, scan.problems().into_iter().next()) {
             (Step::Record(record), skipped) => Next::At(record.timestamp, skipped),
             (Step::Stopped(_), Some(problem)) => Next::Unknown(problem),
-            (Step::Stopped(Stop::End), None) => Next::NoRecord,
+            (Step::Stopped(Stop::End), None) => {
+                let (partition, query) =
+                    ([unread.partition.partition.0], OffsetQuery::EarliestLocal);
+                let mut starts = topic
+                    .offsets(&partition, query, Isolation::ReadUncommitted)
+                    .await;
+                without_record(unread, starts.pop().unwrap_or(Ok(None)))
+            }
             (Step::Stopped(_), None) => Next::Unknown(OVER_LIMIT.into()),
             _ => continue,
         };
         return Ok((next, scan.bytes()));
+    }
+}
+
+/// The meaning of a read that has found no record. A broker also returns none while it waits for the object store.
+fn without_record(unread: &Unread, local_start: Result<Option<i64>, ClientError>) -> Next {
+    match local_start {
+        Ok(Some(start)) if unread.offset < start => Next::Unknown(
+            "The next record is only in the object store, and was not read in time.".to_owned(),
+        ),
+        // A broker that does not know the query has no tiered storage.
+        Err(error) if error.code() != Some(ErrorCode::UNSUPPORTED_VERSION) => {
+            Next::Unknown(error.to_string())
+        }
+        _ => Next::NoRecord,
     }
 }
 
@@ -215,5 +239,19 @@ mod tests {
         );
         memory.expire(now + MAX_AGE);
         assert!(memory.get(id, &until(6)).is_none());
+    }
+
+    #[test]
+    fn an_empty_read_of_a_remote_offset_does_not_count_as_caught_up() {
+        let unread = Unread {
+            partition: TopicPartition::new("t", 0),
+            offset: 4,
+            end: 9,
+        };
+        let codes = [ErrorCode::UNSUPPORTED_VERSION, ErrorCode::REQUEST_TIMED_OUT];
+        let [old, late] = codes.map(|it| Err(ClientError::api(it)));
+        let is_known = [Ok(Some(4)), Ok(Some(5)), old, late]
+            .map(|it| matches!(without_record(&unread, it), Next::NoRecord));
+        assert_eq!(is_known, [true, false, true, false]);
     }
 }

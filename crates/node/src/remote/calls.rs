@@ -1,12 +1,18 @@
 //! [`Calls`]: the unanswered calls to the object store, their totals, and the log messages about failures.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
-use ottla_tiering::{RemoteSegment, StoreOutcome, StoreReply, StoreRequest};
+use ottla_tiering::{
+    RemoteSegment, StoreError, StoreErrorKind, StoreOutcome, StoreReply, StoreRequest,
+};
 use ottla_types::{Mono, Saturate, text::Escaped};
 use tracing::{info, warn};
 
-use super::RemoteCounts;
+use super::{PartitionId, RemoteCounts};
 
 /// Shortest time between two warnings about one kind of call.
 const REMINDER: Duration = Duration::from_secs(60);
@@ -64,6 +70,23 @@ struct Failure {
     since: Mono,
     last: Mono,
     message: String,
+    /// Whether the store has answered the last call, but its object is missing or cannot be decoded.
+    is_object_fault: bool,
+    /// The partitions of the failed calls.
+    partitions: BTreeSet<PartitionId>,
+}
+
+impl Failure {
+    /// Whether a call of this `kind` may be repeated. Otherwise no success could end the failure.
+    fn is_current(&self, now: Mono, kind: CallKind, roles: &BTreeMap<PartitionId, bool>) -> bool {
+        let mut roles = self.partitions.iter().filter_map(|id| roles.get(id));
+        now < self.last + FAILURE_LIFETIME
+            && match kind {
+                CallKind::Copy => roles.any(|is_leader| *is_leader),
+                CallKind::Check => roles.next().is_some(),
+                _ => true,
+            }
+    }
 }
 
 #[derive(Debug, Default)]
@@ -119,18 +142,9 @@ impl Calls {
             Ok(StoreOutcome::Fetched(fetched)) => fetched.damage.as_ref(),
             result => result.as_ref().err(),
         };
-        match (error, segment) {
-            (None, _) => self.succeeded(kind),
-            (Some(error), None) => self.failed(now, kind, error.to_string()),
-            (Some(error), Some(segment)) => {
-                let (offset, topic, index) =
-                    (segment.start_offset, &segment.topic, segment.partition.0);
-                self.failed(
-                    now,
-                    kind,
-                    format!("segment {offset} of {topic}-{index}: {error}"),
-                );
-            }
+        match error {
+            None => self.succeeded(kind),
+            Some(error) => self.failed(now, kind, segment.as_deref(), error),
         }
         Some(kind)
     }
@@ -165,7 +179,22 @@ impl Calls {
         }
     }
 
-    fn failed(&mut self, now: Mono, kind: CallKind, message: String) {
+    fn failed(
+        &mut self,
+        now: Mono,
+        kind: CallKind,
+        segment: Option<&RemoteSegment>,
+        error: &StoreError,
+    ) {
+        let message = segment.map_or_else(
+            || error.to_string(),
+            |it| {
+                format!(
+                    "segment {} of {}-{}: {error}",
+                    it.start_offset, it.topic, it.partition.0
+                )
+            },
+        );
         let warned = self.warnings.get(&kind);
         if warned.is_none_or(|(at, _)| now >= *at + REMINDER) {
             self.warnings.insert(kind, (now, true));
@@ -175,23 +204,37 @@ impl Calls {
                 Escaped(&message)
             );
         }
-        let known = self.failures.get(&kind);
-        let since = known.filter(|it| now < it.last + FAILURE_LIFETIME);
+        let known = self.failures.remove(&kind);
+        let known = known.filter(|it| now < it.last + FAILURE_LIFETIME);
+        let (since, mut partitions) =
+            known.map_or((now, BTreeSet::new()), |it| (it.since, it.partitions));
+        partitions.extend(segment.map(|it| (it.topic_id, it.partition)));
         let failure = Failure {
-            since: since.map_or(now, |it| it.since),
+            since,
             last: now,
             message,
+            is_object_fault: !matches!(kind, CallKind::Copy | CallKind::Delete)
+                && matches!(
+                    error.kind(),
+                    StoreErrorKind::NotFound | StoreErrorKind::Corrupt
+                ),
+            partitions,
         };
         self.failures.insert(kind, failure);
     }
 
-    /// The duration and the last error of the failure that has lasted longest.
-    pub(super) fn failure(&self, now: Mono) -> Option<(Duration, String)> {
+    /// The duration and the last error of the failure that has lasted longest, and whether it is the fault of an object.
+    /// Failures of the store itself come first. `roles` says for each tiered replica whether it is the leader.
+    pub(super) fn failure(
+        &self,
+        now: Mono,
+        roles: &BTreeMap<PartitionId, bool>,
+    ) -> Option<(Duration, String, bool)> {
         let failures = self.failures.iter();
-        let current = failures.filter(|(_, it)| now < it.last + FAILURE_LIFETIME);
-        let (kind, oldest) = current.min_by_key(|(_, it)| it.since)?;
+        let current = failures.filter(|(kind, it)| it.is_current(now, **kind, roles));
+        let (kind, oldest) = current.min_by_key(|(_, it)| (it.is_object_fault, it.since))?;
         let message = format!("{} fail: {}", kind.name(), oldest.message);
-        Some((now.since(oldest.since), message))
+        Some((now.since(oldest.since), message, oldest.is_object_fault))
     }
 
     /// The age of the oldest unanswered call. Uploads do not count, since a large one takes long.
@@ -199,5 +242,37 @@ impl Calls {
         let mut calls = self.unanswered.values();
         let oldest = calls.find(|call| call.kind != CallKind::Copy)?;
         Some(now.since(oldest.since))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_types::{PartitionIndex, Uuid};
+
+    use super::*;
+
+    const ID: PartitionId = (Uuid([7; 16]), PartitionIndex(0));
+
+    fn fail(calls: &mut Calls, kind: CallKind, error: StoreErrorKind) {
+        let segment = RemoteSegment::new("t".into(), ID.0, ID.1, Uuid([1; 16]));
+        calls.failed(Mono(0), kind, Some(&segment), &StoreError::new(error, "x"));
+    }
+
+    #[test]
+    fn failed_uploads_count_only_while_this_broker_leads() {
+        let mut calls = Calls::default();
+        fail(&mut calls, CallKind::Copy, StoreErrorKind::Unavailable);
+        let roles = [[(ID, true)].into(), [(ID, false)].into(), BTreeMap::new()];
+        let counts = roles.map(|it| calls.failure(Mono(0), &it).is_some());
+        assert_eq!(counts, [true, false, false]);
+    }
+
+    #[test]
+    fn a_missing_object_is_told_from_an_outage_and_does_not_hide_one() {
+        let (mut calls, roles) = (Calls::default(), [(ID, true)].into());
+        fail(&mut calls, CallKind::Check, StoreErrorKind::NotFound);
+        assert!(calls.failure(Mono(0), &roles).unwrap().2);
+        fail(&mut calls, CallKind::Read, StoreErrorKind::Unavailable);
+        assert!(!calls.failure(Mono(0), &roles).unwrap().2);
     }
 }

@@ -17,6 +17,8 @@ pub struct TieringStatus {
     pub catalogue_problem: Option<String>,
     /// The time for which calls of some kind have failed, and their last error.
     pub store_failure: Option<(Duration, String)>,
+    /// Whether the store answers, and `store_failure` is about an object that is missing or cannot be decoded.
+    pub is_object_fault: bool,
     /// The age of the oldest unanswered call to the store, other than an upload.
     pub oldest_call: Option<Duration>,
     /// Remote reads that wait for their turn.
@@ -124,10 +126,13 @@ impl TieredPartition {
 
 impl RemoteLogs {
     pub(crate) fn status(&self, now: Mono) -> TieringStatus {
+        let reports = self.reports.lock();
         let mut status = TieringStatus {
-            partitions: self.reports.lock().values().cloned().collect(),
+            partitions: reports.values().cloned().collect(),
             ..TieringStatus::default()
         };
+        let roles = reports.iter().map(|(id, it)| (*id, it.is_leader)).collect();
+        drop(reports);
         let catalogue = self.catalogue.read();
         let loaded: i32 = catalogue.current_as_of.len().saturate();
         status.is_catalogue_loaded = match catalogue.partition_count {
@@ -139,7 +144,10 @@ impl RemoteLogs {
         drop(catalogue);
         self.reads.lock().describe(&mut status);
         let calls = self.calls.lock();
-        status.store_failure = calls.failure(now);
+        if let Some((time, message, is_object_fault)) = calls.failure(now, &roles) {
+            status.store_failure = Some((time, message));
+            status.is_object_fault = is_object_fault;
+        }
         status.copy_throttle_time = calls.copy_throttle_time;
         status.oldest_call = calls.oldest(now);
         let counts = calls.counts.iter();

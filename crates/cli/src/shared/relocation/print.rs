@@ -3,7 +3,10 @@
 use indicatif::HumanBytes;
 use ottla_client::{
     TopicPartition,
-    admin::balance::{DEFAULT_THROTTLE, Load, Move, Plan},
+    admin::{
+        balance::{DEFAULT_THROTTLE, Load, Move, Plan},
+        tiering::METADATA_TOPIC,
+    },
 };
 use serde_json::{Value, json};
 
@@ -16,7 +19,12 @@ const MAX_WIDTH: usize = 48;
 pub(super) fn plan(plan: &Plan) -> String {
     let mut text = String::new();
     if !plan.moves.is_empty() {
-        let rows = plan.moves.iter().map(|change| {
+        // The catalogue of remote segments has many small partitions, which would hide the others.
+        let (catalogue, others): (Vec<_>, Vec<_>) = plan
+            .moves
+            .iter()
+            .partition(|it| &*it.partition.topic == METADATA_TOPIC);
+        let rows = others.iter().map(|change| {
             let copy = match change.added().len() {
                 0 => "-".to_owned(),
                 _ => HumanBytes(change.bytes_to_copy()).to_string(),
@@ -24,7 +32,11 @@ pub(super) fn plan(plan: &Plan) -> String {
             let (from, to) = (joined(&change.from, ","), joined(&change.to, ","));
             [change.partition.to_string(), from, to, copy]
         });
-        text += &table(["PARTITION", "FROM", "TO", "COPY"], rows);
+        let sizes = Vec::from_iter(catalogue.iter().map(|it| it.bytes_to_copy()));
+        text += &table(
+            ["PARTITION", "FROM", "TO", "COPY"],
+            rows.chain(catalogue_row(&sizes)),
+        );
     }
     text += &brokers(plan);
     if plan.is_empty() {
@@ -41,6 +53,18 @@ pub(super) fn plan(plan: &Plan) -> String {
         HumanBytes(plan.bytes_to_copy()),
         moved.count() + plan.elections.len()
     )
+}
+
+/// One row for the moves of the catalogue, which copy these numbers of bytes.
+fn catalogue_row(sizes: &[u64]) -> Option<[String; 4]> {
+    let bytes = sizes.iter().copied().reduce(u64::saturating_add)?;
+    let name = format!("{METADATA_TOPIC}, {} partition(s)", sizes.len());
+    Some([
+        name,
+        "-".to_owned(),
+        "-".to_owned(),
+        HumanBytes(bytes).to_string(),
+    ])
 }
 
 /// The load of each broker, as `before -> after` where it changes.
@@ -178,5 +202,12 @@ mod tests {
             Vec::from_iter(text.lines()),
             ["PARTITION  TO", &long, "short-0    1,2", ""]
         );
+    }
+
+    #[test]
+    fn the_moves_of_the_catalogue_share_one_row() {
+        assert_eq!(catalogue_row(&[]), None);
+        let row = catalogue_row(&[3, 4]).unwrap().join(" ");
+        assert_eq!(row, "__remote_log_metadata, 2 partition(s) - - 7 B");
     }
 }

@@ -70,10 +70,7 @@ impl<'a> Watch<'a> {
 
     fn show(&mut self, now: Progress) {
         let moves = format!("{} of {} partition(s)", now.moves_done, now.moves);
-        let remark = match now.has_tiered_moves {
-            true => "; tiered topics copy only what is not uploaded",
-            false => "",
-        };
+        let remark = remark(now);
         if self.err.is_terminal() {
             let bar = self
                 .bar
@@ -102,5 +99,27 @@ impl<'a> Watch<'a> {
 
     pub(super) fn warnings(&self) -> &[String] {
         &self.warnings
+    }
+}
+
+/// The end of a line about progress.
+fn remark(progress: Progress) -> String {
+    match (progress.moves_waiting_for_store, progress.has_tiered_moves) {
+        (0, false) => String::new(),
+        (0, true) => "; tiered topics copy only what is not uploaded".to_owned(),
+        (count, _) => format!("; {count} move(s) wait for the object store, see ottla health"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn progress_names_the_moves_that_wait_for_the_store() {
+        let mut progress = Progress::default();
+        assert_eq!(remark(progress), "");
+        (progress.has_tiered_moves, progress.moves_waiting_for_store) = (true, 6);
+        assert!(remark(progress).contains("6 move(s) wait for the object store"));
     }
 }

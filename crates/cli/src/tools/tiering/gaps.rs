@@ -35,6 +35,8 @@ pub(super) struct Coverage(pub(super) BTreeMap<TopicPartition, Covered>);
 pub(super) struct Covered {
     pub(super) topic_id: TopicId,
     pub(super) log_start: Option<i64>,
+    /// The first offset on the leader's disk.
+    pub(super) local_start: Option<i64>,
     pub(super) gaps: Result<Vec<Range<i64>>, ClientError>,
     /// Whether the previous comparison has found each of the gaps too.
     pub(super) is_confirmed: bool,
@@ -122,6 +124,7 @@ pub(super) async fn find(
             let [start, local] = [log_starts, local_starts]
                 .map(|it| it.get(&partition).cloned().unwrap_or_else(missing));
             let log_start = start.as_ref().ok().copied();
+            let local_start = local.as_ref().ok().copied();
             let remote = start.and_then(|start| Ok(start..local?));
             if let Some(remote) = remote.as_ref().ok().filter(|it| !it.is_empty()) {
                 let log = view.catalogue.partition(topic.id, partition.partition);
@@ -137,6 +140,7 @@ pub(super) async fn find(
             let covered = Covered {
                 topic_id: topic.id,
                 log_start,
+                local_start,
                 gaps: remote.map(|_| Vec::new()),
                 is_confirmed: false,
             };

@@ -1,18 +1,25 @@
 //! The report as a function of what an audit has read. Nothing here reads a clock or the network.
 
-use std::{collections::BTreeMap, fmt::Display, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt::Display,
+    sync::Arc,
+};
 
 use indicatif::HumanBytes;
 use jiff::Timestamp;
 use ottla_client::{ClientError, ErrorCode, TopicPartition, admin::health::Status};
 use ottla_objects::ObjectName;
 use ottla_tiering::{METADATA_TOPIC, RemoteSegment, SegmentState, StoreError, StoreErrorKind};
-use ottla_types::text::{Escaped, Quoted};
+use ottla_types::{
+    Uuid,
+    text::{Escaped, Quoted},
+};
 use serde_json::json;
 
 use super::{
     catalogue::View,
-    gaps::Coverage,
+    gaps::{Coverage, Covered},
     objects::{Checks, is_fault},
     report::{Cause, Check, Item, Report, counted, sentence},
     topics::Topics,
@@ -21,6 +28,9 @@ use super::{
 /// The prefix of Ottla's own objects, such as those of the backup.
 const OWN_PREFIX: &str = "ottla/";
 
+const BACKUP_LIMIT: &str = "The backup below ottla/ is not checked. To check the backup of a compacted topic, run \
+                            `ottla restore --topic TOPIC --as NEW_NAME` without --execute.";
+
 const MISSING: Cause = Cause {
     name: "missing-object",
     check: Check::Segments,
@@ -28,14 +38,29 @@ const MISSING: Cause = Cause {
     noun: "segment",
     state: "with a missing object",
     advice: "Consumers cannot read these offsets from the bucket. Check that this is the cluster's bucket and prefix, \
-             and that no lifecycle rule expires its objects. Restore the objects from their versions, or give the \
-             offsets up with `ottla delete-records`.",
+             and that no lifecycle rule expires its objects. Restore the objects from their versions. As a last \
+             resort, `ottla delete-records` gives up these offsets and all earlier ones.",
 };
 const DAMAGED: Cause = Cause {
     name: "damaged-object",
     state: "with an incomplete or damaged object",
-    advice: "Consumers cannot read all these offsets from the bucket. Restore the objects from their versions, or \
-             give the offsets up with `ottla delete-records`.",
+    advice: "Consumers cannot read all these offsets from the bucket. Restore the objects from their versions. As \
+             a last resort, `ottla delete-records` gives up these offsets and all earlier ones.",
+    ..MISSING
+};
+const LOCAL_COPY: Cause = Cause {
+    name: "local-copy",
+    state: "missing or damaged in the bucket, with records that the leader may still have",
+    advice: "Do not delete these offsets: the brokers' disks may have their last copies. Raise the topic's \
+             local.retention.ms and local.retention.bytes now. Then restore the objects from their versions, or copy \
+             the records to another topic.",
+    ..MISSING
+};
+const SECOND_COPY: Cause = Cause {
+    name: "second-copy",
+    state: "missing or damaged in the bucket, with offsets that another segment has too",
+    advice: "Do not delete these offsets. Brokers may choose the faulty segment for a read, so restore its objects from \
+             their versions.",
     ..MISSING
 };
 const GAP: Cause = Cause {
@@ -71,6 +96,15 @@ const RETIRED: Cause = Cause {
     state: "deleted or no longer tiered, with segments left",
     advice: "That is normal shortly after the change. Ottla's brokers delete the segments in the background. Apache \
              Kafka does not retry after a failure.",
+};
+const UNKNOWN_TOPIC: Cause = Cause {
+    name: "unknown-topic",
+    noun: "topic",
+    state: "in the bucket, but neither in this cluster nor in its catalogue",
+    advice: "These directories may be the source of a restore, or belong to another cluster. Find their owner before \
+             you delete them. Keep the source of a restore until `ottla get-offsets --time latest-tiered` has reached \
+             the last restored offset of each partition.",
+    ..UNKNOWN
 };
 const UNKNOWN: Cause = Cause {
     name: "unknown-object",
@@ -112,7 +146,7 @@ pub(super) fn judge(seen: &Evidence, grace_ms: i64, report: &mut Report) {
     judge_unfinished(seen, grace_ms, report);
     judge_retired(seen, report);
     if let Ok(listing) = &seen.listing {
-        judge_objects(&seen.catalogue, listing, report);
+        judge_objects(seen, listing, report);
     }
 }
 
@@ -156,16 +190,39 @@ fn segment_item(segment: &RemoteSegment, problem: impl Display) -> Item {
     }
 }
 
+fn covered<'a>(seen: &'a Evidence, segment: &RemoteSegment) -> Option<&'a Covered> {
+    let partition = TopicPartition::new(Arc::clone(&segment.topic), segment.partition.0);
+    seen.coverage.0.get(&partition)
+}
+
 /// Whether consumers may still ask for records of `segment`.
 fn is_needed(seen: &Evidence, segment: &RemoteSegment) -> bool {
     let (view, topic_id) = (&seen.catalogue, segment.topic_id);
     let log = view.catalogue.partition(topic_id, segment.partition);
-    let partition = TopicPartition::new(Arc::clone(&segment.topic), segment.partition.0);
-    let log_start = seen.coverage.0.get(&partition).and_then(|it| it.log_start);
+    let log_start = covered(seen, segment).and_then(|it| it.log_start);
     view.knows(topic_id, segment.partition)
         && log.and_then(|it| it.state(segment.id)) == Some(SegmentState::CopyFinished)
         && !seen.topics.is_retired(&segment.topic, topic_id)
         && log_start.is_none_or(|it| it <= segment.end_offset.0)
+}
+
+/// Whether the leader's disk has records of `segment`, or that could not be checked.
+fn may_be_local(seen: &Evidence, segment: &RemoteSegment) -> bool {
+    let local_start = covered(seen, segment).and_then(|it| it.local_start);
+    local_start.is_none_or(|it| it <= segment.end_offset.0)
+}
+
+/// Whether a finished segment that is not `faulty` has the last offset of `segment`, up to which a deletion would reach.
+fn has_second_copy(seen: &Evidence, segment: &RemoteSegment, faulty: &BTreeSet<Uuid>) -> bool {
+    let log = seen
+        .catalogue
+        .catalogue
+        .partition(segment.topic_id, segment.partition);
+    let last = log.zip(segment.epochs.last());
+    last.is_some_and(|(log, (epoch, _))| {
+        let copies = log.all_in_epoch(*epoch, segment.end_offset);
+        copies.iter().any(|it| !faulty.contains(&it.id))
+    })
 }
 
 fn judge_segments(seen: &Evidence, report: &mut Report) {
@@ -175,15 +232,27 @@ fn judge_segments(seen: &Evidence, report: &mut Report) {
         .iter()
         .filter(|(segment, _)| is_needed(seen, segment));
     let (faults, unanswered): (Vec<_>, Vec<_>) = failed.partition(|(_, error)| is_fault(error));
+    let faulty = BTreeSet::from_iter(faults.iter().map(|(segment, _)| segment.id));
+    let (local, faults): (Vec<_>, Vec<_>) = faults
+        .into_iter()
+        .partition(|(segment, _)| may_be_local(seen, segment));
+    let (doubled, faults): (Vec<_>, Vec<_>) = faults
+        .into_iter()
+        .partition(|(segment, _)| has_second_copy(seen, segment, &faulty));
     let (missing, damaged): (Vec<_>, Vec<_>) = faults
         .into_iter()
         .partition(|(_, error)| error.kind() == StoreErrorKind::NotFound);
-    report.add(MISSING, &missing, |(segment, error)| {
-        segment_item(segment, error)
-    });
-    report.add(DAMAGED, &damaged, |(segment, error)| {
-        segment_item(segment, error)
-    });
+    // The local copies come first, since they do not last.
+    for (cause, faults) in [
+        (LOCAL_COPY, local),
+        (MISSING, missing),
+        (DAMAGED, damaged),
+        (SECOND_COPY, doubled),
+    ] {
+        report.add(cause, &faults, |(segment, error)| {
+            segment_item(segment, error)
+        });
+    }
     let unchecked = unanswered.len() + checks.untried;
     if unchecked > 0 {
         let first = unanswered.first().copied().or_else(|| checks.failed.last());
@@ -331,10 +400,35 @@ fn is_unknown(view: &View, key: &str) -> bool {
     view.knows(name.topic_id, name.partition) && !is_listed && !is_just_deleted
 }
 
-fn judge_objects(view: &View, listing: &[(String, u64)], report: &mut Report) {
+fn judge_objects(seen: &Evidence, listing: &[(String, u64)], report: &mut Report) {
+    let view = &seen.catalogue;
     let unknown = Vec::from_iter(listing.iter().filter(|(key, _)| is_unknown(view, key)));
-    report.add(UNKNOWN, &unknown, |(key, size)| Item {
-        line: format!("{}, {}", Quoted(key), HumanBytes(*size)),
+    let mut in_use = BTreeSet::from_iter(view.readable().map(|((id, _), _)| id));
+    in_use.extend(seen.topics.described.values().map(|it| it.id));
+    // A directory is named only if none of its objects can be in use, since somebody may delete it as a whole.
+    let is_foreign = |it: &ObjectName| {
+        view.unread.is_empty()
+            && !in_use.contains(&it.topic_id)
+            && seen.topics.is_retired(&it.topic, it.topic_id)
+    };
+    let (mut topics, mut single) = (BTreeMap::<_, (usize, u64)>::new(), Vec::new());
+    for (key, size) in &unknown {
+        if let Some(name) = ObjectName::parse(key).filter(is_foreign) {
+            let (count, bytes) = topics.entry((name.topic, name.topic_id)).or_default();
+            (*count, *bytes) = (*count + 1, bytes.saturating_add(*size));
+        } else {
+            single.push((key, size));
+        }
+    }
+    report.add(UNKNOWN_TOPIC, &Vec::from_iter(topics), |((name, id), (count, bytes))| Item {
+        line: format!("{}-{id}/: {}, {}", Escaped(name), counted(*count, "object"), HumanBytes(*bytes)),
+        fields: json!({"topic": **name, "topicId": id.to_string(), "objects": count, "bytes": bytes}),
+    });
+    if listing.iter().any(|(key, _)| key.starts_with(OWN_PREFIX)) {
+        report.note_limit(BACKUP_LIMIT);
+    }
+    report.add(UNKNOWN, &single, |(key, size)| Item {
+        line: format!("{}, {}", Quoted(key), HumanBytes(**size)),
         fields: json!({"key": key, "bytes": size}),
     });
     let detail = format!(

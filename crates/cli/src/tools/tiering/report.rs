@@ -63,6 +63,8 @@ pub(super) struct Report {
     details: Vec<(Check, String)>,
     /// A sentence for each thing that was not checked.
     skipped: Vec<(Check, String)>,
+    /// Sentences about things that no audit checks. They leave the status as it is.
+    limits: Vec<&'static str>,
 }
 
 /// The text of `error` as a sentence on one line.
@@ -97,6 +99,7 @@ impl Report {
             findings: Vec::new(),
             details: Vec::new(),
             skipped: Vec::new(),
+            limits: Vec::new(),
         }
     }
 
@@ -117,6 +120,10 @@ impl Report {
 
     pub(super) fn skip(&mut self, check: Check, reason: String) {
         self.skipped.push((check, reason));
+    }
+
+    pub(super) fn note_limit(&mut self, limit: &'static str) {
+        self.limits.push(limit);
     }
 
     pub(super) fn skip_all(&mut self, reason: &str) {
@@ -151,15 +158,15 @@ impl Report {
     }
 
     fn summary(&self) -> String {
-        let first = self
+        let worst = self
             .findings
-            .first()
-            .map(Finding::brief)
-            .unwrap_or_default();
+            .iter()
+            .filter(|it| it.cause.status == self.status());
+        let worst = Vec::from_iter(worst.map(Finding::brief)).join("; ");
         match self.status() {
             Status::Healthy => "Healthy.".to_owned(),
-            Status::Degraded => format!("Degraded: {first}."),
-            Status::Failing => format!("Failing: {first}."),
+            Status::Degraded => format!("Degraded: {worst}."),
+            Status::Failing => format!("Failing: {worst}."),
             _ => {
                 let skipped = CHECKS
                     .iter()
@@ -173,6 +180,7 @@ impl Report {
     fn notes(&self) -> Vec<&str> {
         let mut notes = Vec::from_iter(self.skipped.iter().map(|it| &*it.1));
         notes.dedup();
+        notes.extend(&self.limits);
         notes
     }
 

@@ -52,6 +52,7 @@ fn covered(log_start: i64, gaps: &[(i64, i64)]) -> Coverage {
     let covered = Covered {
         topic_id: TOPIC_ID,
         log_start: Some(log_start),
+        local_start: Some(10),
         gaps: Ok(gaps.iter().map(|it| it.0..it.1).collect()),
         is_confirmed: false,
     };
@@ -289,4 +290,64 @@ fn verification_finds_damage_anywhere_in_a_segment() {
         damaged[position] ^= 1;
         assert!(problem(&damaged, 0).contains(words), "{words}");
     }
+}
+
+fn text(evidence: &Evidence) -> String {
+    let mut report = Report::new("file:///bucket", NOW_MS);
+    judge(evidence, GRACE_MS, &mut report);
+    report.to_string()
+}
+
+#[test]
+fn offsets_that_have_another_copy_are_never_to_be_deleted() {
+    for local_start in [Some(9), None] {
+        let (mut seen, _) = evidence(GONE);
+        seen.coverage
+            .0
+            .values_mut()
+            .for_each(|it| it.local_start = local_start);
+        assert_eq!(verdict(&seen), "failing local-copy");
+        assert!(!text(&seen).contains("delete-records"));
+    }
+    let (mut seen, _) = evidence(GONE);
+    let second = segment(2, 0..12, &[(0, 0)]);
+    record(
+        &mut seen.catalogue,
+        &second,
+        &[CopyStarted, CopyFinished],
+        0,
+    );
+    assert_eq!(verdict(&seen), "failing second-copy");
+    assert!(!text(&seen).contains("delete-records"));
+    seen.checks
+        .failed
+        .push((second, StoreError::new(StoreErrorKind::Corrupt, "short")));
+    assert_eq!(verdict(&seen), "failing local-copy missing-object");
+    let text = text(&seen);
+    assert!(
+        text.contains("still have; 1 segment with a missing object.\n"),
+        "{text}"
+    );
+}
+
+#[test]
+fn foreign_topics_are_listed_by_directory_and_the_backup_is_not_checked() {
+    let (mut seen, first) = evidence(None);
+    assert!(!text(&seen).contains("backup"));
+    let mut old = (*first).clone();
+    old.topic_id = Uuid([8; 16]);
+    let keys =
+        [ObjectKind::Log, ObjectKind::Indexes].map(|it| ObjectName::of(&old, it).to_string());
+    let keys = keys.into_iter().chain(["ottla/backup/x".to_owned()]);
+    seen.listing = Ok(keys.map(|it| (it, 5)).collect());
+    assert_eq!(verdict(&seen), "healthy unknown-topic");
+    let text = text(&seen);
+    assert!(
+        text.contains(&format!("t-{}/: 2 objects, 10 B", old.topic_id)),
+        "{text}"
+    );
+    assert!(
+        text.contains("Note: The backup below ottla/ is not checked"),
+        "{text}"
+    );
 }

@@ -40,4 +40,6 @@ pub struct Progress {
     /// Whether the run adds replicas of [tiered topics](super::Plan::tiered). The bytes that they need not copy count
     /// as done when their move ends.
     pub has_tiered_moves: bool,
+    /// Number of moves with a new replica that is still empty, and whose broker has trouble with the object store.
+    pub moves_waiting_for_store: usize,
 }

@@ -2,16 +2,21 @@
 //!
 //! The records of the last ten minutes are found by their timestamps, and have the mean size of the log's records.
 //! Producers choose the timestamps, so a partition without plausible ones is judged by its growth in one second.
+//! So is one whose search fails, or needs an object store that does not answer.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
+use futures_util::future::join_all;
 use ottla_types::{Saturate, TopicPartition};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{Layout, throttle::is_deleted};
 use crate::{
     Admin, Isolation,
-    admin::{ListedOffset, OffsetQuery},
+    admin::{ListedOffset, OffsetQuery, tiering::store_trouble},
     clock,
 };
 
@@ -23,11 +28,15 @@ const CLOCK_ERROR_MS: i64 = 60_000;
 const SAMPLE: Duration = Duration::from_secs(1);
 /// How long the leaders may take for one kind of offset.
 const LOOKUP_LIMIT: Duration = Duration::from_secs(10);
+/// How long they may take for searches that can reach the object store.
+const STORE_LIMIT: Duration = Duration::from_secs(3);
 
 /// The offsets of one partition.
 #[derive(Clone, Copy, Debug)]
 struct Offsets {
     start: i64,
+    /// The first offset on the leader's disk. The size of a log does not include earlier records.
+    local_start: i64,
     /// The end offset at the start of the sample.
     earlier_end: i64,
     end: i64,
@@ -46,7 +55,7 @@ impl Offsets {
         };
         let since =
             |offset: i64| u128::from(Saturate::<u64>::saturate(self.end.saturating_sub(offset)));
-        let bytes = (u128::from(size) * since(first)).checked_div(since(self.start));
+        let bytes = (u128::from(size) * since(first)).checked_div(since(self.local_start));
         let span_ms: u64 = span_ms.max(sample_ms).max(1).saturate();
         (bytes.unwrap_or(0).saturating_mul(1000) / u128::from(span_ms)).saturate()
     }
@@ -70,7 +79,16 @@ impl Admin {
         let (sample_ms, now) = (began.elapsed().as_millis().saturate(), clock::wall_ms());
         let ends = self.look_up(&mut asked, OffsetQuery::Latest, error).await;
         let since = OffsetQuery::Timestamp((now - WINDOW_MS).max(0));
-        let recent = self.look_up(&mut asked, since, error).await;
+        // A search that waits for the store would delay the others in its request.
+        let (tiered, local): (Vec<_>, Vec<_>) = asked
+            .iter()
+            .partition(|it| layout.tiered.contains(&it.topic));
+        let mut recent = self.try_look_up(&local, since, LOOKUP_LIMIT).await;
+        let local_starts = self
+            .try_look_up(&tiered, OffsetQuery::EarliestLocal, LOOKUP_LIMIT)
+            .await;
+        let searched = self.with_working_store(layout, tiered).await;
+        recent.extend(self.try_look_up(&searched, since, STORE_LIMIT).await);
         for key in &asked {
             let found = [&starts, &earlier, &ends].map(|it| Some(it.get(key)?.offset));
             let state = layout.partitions.get_mut(key);
@@ -78,6 +96,7 @@ impl Admin {
                 let aged = |it: &ListedOffset| Some((it.offset, now.saturating_sub(it.timestamp?)));
                 let offsets = Offsets {
                     start,
+                    local_start: local_starts.get(key).map_or(start, |it| it.offset),
                     earlier_end,
                     end,
                     recent: recent.get(key).and_then(aged),
@@ -85,6 +104,40 @@ impl Admin {
                 state.traffic = offsets.traffic(state.size, sample_ms);
             }
         }
+    }
+
+    /// Those of `partitions` whose leaders report no trouble with the object store.
+    async fn with_working_store<'a>(
+        &self,
+        layout: &Layout,
+        mut partitions: Vec<&'a TopicPartition>,
+    ) -> Vec<&'a TopicPartition> {
+        let leader = |key: &TopicPartition| layout.partitions.get(key)?.leader;
+        let mut requests = Vec::new();
+        for id in BTreeSet::from_iter(partitions.iter().filter_map(|it| leader(it))) {
+            requests.push(async move {
+                let report = timeout(STORE_LIMIT, self.describe_tiering(id, &[])).await;
+                store_trouble(id, &report.ok()?.ok()??).map(|_| id)
+            });
+        }
+        let troubled = join_all(requests).await;
+        partitions.retain(|it| !troubled.contains(&leader(it)));
+        partitions
+    }
+
+    /// Looks up offsets that only refine the estimate, so a failure leaves them out.
+    async fn try_look_up(
+        &self,
+        partitions: &[&TopicPartition],
+        query: OffsetQuery,
+        limit: Duration,
+    ) -> BTreeMap<TopicPartition, ListedOffset> {
+        let queries = Vec::from_iter(partitions.iter().map(|it| ((*it).clone(), query)));
+        let lookup = self.partition_offsets(&queries, Isolation::ReadUncommitted);
+        let results = timeout(limit, lookup).await.unwrap_or_default().into_iter();
+        results
+            .filter_map(|(key, it)| Some((key, it.ok()??)))
+            .collect()
     }
 
     /// Looks up one offset of each of `partitions`, and removes those for which that fails.
@@ -125,6 +178,7 @@ mod tests {
     fn traffic(start: i64, recent: Option<(i64, i64)>) -> u64 {
         let offsets = Offsets {
             start,
+            local_start: start,
             earlier_end: 11_995,
             end: 12_000,
             recent,
@@ -144,5 +198,19 @@ mod tests {
     fn old_or_future_timestamps_give_way_to_the_sample() {
         assert_eq!(traffic(0, None), 500);
         assert_eq!(traffic(0, Some((0, -3_600_000))), 500);
+    }
+
+    #[test]
+    fn the_size_of_a_tiered_log_is_that_of_its_local_records() {
+        let mut offsets = Offsets {
+            start: 0,
+            local_start: 11_000,
+            earlier_end: 11_995,
+            end: 12_000,
+            recent: Some((6000, 599_000)),
+        };
+        assert_eq!(offsets.traffic(100_000, 1000), 1000);
+        offsets.recent = None;
+        assert_eq!(offsets.traffic(100_000, 1000), 500);
     }
 }

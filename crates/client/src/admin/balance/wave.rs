@@ -7,7 +7,8 @@ use std::{
     time::Duration,
 };
 
-use ottla_types::{ErrorCode, Saturate};
+use futures_util::future::join_all;
+use ottla_types::{ErrorCode, Saturate, TopicPartition};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{
@@ -18,7 +19,10 @@ use super::{
 };
 use crate::{
     Admin, ClientError,
-    admin::partitions::{Replica, requests::longer},
+    admin::{
+        partitions::{Replica, requests::longer},
+        tiering::{TieringReport, store_trouble},
+    },
 };
 
 /// The first pause between two polls. It doubles up to a second.
@@ -131,7 +135,11 @@ impl Admin {
                 reporter.emit(Event::WaitingForBroker(*broker));
             }
             missed = down;
-            progress.bytes_done += self.bytes_received(&active, &Vec::from_iter(up)).await;
+            let up = Vec::from_iter(up);
+            progress.bytes_done += self.bytes_received(&active, &up).await;
+            if progress.has_tiered_moves {
+                progress.moves_waiting_for_store = self.moves_waiting_for_store(&active, &up).await;
+            }
             reporter.emit(Event::Progress(progress));
             sleep(pause).await;
             pause = longer(pause);
@@ -154,6 +162,24 @@ impl Admin {
             }
         }
         bytes
+    }
+
+    /// The number of `moves` whose new replicas on `brokers` wait for the object store. Like the sizes, it serves only
+    /// the progress report.
+    async fn moves_waiting_for_store(&self, moves: &[&Move], brokers: &[i32]) -> usize {
+        let mut requests = Vec::new();
+        for &broker in brokers {
+            let added = moves.iter().filter(|it| it.added().contains(&broker));
+            let added = Vec::from_iter(added.map(|it| it.partition.clone()));
+            requests.push(async move {
+                let report = timeout(SIZE_LIMIT, self.describe_tiering(broker, &added)).await;
+                let mut waiting = waiting_for_store(broker, &report.ok()?.ok()??);
+                waiting.retain(|it| added.contains(it));
+                Some(waiting)
+            });
+        }
+        let answers = join_all(requests).await;
+        BTreeSet::from_iter(answers.into_iter().flatten().flatten()).len()
     }
 
     /// Checks that each partition of `moves` has the replicas that `expected` selects, or has been
@@ -189,6 +215,18 @@ impl Admin {
     }
 }
 
+/// The empty replicas in the report of `broker`, if it has trouble with the object store.
+fn waiting_for_store(broker: i32, report: &TieringReport) -> Vec<TopicPartition> {
+    let has_trouble = store_trouble(broker, report).is_some();
+    let empty = report
+        .partitions
+        .iter()
+        .filter(|it| has_trouble && it.local_bytes == 0);
+    empty
+        .map(|it| TopicPartition::new(Arc::clone(&it.topic), it.partition.0))
+        .collect()
+}
+
 /// The directory of each new replica of `wave` whose broker has several: that of the plan, if it still has room.
 pub(super) fn directories_for(
     plan: &Plan,
@@ -217,4 +255,24 @@ pub(super) fn directories_for(
         }
     }
     Ok(targets)
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_types::PartitionIndex;
+
+    use super::*;
+    use crate::admin::tiering::PartitionReport;
+
+    #[test]
+    fn only_empty_replicas_wait_for_a_store_that_hangs() {
+        let mut report = TieringReport::default();
+        report.partitions = [0, 1]
+            .map(|it| PartitionReport::new("t".into(), PartitionIndex(it)))
+            .into();
+        report.partitions[0].local_bytes = 1;
+        assert_eq!(waiting_for_store(4, &report), []);
+        report.oldest_call = Some(Duration::from_secs(5));
+        assert_eq!(waiting_for_store(4, &report), [TopicPartition::new("t", 1)]);
+    }
 }

@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// The order of findings: causes, then their consequences, then what can wait.
-const ORDER: [Cause; 29] = [
+const ORDER: [Cause; 32] = [
     Cause::NoBroker,
     Cause::QuorumLost,
     Cause::BrokerDown,
@@ -45,14 +45,17 @@ const ORDER: [Cause; 29] = [
     Cause::UnderReplicated,
     Cause::StoreFailing,
     Cause::StoreSlow,
+    Cause::ObjectFault,
     Cause::CatalogueProblem,
     Cause::CatalogueLoading,
+    Cause::Restoring,
     Cause::HangingTransaction,
     Cause::TieredPartition,
     Cause::UploadOverdue,
     Cause::BackupOverdue,
     Cause::DiskNearlyFull,
     Cause::CertificateExpiring,
+    Cause::BackupProblem,
     Cause::Reassignment,
 ];
 

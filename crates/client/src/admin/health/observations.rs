@@ -11,7 +11,9 @@ use super::{BrokerState, Expiring, PartitionState};
 use crate::{
     BrokerNode, ClientError, PartitionMetadata,
     admin::{
-        cluster::Quorum, partitions::LogDir, tiering::TieringReport,
+        cluster::Quorum,
+        partitions::LogDir,
+        tiering::{TieringReport, store_trouble},
         transactions::HangingTransaction,
     },
 };
@@ -91,6 +93,8 @@ pub(super) struct Partition {
     pub(super) min_isr: Result<usize, ClientError>,
     /// Whether the topic is known to have `remote.storage.enable`.
     pub(super) is_tiered: bool,
+    /// Whether the topic is known to have `ottla.restore.in.progress`.
+    pub(super) is_being_restored: bool,
 }
 
 /// The result of a search for hanging transactions.
@@ -237,6 +241,10 @@ impl Observations {
     pub(super) fn tiering(&self, broker: i32) -> Option<&TieringReport> {
         let found = self.brokers.get(&broker).filter(|_| self.answers(broker))?;
         found.tiering.as_ref().ok()?.as_ref()
+    }
+
+    pub(super) fn store_trouble(&self, broker: i32) -> Option<String> {
+        store_trouble(broker, self.tiering(broker)?)
     }
 
     pub(super) fn directories(&self, broker: i32) -> &[LogDir] {

@@ -77,6 +77,7 @@ fn partition(index: i32, replicas: &[i32]) -> Partition {
         adding: Vec::new(),
         min_isr: Ok(2),
         is_tiered: false,
+        is_being_restored: false,
     }
 }
 

@@ -53,7 +53,7 @@ pub enum Status {
     Healthy,
     /// Nothing wrong was found, but something could not be checked.
     Unknown,
-    /// Something is wrong, but no partition is known to refuse writes.
+    /// Something is wrong, but no partition is known to refuse writes, except for a restore.
     Degraded,
     /// Partitions refuse writes, or the quorum has no leader.
     Failing,
@@ -234,6 +234,11 @@ impl Health {
         let topology = self.observations.topology.as_ref();
         let partitions = topology.map_err(Clone::clone)?.partitions.iter();
         Ok(partitions.map(|it| (&it.id, &it.metadata)))
+    }
+
+    /// A sentence about the calls of `broker` to the object store, if they fail or hang.
+    pub(crate) fn store_trouble(&self, broker: i32) -> Option<String> {
+        self.observations.store_trouble(broker)
     }
 
     /// Whether `broker` is running, and has no fault of a disk that keeps it from replicating.

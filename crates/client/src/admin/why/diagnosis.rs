@@ -173,6 +173,16 @@ causes! {
     UploadOverdue = "upload-overdue",
     /// The last backup is too old.
     BackupOverdue = "backup-overdue",
+    /// The last attempt at a backup has failed in whole or in part, but the backup is not overdue.
+    BackupProblem = "backup-problem",
+    /// The object store answers, but an object that a broker needs is missing or cannot be decoded.
+    ObjectFault = "object-fault",
+    /// A group stands still at an offset that is only in the object store.
+    RemoteRead = "remote-read",
+    /// An empty replica of a tiered topic waits for the object store.
+    WaitingForStore = "waiting-for-store",
+    /// Topics refuse writes, because their restore has not finished.
+    Restoring = "restoring",
 }
 
 impl Diagnosis {
@@ -187,7 +197,10 @@ impl Diagnosis {
     }
 
     pub(super) fn new(summary: String, mut findings: Vec<Finding>) -> Self {
-        findings.sort_by_key(|finding| finding.cause);
+        findings.sort_by_key(|finding| match finding.cause {
+            Cause::RemoteRead => Cause::Stalled,
+            cause => cause,
+        });
         Self {
             summary,
             findings,

@@ -37,6 +37,10 @@ struct Facts {
     /// An earlier state, and the time since then.
     earlier: Option<(GroupLag, Duration)>,
     log_starts: BTreeMap<TopicPartition, i64>,
+    /// The first offsets on the leaders' disks. Earlier records are only in the object store.
+    local_starts: BTreeMap<TopicPartition, i64>,
+    /// A sentence for each partition whose leader has trouble with the store.
+    store_troubles: BTreeMap<TopicPartition, String>,
     producers: BTreeMap<TopicPartition, Vec<ProducerState>>,
     /// The transactional ids of the producers with open transactions, if they could be listed.
     transactional_ids: Option<BTreeMap<i64, String>>,
@@ -54,7 +58,7 @@ struct Facts {
 /// [`ClientError::Api`] with `GROUP_ID_NOT_FOUND` if there is no such group, and the errors of
 /// [`Admin::describe_groups`]. Other failures are listed in [`Diagnosis::notes`].
 pub async fn lag(admin: &Admin, group: &str, interval: Duration) -> Result<Diagnosis, ClientError> {
-    watch(admin, &BTreeSet::new(), group, interval).await
+    watch(admin, None, group, interval).await
 }
 
 /// Like [`lag`], but does not wait for the leaders that `health` has found not to be running.
@@ -67,15 +71,16 @@ pub async fn lag_after(
     group: &str,
     interval: Duration,
 ) -> Result<Diagnosis, ClientError> {
-    watch(admin, &health.absent_brokers(), group, interval).await
+    watch(admin, Some(health), group, interval).await
 }
 
 async fn watch(
     admin: &Admin,
-    absent: &BTreeSet<i32>,
+    health: Option<&Health>,
     group: &str,
     interval: Duration,
 ) -> Result<Diagnosis, ClientError> {
+    let absent = &health.map(Health::absent_brokers).unwrap_or_default();
     let (mut now, mut earlier) = (find(admin, absent, group).await?, None);
     if now.is_mirror() {
         return Ok(mirror::explain(&now).completed(admin, Skipped::default()));
@@ -88,7 +93,14 @@ async fn watch(
         earlier = Some((std::mem::replace(&mut now, later), start.elapsed()));
     }
     let mut skipped = Skipped::default();
-    let facts = gather(admin, now, earlier, &mut skipped).await;
+    let mut facts = gather(admin, now, earlier, &mut skipped).await;
+    if let Some(health) = health {
+        let partitions = health.partition_metadata().into_iter().flatten();
+        let read = partitions.filter(|(id, _)| facts.local_starts.contains_key(id));
+        let troubles =
+            read.filter_map(|(id, it)| Some((id.clone(), health.store_trouble(it.leader)?)));
+        facts.store_troubles = troubles.collect();
+    }
     Ok(explain::explain(&facts).completed(admin, skipped))
 }
 
@@ -183,6 +195,24 @@ async fn gather(
     if facts.now.group.members.is_empty() {
         return facts;
     }
+    let queries = Vec::from_iter(
+        behind
+            .iter()
+            .map(|it| (it.clone(), OffsetQuery::EarliestLocal)),
+    );
+    for (partition, start) in admin
+        .partition_offsets(&queries, Isolation::ReadUncommitted)
+        .await
+    {
+        // A broker that does not know the query has no tiered storage.
+        if start.as_ref().err().and_then(ClientError::code) != Some(ErrorCode::UNSUPPORTED_VERSION)
+        {
+            let start = skipped.note("Local start offsets", start).flatten();
+            facts
+                .local_starts
+                .extend(start.map(|it| (partition, it.offset)));
+        }
+    }
     for (partition, producers) in admin.describe_producers(&behind, None).await {
         let producers = skipped.note("Open transactions", producers);
         facts.producers.extend(producers.map(|it| (partition, it)));
@@ -212,6 +242,8 @@ impl Facts {
             now,
             earlier,
             log_starts: BTreeMap::new(),
+            local_starts: BTreeMap::new(),
+            store_troubles: BTreeMap::new(),
             producers: BTreeMap::new(),
             transactional_ids: None,
             quotas: Vec::new(),

@@ -42,6 +42,8 @@ struct Facts {
     earlier: Option<Directories>,
     /// The settings of topics and brokers that have a value.
     settings: BTreeMap<ConfigResource, BTreeMap<String, String>>,
+    /// A sentence for each broker that has trouble with the object store.
+    store_troubles: BTreeMap<i32, String>,
 }
 
 /// Explains why partitions are under-replicated or offline. It checks the [health](crate::admin::health) of the
@@ -84,6 +86,10 @@ pub async fn under_replicated_after(
                 .insert(id.clone(), (partition.clone(), behind));
         }
     }
+    let troubles = able
+        .iter()
+        .filter_map(|id| Some((**id, health.store_trouble(**id)?)));
+    facts.store_troubles = troubles.collect();
     let mut skipped = Skipped::default();
     if !facts.partitions.is_empty() {
         gather(admin, &mut facts, interval, &mut skipped).await;

@@ -13,7 +13,12 @@ use tokio::time::timeout;
 
 use crate::{error::Error, format, snapshot::Topic};
 
-const KEYS: [&str; 3] = ["cleanup.policy", "retention.ms", "retention.bytes"];
+const KEYS: [&str; 4] = [
+    "cleanup.policy",
+    "retention.ms",
+    "retention.bytes",
+    "ottla.restore.in.progress",
+];
 /// The longest wait. The values that take longer are unknown.
 const PATIENCE: Duration = Duration::from_secs(3);
 const UNKNOWN: &str = "Unknown";
@@ -33,6 +38,7 @@ struct Cleanup {
     /// The limits that apply.
     max_age_ms: Option<i64>,
     max_bytes: Option<i64>,
+    is_being_restored: bool,
 }
 
 impl Contents {
@@ -132,6 +138,13 @@ impl Contents {
         self.cleanups.get(topic).is_some_and(|it| it.compacts)
     }
 
+    /// Whether the topic refuses writes until `ottla restore` has finished.
+    pub(super) fn is_being_restored(&self, topic: &str) -> bool {
+        self.cleanups
+            .get(topic)
+            .is_some_and(|it| it.is_being_restored)
+    }
+
     pub(super) fn policy(&self, topic: &str) -> &'static str {
         match self.cleanups.get(topic).map(|it| (it.compacts, it.deletes)) {
             Some((true, true)) => "compact, delete",
@@ -164,9 +177,12 @@ impl Contents {
 
 impl Cleanup {
     fn described(entries: &[ConfigEntry]) -> Option<Self> {
-        let [policy, ms, bytes] =
+        let [policy, ms, bytes, restore] =
             KEYS.map(|key| entries.iter().find(|it| it.name == key)?.value.as_deref());
-        Some(Self::new(policy?, ms?.parse().ok()?, bytes?.parse().ok()?))
+        Some(Self {
+            is_being_restored: restore.is_some_and(|it| it.trim().eq_ignore_ascii_case("true")),
+            ..Self::new(policy?, ms?.parse().ok()?, bytes?.parse().ok()?)
+        })
     }
 
     fn new(policies: &str, retention_ms: i64, retention_bytes: i64) -> Self {
@@ -178,6 +194,7 @@ impl Cleanup {
             compacts: has("compact"),
             max_age_ms: limit(retention_ms),
             max_bytes: limit(retention_bytes),
+            is_being_restored: false,
         }
     }
 }

@@ -44,7 +44,13 @@ pub(super) async fn figures(visit: Visit, Name(name): Name) -> Result<Response> 
         unhealthy.map(|(count, state)| format!("{state}: {}.", format::plural(count, "partition")));
     let error = contents.error.as_ref().or(snapshot.group_error.as_ref());
     let error = error.or(tiers.error.as_ref());
-    let problems = unhealthy.chain(error.map(|it| format!("Some figures are unknown: {it}")));
+    let restore = contents
+        .is_being_restored(&name)
+        .then(|| "The topic is being restored, and refuses writes.".to_owned());
+    let problems = restore
+        .into_iter()
+        .chain(unhealthy)
+        .chain(error.map(|it| format!("Some figures are unknown: {it}")));
     let figures = json!({
         "records": contents.records_text(&name),
         "size": topic.size_text(),

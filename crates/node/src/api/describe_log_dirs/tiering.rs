@@ -51,12 +51,14 @@ fn report(call: &Call<'_>, asked: Option<&BTreeSet<(&str, i32)>>) -> TieringRepo
     report.is_catalogue_loaded = status.is_catalogue_loaded;
     report.catalogue_problem = status.catalogue_problem;
     report.store_failure = status.store_failure;
+    report.is_object_fault = status.is_object_fault;
     report.oldest_call = status.oldest_call;
     report.backup = call.node.backup_status(call.now).map(|status| {
         let mut backup = BackupReport::default();
         backup.age = status.age;
         backup.is_overdue = status.is_overdue;
         backup.problem = status.problem;
+        backup.unprotected_topics = status.unprotected_topics.saturate();
         backup
     });
     report

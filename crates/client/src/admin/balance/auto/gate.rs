@@ -42,7 +42,10 @@ pub(super) fn is_harmless(finding: &Finding, absent: &BTreeSet<i32>, is_repair: 
         | Cause::CertificateExpiring
         | Cause::StoreSlow
         | Cause::TieredPartition
+        | Cause::ObjectFault
+        | Cause::Restoring
         | Cause::UploadOverdue
+        | Cause::BackupProblem
         | Cause::BackupOverdue => true,
         _ => false,
     }

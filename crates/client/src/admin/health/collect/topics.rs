@@ -34,8 +34,16 @@ use crate::{
 /// The most topics in one request for settings.
 const TOPICS_PER_REQUEST: usize = 1000;
 
-/// The `min.insync.replicas` and the `remote.storage.enable` of each topic, with the time at which they were read.
-pub(super) type Settings = BTreeMap<Arc<str>, (Instant, Result<(usize, bool), ClientError>)>;
+/// The settings of each topic, with the time at which they were read.
+pub(super) type Settings = BTreeMap<Arc<str>, (Instant, Result<TopicSettings, ClientError>)>;
+
+/// The settings of a topic that the verdict depends on.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct TopicSettings {
+    min_isr: usize,
+    is_tiered: bool,
+    is_being_restored: bool,
+}
 
 /// The values of some settings of a resource, with its name.
 type Values<const N: usize> = (String, Result<[Option<String>; N], ClientError>);
@@ -59,8 +67,10 @@ impl Details {
     pub(super) fn add_to(mut self, topology: &mut Topology) {
         for partition in &mut topology.partitions {
             if let Some((_, settings)) = self.settings.get(&partition.id.topic) {
-                partition.min_isr = settings.clone().map(|(min_isr, _)| min_isr);
-                partition.is_tiered = matches!(settings, Ok((_, true)));
+                partition.min_isr = settings.clone().map(|it| it.min_isr);
+                partition.is_tiered = settings.as_ref().is_ok_and(|it| it.is_tiered);
+                partition.is_being_restored =
+                    settings.as_ref().is_ok_and(|it| it.is_being_restored);
             }
             let reassignment = self.reassignments.remove(&partition.id);
             partition.adding = reassignment.map(|it| it.adding).unwrap_or_default();
@@ -108,6 +118,7 @@ impl Source<'_> {
                 adding: Vec::new(),
                 min_isr: Err(unread.clone()),
                 is_tiered: false,
+                is_being_restored: false,
             });
             topology.partitions.extend(partitions);
         }
@@ -131,13 +142,15 @@ impl Source<'_> {
         }
     }
 
-    /// The settings of all topics. Those of under-replicated topics decide the status, and are always read anew.
+    /// The settings of all topics. Those of topics that are under-replicated or being restored decide the status, and
+    /// are always read anew.
     async fn topic_settings(&self, seen: &Observations) -> Settings {
         let mut known = self.monitor.memory().settings.clone();
         let mut due = BTreeSet::new();
         for partition in seen.partitions() {
             let is_due = match known.get(&partition.id.topic) {
                 Some((at, _)) if at.elapsed() >= REFRESH_INTERVAL => true,
+                Some((_, Ok(it))) if it.is_being_restored => true,
                 Some((_, Ok(_))) => seen.state_of(partition) == PartitionState::UnderReplicated,
                 Some((_, Err(error))) => error.is_transient(),
                 None => true,
@@ -147,7 +160,11 @@ impl Source<'_> {
         known.retain(|topic, (at, _)| at.elapsed() < REFRESH_INTERVAL && !due.contains(&**topic));
         let due = Vec::from_iter(due.into_iter().map(ConfigResource::topic));
         for topics in due.chunks(TOPICS_PER_REQUEST) {
-            let keys = ["min.insync.replicas", "remote.storage.enable"];
+            let keys = [
+                "min.insync.replicas",
+                "remote.storage.enable",
+                "ottla.restore.in.progress",
+            ];
             let values = self.settings(topics, keys).await;
             let values = values.unwrap_or_else(|error| {
                 Vec::from_iter(
@@ -157,11 +174,14 @@ impl Source<'_> {
                 )
             });
             for (topic, value) in values {
-                let parsed = value.and_then(|[min_isr, is_tiered]| {
+                let parsed = value.and_then(|[min_isr, is_tiered, is_being_restored]| {
                     let min_isr = min_isr.and_then(|it| it.trim().parse().ok());
-                    let is_tiered =
-                        is_tiered.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"));
-                    Ok((min_isr.ok_or_else(unset)?, is_tiered))
+                    let is_true = |it: String| it.trim().eq_ignore_ascii_case("true");
+                    Ok(TopicSettings {
+                        min_isr: min_isr.ok_or_else(unset)?,
+                        is_tiered: is_tiered.is_some_and(is_true),
+                        is_being_restored: is_being_restored.is_some_and(is_true),
+                    })
                 });
                 known.insert(topic.into(), (Instant::now(), parsed));
             }

@@ -31,8 +31,7 @@ pub(super) fn check(
         replicas.all(|id| is_expected(id) && seen.is_running(*id))
     });
     if !moving.is_empty() {
-        let text = format!("A reassignment is copying {}.", names(&moving));
-        let finding = Finding::new(Cause::Reassignment, text);
+        let finding = Finding::new(Cause::Reassignment, moves(seen, &moving));
         let finding = finding.step("List the reassignments", "reassign-partitions --list", &[]);
         report.add(Status::Healthy, String::new(), finding);
     }
@@ -56,6 +55,26 @@ pub(super) fn check(
     if !seen.is_stale() {
         broken_links(report, seen, &absences);
     }
+}
+
+/// The text about the partitions that only lack the replicas which a reassignment adds.
+fn moves(seen: &Observations, moving: &[&Partition]) -> String {
+    let (held, copying): (Vec<&Partition>, Vec<_>) = moving.iter().partition(|it| {
+        let mut new = it.adding.iter().filter(|id| !it.metadata.isr.contains(id));
+        it.is_tiered && new.any(|id| seen.store_trouble(*id).is_some())
+    });
+    let mut sentences = Vec::new();
+    if !copying.is_empty() {
+        sentences.push(format!("A reassignment is copying {}.", names(&copying)));
+    }
+    if !held.is_empty() {
+        sentences.push(format!(
+            "{} may be waiting for the object store, which a new replica of a tiered topic needs to start: {}.",
+            counted(held.len(), "move"),
+            names(&held)
+        ));
+    }
+    sentences.join(" ")
 }
 
 /// Counts the silent brokers as answering that are only behind a broken link, and returns them. A check that runs on

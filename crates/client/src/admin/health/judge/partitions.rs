@@ -83,8 +83,30 @@ pub(super) fn check(seen: &Observations, states: &BrokerStates) -> Report {
     );
     check_offline(&mut report, seen, offline);
     check_writes(&mut report, seen, &lacking);
+    check_restores(&mut report, seen);
     followers::check(&mut report, seen, states, &lacking);
     report
+}
+
+/// A restore is deliberate, and may concern one new topic of a working cluster, so the status is only degraded.
+fn check_restores(report: &mut Report, seen: &Observations) {
+    let closed = seen.partitions().iter().filter(|it| it.is_being_restored);
+    let topics = BTreeSet::from_iter(closed.map(|it| &*it.id.topic));
+    let state = match topics.len() {
+        0 => return,
+        1 => "is being restored and refuses",
+        _ => "are being restored and refuse",
+    };
+    let brief = format!("{} {state} writes", counted(topics.len(), "topic"));
+    let text = format!(
+        "{brief}: {}. If `ottla restore` has stopped, run the same command again.",
+        listed(topics)
+    );
+    report.add(
+        Status::Degraded,
+        brief,
+        Finding::new(Cause::Restoring, text),
+    );
 }
 
 /// The first names of `partitions`.

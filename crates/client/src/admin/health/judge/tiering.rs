@@ -140,8 +140,24 @@ fn failure(report: &TieringReport) -> Option<&(Duration, String)> {
     failure.filter(|(time, _)| *time >= FAILURE_LIMIT)
 }
 
-fn check_store(report: &mut Report, reports: &Reports<'_>) {
-    if let Some((ids, (since, error))) = affected(reports, failure) {
+fn check_store<'a>(report: &mut Report, reports: &Reports<'a>) {
+    let of_object = |it: &'a TieringReport| failure(it).filter(|_| it.is_object_fault);
+    if let Some((ids, (_, error))) = affected(reports, of_object) {
+        let brief = format!(
+            "{} cannot use an object in the store",
+            named("broker", &ids)
+        );
+        let text = format!(
+            "{}. {} The store answers, so retries do not help. Check that the brokers have the same bucket, prefix \
+             and keys. `ottla tiering audit` lists the offsets whose objects are missing or damaged.",
+            capitalized(&brief),
+            sentence(error)
+        );
+        let finding = Finding::new(Cause::ObjectFault, text).about(ids);
+        report.add(Status::Degraded, brief, finding);
+    }
+    let of_store = |it: &'a TieringReport| failure(it).filter(|_| !it.is_object_fault);
+    if let Some((ids, (since, error))) = affected(reports, of_store) {
         let brief = format!("the object store fails for {}", named("broker", &ids));
         let text = format!(
             "{}. Calls have failed for {}, last with: {} Meanwhile uploads and remote reads may wait, and the disks \
@@ -157,7 +173,7 @@ fn check_store(report: &mut Report, reports: &Reports<'_>) {
     }
     let wait = |it: &TieringReport| {
         let call = it.oldest_call.filter(|it| *it >= CALL_LIMIT);
-        call.filter(|_| failure(it).is_none())
+        call.filter(|_| failure(it).is_none() || it.is_object_fault)
     };
     if let Some((ids, wait)) = affected(reports, wait) {
         let brief = format!("the object store is slow for {}", named("broker", &ids));
@@ -278,6 +294,11 @@ fn check_backup(report: &mut Report, reports: &Reports<'_>) {
         None => "no backup is known yet".to_owned(),
     };
     report.detail += &format!("; {state}");
+    if backup.unprotected_topics > 0 {
+        let topics = counted(backup.unprotected_topics, "topic");
+        report.detail +=
+            &format!(", and lacks the records of {topics} (see the log of broker {id})");
+    }
     if backup.is_overdue {
         let reason = backup.problem.as_deref().map(sentence);
         let reason = reason.map(|it| format!(" The reason: {it}"));
@@ -293,5 +314,13 @@ fn check_backup(report: &mut Report, reports: &Reports<'_>) {
             "the backup is overdue".to_owned(),
             finding,
         );
+    } else if let Some(problem) = &backup.problem {
+        // One attempt may fail in normal operation, as during an election.
+        let text = format!(
+            "The backup is not overdue, but its last attempt had a problem: {} Read the log of broker {id}.",
+            sentence(problem)
+        );
+        let finding = Finding::new(Cause::BackupProblem, text).about([id]);
+        report.add(Status::Healthy, String::new(), finding);
     }
 }

@@ -172,3 +172,49 @@ fn each_fault_of_a_report_has_its_cause() {
         assert_contains(&health.to_string(), words);
     }
 }
+
+#[test]
+fn a_missing_object_is_no_failure_of_the_store() {
+    let mut seen = tiered();
+    seen.report(1).store_failure = Some((seconds(30), "Reads fail: t-1".to_owned()));
+    seen.report(1).is_object_fault = true;
+    let headline = "Degraded: broker 1 cannot use an object in the store.";
+    let text = seen.expect(headline, &[Cause::ObjectFault]);
+    assert_contains(&text, "Reads fail: t-1. The store answers");
+}
+
+#[test]
+fn topics_that_are_being_restored_are_not_healthy() {
+    let mut seen = cluster();
+    let partitions = &mut seen.topology().partitions;
+    partitions
+        .iter_mut()
+        .for_each(|it| it.is_being_restored = true);
+    let headline = "Degraded: 1 topic is being restored and refuses writes.";
+    assert_contains(&seen.expect(headline, &[Cause::Restoring]), "writes: t. If");
+}
+
+#[test]
+fn a_fresh_backup_shows_its_problem_and_the_topics_that_it_lacks() {
+    let (mut seen, mut backup) = (tiered(), BackupReport::default());
+    (backup.age, backup.unprotected_topics) = (Some(seconds(3)), 2);
+    backup.problem = Some("pruning: 403".to_owned());
+    seen.report(2).backup = Some(backup);
+    assert_contains(
+        &seen.expect("Healthy.", &[Cause::BackupProblem]),
+        "pruning: 403.",
+    );
+    assert_contains(&seen.row().1, "3 s old, and lacks the records of 2 topics");
+}
+
+#[test]
+fn a_move_to_a_broker_without_the_store_is_not_called_a_copy() {
+    let mut seen = tiered();
+    let moved = &mut seen.topology().partitions[0];
+    (moved.adding, moved.metadata.isr) = (vec![3], vec![1, 2]);
+    assert_contains(&seen.health().to_string(), "is copying t-0.");
+    seen.report(3).oldest_call = Some(seconds(18));
+    let text = seen.health().to_string();
+    assert_contains(&text, "1 move may be waiting for the object store");
+    assert!(!text.contains("is copying"), "{text}");
+}

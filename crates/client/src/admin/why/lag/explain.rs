@@ -49,7 +49,7 @@ pub(super) fn explain(facts: &Facts) -> Diagnosis {
             findings.push(facts.finding(*cause, worst, partitions));
         }
     }
-    let stands_still = [Cause::Stalled, Cause::NoMembers]
+    let stands_still = [Cause::Stalled, Cause::RemoteRead, Cause::NoMembers]
         .iter()
         .any(|it| causes.contains_key(it));
     if let Some(topic) = facts.dead_letter_topic.as_ref().filter(|_| stands_still) {
@@ -62,7 +62,7 @@ pub(super) fn explain(facts: &Facts) -> Diagnosis {
         let finding = Finding::new(Cause::DeadLetters, text);
         findings.push(finding.step("Check the topic", "topics --describe --topic {}", &[topic]));
     }
-    let slow = [Cause::Stalled, Cause::Behind].into_iter();
+    let slow = [Cause::Stalled, Cause::RemoteRead, Cause::Behind].into_iter();
     let slow = slow.filter_map(|cause| causes.get(&cause)).flatten();
     findings.extend(facts.quota(&slow.filter_map(|it| Some(&*it.member?.client_id)).collect()));
     Diagnosis::new(facts.summary(), findings)
@@ -111,6 +111,7 @@ impl Facts {
             .filter(|_| group.kind != GroupKind::Share);
         let unread = position.end.zip(start).map(|(end, start)| end - start);
         let before = self.before(partition.id);
+        let is_remote = self.remote_offset(partition).is_some();
         Some(if position.lag.or(unread).is_none_or(|lag| lag == 0) {
             return None;
         } else if committed.is_some() && (committed < start || committed > position.end) {
@@ -124,11 +125,17 @@ impl Facts {
         } else if self.blocker(partition).is_some() {
             Cause::OpenTransaction
         } else if position.committed.is_none() {
-            Cause::NoCommits
+            match is_remote && self.store_troubles.contains_key(partition.id) {
+                true => Cause::RemoteRead,
+                false => Cause::NoCommits,
+            }
         } else if position.lag == Some(1) && self.ends_with_marker(partition.id) {
             Cause::TransactionMarker
         } else if before.is_some_and(|it| it.committed == position.committed && it.lag > Some(0)) {
-            Cause::Stalled
+            match is_remote {
+                true => Cause::RemoteRead,
+                false => Cause::Stalled,
+            }
         } else {
             Cause::Behind
         })
@@ -136,6 +143,14 @@ impl Facts {
 
     fn before(&self, partition: &TopicPartition) -> Option<&PartitionLag> {
         self.earlier.as_ref()?.0.partitions.get(partition)
+    }
+
+    /// The offset at which the group stands and the first local one, if the former is only in the object store.
+    fn remote_offset(&self, partition: &Behind<'_>) -> Option<(i64, i64)> {
+        let start = self.log_starts.get(partition.id).copied();
+        let next = partition.position.committed.or(start)?;
+        let local_start = *self.local_starts.get(partition.id)?;
+        (next < local_start).then_some((next, local_start))
     }
 
     /// The producer whose open transaction begins where the group stands.
@@ -220,6 +235,7 @@ impl Facts {
                 &[group, topic],
             ),
             Cause::OpenTransaction => self.open_transaction(worst, &names),
+            Cause::RemoteRead => self.remote_read(worst, &names),
             Cause::NoCommits => show(
                 about(format!(
                     "The group has not committed an offset for {names}, so its progress there is unknown. Check \
@@ -313,6 +329,37 @@ impl Facts {
             "The committed offset is outside the log in {names}. {detail}. Consumers continue where \
              auto.offset.reset says, or fail if it is none."
         )
+    }
+
+    /// It never proposes to skip the record, which a consumer may not have received yet.
+    fn remote_read(&self, worst: &Behind<'_>, names: &str) -> Finding {
+        let (offset, local_start) = self.remote_offset(worst).unwrap_or_default();
+        let cause = match self.store_troubles.get(worst.id) {
+            Some(trouble) => format!(
+                "{trouble} The consumer probably waits for the store, so do not skip records."
+            ),
+            None => format!(
+                "If the next record cannot be read, the cause is the store. Otherwise {} is blocked, fails on a \
+                 record, or commits rarely.",
+                who(worst)
+            ),
+        };
+        let text = format!(
+            "The group does not advance in {names}. Offset {offset} of {} is only in the object store; the first \
+             local offset is {local_start}. {cause}",
+            worst.id
+        );
+        Finding::new(Cause::RemoteRead, text)
+            .step(
+                "Read the next record",
+                "console-consumer --topic {} --partition {} --offset {} --max-messages 1",
+                &[
+                    &worst.id.topic,
+                    &worst.id.partition.to_string(),
+                    &offset.to_string(),
+                ],
+            )
+            .step("Check the store", "health", &[])
     }
 
     fn open_transaction(&self, worst: &Behind<'_>, names: &str) -> Finding {

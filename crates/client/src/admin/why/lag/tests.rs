@@ -244,3 +244,22 @@ fn dead_letters_may_be_why_a_share_group_stands_still() {
         "dead-letter topic \"dlq.t\"",
     );
 }
+
+#[test]
+fn a_record_that_is_only_in_the_store_is_never_to_be_skipped() {
+    let mut facts = watched(&[(7, 50)], &[(7, 60)]);
+    facts.local_starts.insert(id(0), 7);
+    check(&facts, &[Cause::Stalled], "--shift-by");
+    facts.local_starts.insert(id(0), 8);
+    check(&facts, &[Cause::RemoteRead], "first local offset is 8. If");
+    assert!(!explain(&facts).to_string().contains("--shift-by"));
+    facts.store_troubles.insert(id(0), "No answer.".to_owned());
+    check(
+        &facts,
+        &[Cause::RemoteRead],
+        "No answer. The consumer probably waits",
+    );
+    facts.log_starts.insert(id(0), 0);
+    facts.now.partitions.get_mut(&id(0)).unwrap().committed = None;
+    check(&facts, &[Cause::RemoteRead], "Offset 0 of t-0");
+}

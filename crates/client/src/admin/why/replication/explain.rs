@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The findings of a health check that say nothing about replication, or that the followers' progress replaces.
-const LEFT_OUT: [Cause; 9] = [
+const LEFT_OUT: [Cause; 11] = [
     Cause::VoterDown,
     Cause::VoterBehind,
     Cause::UnderReplicated,
@@ -27,6 +27,8 @@ const LEFT_OUT: [Cause; 9] = [
     Cause::CertificateExpiring,
     Cause::UploadOverdue,
     Cause::BackupOverdue,
+    Cause::BackupProblem,
+    Cause::Restoring,
 ];
 
 /// The size of each replica, by broker and partition.
@@ -143,7 +145,13 @@ impl View<'_> {
     fn delay_of(&self, broker: i32, id: &TopicPartition, partition: &PartitionMetadata) -> Cause {
         let reassignment = self.facts.reassignments.get(id);
         let size = |logs: &Logs<'_>| logs.get(&(broker, id)).copied();
-        if reassignment.is_some_and(|it| it.adding.contains(&broker)) {
+        let tiering = self.setting(&ConfigResource::topic(&*id.topic), "remote.storage.enable");
+        let needs_store = tiering.is_some_and(|it| it.eq_ignore_ascii_case("true"))
+            && self.facts.directories.contains_key(&broker)
+            && size(&self.logs).is_none_or(|it| it == 0);
+        if needs_store && self.facts.store_troubles.contains_key(&broker) {
+            Cause::WaitingForStore
+        } else if reassignment.is_some_and(|it| it.adding.contains(&broker)) {
             Cause::Reassignment
         } else if self.throttle(broker, id, partition).is_some() {
             Cause::Throttled
@@ -225,6 +233,12 @@ impl View<'_> {
                 "A reassignment is copying {names} to broker {broker}.{missing}"
             ))
             .step("List the reassignments", "reassign-partitions --list", &[]),
+            Cause::WaitingForStore => about(format!(
+                "Broker {broker} has copied nothing of {names}. An empty replica of a tiered topic first reads the \
+                 producer state from the object store. {} It continues by itself when the store works.",
+                self.facts.store_troubles.get(&broker)?
+            ))
+            .step("Check the store", "health", &[]),
             Cause::Throttled => about(format!(
                 "Broker {broker} is out of sync in {names}, and throttled, although no reassignment adds these \
                  replicas.{missing}"

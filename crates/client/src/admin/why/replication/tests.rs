@@ -102,3 +102,29 @@ fn a_rate_throttles_only_the_listed_replicas() {
         Cause::Throttled
     );
 }
+
+#[test]
+fn an_empty_tiered_replica_waits_for_the_store_and_not_for_its_throttle() {
+    let mut facts = facts(directory(0));
+    let mut set = |resource, key: &str, value: &str| {
+        let settings = facts.settings.entry(resource).or_default();
+        settings.insert(key.into(), value.into());
+    };
+    set(ConfigResource::topic("t"), "remote.storage.enable", "true");
+    set(
+        ConfigResource::topic("t"),
+        "follower.replication.throttled.replicas",
+        "*",
+    );
+    set(
+        ConfigResource::broker(2),
+        "follower.replication.throttled.rate",
+        "10",
+    );
+    check(&facts, Cause::Throttled, "Remove the throttle");
+    facts.store_troubles.insert(2, "No answer.".to_owned());
+    check(&facts, Cause::WaitingForStore, "No answer.");
+    assert!(!format!("{:?}", explain(&facts)).contains("throttle"));
+    facts.directories = logs(directory(2048));
+    check(&facts, Cause::Throttled, "Remove the throttle");
+}
