@@ -18,6 +18,6 @@ declare! {
     /// Backups that have failed in whole or in part, since this broker began to write them.
     FAILURES: Counter [] = Ottla "ottla_backup_failures_total";
 
-    /// Topics that are neither tiered nor compacted. The backup has their settings, but none of their records.
+    /// Topics that are neither uploaded nor compacted. The backup has their settings, but none of their records.
     UNPROTECTED_TOPICS: Gauge [] = Ottla "ottla_backup_unprotected_topics";
 }

@@ -6,13 +6,17 @@
 
 use bytes::Bytes;
 use ottla_objects::{ObjectKind, ObjectName};
+use ottla_records::{BatchBuilder, ProducerEpoch, ProducerId, RecordDraft};
 use ottla_tiering::{RemoteSegment, SegmentIndexes, SegmentStore as _};
 use ottla_types::{LeaderEpoch, Offset, PartitionIndex, WallMs};
 
 use super::*;
 use crate::{
     BackupId,
-    restore::inventory::Inventory,
+    restore::{
+        batches::{abort_marker, restored_producer},
+        inventory::Inventory,
+    },
     testing::{self, batch, id},
 };
 
@@ -308,4 +312,35 @@ async fn a_segment_that_fails_its_check_is_left_out_only_on_request() {
     let plan = log.plan(skipping).await;
     assert!(plan.unreadable.is_empty() && !plan.has_unknown_loss);
     assert_eq!(plan.missing, [0..10]);
+}
+
+#[tokio::test]
+async fn a_transaction_whose_marker_begins_the_next_chunk_is_unfinished() {
+    let log = Log::new();
+    let archive = Arc::new(Archive {
+        bucket: log.source.bucket.clone(),
+        id: BackupId::new("c", id(1)),
+    });
+    let builder = BatchBuilder::new().producer(ProducerId(7), ProducerEpoch(0), 0);
+    let mut builder = builder.transactional();
+    builder.append(&RecordDraft::new(WallMs(1), None, Some(b"v")));
+    let marker = |id| abort_marker((id, 1), 1, 50).unwrap();
+    let mut set = ChunkSet {
+        may_lack_tombstones: true,
+        ..ChunkSet::default()
+    };
+    for (offset, batches) in (0..).zip([builder.build().unwrap(), marker(7)]) {
+        let put = archive.put_chunk(1, (id(1), 0), offset..offset + 1, &batches);
+        set.chunks.push(put.await.unwrap());
+    }
+    let facts = Facts {
+        set: Some((archive, &set)),
+        until: Some(20),
+        before: Some(0..1),
+        ..bounded(0, 2, 0)
+    };
+    let plan = log.plan(facts).await;
+    let revoked = plan.unfinished.revoke(&marker(restored_producer(7)));
+    assert!(revoked.unwrap().is_some());
+    assert!(plan.notes[0].contains("may lack tombstones"));
 }
