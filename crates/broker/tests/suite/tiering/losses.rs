@@ -5,6 +5,9 @@ use std::fs;
 use ottla_client::{
     AlterConfig, ProduceRecord, Producer, ProducerConfig, TopicPartition, admin::OffsetQuery,
 };
+use ottla_objects::ObjectName;
+use ottla_tiering::{RemoteSegment, SegmentState, metadata_partition, update_record};
+use ottla_types::{BrokerId, WallMs};
 
 use super::support::{Tiered, block_on, eventually, files};
 
@@ -49,6 +52,41 @@ fn records_that_the_catalogue_has_lost_do_not_raise_the_log_start() {
     tiered.fill();
     tiered.fill();
     assert_eq!(tiered.offset(OffsetQuery::Earliest), Some(0));
+}
+
+#[test]
+fn the_log_start_passes_a_segment_that_was_deleted_after_it() {
+    let mut tiered = Tiered::start(1, |it| it);
+    tiered.fill();
+    let path = files(&tiered.bucket(), "log").remove(1);
+    let key = path
+        .strip_prefix(tiered.bucket())
+        .unwrap()
+        .to_str()
+        .unwrap();
+    let name = ObjectName::parse(key).unwrap();
+    let segment = RemoteSegment::new(name.topic, name.topic_id, name.partition, name.id);
+    let value = update_record(
+        &segment,
+        SegmentState::DeleteStarted,
+        BrokerId(1),
+        WallMs(1),
+    )
+    .unwrap();
+    block_on(async {
+        let producer = Producer::new(tiered.connector(), ProducerConfig::default());
+        let record = ProduceRecord {
+            topic: CATALOGUE,
+            partition: Some(metadata_partition(name.topic_id, name.partition, 2).0),
+            value: Some(&value),
+            ..ProduceRecord::default()
+        };
+        producer.send(&record).await.unwrap().wait().await.unwrap();
+    });
+    eventually("a start after the gap", || {
+        tiered.offset(OffsetQuery::Earliest) == Some(6)
+    });
+    tiered.assert_readable_from(6);
 }
 
 #[test]

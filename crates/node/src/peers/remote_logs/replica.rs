@@ -54,6 +54,8 @@ pub(super) struct Replica {
     next_pass: Mono,
     /// Whether total retention is to be applied, which takes time in proportion to the remote segments.
     must_expire: bool,
+    /// The problem that total retention has found last.
+    gap: Option<String>,
     segments: Vec<SegmentSummary>,
     is_maintaining: bool,
     last_work: Maintenance,
@@ -77,6 +79,7 @@ impl Replica {
             role_since: now,
             next_pass: now,
             must_expire: false,
+            gap: None,
             segments: Vec::new(),
             is_maintaining: false,
             last_work: Maintenance::default(),
@@ -239,11 +242,11 @@ impl Replica {
         if catalogue.is_complete(id) {
             // Total retention waits for the list of segments that the pass has ordered.
             if !self.is_maintaining && std::mem::take(&mut self.must_expire) {
-                match retention::new_log_start(turn.now.wall, &view, catalogue) {
-                    Ok(start) => work.log_start = start.map(|start| (start, epoch)),
-                    Err(problem) => report.problem = Some(problem),
-                }
+                let start = retention::new_log_start(turn.now.wall, &view, catalogue);
+                self.gap = start.as_ref().err().cloned();
+                work.log_start = start.ok().flatten().map(|start| (start, epoch));
             }
+            report.problem = self.gap.clone().or_else(|| report.problem.take());
             let own = self.upload.segment_id();
             let (wall, deletions) = (turn.now.wall, &mut services.deletions);
             is_waiting |= retention::delete_unneeded(wall, &view, (epoch, own), deletions, report);

@@ -190,6 +190,14 @@ pub(super) fn new_log_start(
         .zip(next_starts)
         .find(|(end, next)| *end < view.local_start && end < next)
     {
+        // Tiering was off for a while without this replica's knowledge, and some of its segments were deleted.
+        Some((end, next)) if deleted_end > Some(end) && !catalogue.is_truncated(id) => {
+            let next = next.min(view.local_start);
+            info!(
+                "The log start of {name} rises from {start} to {next}, since remote segments before it were deleted."
+            );
+            Ok(Some(next))
+        }
         Some((end, next)) => Err(format!(
             "no remote segment has the offsets from {end} to {}, so consumers cannot pass them. Run `ottla tiering \
              audit`",

@@ -117,3 +117,21 @@ fn a_new_follower_catches_up_with_a_leader_that_deletes_its_segments_quickly() {
     }
     assert_eq!(script.isr(T), [1, 2, 3]);
 }
+
+#[test]
+fn a_follower_rejoins_a_leader_whose_empty_log_was_moved() {
+    let mut script = Script::new(&[]);
+    script.create(T, &[1, 2], &[]);
+    script.write(T, 2);
+    script.stop(2);
+    script.until("broker 2 has left", |it| it.isr(T) == [1]);
+    script.delete_records(T, 2);
+    for directory in ["/a", "/b"] {
+        script.change(1, &requests::move_replica(T, 0, directory));
+        script.run_for(A_WHILE);
+    }
+    script.start_and_wait(2);
+    script.until("broker 2 has rejoined", |it| it.isr(T).len() == 2);
+    script.write(T, 1);
+    script.check_readable_from(T, 2);
+}
