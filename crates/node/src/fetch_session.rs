@@ -63,6 +63,17 @@ pub(crate) struct FetchPartition {
     pub(crate) log_start_offset: i64,
 }
 
+impl FetchPartition {
+    /// Whether a follower may have ignored the offsets in the response to `previous`. It does so if it has to truncate
+    /// its log, or learns of a new leader epoch first. An idle partition would never send them again.
+    const fn has_discarded_response_to(&self, previous: &Self) -> bool {
+        let is_follower = self.log_start_offset >= 0;
+        is_follower
+            && (self.fetch_offset < previous.fetch_offset
+                || self.current_leader_epoch != previous.current_leader_epoch)
+    }
+}
+
 /// The properties of a partition's response that decide whether it is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct PartitionAnswer {
@@ -123,6 +134,9 @@ impl Session {
         let key = (partition.topic.clone(), partition.partition);
         if let Some(position) = self.positions.get(&key) {
             if let Some(entry) = self.partitions.get_mut(position) {
+                if partition.has_discarded_response_to(&entry.partition) {
+                    entry.sent = None;
+                }
                 entry.partition = partition.clone();
             }
             return;
@@ -486,6 +500,28 @@ mod tests {
         let plan = sessions.plan(Mono(0), &request(7, 1, &[]), 8).unwrap();
         assert!(matches!(plan.kind, PlanKind::Incremental(_)));
         assert_eq!(plan.select(&[quiet(1), quiet(2)]), [false, true]);
+    }
+
+    #[test]
+    fn a_follower_gets_the_offsets_again_after_a_truncation_or_a_new_epoch() {
+        let at = |fetch_offset, current_leader_epoch| FetchPartition {
+            fetch_offset,
+            current_leader_epoch,
+            log_start_offset: 0,
+            ..partition(0)
+        };
+        let sessions = FetchSessions::new(1);
+        let steps = [
+            (at(8, 0), true),
+            (at(9, 0), false),
+            (at(5, 0), true),
+            (at(5, 0), false),
+            (at(5, 1), true),
+        ];
+        for (epoch, (asked, is_sent)) in (0..).zip(steps) {
+            let plan = sessions.plan(Mono(0), &request(7, epoch, &[asked]), 7);
+            assert_eq!(plan.unwrap().select(&[quiet(5)]), [is_sent], "{epoch}");
+        }
     }
 
     #[test]
