@@ -415,8 +415,16 @@ impl LogDirectory {
         self.fs
             .create_dir_all(path)
             .map_err(DirectoryError::io("create", path))?;
-        partition_metadata::write(&*self.fs, path, topic_id)?;
-        Ok(made)
+        let written = partition_metadata::write(&*self.fs, path, topic_id);
+        // The next attempt may choose another log directory.
+        if written.is_err()
+            && let Err(error) = self.remove_unfinished(&made)
+        {
+            let cause = std::error::Error::source(&error).map(|it| format!(": {it}"));
+            let cause = cause.unwrap_or_default();
+            tracing::warn!("An unfinished partition directory stays: {error}{cause}");
+        }
+        written.map(|()| made)
     }
 
     /// Makes a partition's directory survive a power cut, with its topic id.
@@ -457,6 +465,22 @@ impl LogDirectory {
             entries.iter().all(may_be_there)
                 && partition_metadata::read(&*self.fs, path)?.is_none(),
         )
+    }
+
+    /// Removes a partition directory if it is [unfinished](Self::is_unfinished), and returns whether it was. A
+    /// power cut may bring it back.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub fn remove_unfinished(
+        &self,
+        directory: &PartitionDirectory,
+    ) -> Result<bool, DirectoryError> {
+        let is_unfinished = self.is_unfinished(directory)?;
+        if is_unfinished {
+            self.remove_all(&directory.path)?;
+        }
+        Ok(is_unfinished)
     }
 
     /// Whether a partition directory has a segment file.

@@ -427,3 +427,24 @@ fn a_directory_that_failed_before_a_power_cut_keeps_what_was_acknowledged() {
     assert_eq!(records, 5);
     assert!(node.node().image().cluster().broker(BrokerId(1)).is_some());
 }
+
+#[test]
+fn the_remains_of_a_failed_creation_are_no_second_replica() {
+    let (disks, mut node) = node();
+    node.create_topic("t", 1, &[]);
+    assert_eq!(produce(&mut node, "t", 0), ErrorCode::NONE);
+    drop(node);
+    for path in ["/b/t-0", "/c/t-0"] {
+        disks.create_dir_all(Path::new(path)).unwrap();
+    }
+    let mut node = start(&disks);
+    assert_eq!(produce(&mut node, "t", 0), ErrorCode::NONE);
+    for path in ["/b", "/c"] {
+        let entries = disks.read_dir(Path::new(path)).unwrap();
+        assert!(
+            entries
+                .iter()
+                .all(|it| !it.name.to_string_lossy().starts_with("t-0"))
+        );
+    }
+}

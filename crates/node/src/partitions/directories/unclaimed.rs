@@ -86,13 +86,42 @@ impl Directories {
         assigned: Uuid,
     ) -> Result<Option<(usize, PartitionDirectory)>, DirectoryError> {
         let dir_indexes = self.unclaimed.current.lock().take(name);
-        let current = self.current_at(name, &dir_indexes);
-        let claimed = self.claim_one_of(current.clone(), name, topic, assigned);
+        let mut current = self.current_at(name, &dir_indexes);
+        let claimed = self
+            .remove_failed_creations(&mut current, topic, assigned)
+            .and_then(|()| self.claim_one_of(current.clone(), name, topic, assigned));
         if claimed.is_err() {
             let unclaimed = current.into_iter();
             unclaimed.for_each(|(dir_index, directory)| self.unclaimed.add(dir_index, directory));
         }
         claimed
+    }
+
+    /// Removes directories without a topic id or a record, as long as another one remains. A creation that has failed
+    /// on a full disk is repeated in another log directory, and its remains must not count as a second replica.
+    fn remove_failed_creations(
+        &self,
+        found: &mut Candidates,
+        topic: &Topic,
+        assigned: Uuid,
+    ) -> Result<(), DirectoryError> {
+        let mut next = 0;
+        while found.len() > 1
+            && let Some((dir_index, directory)) = found.get(next)
+        {
+            let log_dir = self.at(*dir_index)?;
+            let id = (topic.id, directory.partition.partition);
+            let is_unused = log_dir.id != assigned && !log_dir.listed.contains(id);
+            if is_unused
+                && log_dir.is_online()
+                && self.report_error(log_dir, log_dir.handle.remove_unfinished(directory))?
+            {
+                found.remove(next);
+            } else {
+                next += 1;
+            }
+        }
+        Ok(())
     }
 
     /// The partition's directories in the log directories with the indexes `dir_indexes`.
