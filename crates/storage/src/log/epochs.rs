@@ -364,7 +364,9 @@ impl Log {
     /// Removes all epochs, from the file too: their records are gone.
     pub(super) fn forget_epochs(&self) -> Result<(), Fault> {
         let none = Epochs::default();
-        if self.is_tiered() {
+        // Tiering may be turned on later. A log that starts after offset 0 then needs the file as proof that it has
+        // no remote part.
+        if self.is_tiered() || self.log_start_offset() > Offset(0) {
             match self.replace_epochs(&none.encode()) {
                 // Without the file, the log is opened at its stored start and knows no remote epoch.
                 Err(fault) if fault.is_no_space() => {

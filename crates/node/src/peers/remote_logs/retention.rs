@@ -134,17 +134,14 @@ pub(super) fn new_log_start(
     catalogue: &SharedCatalogue,
 ) -> Result<Option<Offset>, String> {
     let (name, start) = (view.partition.name(), view.log_start);
-    if start < view.local_start && view.partition.log().epoch_at(start).is_none() {
-        return Err(format!(
-            "this replica has lost its leader epochs before offset {}, and cannot read remote segments. Move the \
-             leadership to another replica",
-            view.local_start
-        ));
-    }
+    let lacks_epochs = start < view.local_start && view.partition.log().epoch_at(start).is_none();
     let spans = all_spans(view);
-    let first = spans.first().map_or(view.local_start, |it| {
-        it.offsets.start.min(view.local_start)
-    });
+    let first = if lacks_epochs {
+        first_listed(view)
+    } else {
+        spans.first().map(|it| it.offsets.start)
+    };
+    let first = first.map_or(view.local_start, |it| it.min(view.local_start));
     // The checkpoint of the log start can be older than the deletion of segments.
     let id = view.partition.id();
     let deleted_end = catalogue.segments.deleted_end(id.0, id.1);
@@ -160,6 +157,13 @@ pub(super) fn new_log_start(
              offsets. Unless they were deleted before their upload, run `ottla tiering audit`."
         );
         return Ok(Some(first));
+    }
+    if lacks_epochs {
+        return Err(format!(
+            "this replica has lost its leader epochs before offset {}, and cannot read remote segments. Move the \
+             leadership to another replica",
+            view.local_start
+        ));
     }
     let config = view.partition.config();
     let (ms, bytes) = (config.retention_ms, config.retention_bytes);
@@ -205,6 +209,15 @@ pub(super) fn new_log_start(
         )),
         None => Ok(None),
     }
+}
+
+/// The start of the first finished segment that reaches the log start, in any epoch history.
+fn first_listed(view: &View<'_>) -> Option<Offset> {
+    let mut segments = view.remote?.segments();
+    let first = segments.find(|(it, state)| {
+        *state == SegmentState::CopyFinished && it.end_offset >= view.log_start
+    });
+    first.map(|(it, _)| it.start_offset)
 }
 
 /// The remote parts of the log from its start on, including those after gaps.

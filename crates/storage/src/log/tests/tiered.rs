@@ -503,6 +503,14 @@ fn lost_epochs_do_not_move_the_log_start() {
 }
 
 #[test]
+fn a_log_that_was_started_late_without_tiering_has_no_remote_part() {
+    let fs = disk();
+    let log = open_small(&fs);
+    log.truncate_fully_and_start_at(at(0), Offset(5)).unwrap();
+    assert_eq!(bounds(&after_power_cut(&fs)), (5, 5, 5));
+}
+
+#[test]
 fn a_copy_takes_the_remote_part_of_its_source() {
     let (fs, source) = (disk(), offloaded(&disk()));
     let copy = open_small(&fs);

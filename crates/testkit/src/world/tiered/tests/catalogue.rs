@@ -1,8 +1,12 @@
 //! Brokers that have not loaded the catalogue, and replicas that move.
 
+use ottla_storage::fs::FileSystem as _;
 use ottla_tiering::SegmentState;
 
-use super::{A_WHILE, CATALOGUE_BROKER, FAILS, OK, Operation, Script, T, check_retriable, size_of};
+use super::{
+    A_WHILE, CATALOGUE_BROKER, FAILS, OK, Operation, SHORT_LOCAL_RETENTION, Script, T,
+    check_retriable, size_of,
+};
 use crate::world::requests;
 
 /// A cluster in which broker 1 leads, and cannot load the catalogue until [`CATALOGUE_BROKER`] starts again.
@@ -134,4 +138,27 @@ fn a_follower_rejoins_a_leader_whose_empty_log_was_moved() {
     script.until("broker 2 has rejoined", |it| it.isr(T).len() == 2);
     script.write(T, 1);
     script.check_readable_from(T, 2);
+}
+
+#[test]
+fn a_leader_without_its_epochs_skips_only_offsets_that_the_catalogue_lacks() {
+    for start in [0, 4, 8] {
+        let mut script = Script::new(&[]);
+        script.create(T, &[1], &[SHORT_LOCAL_RETENTION]);
+        script.write(T, 9);
+        script.wait_for_local_start(T, 8);
+        script.delete_records(T, start);
+        script.run_for(A_WHILE);
+        let directory = script.replica(1, T).unwrap().log().dir().to_owned();
+        script.stop(1);
+        for path in [
+            directory.join("leader-epoch-checkpoint"),
+            directory.with_file_name("log-start-offset-checkpoint"),
+        ] {
+            script.disk(1).remove_file(&path).unwrap();
+        }
+        script.start_and_wait(1);
+        script.run_for(A_WHILE);
+        assert_eq!(script.starts(1, T), Some((start, 8)));
+    }
 }
