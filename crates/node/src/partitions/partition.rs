@@ -51,13 +51,13 @@ use std::{
 use arc_swap::{ArcSwap, Guard};
 use ottla_config::TopicConfig;
 use ottla_replication::Settings;
-use ottla_storage::{AppendError, Log, LogConfig, StorageError};
+use ottla_storage::{AppendError, Fault, Log, LogConfig, StorageError, journal::JOURNAL};
 use ottla_types::{
     BrokerId, ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, RequestToken, Saturate,
     TopicId, TopicPartition, Uuid,
 };
 use parking_lot::Mutex;
-use tracing::warn;
+use tracing::{debug, warn};
 
 use self::{
     directory_requests::DirectoryRequest, progress::Progress, role::Role, sync_turn::SyncTurn,
@@ -373,6 +373,12 @@ impl Partition {
         if is_changed {
             // The setting may have changed while the new log was opened.
             self.log().set_tiered(old.log.is_tiered());
+            if self.is_led() {
+                // A copy lacks an epoch without records. This fails only if the log is out of service.
+                self.log()
+                    .assign_epoch(self.leader_epoch())
+                    .unwrap_or_default();
+            }
             // This fails only if the old log is out of service already.
             drop(old.log.abandon());
             self.synced(self.log().durable_end_offset(), out);
@@ -525,6 +531,9 @@ impl Partition {
     fn note_storage_error(&self, error: &StorageError) {
         let log = self.log();
         match error.fault().filter(|_| log.fault().is_none()) {
+            Some(fault) if is_journal_full(fault) => {
+                debug!("A change of {} waits for the journal.", self.name());
+            }
             Some(fault) if fault.is_no_space() => log.0.space.set_full(true),
             Some(fault) => warn!(
                 "The log of {} cannot be written: {}",
@@ -572,4 +581,9 @@ pub(crate) fn leader_settings(config: &TopicConfig, lag_time_max: Duration) -> S
         lag_time_max,
         sync_for_ack: config.acks_all_sync,
     }
+}
+
+/// Whether the journal had no room for a void entry. That postpones a change of the log, but the disk is not full.
+fn is_journal_full(fault: &Fault) -> bool {
+    fault.is_no_space() && fault.path().ends_with(JOURNAL)
 }

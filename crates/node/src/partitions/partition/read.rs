@@ -344,12 +344,9 @@ fn diverging(log: &Log, request: &ReadRequest) -> Result<Option<(i32, i64)>, Err
     if request.last_fetched_epoch < 0 {
         return Ok(None);
     }
-    let known = log.end_offset_for_epoch(LeaderEpoch(request.last_fetched_epoch));
-    // An empty log can lack all epochs, as after a move. No record before its start counts, so none can differ.
-    if known.is_none() && request.follower.is_some() && request.offset == log.log_start_offset().0 {
-        return Ok(None);
-    }
-    let (epoch, end) = known.ok_or(ErrorCode::OFFSET_OUT_OF_RANGE)?;
+    let (epoch, end) = log
+        .end_offset_for_epoch(LeaderEpoch(request.last_fetched_epoch))
+        .ok_or(ErrorCode::OFFSET_OUT_OF_RANGE)?;
     let departs = epoch.0 < request.last_fetched_epoch || end.0 < request.offset;
     Ok(departs.then_some((epoch.0, end.0)))
 }

@@ -9,7 +9,7 @@ use ottla_storage::{
 };
 use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset};
 
-use super::{CopyError, Partition, role::last_epoch};
+use super::{CopyError, Partition, is_journal_full, role::last_epoch};
 use crate::partitions::output::Output;
 
 /// The disk work of a tiered replica. Each part has a condition, since the log may change before it runs.
@@ -153,6 +153,9 @@ impl Partition {
         if let Err(error) = &outcome {
             self.note_storage_error(error);
             self.report_log_failure(out);
+            if error.fault().is_some_and(is_journal_full) {
+                out.push(Output::KeepJournal(self.directory()));
+            }
         }
         outcome
     }

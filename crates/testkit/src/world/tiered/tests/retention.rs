@@ -217,3 +217,16 @@ fn a_replica_that_has_missed_a_time_without_tiering_serves_from_its_own_start() 
     script.until("the start is known", |it| it.starts(2, T) == Some((8, 8)));
     script.check_readable_from(T, 8);
 }
+
+#[test]
+fn local_deletions_that_fill_the_journal_are_not_taken_for_a_full_disk() {
+    let mut script = Script::new(&[("ottla.journal.bytes", "1")]);
+    script.create(T, &[1, 2], &[]);
+    script.write(T, 161);
+    script.until("all is uploaded", |it| it.uploaded(T).len() == 80);
+    script.write(T, 1);
+    let before = script.partition(T).clone();
+    script.configure(Some(T), &[("local.retention.bytes", "1000")]);
+    script.wait_for_local_start(T, 160);
+    assert_eq!(*script.partition(T), before);
+}
