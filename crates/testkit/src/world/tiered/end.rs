@@ -38,7 +38,12 @@ impl World {
                 let stable = it.log().last_stable_offset(it.high_watermark());
                 stable != end || it.log().log_end_offset() != end
             })?;
-            Some(format!("{} is not stable on node {id}", replica.name()))
+            Some(format!(
+                "{} is not stable on node {id}: high watermark {}, log end {}",
+                replica.name(),
+                replica.high_watermark(),
+                replica.log().log_end_offset()
+            ))
         })
     }
 
@@ -49,10 +54,14 @@ impl World {
         local.or_else(|| self.pending_deletion())
     }
 
+    /// A request that has timed out can still disable uploads after the operator has enabled them again.
+    fn is_copy_disabled(&self, topic: &str) -> bool {
+        setting(&self.image, topic, "remote.log.copy.disable") == Some("true")
+    }
+
     fn pending_local_work(&self, broker: i32, replica: &Partition) -> Option<String> {
         let (image, topic, name) = (&self.image, replica.topic(), replica.name());
-        let is_frozen = setting(image, topic, "remote.log.copy.disable") == Some("true");
-        if !is_tiered(image, topic) || is_frozen {
+        if !is_tiered(image, topic) || self.is_copy_disabled(topic) {
             return None;
         }
         let (id, log) = ((replica.topic_id(), replica.index()), replica.log());
@@ -93,7 +102,10 @@ impl World {
         for (id, log) in catalogue.partitions() {
             let needed_from = self.needed_from(id);
             for (segment, state) in log.segments() {
-                if state != SegmentState::CopyFinished || segment.end_offset < needed_from {
+                // An unfinished upload stays until another one covers it, or the log start passes it.
+                let may_stay = state == SegmentState::CopyFinished
+                    || state == SegmentState::CopyStarted && self.is_copy_disabled(&segment.topic);
+                if !may_stay || segment.end_offset < needed_from {
                     return Some(format!(
                         "a segment stays in the state {state:?}: {segment:?}"
                     ));
