@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
     sync::atomic::{AtomicBool, Ordering},
     thread,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use serde_json::{Value, json};
@@ -22,11 +22,10 @@ const CATALOGUE: &str = "__remote_log_metadata";
 /// A segment has room for one record of this size.
 const RECORD_BYTES: usize = 600_000;
 
-/// Creates a topic on broker 1 whose closed segments leave the disk once they are uploaded.
+/// Creates a topic on broker 1 whose records leave the disk once they are uploaded.
 fn create(cluster: &Cluster, name: &str, setting: &str) {
-    let settings = format!(
-        "remote.storage.enable=true segment.bytes=1048576 local.retention.bytes=1 {setting}"
-    );
+    let settings =
+        format!("remote.storage.enable=true segment.bytes=1048576 local.retention.ms=1 {setting}");
     let options = String::from_iter(settings.split(' ').map(|it| format!(" --config {it}")));
     tool(
         cluster,
@@ -35,11 +34,16 @@ fn create(cluster: &Cluster, name: &str, setting: &str) {
     .ok();
 }
 
-/// Repeats `attempt` until it succeeds.
+/// Repeats `attempt` until it succeeds, for at most two minutes. A number of attempts would be no limit of time: each
+/// run of a tool unparks this thread, and so ends the next pause at once.
 #[track_caller]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "only a failing test reaches the limit"
+)]
 pub(crate) fn until<T>(mut attempt: impl FnMut() -> Result<T, String>) -> T {
-    let mut last = String::new();
-    for _ in 0..600 {
+    let (began, mut last) = (Instant::now(), String::new());
+    while began.elapsed() < Duration::from_secs(120) {
         match attempt() {
             Ok(value) => return value,
             Err(state) => last = state,
