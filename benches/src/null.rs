@@ -1,9 +1,9 @@
 //! The null broker, which does only the minimum that a broker must do. Its CPU time is the baseline for real brokers.
 //!
-//! It writes each produced batch to a file with one `pwrite`, and reads with one `pread` for a fetch. It has no checks,
-//! no checksums, no waits, no producer state and no configuration. It uses the same runtime as the broker, with several
-//! worker threads and one task per connection. A task handles all complete frames after each read, and sends their
-//! responses with one write.
+//! It writes each produced batch to a file with one `pwrite`. It has no checks, no checksums, no waits, no producer
+//! state and no configuration. It uses the same runtime as the broker, with several worker threads and one task per
+//! connection. A task handles all complete frames after each read, and sends their responses with one write. At its first
+//! Fetch request, a connection moves to a thread of its own.
 //!
 //! Before the `pwrite`, the base offset of a batch is set, so that consumers can read it. A produce request must have
 //! exactly one partition.
@@ -18,13 +18,14 @@ use std::{
     os::unix::fs::FileExt,
     path::PathBuf,
     sync::Arc,
+    thread,
 };
 
 use ottla_protocol::{
     ApiKey, encode_response,
     messages::{
-        ApiVersionsResponse, CreateTopicsRequest, CreateTopicsResponse, FetchRequest,
-        MetadataRequest, MetadataResponse,
+        ApiVersionsResponse, CreateTopicsRequest, CreateTopicsResponse, MetadataRequest,
+        MetadataResponse,
         api_versions_response::ApiVersion,
         create_topics_response::CreatableTopicResult,
         metadata_response::{
@@ -39,11 +40,13 @@ use parking_lot::Mutex;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpStream},
+    sync::oneshot,
 };
 
 use crate::client::version;
 
 mod commits;
+mod fetches;
 
 use commits::Commits;
 
@@ -95,12 +98,11 @@ pub async fn serve(listener: TcpListener, directory: PathBuf, is_durable: bool) 
         stream.set_nodelay(true)?;
         let connection = Connection {
             broker: Arc::clone(&broker),
-            stream,
             known: None,
             commit: None,
         };
         tokio::spawn(async move {
-            if let Err(error) = connection.run().await {
+            if let Err(error) = connection.run(stream).await {
                 eprintln!("connection closed: {error}");
             }
         });
@@ -109,7 +111,6 @@ pub async fn serve(listener: TcpListener, directory: PathBuf, is_durable: bool) 
 
 struct Connection {
     broker: Arc<NullBroker>,
-    stream: TcpStream,
     /// The partition of the last request, which saves the next one a look-up.
     known: Option<(Uuid, i32, Arc<Partition>)>,
     /// The number of the write that has to end before the responses in the outbox are sent.
@@ -121,22 +122,32 @@ struct Connection {
 const READ: usize = 64 * 1024;
 
 impl Connection {
-    async fn run(mut self) -> io::Result<()> {
+    async fn run(mut self, mut stream: TcpStream) -> io::Result<()> {
         let mut inbox = vec![0; READ];
         let mut outbox = Outbox::default();
         let mut filled = 0;
         loop {
-            let mut begin = 0;
+            let (mut begin, mut is_consumer) = (0, false);
             while let Some(end) = frame_end(&inbox, begin).filter(|end| *end <= filled) {
+                is_consumer = fetches::is_fetch(&inbox[begin + 4..end]);
+                if is_consumer {
+                    break;
+                }
                 self.answer(&mut inbox[begin + 4..end], &mut outbox)?;
                 begin = end;
             }
-            if let Some((commits, number)) = self.broker.commits.as_ref().zip(self.commit.take()) {
-                commits.wait(number)?;
-            }
+            self.wait_for_commit()?;
             if outbox.len > 0 {
-                self.stream.write_all(&outbox.bytes[..outbox.len]).await?;
+                stream.write_all(&outbox.bytes[..outbox.len]).await?;
                 outbox.len = 0;
+            }
+            if is_consumer {
+                let (stream, rest) = (stream.into_std()?, inbox[begin..filled].to_vec());
+                stream.set_nonblocking(false)?;
+                let (ended, outcome) = oneshot::channel();
+                thread::Builder::new()
+                    .spawn(move || ended.send(self.run_consumer(stream, rest)))?;
+                return outcome.await.map_err(io::Error::other)?;
             }
             inbox.copy_within(begin..filled, 0);
             filled -= begin;
@@ -153,7 +164,7 @@ impl Connection {
             } else {
                 inbox.len().min(READ)
             };
-            match self.stream.read(&mut inbox[filled..until]).await? {
+            match stream.read(&mut inbox[filled..until]).await? {
                 0 => return Ok(()),
                 count => filled += count,
             }
@@ -181,10 +192,6 @@ impl Connection {
                 }
                 Ok(())
             }
-            ApiKey::FETCH => {
-                let request = FetchRequest::decode(&mut { body }, v).map_err(invalid)?;
-                self.fetch(id, &request, outbox)
-            }
             _ => {
                 let answer = self.broker.answer_control(key, v, id, body)?;
                 outbox.room(answer.len()).copy_from_slice(&answer);
@@ -193,28 +200,9 @@ impl Connection {
         }
     }
 
-    fn fetch(
-        &mut self,
-        id: i32,
-        request: &FetchRequest<'_>,
-        outbox: &mut Outbox,
-    ) -> io::Result<()> {
-        let topic = request.topics.first().ok_or_else(|| missing("topic"))?;
-        let at = outbox.begin_fetched(id, topic.topic_id, topic.partitions.len());
-        let mut left: usize = request.max_bytes.saturate();
-        let mut is_empty = true;
-        for asked in &topic.partitions {
-            let partition = self.partition(topic.topic_id, asked.partition)?;
-            let most = left.min(asked.partition_max_bytes.saturate());
-            let (position, count, end) = partition.find(asked.fetch_offset, most, is_empty);
-            outbox.begin_partition(asked.partition, end, count);
-            partition.file.read_exact_at(outbox.room(count), position)?;
-            outbox.put(&[0]); // no tags
-            left = left.saturating_sub(count);
-            is_empty &= count == 0;
-        }
-        outbox.end_fetched(at);
-        Ok(())
+    fn wait_for_commit(&mut self) -> io::Result<()> {
+        let pending = self.broker.commits.as_ref().zip(self.commit.take());
+        pending.map_or(Ok(()), |(commits, number)| commits.wait(number))
     }
 
     fn partition(&mut self, topic_id: Uuid, index: i32) -> io::Result<Arc<Partition>> {
@@ -516,9 +504,10 @@ impl Outbox {
         self.put(&bytes);
     }
 
-    fn end_fetched(&mut self, at: usize) {
+    /// Ends a fetch response, of which `in_files` bytes are not in the outbox.
+    fn end_fetched(&mut self, at: usize, in_files: usize) {
         self.put(&[0; 2]); // no tags of the topic and of the response
-        let len: u32 = (self.len - at - 4).saturate();
+        let len: u32 = (self.len + in_files - at - 4).saturate();
         self.bytes[at..at + 4].copy_from_slice(&len.to_be_bytes());
     }
 }

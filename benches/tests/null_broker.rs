@@ -16,6 +16,11 @@ fn start(durability: Durability) -> Running {
 }
 
 fn check(running: &Running, connections: u32, work: Work) {
+    // A consumer of small fetches gets enough responses to try both a copy and `sendfile`.
+    let byte_limit = match work {
+        Work::Fetch { .. } => 32 << 20,
+        Work::Produce { .. } => 4 << 20,
+    };
     let plan = Plan {
         address: running.address,
         server_pid: Some(running.pid),
@@ -25,7 +30,7 @@ fn check(running: &Running, connections: u32, work: Work) {
         work,
         warm_up: Duration::from_millis(50),
         duration: Duration::from_secs(20),
-        byte_limit: 4 << 20,
+        byte_limit,
     };
     let figures = load::run(&plan).expect("it runs");
     assert!(figures.bytes >= 4 << 20, "{figures}");

@@ -111,6 +111,7 @@ pub(crate) fn suite() -> Vec<Workload> {
         fetch_of_four("fetch-4x64k-in-16k", 16 << 10, 256 << 10),
         fetch_of_four("fetch-4x64k-in-128k", 128 << 10, 256 << 10),
         produce("open-16k", 4, 16 << 10, 1, Pace::Open { rate: 1000 }),
+        produce("open-128k", 4, 128 << 10, 1, Pace::Open { rate: 1000 }),
         produce("open-16k-all", 4, 16 << 10, -1, Pace::Open { rate: 1000 }),
     ]
 }
