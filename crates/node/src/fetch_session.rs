@@ -13,7 +13,7 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use ottla_types::{ErrorCode, Mono, Uuid};
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::{admission::TopicKey, support::Counter};
 
@@ -321,11 +321,10 @@ impl FetchSessions {
         request: &SessionRequest<'_>,
         new_id: i32,
     ) -> Result<FetchPlan, ErrorCode> {
-        let mut cached = self.cached.lock();
         match request.session_epoch {
             FINAL_EPOCH | INITIAL_EPOCH => {
                 if request.session_id != 0 {
-                    cached.remove(&request.session_id);
+                    self.cached.lock().remove(&request.session_id);
                 }
                 let partitions = request.partitions.to_vec();
                 if request.session_epoch == FINAL_EPOCH {
@@ -335,11 +334,11 @@ impl FetchSessions {
                     });
                 }
                 let kind = self
-                    .create(&mut cached, now, request, new_id)
+                    .create(&mut self.cached.lock(), now, request, new_id)
                     .map_or(PlanKind::Sessionless, PlanKind::New);
                 Ok(FetchPlan { partitions, kind })
             }
-            _ => continue_session(&mut cached, now, request),
+            _ => continue_session(self.cached.lock(), now, request),
         }
     }
 
@@ -384,7 +383,7 @@ impl FetchSessions {
 }
 
 fn continue_session(
-    cached: &mut BTreeMap<i32, CachedSession>,
+    mut cached: MutexGuard<'_, BTreeMap<i32, CachedSession>>,
     now: Mono,
     request: &SessionRequest<'_>,
 ) -> Result<FetchPlan, ErrorCode> {
@@ -415,6 +414,8 @@ fn continue_session(
             kind: PlanKind::Sessionless,
         });
     }
+    // The copy takes time in proportion to the session's size, so other sessions must not wait for it.
+    drop(cached);
     session.advance_epoch();
     let partitions = session
         .partitions
