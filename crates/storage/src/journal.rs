@@ -81,8 +81,7 @@ pub struct JournalConfig {
     /// The maximum size. Between the two limits, the file has [`BYTES_PER_LOG`] for each log.
     pub bytes_max: u64,
     /// A log with more waiting bytes than this is synced directly instead, since writing them twice
-    /// would cost more. This does not apply if the journal already holds at least as many unsynced
-    /// bytes of that log, which the sync would write again.
+    /// would cost more.
     pub log_bytes_max: u64,
 }
 
@@ -377,7 +376,7 @@ impl Journal {
             let Ok(waiting) = log.unpromised() else {
                 continue;
             };
-            if waiting.bytes() > self.config.log_bytes_max && waiting.are_most_of_unsynced() {
+            if waiting.bytes() > self.config.log_bytes_max {
                 continue;
             }
             if !commit.has_room_for(&waiting, membership.member()) {

@@ -658,7 +658,6 @@ const JOURNAL_MIN: u64 = 64 << 20;
 /// The largest one. A start after a crash writes half of it back in about two seconds if there are 10,000 logs.
 const JOURNAL_MAX: u64 = 256 << 20;
 
-/// If a log has more unsynced bytes than this, its own files are synced, since the journal would write them to
-/// the disk twice. Measured: four logs with 80 KiB each take less CPU through the journal, with 320 KiB each
-/// more.
-const JOURNALED_MAX: u64 = 128 << 10;
+/// The most waiting bytes of a log that go through the journal. More are synced in the log's own files, so that they are
+/// written only once. Logs with 80 KiB each take less CPU through the journal, and batches of 128 KiB are faster without.
+const JOURNALED_MAX: u64 = 96 << 10;

@@ -68,8 +68,8 @@ fn the_journal_grows_with_the_number_of_partitions() {
     }
     assert_eq!(size(), 64);
     node.create_topic("more", 2047, &[]);
-    let large = "l".repeat(100_000);
-    for _ in 0..450 {
+    let large = "l".repeat(90_000);
+    for _ in 0..500 {
         produce(&mut node, 0, &large);
     }
     assert_eq!(size(), 128);

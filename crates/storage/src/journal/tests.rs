@@ -130,7 +130,7 @@ fn one_commit_makes_many_logs_durable() {
 }
 
 #[test]
-fn many_bytes_go_to_the_file_unless_it_would_have_to_write_as_many_more() {
+fn many_bytes_go_to_the_file_also_after_small_commits() {
     let home = Home::with(Home::new(SMALLEST).fs, 0x10_0000, 100);
     let log = home.make("a-0");
     let (small, large) = ("small", "l".repeat(150));
@@ -143,13 +143,11 @@ fn many_bytes_go_to_the_file_unless_it_would_have_to_write_as_many_more() {
         assert!(home.commit(&[&log])[0].is_some());
     }
     append(&log, &large);
-    assert!(
-        home.commit(&[&log])[0].is_some(),
-        "the file lacks the small ones too"
-    );
-    log.flush().unwrap();
-    append(&log, &large);
     assert_eq!(home.commit(&[&log]), [None]);
+    log.flush().unwrap();
+    append(&log, small);
+    assert!(home.commit(&[&log])[0].is_some());
+    assert_eq!(values(&open(&home.after_power_cut(), "a-0")), values(&log));
 }
 
 #[test]

@@ -24,8 +24,6 @@ pub(crate) struct Unpromised {
     /// How often it had been truncated.
     truncations: u64,
     pieces: Vec<Piece>,
-    /// Bytes that are not in a synced file, whether they are in the journal or not.
-    unsynced: u64,
 }
 
 /// Such bytes of one segment.
@@ -43,11 +41,6 @@ impl Unpromised {
 
     pub(crate) fn bytes(&self) -> u64 {
         self.pieces.iter().map(|piece| piece.to - piece.from).sum()
-    }
-
-    /// Whether they are most of what a sync of the log's own files would write.
-    pub(crate) fn are_most_of_unsynced(&self) -> bool {
-        self.bytes() * 2 > self.unsynced
     }
 }
 
@@ -99,10 +92,9 @@ impl Log {
         let view = self.view();
         self.status.check_open()?;
         let first = view.floor(self.synced_end_offset().plus(-1));
-        let (mut pieces, mut unsynced) = (Vec::new(), 0);
+        let mut pieces = Vec::new();
         for (index, segment) in view.segments.iter().enumerate().skip(first) {
             let (from, to) = (segment.promised(), view.size_of(index));
-            unsynced += to.saturating_sub(segment.synced());
             if from < to {
                 pieces.push(Piece {
                     segment: Arc::clone(segment),
@@ -115,7 +107,6 @@ impl Log {
             view,
             truncations,
             pieces,
-            unsynced,
         })
     }
 
