@@ -202,7 +202,7 @@ impl Stored for Acl {
 }
 
 #[cfg(test)]
-#[path = "../../../fuzz/replay.rs"]
+#[path = "../fuzz/replay.rs"]
 mod replay;
 
 #[cfg(test)]
@@ -212,7 +212,7 @@ mod tests {
 
     #[test]
     fn a_state_of_version_1_is_read_and_written_unchanged() {
-        let stored = include_bytes!("../../../fuzz/corpus/backup/state");
+        let stored = include_bytes!("../fuzz/backup-state");
         assert_eq!(decode_state(stored).unwrap(), full_state());
         assert_eq!(encode_state(&full_state()).unwrap(), stored);
     }

@@ -330,7 +330,7 @@ mod tests {
     }
 
     /// The file pins the format of version 1.
-    const FULL: &[u8] = include_bytes!("../../../fuzz/corpus/tiering_report/full");
+    const FULL: &[u8] = include_bytes!("../fuzz/tiering_report-full");
 
     #[test]
     fn a_report_has_the_bytes_of_version_one() {

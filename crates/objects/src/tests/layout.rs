@@ -1,6 +1,6 @@
 //! The stored formats: round trips, damage and limits.
 
-#[path = "../../../../fuzz/replay.rs"]
+#[path = "../../fuzz/replay.rs"]
 #[allow(
     clippy::print_stdout,
     reason = "the last file named is the one that failed"
@@ -25,7 +25,7 @@ use crate::{
     },
 };
 
-const FIXED: &[u8] = include_bytes!("../../../../fuzz/corpus/manifest/fixed");
+const FIXED: &[u8] = include_bytes!("../../fuzz/manifest-fixed");
 
 #[test]
 fn corpus() {
