@@ -37,6 +37,11 @@ pub fn console(root: &Path, args: &[String]) -> Result<(), InteropError> {
     run_script(root, "interop/console/run.py", args, true)
 }
 
+/// Compares the cost of requests in a release build with the recorded baseline, like [`run`].
+pub fn cost(root: &Path, args: &[String]) -> Result<(), InteropError> {
+    run_script(root, "interop/bench/request_cost.py", args, false)
+}
+
 fn run_script(
     root: &Path,
     script: &str,

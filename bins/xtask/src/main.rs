@@ -20,6 +20,8 @@ usage: cargo xtask codegen           write crates/protocol/src/generated and doc
        cargo xtask crash [--long] [--plant-bug NAME|all] [--scenario NAME [--state STATE]] [--seed N]
                                      tests 20,000 (or a million) states that a power cut can leave
        cargo xtask simulate [FILTER] the simulations that are too slow for `cargo test`
+       cargo xtask cost [--record] [--ottla BINARY]
+                                     compares the instructions, allocations and system calls of requests with a baseline
        cargo xtask bad-input --server HOST:PORT
                                      sends malformed and unusual input to a broker";
 
@@ -42,6 +44,7 @@ fn main() -> ExitCode {
         Some(("console", rest)) => exit(xtask::interop::console(&root, rest)),
         Some(("crash", rest)) => exit(xtask::crash::run(&root, rest)),
         Some(("simulate", rest)) => exit(xtask::crash::simulate(&root, rest)),
+        Some(("cost", rest)) => exit(xtask::interop::cost(&root, rest)),
         Some(("bad-input", rest)) => exit(xtask::bad_input::run(&root, rest)),
         _ => {
             eprintln!("{USAGE}");
