@@ -1,0 +1,1 @@
+"""The parts that the benchmarks of a three-node cluster share."""

@@ -1,0 +1,66 @@
+"""Three nodes of one of the compared servers, each with a plaintext and a TLS listener."""
+
+from __future__ import annotations
+
+import os
+import tempfile
+from collections.abc import Iterator, Sequence
+from contextlib import closing, contextmanager
+from functools import partial
+from pathlib import Path
+
+from .. import process
+from ..apache import TOOLS, Apache, cache_folder
+from ..default_cluster import IDS, Cluster, Place
+from ..probes import Broker
+
+SERVERS = KAFKA, SYNCED, UNSYNCED = "kafka", "synced", "unsynced"
+
+
+class ShippedApache(Apache):
+    """Apache Kafka with the heap and the collector of kafka-server-start.sh."""
+
+    def server(self, properties: Path) -> list[str]:
+        options = ["-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35"]
+        return [*self._java(*options), TOOLS["kafka-server-start"], str(properties)]
+
+
+class BenchCluster(Cluster):
+    def __init__(self, server: str, ottla: Path, home: Path, settings: Sequence[str]) -> None:
+        self.certificate, key, keys = home / "certificate.pem", home / "key.pem", home / "node.pem"
+        request = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=node -addext subjectAltName=IP:127.0.0.1"
+        process.run([*request.split(), "-keyout", key, "-out", self.certificate], 60)
+        keys.write_text(key.read_text() + self.certificate.read_text())
+        places = {}
+        for id in IDS:
+            broker, controller, admin, self.tls_bootstrap = (f"127.0.0.1:{process.free_port()}" for _ in range(4))
+            listeners = f"PLAINTEXT://{broker},SSL://{self.tls_bootstrap}"
+            own = [f"listeners={listeners},CONTROLLER://{controller}", f"advertised.listeners={listeners}"]
+            places[id] = Place(broker, controller, admin, home / f"data-{id}", settings=own)
+        shared = ["listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL", "ssl.keystore.type=PEM",
+                  f"ssl.keystore.location={keys}", "group.initial.rebalance.delay.ms=0",
+                  f"ottla.acks.all.sync={str(server == SYNCED).lower()}", *settings]
+        super().__init__(ShippedApache(cache_folder()), None if server == KAFKA else ottla, home, places, shared)
+
+    @property
+    def pids(self) -> list[int]:
+        return [it.pid for it in self._running.values()]
+
+    def add_topic(self, topic: str, layout: list[list[int]]) -> None:
+        """Creates a topic, and waits until each partition has acknowledged a record."""
+        self.ask(IDS[0], lambda broker: broker.create_topic(topic, layout, {}))
+        for index, replicas in enumerate(layout):
+            self.ask(replicas[0], partial(Broker.produce, topic=topic, index=index, value=""))
+
+
+def led_by(leader: int) -> list[int]:
+    """The replicas of a partition with this leader."""
+    return [*IDS[leader - 1:], *IDS[:leader - 1]]
+
+
+@contextmanager
+def started(server: str, ottla: Path, settings: Sequence[str] = ()) -> Iterator[BenchCluster]:
+    with tempfile.TemporaryDirectory(prefix="ottla-bench-") as home, closing(BenchCluster(server, ottla, Path(home), settings)) as cluster:
+        cluster.create()
+        yield cluster
+    os.sync()

@@ -1,0 +1,52 @@
+"""The counters that Linux keeps of processes, a disk and the loopback interface."""
+
+from __future__ import annotations
+
+import os
+import re
+import time
+from collections.abc import Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from ..timing import cpu_of
+
+SECTOR_BYTES = 512
+
+
+class Counters(NamedTuple):
+    """The disk and the packets are those of the whole machine. A file system without a block device has NaN."""
+
+    seconds: float
+    cpu_seconds: float
+    # The voluntary context switches of the threads that exist.
+    wake_ups: float
+    packets: float
+    disk_bytes_read: float
+    disk_writes: float
+    disk_bytes_written: float
+    disk_flushes: float
+
+    def since(self, earlier: Counters) -> Counters:
+        return Counters(*(now - then for now, then in zip(self, earlier)))
+
+
+def read(pids: Sequence[int], directory: Path) -> Counters:
+    device = directory.stat().st_dev
+    stat = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
+    disk = [float(it) for it in stat.read_text().split()] if stat.exists() else [float("nan")] * 17
+    packets = int(Path("/sys/class/net/lo/statistics/tx_packets").read_text())
+    wake_ups = sum(_field(thread, "voluntary_ctxt_switches") for pid in pids for thread in Path(f"/proc/{pid}/task").iterdir())
+    return Counters(time.monotonic(), sum(map(cpu_of, pids)), wake_ups, packets, disk[2] * SECTOR_BYTES, disk[4], disk[6] * SECTOR_BYTES, disk[15])
+
+
+def resident_megabytes(pids: Sequence[int]) -> float:
+    return sum(_field(Path(f"/proc/{pid}"), "VmRSS") for pid in pids) * 1024 / 1e6
+
+
+def _field(thread: Path, name: str) -> int:
+    """A number in the status of a thread; 0 if the thread has ended."""
+    try:
+        return int(re.findall(rf"^{name}:\s*(\d+)", (thread / "status").read_text(), re.MULTILINE)[0])
+    except (FileNotFoundError, ProcessLookupError):
+        return 0
