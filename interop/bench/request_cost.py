@@ -35,6 +35,7 @@ TOPIC, REQUESTS = "t", 1000
 TOLERANCES = {"instructions": (0.03, 0.0), "allocations": (0.0, 0.5), "system_calls": (0.0, 0.5)}
 ALLOCATION = re.compile(r"^cfn=(?:malloc|calloc|realloc|posix_memalign)\ncalls=(\d+)", re.MULTILINE)
 SYSTEM_CALL = re.compile(r"^SYSCALL\[\d+,(\d+)\]\(\d+\) sys_(\w+)", re.MULTILINE)
+# The runtime wakes its poller with `write`.
 SCHEDULING = {"futex", "epoll_wait", "epoll_pwait", "sched_yield", "clock_gettime", "write"}
 Figures = dict[str, float]
 
