@@ -368,17 +368,21 @@ impl Partition {
     ) -> Result<bool, E> {
         let _appending = self.append_lock.lock();
         let old = self.log.load_full();
-        let install = Box::new(|log| self.log.store(Arc::new(log)));
+        let install = Box::new(|new: PartitionLog| {
+            // The leader and its epoch change under this lock.
+            let _progress = self.progress.lock();
+            if self.is_led() {
+                // A copy lacks an epoch without records. This fails only if the log is out of service.
+                new.log
+                    .assign_epoch(self.leader_epoch())
+                    .unwrap_or_default();
+            }
+            self.log.store(Arc::new(new));
+        });
         let is_changed = make(&old.log, install)?;
         if is_changed {
             // The setting may have changed while the new log was opened.
             self.log().set_tiered(old.log.is_tiered());
-            if self.is_led() {
-                // A copy lacks an epoch without records. This fails only if the log is out of service.
-                self.log()
-                    .assign_epoch(self.leader_epoch())
-                    .unwrap_or_default();
-            }
             // This fails only if the old log is out of service already.
             drop(old.log.abandon());
             self.synced(self.log().durable_end_offset(), out);
