@@ -134,9 +134,9 @@ pub(super) fn new_log_start(
     catalogue: &SharedCatalogue,
 ) -> Result<Option<Offset>, String> {
     let (name, start) = (view.partition.name(), view.log_start);
-    let lacks_epochs = start < view.local_start && view.partition.log().epoch_at(start).is_none();
+    let lost_epochs = view.lost_epochs();
     let spans = all_spans(view);
-    let first = if lacks_epochs {
+    let first = if lost_epochs.is_some() {
         first_listed(view)
     } else {
         spans.first().map(|it| it.offsets.start)
@@ -158,12 +158,8 @@ pub(super) fn new_log_start(
         );
         return Ok(Some(first));
     }
-    if lacks_epochs {
-        return Err(format!(
-            "this replica has lost its leader epochs before offset {}, and cannot read remote segments. Move the \
-             leadership to another replica",
-            view.local_start
-        ));
+    if let Some(problem) = lost_epochs {
+        return Err(problem);
     }
     let config = view.partition.config();
     let (ms, bytes) = (config.retention_ms, config.retention_bytes);

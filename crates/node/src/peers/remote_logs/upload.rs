@@ -52,6 +52,10 @@ pub(super) enum Next<'a> {
 
 /// Chooses the segment with the first offset that is not uploaded. `is_urgent` overrides the topic's copy lag.
 pub(super) fn next_segment<'a>(turn: &Turn<'_>, view: &View<'a>, is_urgent: bool) -> Next<'a> {
+    // New followers take their epochs from an upload, and would inherit the loss.
+    if let Some(problem) = view.lost_epochs() {
+        return Next::Blocked(problem);
+    }
     let position = view.uploaded_end;
     let mut later = view
         .segments

@@ -160,5 +160,12 @@ fn a_leader_without_its_epochs_skips_only_offsets_that_the_catalogue_lacks() {
         script.start_and_wait(1);
         script.run_for(A_WHILE);
         assert_eq!(script.starts(1, T), Some((start, 8)));
+
+        // An upload without the earlier epochs would pass the loss on to new followers.
+        script.write(T, 2);
+        script.run_for(A_WHILE);
+        assert_eq!(script.uploaded(T).contains(&8), start == 8);
+        script.delete_records(T, 8);
+        script.until("uploads continue", |it| it.uploaded(T).contains(&8));
     }
 }
