@@ -34,7 +34,7 @@ use std::{
 };
 
 use ottla_config::{BrokerConfig, TieringConfig};
-use ottla_links::{LinkEvent, LinkId, LinkOrder, Links, OutgoingRequest};
+use ottla_links::{Address, LinkEvent, LinkId, LinkOrder, Links, OutgoingRequest};
 use ottla_metadata::Image;
 use ottla_tiering::{METADATA_TOPIC, StoreReply, StoreRequest};
 use ottla_types::{BrokerId, Mono, Now, PartitionIndex, Saturate, Uuid};
@@ -87,6 +87,8 @@ enum Caller {
 #[derive(Debug)]
 struct Outbox {
     links: Links<Purpose, Sent>,
+    /// The address of the leader of each metadata partition at the last review.
+    leaders: BTreeMap<PartitionIndex, Address>,
     /// Time limit of a response (`request.timeout.ms`).
     limit: Duration,
     /// Whether a request was sent since the responses were last processed.
@@ -125,6 +127,24 @@ impl Turn<'_> {
     fn leader_of(&self, place: PartitionIndex) -> Option<BrokerId> {
         let topic = self.image.topics().by_name(METADATA_TOPIC)?;
         topic.partition(place)?.leader
+    }
+
+    /// Fails the requests to brokers that have lost a metadata partition. Those to a silent broker would otherwise hold
+    /// up uploads until their time limit, long after another broker has taken over.
+    fn leave_former_leaders(&mut self) {
+        let topic = self.image.topics().by_name(METADATA_TOPIC);
+        let places = topic.into_iter().flat_map(|it| it.partitions.indexes());
+        let address_at = |place| self.node.context().address_of(self.leader_of(place)?);
+        let leaders = places
+            .filter_map(|it| Some((it, address_at(it)?)))
+            .collect();
+        for (place, former) in std::mem::replace(&mut self.outbox.leaders, leaders) {
+            if self.outbox.leaders.get(&place) != Some(&former) {
+                for purpose in [Purpose::Fetch, Purpose::Produce, Purpose::Query] {
+                    self.outbox.links.close(purpose, &former);
+                }
+            }
+        }
     }
 
     /// The time between two passes over a replica. A limit of the upload delay shortens it.
@@ -215,6 +235,7 @@ impl RemoteLogManager {
         Self {
             outbox: Outbox {
                 links: Links::new(client_id, FIRST_LINK),
+                leaders: BTreeMap::new(),
                 limit: Duration::from_millis(config.network.request_timeout_ms.saturate()),
                 has_sent: false,
                 callers: BTreeMap::new(),
@@ -354,6 +375,7 @@ fn review(turn: &mut Turn<'_>, services: &mut Services, replicas: &mut Replicas,
     {
         turn.node.auto_create_topic(METADATA_TOPIC, None, turn.out);
     }
+    turn.leave_former_leaders();
     services.reader.follow_topic(turn);
     turn.node.remote().forget_unused(turn.now.mono, turn.image);
 }

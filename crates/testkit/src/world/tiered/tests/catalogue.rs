@@ -1,7 +1,7 @@
 //! Brokers that have not loaded the catalogue, and replicas that move.
 
 use ottla_storage::fs::FileSystem as _;
-use ottla_tiering::SegmentState;
+use ottla_tiering::{METADATA_TOPIC, SegmentState};
 
 use super::{
     A_WHILE, CATALOGUE_BROKER, FAILS, OK, Operation, SHORT_LOCAL_RETENTION, Script, T,
@@ -168,4 +168,22 @@ fn a_leader_without_its_epochs_skips_only_offsets_that_the_catalogue_lacks() {
         script.delete_records(T, 8);
         script.until("uploads continue", |it| it.uploaded(T).contains(&8));
     }
+}
+
+#[test]
+fn uploads_continue_as_soon_as_a_silent_leader_of_the_catalogue_is_replaced() {
+    let mut script = Script::new(&[("request.timeout.ms", "30000")]);
+    script.reassign(METADATA_TOPIC, &[CATALOGUE_BROKER, 1, 2]);
+    script.until("the catalogue is replicated", |it| {
+        it.isr(METADATA_TOPIC).len() == 3
+    });
+    script.create(T, &[1], &[]);
+    script.run_for(A_WHILE);
+    script.pause(CATALOGUE_BROKER, 20 * A_WHILE);
+    script.write(T, 3);
+    script.until("another broker leads", |it| {
+        it.leader(METADATA_TOPIC) != Some(CATALOGUE_BROKER)
+    });
+    script.run_for(A_WHILE);
+    assert_eq!(script.uploaded(T), [0]);
 }
