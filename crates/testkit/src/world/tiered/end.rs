@@ -101,10 +101,12 @@ impl World {
         let catalogue = &tiering.observer.catalogue;
         for (id, log) in catalogue.partitions() {
             let needed_from = self.needed_from(id);
+            let covered = Offset(tiering.observer.covered_end(id, needed_from.0));
             for (segment, state) in log.segments() {
-                // An unfinished upload stays until another one covers it, or the log start passes it.
+                // An unfinished upload stays until another one covers it, or the log start passes it. Uploads may be
+                // disabled, or a new leader may have these records in its active segment.
                 let may_stay = state == SegmentState::CopyFinished
-                    || state == SegmentState::CopyStarted && self.is_copy_disabled(&segment.topic);
+                    || state == SegmentState::CopyStarted && segment.end_offset >= covered;
                 if !may_stay || segment.end_offset < needed_from {
                     return Some(format!(
                         "a segment stays in the state {state:?}: {segment:?}"
