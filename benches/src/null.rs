@@ -1,6 +1,6 @@
 //! The null broker, which does only the minimum that a broker must do. Its CPU time is the baseline for real brokers.
 //!
-//! It writes each produced batch to a file with one `pwrite`. It has no checks, no checksums, no waits, no producer
+//! Each produced batch goes to a file with one `pwrite`. The broker has no checks, no checksums, no waits, no producer
 //! state and no configuration. It uses the same runtime as the broker, with several worker threads and one task per
 //! connection. A task handles all complete frames after each read, and sends their responses with one write. At its first
 //! Fetch request, a connection moves to a thread of its own.
