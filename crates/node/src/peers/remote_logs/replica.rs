@@ -48,8 +48,7 @@ impl View<'_> {
     pub(super) fn lost_epochs(&self) -> Option<String> {
         let log = self.partition.log();
         let is_lost = self.log_start < self.local_start && log.epoch_at(self.log_start).is_none();
-        // The epochs are also cut when the log start rises.
-        (is_lost && log.log_start_offset() == self.log_start).then(|| {
+        is_lost.then(|| {
             format!(
                 "this replica has lost its leader epochs before offset {}, so it neither reads, uploads nor expires \
                  remote segments. Move the leadership to another replica. Without one, copy the records to a new topic \
