@@ -36,9 +36,6 @@ use self::{
 };
 use crate::clock::Clock;
 
-/// The connections of a node are spread over this many sets of counters, so that threads seldom share a lock.
-const SHARDS: usize = 8;
-
 /// A handle to the metrics of a node. Cheap to clone, and does not keep the node alive.
 #[derive(Clone, Debug, Default)]
 pub struct NodeMetrics(Arc<Shared>);
@@ -166,9 +163,4 @@ impl NodeMetrics {
             shared.store.collect(out, node.config().tiering());
         }
     }
-}
-
-/// The shard of the connection with this id.
-fn shard_of(connection: u64) -> usize {
-    ottla_types::Saturate::saturate(connection % SHARDS as u64)
 }

@@ -330,7 +330,7 @@ impl Service for NodeService {
 
     fn completed(&self, connection: &ConnectionContext<Client>, times: &RequestTimes) {
         let requests = self.dispatch.metrics.requests();
-        requests.record(connection.peer().id, connection.session.handled_at, times);
+        requests.record(connection.session.handled_at, times);
     }
 
     fn active(&self, connection: &mut ConnectionContext<Client>, activity: &Activity) {

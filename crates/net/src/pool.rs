@@ -4,11 +4,12 @@ use std::{
     collections::BTreeMap,
     sync::{
         Arc,
-        atomic::{AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicUsize, Ordering},
     },
     task::Waker,
 };
 
+use ottla_types::sharded::Sharded;
 use parking_lot::Mutex;
 
 use crate::workers::wake;
@@ -16,9 +17,10 @@ use crate::workers::wake;
 /// The receive buffers of a server's connections, and the bound on them.
 ///
 /// B1  buffers are never zeroed
-/// B2  at most 2 MiB of slabs and 8 MiB of larger buffers are kept while unused
+/// B2  at most 4 MiB of slabs and 8 MiB of larger buffers are kept while unused
 /// B3  above the bound, only one connection at a time gets large buffers, so that it can complete its frame
 ///     whatever the others hold
+/// B4  each thread keeps a spare slab, so that small requests take no lock that all threads share
 #[derive(Clone, Debug)]
 pub struct BufferPool {
     shared: Arc<Shared>,
@@ -30,6 +32,8 @@ impl BufferPool {
         Self {
             shared: Arc::new(Shared {
                 bound,
+                spares: Sharded::default(),
+                may_have_waiters: AtomicBool::new(false),
                 free: Mutex::default(),
                 lent: AtomicUsize::new(0),
                 lent_bytes: AtomicUsize::new(0),
@@ -40,17 +44,36 @@ impl BufferPool {
     /// Buffers that connections hold at this moment.
     #[must_use]
     pub fn lent(&self) -> usize {
-        self.shared.lent.load(Ordering::Relaxed)
+        self.shared
+            .lent
+            .load(Ordering::Relaxed)
+            .saturating_sub(self.spare_count())
     }
 
     /// Bytes of the buffers that connections hold at this moment.
     #[must_use]
     pub fn lent_bytes(&self) -> usize {
+        self.bytes_with_spares()
+            .saturating_sub(self.spare_count() * SLAB)
+    }
+
+    fn bytes_with_spares(&self) -> usize {
         self.shared.lent_bytes.load(Ordering::Relaxed)
+    }
+
+    fn spare_count(&self) -> usize {
+        self.shared
+            .spares
+            .iter()
+            .filter(|it| it.lock().is_some())
+            .count()
     }
 
     /// An empty slab.
     pub(crate) fn take_slab(&self) -> Vec<u8> {
+        if let Some(spare) = self.shared.spares.of_thread().lock().take() {
+            return spare;
+        }
         let kept = self.shared.free.lock().slabs.pop();
         self.lend(kept.unwrap_or_else(|| Vec::with_capacity(SLAB)))
     }
@@ -73,6 +96,8 @@ impl BufferPool {
             return Some(self.take_slab());
         }
         let mut free = self.shared.free.lock();
+        // Set before the spares are counted, so that a slab that is returned later wakes this connection.
+        self.shared.may_have_waiters.store(true, Ordering::Relaxed);
         if !self.affords(capacity) && *free.overdrawn.get_or_insert(id) != id {
             free.waiting.insert(id, waker.clone());
             return None;
@@ -99,9 +124,17 @@ impl BufferPool {
     }
 
     /// Gives a buffer back.
-    pub(crate) fn put(&self, buffer: Vec<u8>) {
+    pub(crate) fn put(&self, mut buffer: Vec<u8>) {
         let capacity = buffer.capacity();
         if capacity == 0 {
+            return;
+        }
+        buffer.clear();
+        if capacity == SLAB
+            && let spare @ None = &mut *self.shared.spares.of_thread().lock()
+            && !self.shared.may_have_waiters.load(Ordering::Relaxed)
+        {
+            *spare = Some(buffer);
             return;
         }
         self.shared.lent.fetch_sub(1, Ordering::Relaxed);
@@ -111,10 +144,12 @@ impl BufferPool {
         let mut free = self.shared.free.lock();
         free.put(buffer);
         free.wake_all();
+        self.shared.may_have_waiters.store(false, Ordering::Relaxed);
     }
 
     fn affords(&self, capacity: usize) -> bool {
-        self.lent_bytes().saturating_add(capacity) <= self.shared.bound
+        let fits = |bytes: usize| bytes.saturating_add(capacity) <= self.shared.bound;
+        fits(self.bytes_with_spares()) || fits(self.lent_bytes())
     }
 
     fn lend(&self, buffer: Vec<u8>) -> Vec<u8> {
@@ -129,6 +164,10 @@ impl BufferPool {
 #[derive(Debug)]
 struct Shared {
     bound: usize,
+    /// Unused slabs (B4). They stay counted in `lent` and `lent_bytes`.
+    spares: Sharded<Mutex<Option<Vec<u8>>>>,
+    /// True while a connection waits. Changed only under the lock of `free`.
+    may_have_waiters: AtomicBool,
     free: Mutex<Free>,
     lent: AtomicUsize,
     lent_bytes: AtomicUsize,
@@ -162,9 +201,8 @@ impl Free {
         }
     }
 
-    fn put(&mut self, mut buffer: Vec<u8>) {
+    fn put(&mut self, buffer: Vec<u8>) {
         let capacity = buffer.capacity();
-        buffer.clear();
         if capacity == SLAB {
             if self.slabs.len() < SLABS_KEPT {
                 self.slabs.push(buffer);
@@ -180,7 +218,7 @@ impl Free {
 /// the processor's cache.
 pub(crate) const SLAB: usize = 64 * 1024;
 
-/// Unused slabs that are kept: 2 MiB, more than the workers of a runtime use at a time.
+/// Unused slabs that are kept in addition to the spares: 2 MiB.
 const SLABS_KEPT: usize = 32;
 
 /// Bytes of unused larger buffers that are kept.
@@ -215,6 +253,34 @@ mod tests {
         assert_eq!(pool.take_unused(200_000), None);
         let again = pool.take_unused(900_000).expect("unused");
         assert_eq!(again.capacity(), 1_000_000);
+    }
+
+    #[test]
+    fn a_spare_slab_is_empty_and_needs_no_shared_lock() {
+        let pool = BufferPool::new(usize::MAX);
+        let mut slab = pool.take_slab();
+        let _locked = pool.shared.free.lock();
+        slab.push(1);
+        pool.put(slab);
+        assert!(pool.take_slab().is_empty());
+    }
+
+    #[test]
+    fn a_returned_slab_frees_its_part_of_the_bound() {
+        let pool = BufferPool::new(6 * SLAB);
+        let slabs = [(); 5].map(|()| pool.take_slab());
+        assert!(
+            pool.try_take(2 * SLAB, 1, Waker::noop()).is_some(),
+            "the exemption"
+        );
+        for slab in slabs {
+            assert_eq!(pool.try_take(4 * SLAB, 2, Waker::noop()), None);
+            pool.put(slab);
+            assert!(pool.shared.free.lock().waiting.is_empty(), "not woken");
+        }
+        pool.put(pool.take_slab());
+        assert_eq!(pool.spare_count(), 1);
+        assert!(pool.try_take(4 * SLAB, 2, Waker::noop()).is_some());
     }
 
     #[test]

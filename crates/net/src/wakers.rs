@@ -10,7 +10,7 @@ use std::{
     task::Waker,
 };
 
-use ottla_types::{Mono, RequestToken};
+use ottla_types::{Mono, RequestToken, sharded::Sharded};
 use parking_lot::Mutex;
 
 use crate::workers::wake;
@@ -68,7 +68,7 @@ impl Wakers {
 
     /// Tells the connections of a group to answer what they have and end.
     pub(crate) fn stop(&self, group: Group) {
-        for shard in &self.registry.shards {
+        for shard in self.registry.shards.iter() {
             let mailboxes: Vec<_> = shard.lock().values().map(Arc::clone).collect();
             for mailbox in mailboxes.iter().filter(|mailbox| mailbox.group == group) {
                 mailbox.stop();
@@ -219,7 +219,7 @@ impl Mailbox {
 struct Registry {
     next_id: AtomicU64,
     next_group: AtomicU64,
-    shards: [Mutex<BTreeMap<u64, Arc<Mailbox>>>; SHARDS],
+    shards: Sharded<Mutex<BTreeMap<u64, Arc<Mailbox>>>>,
 }
 
 impl Default for Registry {
@@ -228,18 +228,17 @@ impl Default for Registry {
             // Token 0 belongs to no request.
             next_id: AtomicU64::new(1),
             next_group: AtomicU64::new(0),
-            shards: std::array::from_fn(|_| Mutex::default()),
+            shards: Sharded::default(),
         }
     }
 }
 
 impl Registry {
     fn shard(&self, id: u64) -> &Mutex<BTreeMap<u64, Arc<Mailbox>>> {
-        &self.shards[usize::from(id.to_le_bytes()[0]) % SHARDS]
+        self.shards.of_key(id)
     }
 }
 
-const SHARDS: usize = 16;
 const SEQUENCE_BITS: u32 = 20;
 const SEQUENCE_MASK: u64 = (1 << SEQUENCE_BITS) - 1;
 

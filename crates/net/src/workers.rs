@@ -34,6 +34,7 @@ use std::{
     time::Duration,
 };
 
+use ottla_types::sharded::{Permit, Permits};
 use parking_lot::Mutex;
 use tokio::runtime::{Handle, Id, RuntimeFlavor};
 
@@ -76,10 +77,10 @@ pub(crate) struct Workers {
 
 /// The calls under way.
 struct Calls {
-    /// Number of calls that keep their workers.
-    kept: AtomicUsize,
-    /// Number of calls whose workers were replaced.
-    replaced: AtomicUsize,
+    /// The calls that keep their workers.
+    kept: Permits,
+    /// The calls whose workers were replaced.
+    replaced: Permits,
     /// Maximum of `kept`. Only the watcher changes it.
     may_keep: AtomicUsize,
     /// Number of the round. Only the watcher changes it.
@@ -94,12 +95,13 @@ struct Calls {
 static RUNTIMES: Mutex<Vec<(Id, Weak<Calls>)>> = Mutex::new(Vec::new());
 
 /// A call under way.
-struct Call<'a>(&'a AtomicUsize);
+struct Call<'a> {
+    _permit: Permit<'a>,
+}
 
 impl Drop for Call<'_> {
     fn drop(&mut self) {
         Callers::end();
-        self.0.fetch_sub(1, SeqCst);
     }
 }
 
@@ -202,8 +204,8 @@ fn most_kept(runtime: &Handle) -> usize {
 impl Calls {
     fn new(may_keep: usize) -> Self {
         Self {
-            kept: AtomicUsize::new(0),
-            replaced: AtomicUsize::new(0),
+            kept: Permits::default(),
+            replaced: Permits::default(),
             may_keep: AtomicUsize::new(may_keep),
             round: AtomicUsize::new(0),
             is_asleep: AtomicBool::new(false),
@@ -215,18 +217,13 @@ impl Calls {
     /// Begins a call. Also returns whether it keeps its worker.
     fn begin(&self) -> (Call<'_>, bool) {
         self.callers.begin(self.round.load(SeqCst));
-        let keeps = self.kept.fetch_add(1, SeqCst) < self.may_keep.load(SeqCst);
-        let count = if keeps {
-            &self.kept
-        } else {
-            self.replaced.fetch_add(1, SeqCst);
-            self.kept.fetch_sub(1, SeqCst);
-            &self.replaced
-        };
+        let kept = self.kept.try_acquire(self.may_keep.load(SeqCst));
+        let keeps = kept.is_some();
+        let permit = kept.unwrap_or_else(|| self.replaced.acquire());
         if self.is_asleep.load(SeqCst) && self.is_asleep.swap(false, SeqCst) {
             self.wake_watcher();
         }
-        (Call(count), keeps)
+        (Call { _permit: permit }, keeps)
     }
 
     fn wake_watcher(&self) {
@@ -248,11 +245,11 @@ impl Calls {
 
     /// Whether calls keep at least `workers` workers.
     fn keep_all(&self, workers: usize) -> bool {
-        self.kept.load(SeqCst) >= workers
+        self.kept.held() >= workers
     }
 
     fn is_idle(&self) -> bool {
-        self.kept.load(SeqCst) + self.replaced.load(SeqCst) == 0
+        self.kept.held() + self.replaced.held() == 0
     }
 
     /// Whether the watcher may sleep, since there are no calls. If so, the next call wakes it.

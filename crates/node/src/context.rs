@@ -94,6 +94,11 @@ impl NodeContext {
         self.config.load_full()
     }
 
+    /// A value of the effective configuration. Unlike [`Self::config`], this changes no shared reference count.
+    pub(crate) fn setting<T>(&self, read: impl FnOnce(&BrokerConfig) -> T) -> T {
+        read(&self.config.load())
+    }
+
     pub(crate) fn set_config(&self, config: BrokerConfig) {
         self.config.store(Arc::new(config));
     }

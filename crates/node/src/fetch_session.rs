@@ -12,7 +12,10 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use ottla_types::{ErrorCode, Mono, Uuid};
+use ottla_types::{
+    ErrorCode, Mono, Saturate, Uuid,
+    sharded::{Sharded, key_shard},
+};
 use parking_lot::{Mutex, MutexGuard};
 
 use crate::{admission::TopicKey, support::Counter};
@@ -290,7 +293,8 @@ struct CachedSession {
 /// All sessions of a node.
 #[derive(Debug)]
 pub(crate) struct FetchSessions {
-    cached: Mutex<BTreeMap<i32, CachedSession>>,
+    /// The sessions by id. Only the creation of a session locks several shards: all, in order.
+    cached: Sharded<Mutex<BTreeMap<i32, CachedSession>>>,
     /// Maximum number of sessions (`max.incremental.fetch.session.cache.slots`).
     pub(crate) slots: usize,
     pub(crate) evictions: Counter,
@@ -301,7 +305,7 @@ impl FetchSessions {
     #[must_use]
     pub(crate) fn new(slots: usize) -> Self {
         Self {
-            cached: Mutex::new(BTreeMap::new()),
+            cached: Sharded::default(),
             slots,
             evictions: Counter::default(),
         }
@@ -309,7 +313,7 @@ impl FetchSessions {
 
     /// Finds or creates the session of a request, and returns the partitions to read.
     ///
-    /// `new_id` is a random positive number, used as the id of a new session. If it is in use, the next free
+    /// `new_id` returns a random positive number, used as the id of a new session. If it is in use, the next free
     /// id is taken.
     ///
     /// # Errors
@@ -319,12 +323,13 @@ impl FetchSessions {
         &self,
         now: Mono,
         request: &SessionRequest<'_>,
-        new_id: i32,
+        new_id: impl FnOnce() -> i32,
     ) -> Result<FetchPlan, ErrorCode> {
+        let shard = self.cached.of_key(request.session_id.saturate());
         match request.session_epoch {
             FINAL_EPOCH | INITIAL_EPOCH => {
                 if request.session_id != 0 {
-                    self.cached.lock().remove(&request.session_id);
+                    shard.lock().remove(&request.session_id);
                 }
                 let partitions = request.partitions.to_vec();
                 if request.session_epoch == FINAL_EPOCH {
@@ -334,35 +339,43 @@ impl FetchSessions {
                     });
                 }
                 let kind = self
-                    .create(&mut self.cached.lock(), now, request, new_id)
+                    .create(now, request, new_id())
                     .map_or(PlanKind::Sessionless, PlanKind::New);
                 Ok(FetchPlan { partitions, kind })
             }
-            _ => continue_session(self.cached.lock(), now, request),
+            _ => continue_session(shard.lock(), now, request),
         }
     }
 
     /// Number of sessions and of partitions in them.
     pub(crate) fn usage(&self) -> (usize, usize) {
-        let cached = self.cached.lock();
-        (cached.len(), cached.values().map(|entry| entry.size).sum())
+        let (mut sessions, mut partitions) = (0, 0);
+        for shard in self.cached.iter() {
+            for entry in shard.lock().values() {
+                sessions += 1;
+                partitions += entry.size;
+            }
+        }
+        (sessions, partitions)
     }
 
     fn create(
         &self,
-        cached: &mut BTreeMap<i32, CachedSession>,
         now: Mono,
         request: &SessionRequest<'_>,
         new_id: i32,
     ) -> Option<Arc<Mutex<Session>>> {
         let size = request.partitions.len();
-        if cached.len() >= self.slots {
+        let shard_of = |id: i32| key_shard(id.saturate());
+        let mut shards: Vec<_> = self.cached.iter().map(Mutex::lock).collect();
+        if shards.iter().map(|it| it.len()).sum::<usize>() >= self.slots {
+            let cached = shards.iter().flat_map(|it| it.iter());
             let victim = evictable(cached, now, request.privileged, size)?;
-            cached.remove(&victim);
+            shards[shard_of(victim)].remove(&victim);
             self.evictions.add(1);
         }
         let mut id = new_id.max(1);
-        while cached.contains_key(&id) {
+        while shards[shard_of(id)].contains_key(&id) {
             id = id.checked_add(1).unwrap_or(1);
         }
         let session = Arc::new(Mutex::new(Session::new(
@@ -377,7 +390,7 @@ impl FetchSessions {
             last_used: now,
             size,
         };
-        cached.insert(id, entry);
+        shards[shard_of(id)].insert(id, entry);
         Some(session)
     }
 }
@@ -433,19 +446,18 @@ fn continue_session(
 /// smallest one of a consumer if there is any, else of a follower. `None` if that one takes precedence over
 /// the new session. A young session gives way only if it is a consumer's and the new one a follower's, so that
 /// clients do not evict each other in turn.
-fn evictable(
-    cached: &BTreeMap<i32, CachedSession>,
+fn evictable<'c>(
+    cached: impl Iterator<Item = (&'c i32, &'c CachedSession)> + Clone,
     now: Mono,
     privileged: bool,
     size: usize,
 ) -> Option<i32> {
-    let (oldest, entry) = cached.iter().min_by_key(|(_, entry)| entry.last_used)?;
+    let (oldest, entry) = cached.clone().min_by_key(|(_, entry)| entry.last_used)?;
     if now.since(entry.last_used) > EVICT_IDLE {
         return Some(*oldest);
     }
     let is_old = |entry: &CachedSession| entry.last_used.since(entry.created) > EVICT_IDLE;
     let (id, weakest) = cached
-        .iter()
         .filter(|(_, entry)| is_old(entry) || privileged && !entry.privileged)
         .min_by_key(|(_, entry)| (entry.privileged, entry.size))?;
     let better = (privileged && !weakest.privileged)
@@ -494,11 +506,13 @@ mod tests {
     fn an_incremental_answer_holds_only_what_changed() {
         let sessions = FetchSessions::new(2);
         let asked = [partition(0), partition(1)];
-        let plan = sessions.plan(Mono(0), &request(0, 0, &asked), 7).unwrap();
+        let plan = sessions
+            .plan(Mono(0), &request(0, 0, &asked), || 7)
+            .unwrap();
         assert_eq!(plan.session_id(), 7);
         assert_eq!(plan.select(&[quiet(1), quiet(1)]), [true, true]);
 
-        let plan = sessions.plan(Mono(0), &request(7, 1, &[]), 8).unwrap();
+        let plan = sessions.plan(Mono(0), &request(7, 1, &[]), || 8).unwrap();
         assert!(matches!(plan.kind, PlanKind::Incremental(_)));
         assert_eq!(plan.select(&[quiet(1), quiet(2)]), [false, true]);
     }
@@ -520,7 +534,7 @@ mod tests {
             (at(5, 1), true),
         ];
         for (epoch, (asked, is_sent)) in (0..).zip(steps) {
-            let plan = sessions.plan(Mono(0), &request(7, epoch, &[asked]), 7);
+            let plan = sessions.plan(Mono(0), &request(7, epoch, &[asked]), || 7);
             assert_eq!(plan.unwrap().select(&[quiet(5)]), [is_sent], "{epoch}");
         }
     }
@@ -529,14 +543,16 @@ mod tests {
     fn a_partition_with_records_is_read_last_the_next_time() {
         let sessions = FetchSessions::new(2);
         let asked = [partition(0), partition(1)];
-        let plan = sessions.plan(Mono(0), &request(0, 0, &asked), 7).unwrap();
+        let plan = sessions
+            .plan(Mono(0), &request(0, 0, &asked), || 7)
+            .unwrap();
         let full = PartitionAnswer {
             must_send: true,
             has_records: true,
             ..quiet(1)
         };
         assert_eq!(plan.select(&[full, quiet(1)]), [true, true]);
-        let plan = sessions.plan(Mono(0), &request(7, 1, &[]), 8).unwrap();
+        let plan = sessions.plan(Mono(0), &request(7, 1, &[]), || 8).unwrap();
         let order: Vec<_> = plan
             .partitions
             .iter()
@@ -549,12 +565,15 @@ mod tests {
     fn wrong_ids_and_epochs_are_refused() {
         let sessions = FetchSessions::new(2);
         let asked = [partition(0)];
-        let error = |request: &SessionRequest<'_>| sessions.plan(Mono(0), request, 9).unwrap_err();
+        let error =
+            |request: &SessionRequest<'_>| sessions.plan(Mono(0), request, || 9).unwrap_err();
         assert_eq!(
             error(&request(5, 1, &asked)),
             ErrorCode::FETCH_SESSION_ID_NOT_FOUND
         );
-        let plan = sessions.plan(Mono(0), &request(0, 0, &asked), 7).unwrap();
+        let plan = sessions
+            .plan(Mono(0), &request(0, 0, &asked), || 7)
+            .unwrap();
         assert_eq!(
             error(&request(7, 2, &asked)),
             ErrorCode::INVALID_FETCH_SESSION_EPOCH
@@ -574,7 +593,7 @@ mod tests {
             privileged,
             ..request(0, 0, &asked)
         };
-        sessions.plan(now, &request, id).unwrap().session_id() == id
+        sessions.plan(now, &request, || id).unwrap().session_id() == id
     }
 
     #[test]
@@ -583,7 +602,7 @@ mod tests {
         assert!(open(&sessions, Mono(0), 7, 2, false));
         assert!(!open(&sessions, Mono(0), 8, 3, false), "too young");
         let later = Mono(1) + EVICT_IDLE;
-        sessions.plan(later, &request(7, 1, &[]), 8).unwrap();
+        sessions.plan(later, &request(7, 1, &[]), || 8).unwrap();
         assert!(!open(&sessions, later, 8, 1, false), "smaller");
         assert!(open(&sessions, later, 8, 3, false));
         assert!(open(&sessions, later, 9, 2, true), "a follower");
@@ -601,7 +620,7 @@ mod tests {
             let sessions = FetchSessions::new(5);
             assert!(open(&sessions, Mono(0), 7, 2, true));
             sessions
-                .plan(Mono(0), &request(7, epoch, &[partition(0)]), 8)
+                .plan(Mono(0), &request(7, epoch, &[partition(0)]), || 8)
                 .unwrap();
             assert_eq!(sessions.usage(), left);
         }

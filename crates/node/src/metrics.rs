@@ -209,7 +209,7 @@ impl Node {
             Some(TopicMetrics {
                 name: Arc::clone(first.topic_shared()),
                 id: first.topic_id(),
-                traffic: first.counters().get(),
+                traffic: first.topic_traffic(),
                 replicas: replicas.collect(),
                 fetchers_per_leader: config.replication.fetchers,
             })

@@ -5,10 +5,10 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use ottla_metrics::catalog::{connections, requests};
 use ottla_net::{Activity, Peer};
 use ottla_protocol::{ApiKey, messages::ApiVersionsRequest, parse_request};
-use ottla_types::{Mono, Saturate};
+use ottla_types::{Mono, Saturate, sharded::Sharded};
 use parking_lot::{Mutex, RwLock};
 
-use super::{Collector, SHARDS, Subject, shard_of};
+use super::{Collector, Subject};
 
 /// Clients choose the names of their software, so a listener keeps only this many different ones.
 const MAX_SOFTWARE: usize = 256;
@@ -25,7 +25,7 @@ pub(crate) struct Listeners(RwLock<BTreeMap<Arc<str>, Arc<ListenerMetrics>>>);
 #[derive(Debug, Default)]
 pub(crate) struct ListenerMetrics {
     lifecycle: Mutex<Lifecycle>,
-    shards: [Shard; SHARDS],
+    shards: Sharded<Mutex<Work>>,
 }
 
 /// The counters that change a few times in the life of a connection.
@@ -41,11 +41,6 @@ struct Lifecycle {
     /// The open connections that have named their software.
     software: BTreeMap<Software, u64>,
 }
-
-/// On its own cache lines, since each has other writers.
-#[derive(Debug, Default)]
-#[repr(align(128))]
-struct Shard(Mutex<Work>);
 
 /// The sums of the [`Activity`] of connections.
 #[derive(Clone, Copy, Debug, Default)]
@@ -95,7 +90,7 @@ impl Listeners {
         listener.lifecycle.lock().opened += 1;
         ConnectionMetrics {
             listener,
-            shard: shard_of(peer.id),
+            id: peer.id,
             login_began: Some(now),
             software: None,
             waiting: (0, 0),
@@ -106,7 +101,7 @@ impl Listeners {
         let listeners = self.0.read().clone();
         let mut total = Work::default();
         for (name, listener) in &listeners {
-            let shards = listener.shards.iter().map(|shard| *shard.0.lock());
+            let shards = listener.shards.iter().map(|shard| *shard.lock());
             let work = shards.fold(Work::default(), Work::plus);
             let lifecycle = listener.lifecycle.lock().clone();
             collect_listener(out, name, &lifecycle, &work);
@@ -201,7 +196,7 @@ impl ListenerMetrics {
 #[derive(Debug)]
 pub(crate) struct ConnectionMetrics {
     listener: Arc<ListenerMetrics>,
-    shard: usize,
+    id: u64,
     /// Until the first login has succeeded.
     login_began: Option<Mono>,
     software: Option<Software>,
@@ -213,7 +208,7 @@ impl ConnectionMetrics {
     pub(crate) fn record(&mut self, activity: &Activity) {
         let waiting = (activity.waiting_requests, activity.waiting_responses);
         let before = std::mem::replace(&mut self.waiting, waiting);
-        let mut work = self.listener.shards[self.shard].0.lock();
+        let mut work = self.listener.shards.of_key(self.id).lock();
         *work = work.plus(Work {
             wake_ups: 1,
             waited_micros: activity.waited.as_micros().saturate(),
@@ -270,7 +265,7 @@ impl ConnectionMetrics {
 
 impl Drop for ConnectionMetrics {
     fn drop(&mut self) {
-        let mut work = self.listener.shards[self.shard].0.lock();
+        let mut work = self.listener.shards.of_key(self.id).lock();
         work.waiting_requests -= self.waiting.0;
         work.waiting_responses -= self.waiting.1;
         drop(work);

@@ -12,7 +12,7 @@ use std::{
 };
 
 use ottla_metrics::{
-    Histogram, SlidingWindow,
+    Distribution, Histogram, SlidingWindow,
     catalog::{disks, logs},
 };
 use ottla_quorum::METADATA_DIRECTORY;
@@ -20,6 +20,7 @@ use ottla_storage::{
     fs::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles},
     journal::JOURNAL,
 };
+use ottla_types::{Mono, sharded::Sharded};
 use parking_lot::Mutex;
 
 use super::{Collector, NodeMetrics};
@@ -97,14 +98,24 @@ impl FileKind {
     }
 }
 
+type Times = Sharded<Mutex<SlidingWindow>>;
+
+fn distribution(times: &Times, now: Mono) -> Distribution {
+    let mut all = Distribution::default();
+    for shard in times.iter() {
+        all.merge(&shard.lock().distribution(now));
+    }
+    all
+}
+
 /// The measurements of all files of a node.
 #[derive(Debug, Default)]
 pub(super) struct FileMetrics {
     operations: [[Histogram; FILE_KINDS.len()]; OPERATIONS.len()],
     segment_syncs: AtomicU64,
-    sync_times: Mutex<SlidingWindow>,
-    write_times: Mutex<SlidingWindow>,
-    read_times: Mutex<SlidingWindow>,
+    sync_times: Times,
+    write_times: Times,
+    read_times: Times,
 }
 
 impl FileMetrics {
@@ -120,7 +131,7 @@ impl FileMetrics {
             }
         }
         let [syncs, writes, reads] = [&self.sync_times, &self.write_times, &self.read_times]
-            .map(|it| it.lock().distribution(out.now));
+            .map(|it| distribution(it, out.now));
         out.scrape
             .series(&logs::FLUSH_TIME)
             .add_quantiles(&[], &syncs);
@@ -148,11 +159,11 @@ impl Stopwatch {
         outcome
     }
 
-    fn time_into<T>(&self, window: &Mutex<SlidingWindow>, call: impl FnOnce() -> T) -> T {
+    fn time_into<T>(&self, window: &Times, call: impl FnOnce() -> T) -> T {
         let began = self.clock.mono();
         let outcome = call();
         let now = self.clock.mono();
-        window.lock().record(now, now.since(began), 1);
+        window.of_thread().lock().record(now, now.since(began), 1);
         outcome
     }
 }
@@ -289,12 +300,7 @@ impl TimedFile {
     }
 
     /// Times some of the calls for a segment.
-    fn sample<T>(
-        &self,
-        calls: &AtomicU8,
-        window: &Mutex<SlidingWindow>,
-        call: impl FnOnce() -> T,
-    ) -> T {
+    fn sample<T>(&self, calls: &AtomicU8, window: &Times, call: impl FnOnce() -> T) -> T {
         // Not an atomic increment: a lost update only shifts the sample.
         let number = calls.load(Relaxed);
         calls.store(number.wrapping_add(1), Relaxed);

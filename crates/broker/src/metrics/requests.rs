@@ -9,10 +9,10 @@ use ottla_metrics::{Distribution, Metric, SlidingWindow, catalog::requests};
 use ottla_net::RequestTimes;
 use ottla_node::Session;
 use ottla_protocol::ApiKey;
-use ottla_types::Mono;
+use ottla_types::{Mono, sharded::Sharded};
 use parking_lot::Mutex;
 
-use super::{Collector, SHARDS, Subject, shard_of};
+use super::{Collector, Subject};
 
 /// The quantiles and the count of each stage.
 static STAGES: [(&Metric, &Metric); 6] = [
@@ -62,9 +62,7 @@ struct Row {
     stages: [SlidingWindow; STAGES.len()],
 }
 
-/// On its own cache lines, since each has other writers.
 #[derive(Debug, Default)]
-#[repr(align(128))]
 struct Shard {
     /// The rows of Produce and Fetch. The rows of all other APIs are in the first shard, to save memory.
     rows: Mutex<BTreeMap<Kind, Box<Row>>>,
@@ -73,7 +71,7 @@ struct Shard {
 
 #[derive(Debug, Default)]
 pub(crate) struct RequestMetrics {
-    shards: [Shard; SHARDS],
+    shards: Sharded<Shard>,
 }
 
 /// The sum of all rows with the same value of the label `request`.
@@ -84,7 +82,7 @@ struct Total {
 }
 
 impl RequestMetrics {
-    pub(crate) fn record(&self, connection: u64, now: Mono, times: &RequestTimes) {
+    pub(crate) fn record(&self, now: Mono, times: &RequestTimes) {
         let [0, key, is_internal, version] = times.class.to_be_bytes() else {
             return;
         };
@@ -97,8 +95,8 @@ impl RequestMetrics {
             _ => return,
         };
         let shard = match api {
-            ApiKey::PRODUCE | ApiKey::FETCH => shard_of(connection),
-            _ => 0,
+            ApiKey::PRODUCE | ApiKey::FETCH => self.shards.of_thread(),
+            _ => self.shards.of_key(0),
         };
         let total = times.queue + times.local + times.remote + times.response_queue + times.send;
         let stages = [
@@ -109,7 +107,7 @@ impl RequestMetrics {
             times.send,
             total,
         ];
-        let mut rows = self.shards[shard].rows.lock();
+        let mut rows = shard.rows.lock();
         let row = rows.entry((api, is_internal != 0)).or_default();
         if row.by_version.len() <= version {
             row.by_version.resize(version + 1, 0);
@@ -133,7 +131,7 @@ impl RequestMetrics {
             ApiKey::ELECT_LEADERS => 6,
             _ => 7,
         };
-        self.shards[shard_of(facts.id)].parked[purgatory].fetch_add(change, Relaxed);
+        self.shards.of_key(facts.id).parked[purgatory].fetch_add(change, Relaxed);
     }
 
     pub(super) fn collect(&self, out: &mut Collector<'_>) {
@@ -162,7 +160,7 @@ impl RequestMetrics {
 
     fn totals(&self, now: Mono) -> BTreeMap<&'static str, Total> {
         let mut totals = BTreeMap::<_, Total>::new();
-        for shard in &self.shards {
+        for shard in self.shards.iter() {
             let kinds: Vec<Kind> = shard.rows.lock().keys().copied().collect();
             for kind in kinds {
                 // The lock is held only for copying one row.

@@ -118,7 +118,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: FetchRequest<'_>) -> Reply {
         partitions: &asked,
         forgotten: &forgotten,
     };
-    let new_id = call.node.random_positive();
+    let new_id = || call.node.random_positive();
     let plan = match call
         .node
         .fetch_sessions()

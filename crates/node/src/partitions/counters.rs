@@ -2,24 +2,24 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{Arc, atomic::AtomicUsize},
+    sync::{Arc, OnceLock, atomic::AtomicUsize},
 };
 
-use ottla_types::{BrokerId, TopicId};
+use ottla_types::{BrokerId, PartitionIndex, Saturate, TopicId};
 use parking_lot::Mutex;
 
 use crate::support::Counter;
 
 macro_rules! traffic {
     ($($(#[$doc:meta])+ $field:ident,)+) => {
-        /// The counters that the partitions of a topic share.
+        /// The counters that some partitions of a topic share.
         #[derive(Debug, Default)]
-        pub(crate) struct TopicCounters {
+        pub(crate) struct TrafficCounters {
             $(pub(crate) $field: Counter,)+
         }
 
-        impl TopicCounters {
-            pub(crate) fn get(&self) -> Traffic {
+        impl TrafficCounters {
+            fn get(&self) -> Traffic {
                 Traffic { $($field: self.$field.get(),)+ }
             }
         }
@@ -70,6 +70,28 @@ traffic! {
     bytes_out,
     /// The bytes of records sent to followers.
     replication_bytes_out,
+}
+
+/// A prime, since the partitions on one broker often have evenly spaced indexes.
+const TOPIC_SHARDS: usize = 13;
+
+/// The counters of a topic, in shards that are allocated on first use.
+#[derive(Debug, Default)]
+pub(crate) struct TopicCounters([OnceLock<Box<TrafficCounters>>; TOPIC_SHARDS]);
+
+impl TopicCounters {
+    pub(crate) fn of(&self, partition: PartitionIndex) -> &TrafficCounters {
+        let index: usize = partition.0.saturate();
+        self.0[index % TOPIC_SHARDS].get_or_init(Box::default)
+    }
+
+    pub(crate) fn get(&self) -> Traffic {
+        let mut total = Traffic::default();
+        for shard in self.0.iter().filter_map(OnceLock::get) {
+            total.add(&shard.get());
+        }
+        total
+    }
 }
 
 /// The effect of a proposal on an in-sync set.

@@ -54,14 +54,12 @@ use ottla_replication::Settings;
 use ottla_storage::{AppendError, Fault, Log, LogConfig, StorageError, journal::JOURNAL};
 use ottla_types::{
     BrokerId, ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, RequestToken, Saturate,
-    TopicId, TopicPartition, Uuid,
+    TopicId, TopicPartition, Uuid, sharded::Permit,
 };
 use parking_lot::Mutex;
 use tracing::{debug, warn};
 
-use self::{
-    directory_requests::DirectoryRequest, progress::Progress, role::Role, sync_turn::SyncTurn,
-};
+use self::{progress::Progress, role::Role, sync_turn::SyncTurn};
 use super::{counters::TopicCounters, fetch_wait::FetchWait, output::Output};
 use crate::support::with_causes;
 
@@ -112,7 +110,7 @@ pub struct CurrentLog(Guard<Arc<PartitionLog>>);
 
 impl CurrentLog {
     /// Counts a request that may have to wait for the disk.
-    fn begin_request(&self) -> Result<DirectoryRequest<'_>, ErrorCode> {
+    fn begin_request(&self) -> Result<Permit<'_>, ErrorCode> {
         self.0.requests.begin()
     }
 

@@ -125,7 +125,7 @@ impl Call<'_> {
     /// The maximum bytes of records in a fetch response: `fetch.max.bytes`, or the credit of an idle client if that is
     /// less.
     pub(crate) fn fetch_limit(&self) -> i32 {
-        let limit = self.node.config().topics.fetch_max_bytes;
+        let limit = self.node.context().setting(|it| it.topics.fetch_max_bytes);
         if !self.context.metering.is_open {
             return limit;
         }

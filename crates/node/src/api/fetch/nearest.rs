@@ -30,7 +30,7 @@ pub(super) fn rack_of(
 /// The unfenced brokers in `rack` that have this listener. Empty if this broker is one of them, since no
 /// replica is nearer then.
 pub(super) fn brokers_in(call: &Call<'_>, rack: &str) -> Vec<BrokerId> {
-    let image = call.node.image();
+    let image = call.node.context().image_cell().load();
     let is_reached =
         |broker: &&Broker| !broker.fenced && broker.listener(call.listener()).is_some();
     let brokers = image.cluster().brokers();

@@ -29,7 +29,10 @@ impl LeaderThrottle {
         if replica_id < 0 {
             return None;
         }
-        let rate = call.node.config().replication.leader_throttled_rate;
+        let rate = call
+            .node
+            .context()
+            .setting(|it| it.replication.leader_throttled_rate);
         (rate < i64::MAX).then(|| {
             let mut throttle = call.node.partitions().leader_throttle().lock();
             let until = throttle.exceeded_until(call.now.mono, rate.saturate());

@@ -80,7 +80,11 @@ impl<'v> VerifiedBatches<'v> {
             .replace(producer)
             .is_some_and(|it| it != producer);
         let adds = version >= ADDS_PARTITIONS;
-        if !adds && !node.config().transactions.partition_verification {
+        if !adds
+            && !node
+                .context()
+                .setting(|it| it.transactions.partition_verification)
+        {
             return Ok(Verification::Off);
         }
         let name = partition.name();

@@ -2,40 +2,27 @@
 //!
 //! While a disk hangs, each request that uses it occupies a thread.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
-
-use ottla_types::ErrorCode;
+use ottla_types::{
+    ErrorCode,
+    sharded::{Permit, Permits},
+};
 
 /// Number of requests that currently use one log directory.
 #[derive(Debug, Default)]
-pub(crate) struct DirectoryRequests(AtomicUsize);
+pub(crate) struct DirectoryRequests(Permits);
 
 /// Larger than the number of threads while no disk hangs.
 const MAX_REQUESTS: usize = 256;
-
-/// A request that uses a log directory until this value is dropped.
-#[derive(Debug)]
-pub(super) struct DirectoryRequest<'a>(&'a DirectoryRequests);
 
 impl DirectoryRequests {
     /// Counts a request until the returned value is dropped.
     ///
     /// # Errors
     /// `KAFKA_STORAGE_ERROR`, which clients retry, if too many requests use the directory.
-    pub(super) fn begin(&self) -> Result<DirectoryRequest<'_>, ErrorCode> {
-        let before = self.0.fetch_add(1, Ordering::Relaxed);
-        let inside = DirectoryRequest(self);
-        if before < MAX_REQUESTS {
-            Ok(inside)
-        } else {
-            Err(ErrorCode::KAFKA_STORAGE_ERROR)
-        }
-    }
-}
-
-impl Drop for DirectoryRequest<'_> {
-    fn drop(&mut self) {
-        self.0.0.fetch_sub(1, Ordering::Relaxed);
+    pub(super) fn begin(&self) -> Result<Permit<'_>, ErrorCode> {
+        self.0
+            .try_acquire(MAX_REQUESTS)
+            .ok_or(ErrorCode::KAFKA_STORAGE_ERROR)
     }
 }
 

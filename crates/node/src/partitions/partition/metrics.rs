@@ -5,7 +5,7 @@ use ottla_replication::IsrProposal;
 use ottla_types::{BrokerId, ErrorCode, Offset, PartitionIndex, Saturate, WallMs};
 
 use super::{Partition, role::Role};
-use crate::partitions::counters::{IsrChange, TopicCounters};
+use crate::partitions::counters::{IsrChange, Traffic, TrafficCounters};
 
 /// The state of a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,8 +56,13 @@ impl LeaderMetrics {
 }
 
 impl Partition {
-    pub(crate) fn counters(&self) -> &TopicCounters {
-        &self.identity.counters
+    pub(crate) fn counters(&self) -> &TrafficCounters {
+        self.identity.counters.of(self.index())
+    }
+
+    /// The totals of the whole topic.
+    pub(crate) fn topic_traffic(&self) -> Traffic {
+        self.identity.counters.get()
     }
 
     /// Counts a batch of a producer that was refused with `code`.

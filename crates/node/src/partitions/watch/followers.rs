@@ -9,7 +9,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use ottla_links::silence::{AwakeClock, PULSE, Quarantine, SilenceLimit};
-use ottla_types::{BrokerId, LeaderEpoch, Mono, Offset};
+use ottla_types::{BrokerId, LeaderEpoch, Mono, Offset, Saturate, sharded::Sharded};
 use parking_lot::Mutex;
 
 use super::Id;
@@ -39,7 +39,7 @@ const CONTROLLER_DELAY: Duration = Duration::from_millis(400);
 
 /// The fetches of followers since the last round.
 #[derive(Debug, Default)]
-pub(crate) struct Fetches(Mutex<BTreeMap<BrokerId, Activity>>);
+pub(crate) struct Fetches(Sharded<Mutex<BTreeMap<BrokerId, Activity>>>);
 
 #[derive(Debug, Default)]
 struct Activity {
@@ -60,9 +60,10 @@ impl Fetches {
     }
 
     fn count<T>(&self, follower: BrokerId, read: impl FnOnce() -> (T, bool)) -> T {
-        self.0.lock().entry(follower).or_default().reading += 1;
+        let shard = self.0.of_key(follower.0.saturate());
+        shard.lock().entry(follower).or_default().reading += 1;
         let (result, is_replica) = read();
-        let mut all = self.0.lock();
+        let mut all = shard.lock();
         let activity = all.entry(follower).or_default();
         activity.reading = activity.reading.saturating_sub(1);
         activity.has_fetched |= is_replica;
@@ -126,17 +127,19 @@ impl Follower {
 impl FollowerWatch {
     pub(super) fn begin_round(&mut self, clock: &AwakeClock, fetches: &Fetches) {
         self.previous = std::mem::take(&mut self.current);
-        fetches.0.lock().retain(|id, activity| {
-            let known = if std::mem::take(&mut activity.has_fetched) {
-                Some(self.followers.entry(*id).or_default())
-            } else {
-                self.followers.get_mut(id)
-            };
-            if let Some(follower) = known {
-                (follower.heard_at, follower.is_reading) = (clock.now(), activity.reading > 0);
-            }
-            activity.reading > 0
-        });
+        for shard in fetches.0.iter() {
+            shard.lock().retain(|id, activity| {
+                let known = if std::mem::take(&mut activity.has_fetched) {
+                    Some(self.followers.entry(*id).or_default())
+                } else {
+                    self.followers.get_mut(id)
+                };
+                if let Some(follower) = known {
+                    (follower.heard_at, follower.is_reading) = (clock.now(), activity.reading > 0);
+                }
+                activity.reading > 0
+            });
+        }
     }
 
     /// Whether no follower has fetched lately.
@@ -356,6 +359,6 @@ mod tests {
     fn a_sender_that_is_no_replica_leaves_no_trace() {
         let fetches = Fetches::default();
         fetches.count(BrokerId(77), || ((), false));
-        assert!(fetches.0.lock().is_empty());
+        assert!(fetches.0.iter().all(|it| it.lock().is_empty()));
     }
 }
