@@ -6,7 +6,7 @@ use std::{sync::Arc, time::Duration};
 use ottla_metadata::Image;
 use ottla_node::{LinkEvent, LinkId, LinkOrder, PeerClient, ReplicaFetchers};
 use ottla_protocol::{
-    ApiKey, Response, encode_response,
+    ApiKey, Records, Response, encode_response,
     messages::{
         ApiVersionsResponse, FetchRequest, FetchResponse, ProduceResponse,
         api_versions_response::ApiVersion,
@@ -319,17 +319,21 @@ impl Leader {
 
     /// Responds to the last Fetch request.
     fn answer(&mut self, node: &TestNode, partitions: &[(i32, ErrorCode)]) {
-        let image = node.node().image();
         let partitions = partitions.iter().map(|(index, error_code)| PartitionData {
             partition_index: *index,
             error_code: *error_code,
             ..PartitionData::default()
         });
+        self.answer_with(node, partitions.collect());
+    }
+
+    fn answer_with(&mut self, node: &TestNode, partitions: Vec<PartitionData<'_>>) {
+        let image = node.node().image();
         let response = FetchResponse {
             session_id: 7,
             responses: vec![FetchableTopicResponse {
                 topic_id: image.topics().id_of("orders").expect("a topic"),
-                partitions: partitions.collect(),
+                partitions,
                 ..FetchableTopicResponse::default()
             }],
             ..FetchResponse::default()
@@ -385,6 +389,31 @@ fn a_refused_partition_does_not_wait_for_new_records_of_the_others() {
     assert_eq!(leader.next_fetch(&node), None);
     node.advance(Duration::from_millis(20));
     assert_eq!(leader.next_fetch(&node), Some(vec![0, 1]));
+}
+
+#[test]
+fn a_slow_sync_is_reported_without_waiting_for_new_records_of_other_partitions() {
+    let (mut node, mut leader) = follower_of_two();
+    let records = batch(node.now().wall, &["a"], None);
+    let data = PartitionData {
+        partition_index: 1,
+        records: Some(Records::View(&records)),
+        ..PartitionData::default()
+    };
+    leader.answer_with(&node, vec![data]);
+    assert_eq!(leader.next_fetch(&node), None, "the sync may end soon");
+    node.advance(Duration::from_millis(100));
+    assert_eq!(leader.next_fetch(&node), Some(vec![]));
+    assert_eq!(leader.session, (7, 1, 5));
+
+    for partition in node.node().all_partitions() {
+        let end = partition.sync().unwrap();
+        node.node()
+            .synced(node.now(), &partition, end, &mut Vec::new());
+    }
+    leader.answer(&node, &[]);
+    assert_eq!(leader.next_fetch(&node), Some(vec![1]));
+    assert_eq!(leader.session, (7, 2, 500));
 }
 
 /// A fetch is interrupted for a refused partition, but not for one that cannot be fetched yet anyway.

@@ -33,6 +33,10 @@ use crate::{
 /// How long a fetcher waits for a partition whose log is being synced.
 const SYNC_WAIT: Duration = Duration::from_millis(100);
 
+/// The longest `max_wait_ms` of a request that lacks a partition because of its sync. Only the next request can report
+/// that sync to the leader, and producers wait until then.
+const MAX_WAIT_DURING_SYNC_MS: i32 = 5;
+
 /// Pause after the first error of a partition. It doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
 
@@ -285,11 +289,14 @@ impl Fetcher {
         self.checked_at = now;
         let mut positions = BTreeMap::new();
         let mut waiting = BTreeSet::new();
+        let mut awaits_sync = false;
         self.others_from = None;
         for id in std::mem::take(&mut self.to_include) {
             let Some(member) = self.members.get_mut(&id) else {
                 continue;
             };
+            // In this order, since the sync may end between the two calls.
+            awaits_sync |= member.partition.waits_for_sync();
             let next = member.partition.next_fetch();
             let is_ready = next.is_some();
             match next.filter(|_| member.not_before <= now) {
@@ -337,6 +344,8 @@ impl Fetcher {
         let (session_id, session_epoch) = (self.session_id, self.session_epoch);
         let max_wait_ms = if self.opens_session() {
             0
+        } else if awaits_sync {
+            settings.max_wait_ms.min(MAX_WAIT_DURING_SYNC_MS)
         } else {
             settings.max_wait_ms
         };
