@@ -71,6 +71,8 @@ pub(crate) struct DirectoryThreads {
     pub(crate) flushers: WorkerPool<Dispatch, Arc<Partition>>,
     pub(crate) loaders: WorkerPool<Dispatch, Arc<Partition>>,
     pub(crate) coordinators: WorkerPool<Dispatch, CoordinatorTask>,
+    /// Starts writeback of logs whose appends wait for no sync.
+    pub(crate) writeback: WorkerPool<Dispatch, CoordinatorTask>,
     pub(crate) housekeeper: WorkerPool<Dispatch, HousekeepingTask>,
     /// The periodic tasks whose last run failed.
     pub(crate) failing_tasks: Mutex<BTreeSet<PeriodicTask>>,
@@ -117,6 +119,7 @@ impl DiskThreads {
             threads.housekeeper.stop();
             threads.loaders.stop();
             threads.coordinators.stop();
+            threads.writeback.stop();
             threads.committer.stop();
             threads.journal_keeper.stop();
         }
@@ -163,6 +166,7 @@ impl DirectoryThreads {
             flushers: WorkerPool::new(name("flusher"), FLUSHERS, flush),
             loaders: WorkerPool::new(name("group-loader"), LOADERS, load_coordinator),
             coordinators: WorkerPool::new(name("coordinator"), COORDINATORS, run_coordinator_task),
+            writeback: WorkerPool::new(name("writeback"), 1, run_coordinator_task),
             housekeeper: WorkerPool::new(name("housekeeper"), 1, HousekeepingTask::run),
             failing_tasks: Mutex::default(),
             metrics: Arc::default(),

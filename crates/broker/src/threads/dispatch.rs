@@ -95,7 +95,11 @@ impl Dispatch {
                 }
                 Output::Coordinator(task) => {
                     self.with_directory_threads(task.partition().directory(), |threads| {
-                        threads.coordinators.submit(self, task);
+                        if task.is_writeback() {
+                            threads.writeback.submit(self, task);
+                        } else {
+                            threads.coordinators.submit(self, task);
+                        }
                     });
                 }
                 Output::RemovePartitions(directory) => {

@@ -43,7 +43,7 @@ pub enum Output {
     /// Load the coordinator of this partition of an internal topic, off the request path, with
     /// [`Node::load_coordinator`](crate::Node::load_coordinator).
     LoadCoordinator(Arc<Partition>),
-    /// A task of the coordinator or a share group for one partition, off the request path: call
+    /// A task for one partition, such as that of its coordinator, off the request path: call
     /// [`Node::run_coordinator_task`](crate::Node::run_coordinator_task). Tasks for different log directories
     /// must not wait for each other.
     Coordinator(CoordinatorTask),
@@ -69,6 +69,9 @@ pub struct CoordinatorTask(Box<dyn Task>);
 /// The work of a [`CoordinatorTask`], for any kind of coordinator.
 pub(crate) trait Task: fmt::Debug + Send {
     fn partition(&self) -> &Arc<Partition>;
+    fn is_writeback(&self) -> bool {
+        false
+    }
     fn run(self: Box<Self>, now: Now, out: &mut Vec<Output>);
 }
 
@@ -81,6 +84,13 @@ impl CoordinatorTask {
     #[must_use]
     pub fn partition(&self) -> &Arc<Partition> {
         self.0.partition()
+    }
+
+    /// Whether the task only starts writeback of the partition's log. No request waits for it, and it blocks while the
+    /// disk is busy, so other tasks should not queue behind it.
+    #[must_use]
+    pub fn is_writeback(&self) -> bool {
+        self.0.is_writeback()
     }
 
     pub(crate) fn run(self, now: Now, out: &mut Vec<Output>) {

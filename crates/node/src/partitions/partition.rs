@@ -37,6 +37,7 @@ mod stalls;
 mod sync_turn;
 mod tiered;
 mod uncommitted_bytes;
+mod writeback;
 
 use std::{
     fmt,
@@ -59,7 +60,7 @@ use ottla_types::{
 use parking_lot::Mutex;
 use tracing::{debug, warn};
 
-use self::{progress::Progress, role::Role, sync_turn::SyncTurn};
+use self::{progress::Progress, role::Role, sync_turn::SyncTurn, writeback::WritebackMark};
 use super::{counters::TopicCounters, fetch_wait::FetchWait, output::Output};
 use crate::support::with_causes;
 
@@ -143,6 +144,7 @@ pub struct Partition {
     /// Whether a change of the role waits for the end of an append.
     has_next_role: AtomicBool,
     sync_turn: SyncTurn,
+    writeback_mark: WritebackMark,
     /// Whether [`Output::WriteIndex`] was returned, and no thread has begun to write the index entries.
     index_write_requested: AtomicBool,
     /// Whether a sync of this process has covered records.
@@ -182,6 +184,7 @@ impl Partition {
         );
         Self {
             identity,
+            writeback_mark: WritebackMark::new(log.log.size()),
             log: ArcSwap::from_pointee(log),
             config: ArcSwap::new(config),
             append_lock: Mutex::new(()),

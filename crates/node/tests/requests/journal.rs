@@ -97,6 +97,28 @@ fn a_busy_log_is_written_back_before_the_journal_is_half_full() {
     assert!(journal.written_back >= 40 * 16_000 - WRITE_BEHIND_BYTES);
 }
 
+#[test]
+fn a_log_without_syncs_is_written_back_steadily_and_gets_no_journal() {
+    let fs = MemoryFileSystem::new();
+    let settings = config(&[
+        ("ottla.journal.bytes", "1"),
+        ("ottla.acks.all.sync", "false"),
+    ]);
+    let mut node = TestNode::start(Arc::new(fs.clone()), settings).unwrap();
+    node.create_topic("t", 1, &[]);
+    for _ in 0..30 {
+        produce(&mut node, 0, &"v".repeat(100_000));
+    }
+    let (log, mut unwritten) = (node.node().all_partitions()[0].log(), 0);
+    log.begin_writing(|bytes| {
+        unwritten += bytes;
+        bytes
+    });
+    assert!(unwritten < 600_000, "{unwritten}");
+    assert_eq!(log.durable_end_offset().0, 0);
+    assert!(!has_journal(&fs));
+}
+
 /// The number of pauses while ten logs are synced, after commits have filled `percent` of the journal.
 fn pauses_at(percent: u64) -> u32 {
     let node = start_with_journal(&MemoryFileSystem::new(), 10);

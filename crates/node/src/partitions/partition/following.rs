@@ -104,6 +104,8 @@ impl Partition {
         }
         if self.waits_for_sync() {
             self.ask_sync(out);
+        } else {
+            self.request_writeback(out);
         }
         self.request_index_write(out);
         outcome

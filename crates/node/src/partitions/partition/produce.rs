@@ -337,6 +337,8 @@ impl Partition {
         }
         if wants_sync {
             self.ask_sync(out);
+        } else {
+            self.request_writeback(out);
         }
         self.request_index_write(out);
         outcomes

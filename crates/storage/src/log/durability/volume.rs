@@ -78,6 +78,17 @@ impl Log {
         }
     }
 
+    /// Like [`Self::begin_writing`], but opens no file, and skips the last pages, which appends still change.
+    pub fn write_behind(&self) {
+        /// A multiple of every page size.
+        const PAGES: u64 = 64 << 10;
+        let view = self.view();
+        let first = view.floor(self.synced_end_offset().plus(-1));
+        for (index, segment) in view.segments.iter().enumerate().skip(first) {
+            segment.begin_writing(view.size_of(index) / PAGES * PAGES);
+        }
+    }
+
     /// Records that the log is synced up to the mark.
     fn note_synced(&self, mark: &Mark) {
         let view = self.published.lock();
