@@ -40,6 +40,14 @@ fn write_behind(log_dir: &Directory) {
     log_dir.counters().written_back.add(bytes);
 }
 
+/// Whether a journal may be full before the last `percent_left` of its logs are synced one by one.
+///
+/// The limit rises from 62% of the journal for the first log to 92% for the last. It keeps a distance from the schedule
+/// of [`HostedPartitions::sync_paced`], which the syncs follow closely and so fall behind after every short stall.
+fn may_fill_up((used, capacity): (u64, u64), percent_left: u32) -> bool {
+    used >= capacity / 100 * (92 - u64::from(percent_left) * 30 / 100)
+}
+
 impl HostedPartitions {
     /// Implements [`Node::sync`](crate::Node::sync).
     pub(crate) fn sync(
@@ -185,7 +193,7 @@ impl HostedPartitions {
         let mut can_sync_volume = true;
         while let Some(rest @ [log, later @ ..]) = logs.get(flushed.len()..) {
             let percent_left: u32 = (later.len() * 100 / logs.len()).saturate();
-            let is_urgent = journal.leisure() * 2 <= percent_left;
+            let is_urgent = !journal.is_ready() || may_fill_up(journal.usage(), percent_left);
             if can_sync_volume && is_urgent && later.len() >= MIN_LOGS_FOR_VOLUME_SYNC {
                 let ends = sync_together(self.directories.fs(), rest);
                 can_sync_volume = ends.is_some();

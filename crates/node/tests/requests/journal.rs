@@ -144,6 +144,45 @@ fn logs_are_synced_with_fewer_pauses_the_fuller_the_journal_is() {
     assert_eq!([51, 63, 76].map(pauses_at), [10, 5, 0]);
 }
 
+/// Whether the last third of 1,000 logs is synced together, if commits have filled `percent` of the journal by then.
+fn syncs_the_volume_at(percent: u64) -> bool {
+    let fs = MemoryFileSystem::new();
+    let node = start_with_journal(&fs, 1000);
+    let (node, now) = (node.node(), node.now());
+    let (directory, partitions) = (&node.directories().all()[0], node.all_partitions());
+    let commit = |count: usize| {
+        for partition in &partitions[..count] {
+            let appended = partition.log().append(now, &[RecordDraft::default()]);
+            appended.expect("an append");
+        }
+        node.sync(now, directory.id(), &partitions[..count], &mut Vec::new());
+    };
+    let fill = |percent: u64| {
+        while directory.metrics().journal_used * 100
+            < directory.metrics().journal_capacity * percent
+        {
+            commit(1);
+        }
+    };
+    commit(1000);
+    fill(51);
+    let (pauses, steps) = (Cell::new(0), Cell::new(None));
+    let pause = |_| {
+        if pauses.replace(pauses.get() + 1) == 640 {
+            fill(percent);
+            steps.set(Some(fs.steps()));
+        }
+    };
+    node.keep_journal(now, directory.id(), pause, &mut Vec::new())
+        .expect("a write-back");
+    fs.steps() - steps.get().expect("enough pauses") < 100
+}
+
+#[test]
+fn the_volume_is_synced_only_if_the_journal_may_fill_up() {
+    assert_eq!([76, 90].map(syncs_the_volume_at), [false, true]);
+}
+
 #[test]
 fn a_clean_stop_leaves_no_journal() {
     let fs = MemoryFileSystem::new();
