@@ -406,6 +406,15 @@ fn a_slow_sync_is_reported_without_waiting_for_new_records_of_other_partitions()
     assert_eq!(leader.next_fetch(&node), Some(vec![]));
     assert_eq!(leader.session, (7, 1, 5));
 
+    node.advance(Duration::from_millis(400));
+    leader.answer(&node, &[]);
+    assert_eq!(
+        leader.next_fetch(&node),
+        Some(vec![]),
+        "the same sync delays no further request"
+    );
+    assert_eq!(leader.session, (7, 2, 50));
+
     for partition in node.node().all_partitions() {
         let end = partition.sync().unwrap();
         node.node()
@@ -413,7 +422,7 @@ fn a_slow_sync_is_reported_without_waiting_for_new_records_of_other_partitions()
     }
     leader.answer(&node, &[]);
     assert_eq!(leader.next_fetch(&node), Some(vec![1]));
-    assert_eq!(leader.session, (7, 2, 500));
+    assert_eq!(leader.session, (7, 3, 500));
 }
 
 /// A fetch is interrupted for a refused partition, but not for one that cannot be fetched yet anyway.

@@ -33,9 +33,8 @@ use crate::{
 /// How long a fetcher waits for a partition whose log is being synced.
 const SYNC_WAIT: Duration = Duration::from_millis(100);
 
-/// The longest `max_wait_ms` of a request that lacks a partition because of its sync. Only the next request can report
-/// that sync to the leader, and producers wait until then.
-const MAX_WAIT_DURING_SYNC_MS: i32 = 5;
+/// The `max_wait_ms` of the first requests that lack a partition because of its sync.
+const FIRST_WAIT_DURING_SYNC_MS: i32 = 5;
 
 /// Pause after the first error of a partition. It doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
@@ -59,6 +58,34 @@ struct SessionPartition {
     /// Earliest time of the next request, and the pause after the last error.
     not_before: Mono,
     pause: Duration,
+    /// Since when requests lack this partition because its sync is slow.
+    skipped_since: Option<Mono>,
+}
+
+impl SessionPartition {
+    /// Whether the next request should wait for the sync of this partition. A sync delays only one request.
+    fn delays_request(&self) -> bool {
+        self.skipped_since.is_none() && self.partition.waits_for_sync()
+    }
+
+    /// The position for a request that is sent now, and the limit of that request's `max_wait_ms`.
+    ///
+    /// Producers wait until a later request reports a running sync, so the leader has to respond soon. The limit grows
+    /// with the age of the sync, so that a hanging disk causes few requests.
+    fn next_fetch(&mut self, now: Mono) -> (Option<FetchPosition>, i32) {
+        // In this order, since the sync may end between the two calls.
+        let is_syncing = self.partition.waits_for_sync();
+        let position = self.partition.next_fetch();
+        if position.is_some() || !is_syncing {
+            self.skipped_since = None;
+            return (position, i32::MAX);
+        }
+        let age_ms: u64 = now
+            .since(*self.skipped_since.get_or_insert(now))
+            .as_millis()
+            .saturate();
+        (None, FIRST_WAIT_DURING_SYNC_MS.max((age_ms / 8).saturate()))
+    }
 }
 
 /// The fetch session with a leader, and its partitions.
@@ -102,6 +129,7 @@ impl Fetcher {
             requested_offset: Offset::NONE,
             not_before: Mono(0),
             pause: Duration::ZERO,
+            skipped_since: None,
         };
         self.members.insert(id, member);
         self.to_include.insert(id);
@@ -257,7 +285,7 @@ impl Fetcher {
         }
         if let Some(until) = self.syncing_until {
             let mut to_include = self.to_include.iter().filter_map(|id| self.members.get(id));
-            if now < until && to_include.any(|member| member.partition.waits_for_sync()) {
+            if now < until && to_include.any(SessionPartition::delays_request) {
                 return false;
             }
             self.syncing_until = None;
@@ -289,15 +317,14 @@ impl Fetcher {
         self.checked_at = now;
         let mut positions = BTreeMap::new();
         let mut waiting = BTreeSet::new();
-        let mut awaits_sync = false;
+        let mut max_wait_ms = settings.max_wait_ms;
         self.others_from = None;
         for id in std::mem::take(&mut self.to_include) {
             let Some(member) = self.members.get_mut(&id) else {
                 continue;
             };
-            // In this order, since the sync may end between the two calls.
-            awaits_sync |= member.partition.waits_for_sync();
-            let next = member.partition.next_fetch();
+            let (next, wait_limit_ms) = member.next_fetch(now);
+            max_wait_ms = max_wait_ms.min(wait_limit_ms);
             let is_ready = next.is_some();
             match next.filter(|_| member.not_before <= now) {
                 Some(position) => {
@@ -342,13 +369,7 @@ impl Fetcher {
             partition_of(index, &position, settings.partition_max_bytes)
         });
         let (session_id, session_epoch) = (self.session_id, self.session_epoch);
-        let max_wait_ms = if self.opens_session() {
-            0
-        } else if awaits_sync {
-            settings.max_wait_ms.min(MAX_WAIT_DURING_SYNC_MS)
-        } else {
-            settings.max_wait_ms
-        };
+        let max_wait_ms = if self.opens_session() { 0 } else { max_wait_ms };
         let settings = settings.clone();
         self.sent_to = Some(leader.clone());
         self.sent_at = now;
@@ -444,7 +465,7 @@ impl Fetcher {
             self.begin_session();
         }
         let mut to_include = self.to_include.iter().filter_map(|id| self.members.get(id));
-        let is_syncing = to_include.any(|member| member.partition.waits_for_sync());
+        let is_syncing = to_include.any(SessionPartition::delays_request);
         self.syncing_until = is_syncing.then(|| now.mono + SYNC_WAIT);
         out_of_range
     }
