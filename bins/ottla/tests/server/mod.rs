@@ -99,6 +99,11 @@ impl Server {
                 .unwrap()
                 .success()
         );
+        if name == "STOP" {
+            // Threads keep running until one of them has been scheduled to handle the signal.
+            let pid = rustix::process::Pid::from_child(&self.process);
+            rustix::process::waitpid(Some(pid), rustix::process::WaitOptions::UNTRACED).unwrap();
+        }
     }
 
     pub(crate) fn directory(&self) -> &Path {
