@@ -66,7 +66,11 @@ impl HostedPartitions {
                 "Truncated {name} from offset {end} to {new_end}, below the high watermark {committed}. \
                  Committed records are lost because the leader does not have them, as after an unclean election."
             );
-        } else if start < end && new_end != end {
+        } else if start < end && new_end > end {
+            info!(
+                "Restarted the log of {name} at offset {new_end}: it ended at {end}, before the start of its leader's log."
+            );
+        } else if start < end && new_end < end {
             info!(
                 "Truncated {name} to match its leader: the log end offset changes from {end} to {new_end}."
             );
