@@ -17,24 +17,23 @@ impl Batch {
     /// which are random, so that they cannot be compressed much.
     #[must_use]
     pub fn of(size: usize, value_size: usize, timestamp: WallMs) -> Self {
-        let mut noise = Noise(0x9e37_79b9_7f4a_7c15);
-        let mut builder = BatchBuilder::new();
-        let mut records = 0;
-        loop {
-            let value = noise.value(value_size);
-            let mut next = builder.clone();
-            next.append(&RecordDraft {
-                timestamp: timestamp.0,
-                key: None,
-                value: Some(&value),
-                headers: &[],
-            });
-            if records > 0 && next.size_in_bytes() > size {
-                break;
+        let fill = |is_full: &dyn Fn(&BatchBuilder, u32) -> bool| {
+            let mut noise = Noise(0x9e37_79b9_7f4a_7c15);
+            let (mut builder, mut records) = (BatchBuilder::new(), 0);
+            while records == 0 || !is_full(&builder, records) {
+                builder.append(&RecordDraft {
+                    timestamp: timestamp.0,
+                    key: None,
+                    value: Some(&noise.value(value_size)),
+                    headers: &[],
+                });
+                records += 1;
             }
-            builder = next;
-            records += 1;
-        }
+            (builder, records)
+        };
+        // A builder cannot take a record back.
+        let (_, too_many) = fill(&|builder, _| builder.size_in_bytes() > size);
+        let (builder, records) = fill(&|_, records| records + 1 >= too_many);
         let bytes = builder
             .build()
             .expect("invariant: equal timestamps and small sizes always fit");

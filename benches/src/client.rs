@@ -172,7 +172,9 @@ impl Client {
             outcome = self.topic_id(name, partitions);
             (!matches!(outcome, Ok(None))).then_some(())
         });
-        outcome?.ok_or(BenchError::Timeout("electing a leader"))
+        outcome?.ok_or(BenchError::Timeout(
+            "waiting for the topic to have the requested number of partitions, each with a leader,",
+        ))
     }
 
     /// The id of a topic if all its partitions have a leader.

@@ -58,9 +58,13 @@ pub trait While<T> {
 
 impl<T, E: Into<io::Error>> While<T> for Result<T, E> {
     fn during(self, what: &'static str) -> Result<T, BenchError> {
-        self.map_err(|error| BenchError::Io {
-            what,
-            source: error.into(),
+        self.map_err(|error| {
+            let mut source: io::Error = error.into();
+            // This is how a blocking socket reports its timeout.
+            if source.kind() == io::ErrorKind::WouldBlock {
+                source = io::ErrorKind::TimedOut.into();
+            }
+            BenchError::Io { what, source }
         })
     }
 }

@@ -144,7 +144,9 @@ pub fn wait_writable(
         Err(BenchError::Refused { code, .. }) if code.is_retriable() => None,
         other => Some(other),
     });
-    answer.ok_or(BenchError::Timeout("making a partition"))?
+    answer.ok_or(BenchError::Timeout(
+        "waiting for this broker to lead all partitions of the topic",
+    ))?
 }
 
 /// Produces records to a partition until it has the wanted size.

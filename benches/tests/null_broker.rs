@@ -1,6 +1,6 @@
 //! Runs every kind of load against the null broker, which tests both.
 
-use std::{path::Path, time::Duration};
+use std::{path::Path, process::Command, time::Duration};
 
 use ottla_benches::{
     contestant::{Contestant, Durability, Running},
@@ -89,4 +89,25 @@ fn answered_batches_are_in_the_file_that_is_synced() {
     let written = std::fs::read(running.directory().join("commits")).expect("the file is there");
     assert!(written[1 << 20..3 << 20].iter().any(|byte| *byte != 0));
     running.stop();
+}
+
+#[test]
+fn a_load_that_measures_nothing_fails() {
+    let running = start(Durability::KafkaSemantics);
+    for (options, message) in [
+        ("--connections 0 --seconds 0", "no request was completed"),
+        ("--seconds -1", "--seconds cannot be -1"),
+        ("--in-flight 0", "must be at least 1"),
+    ] {
+        let line = format!("--server {} --warm-up 0 {options}", running.address);
+        let output = Command::new(env!("CARGO_BIN_EXE_load"))
+            .args(line.split(' '))
+            .output()
+            .expect("it runs");
+        assert_eq!(output.status.code(), Some(1), "{options}");
+        assert!(
+            String::from_utf8_lossy(&output.stderr).contains(message),
+            "{output:?}"
+        );
+    }
 }
