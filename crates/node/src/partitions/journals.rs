@@ -42,8 +42,8 @@ fn write_behind(log_dir: &Directory) {
 
 /// Whether a journal may be full before the last `percent_left` of its logs are synced one by one.
 ///
-/// The limit rises from 62% of the journal for the first log to 92% for the last. It keeps a distance from the schedule
-/// of [`HostedPartitions::sync_paced`], which the syncs follow closely and so fall behind after every short stall.
+/// The limit rises from 62% of the journal for the first log to 92% for the last. It stays well above the schedule of
+/// [`HostedPartitions::sync_paced`], so that a short stall does not cause a sync of the whole volume.
 fn may_fill_up((used, capacity): (u64, u64), percent_left: u32) -> bool {
     used >= capacity / 100 * (92 - u64::from(percent_left) * 30 / 100)
 }

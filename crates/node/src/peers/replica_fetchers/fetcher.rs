@@ -58,7 +58,7 @@ struct SessionPartition {
     /// Earliest time of the next request, and the pause after the last error.
     not_before: Mono,
     pause: Duration,
-    /// Since when requests lack this partition because its sync is slow.
+    /// The time of the first request that skipped this partition because of its running sync.
     skipped_since: Option<Mono>,
 }
 
@@ -70,7 +70,7 @@ impl SessionPartition {
 
     /// The position for a request that is sent now, and the limit of that request's `max_wait_ms`.
     ///
-    /// Producers wait until a later request reports a running sync, so the leader has to respond soon. The limit grows
+    /// Producers wait until a later request reports the end of a sync, so the leader has to respond soon. The limit grows
     /// with the age of the sync, so that a hanging disk causes few requests.
     fn next_fetch(&mut self, now: Mono) -> (Option<FetchPosition>, i32) {
         // In this order, since the sync may end between the two calls.
