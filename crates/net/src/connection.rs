@@ -149,15 +149,19 @@ impl<S: Service> Connection<S> {
             _permit: parts.permit,
         };
         connection.service.established(&mut connection.context);
-        connection.apply_request_limit();
+        connection.apply_controls();
         connection
     }
 
-    /// Passes the service's limit of the frame size on to the inbox.
-    fn apply_request_limit(&mut self) {
+    /// Applies the frame size limit and the login state that a call of the service has set.
+    fn apply_controls(&mut self) {
         let own = self.context.request_max_bytes().unwrap_or(usize::MAX);
         self.inbox
             .set_frame_max_bytes(own.min(self.limits.request_max_bytes));
+        // Released at once: another thread could evict the connection before this poll ends.
+        if self.context.login_bytes().is_none() {
+            self.login_memory.release();
+        }
     }
 
     /// Serves the connection until it ends.

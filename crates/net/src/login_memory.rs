@@ -3,6 +3,7 @@
 //! L1  such connections share a budget. Above it the one that holds most is closed, and among equals the oldest, so
 //!     that peers which stall in large frames cannot keep an ordinary login out
 //! L2  a single connection is never closed for its own size, which the limit on its frames bounds
+//! L3  a connection leaves the budget before the response that completes its login is sent
 
 use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
 
@@ -79,13 +80,19 @@ impl LoginShare {
         }
         evicted.len()
     }
+
+    /// Removes the connection from the budget.
+    pub(crate) fn release(&mut self) {
+        let bytes = std::mem::take(&mut self.bytes);
+        if bytes > 0 {
+            self.memory.0.lock().remove(bytes, self.id);
+        }
+    }
 }
 
 impl Drop for LoginShare {
     fn drop(&mut self) {
-        if self.bytes > 0 {
-            self.memory.0.lock().remove(self.bytes, self.id);
-        }
+        self.release();
     }
 }
 

@@ -61,7 +61,7 @@ impl<S: Service> Connection<S> {
             self.timeline.count_request(length);
             self.started(reply, length, order, times.of_class(class));
         }
-        self.apply_request_limit();
+        self.apply_controls();
     }
 
     /// Queues the reply to a started request, behind those of the requests before it.
@@ -119,7 +119,7 @@ impl<S: Service> Connection<S> {
             .workers
             .call(|| self.service.resume(&mut self.context, parked, cause));
         self.timeline.resumed(index, self.service.now());
-        self.apply_request_limit();
+        self.apply_controls();
         let state = match reply {
             Reply::Parked {
                 parked,

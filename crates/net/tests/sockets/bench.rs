@@ -3,7 +3,7 @@
 use std::{
     io::{self, Read, Write},
     net::{Shutdown, SocketAddr, TcpStream},
-    sync::{Arc, mpsc},
+    sync::{Arc, Mutex, mpsc},
     time::Duration,
 };
 
@@ -26,6 +26,8 @@ pub(crate) struct Bench {
     pub(crate) wakers: Wakers,
     pub(crate) server: Server<Script>,
     pub(crate) quota: ConnectionQuota,
+    /// The lock that [`Verb::Block`] waits for.
+    pub(crate) gate: Arc<Mutex<()>>,
     address: SocketAddr,
     events: mpsc::Receiver<Event>,
     prepared: Prepared,
@@ -65,7 +67,9 @@ impl Bench {
             events: sender,
             started: tokio::time::Instant::now(),
             prepared: Prepared::default(),
+            gate: Arc::default(),
         });
+        let gate = Arc::clone(&script.gate);
         let prepared = Arc::clone(&script.prepared);
         let quota = ConnectionQuota::new(options.quota);
         let memory = options
@@ -93,6 +97,7 @@ impl Bench {
             wakers,
             server,
             quota,
+            gate,
             address,
             events,
             prepared,

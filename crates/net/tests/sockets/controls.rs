@@ -128,3 +128,38 @@ fn connections_without_a_login_share_a_budget() {
     logged_in.send(OTHER, Verb::Echo, "served");
     logged_in.expect_answer("served");
 }
+
+#[test]
+fn a_login_leaves_the_budget_before_the_next_request_starts() {
+    let bench = Bench::new();
+    let marked = |bytes| {
+        let mut client = bench.connect();
+        client.send(OTHER, Verb::LoginBytes, bytes);
+        client.expect_answer(bytes);
+        bench.expect_handled(bytes);
+        client
+    };
+    // Only one of the two fits, so the eviction shows that `first` is counted.
+    let mut first = marked("20000000");
+    marked("30000000").expect_end();
+    bench.expect(Event::Closed(0));
+
+    let gate = bench.gate.lock().expect("no panic");
+    let frames = [
+        frame(OTHER, Verb::LoginBytes, "none"),
+        frame(OTHER, Verb::Block, "busy"),
+    ];
+    first.write(&frames.concat());
+    bench.expect_handled("none");
+    bench.expect_handled("busy");
+    // These two exceed the budget. `first` would be the largest, if it were still counted.
+    let (_smaller, mut larger) = (marked("17000000"), marked("18000000"));
+    larger.expect_end();
+    drop(gate);
+
+    first.expect_answer("none");
+    first.expect_answer("busy");
+    // A connection checks for an eviction before it resumes a parked request.
+    first.send(OTHER, Verb::ParkBriefly, "served");
+    first.expect_answer("expired");
+}

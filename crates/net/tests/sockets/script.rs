@@ -32,6 +32,8 @@ pub(crate) enum Verb {
     Mute,
     /// As `Last`, and lingers for the text's number of milliseconds.
     Linger,
+    /// Blocks the connection's task while the test holds the gate, then answers.
+    Block,
     /// Parks, and answers when woken. Stopping is answered with "stopping".
     Park,
     /// As `Park`, but parks again when stopping.
@@ -48,7 +50,7 @@ pub(crate) enum Verb {
     HoldOthers,
 }
 
-const VERBS: [Verb; 19] = [
+const VERBS: [Verb; 20] = [
     Verb::Echo,
     Verb::NoReply,
     Verb::Last,
@@ -61,6 +63,7 @@ const VERBS: [Verb; 19] = [
     Verb::CloseAfter,
     Verb::Mute,
     Verb::Linger,
+    Verb::Block,
     Verb::Park,
     Verb::ParkOn,
     Verb::ParkTwice,
@@ -87,6 +90,7 @@ pub(crate) struct Script {
     pub(crate) events: Sender<Event>,
     pub(crate) started: tokio::time::Instant,
     pub(crate) prepared: Prepared,
+    pub(crate) gate: Arc<Mutex<()>>,
 }
 
 /// Answers to give, in order.
@@ -161,6 +165,10 @@ impl Service for Script {
             Verb::Linger => {
                 connection.set_linger(Duration::from_millis(text.parse().expect("a number")));
                 Reply::Last(answer(text.as_bytes()))
+            }
+            Verb::Block => {
+                tokio::task::block_in_place(|| drop(self.gate.lock()));
+                Reply::Ready(answer(text.as_bytes()))
             }
             Verb::WokenEarly => {
                 self.wakers.wake(token);
