@@ -130,6 +130,22 @@ fn one_commit_makes_many_logs_durable() {
 }
 
 #[test]
+fn a_commit_includes_synced_bytes_whose_file_name_is_not_durable() {
+    let home = Home::new(0x10_0000);
+    let log = home.make("a-0");
+    append(&log, "one");
+    // The flush syncs the open segment, and fails before it syncs the directories.
+    home.fs.limit_open_files(Some(0));
+    log.flush().unwrap_err();
+    home.fs.limit_open_files(None);
+
+    append(&log, "two");
+    assert_eq!(home.commit(&[&log]), [Some(Offset(2))]);
+    let fs = home.after_power_cut();
+    assert_eq!(values(&open(&fs, "a-0")), ["one", "two"]);
+}
+
+#[test]
 fn many_bytes_go_to_the_file_also_after_small_commits() {
     let home = Home::with(Home::new(SMALLEST).fs, 0x10_0000, 100);
     let log = home.make("a-0");

@@ -245,7 +245,6 @@ impl Log {
         if self.is_tied_to_journal() {
             // A power cut before they are removed must not leave a part of them.
             self.sync_segments(&view, count)?;
-            self.sync_names()?;
             self.void((i64::MIN, kept))?;
         }
         Ok(())

@@ -200,13 +200,13 @@ impl Segment {
         self.synced.load(Ordering::Acquire)
     }
 
+    /// Records a sync of the file. Its bytes are not promised yet, since a power cut may still lose its name.
     pub(crate) fn set_synced(&self, size: u64) {
-        self.raise_promised(size);
         self.synced.store(size, Ordering::Release);
         self.note_unsynced();
     }
 
-    /// Like [`Self::set_synced`], for a sync that began a while ago: a later one may have ended before.
+    /// Records a sync of the file and its name that began a while ago: a later one may have ended before.
     pub(crate) fn raise_synced(&self, size: u64) {
         self.raise_promised(size);
         self.synced.fetch_max(size, Ordering::AcqRel);

@@ -149,7 +149,9 @@ impl Log {
         segment.push_largest_timestamp();
         self.write_indexes(segment, None)?;
         self.drop_snapshots_after(flushing, cut.kept.end)?;
-        Ok(self.sync_names()?)
+        self.sync_names()?;
+        segment.raise_promised(cut.kept.position);
+        Ok(())
     }
 
     /// Takes the log out of service if changing its files failed half-way. Only opening it again tells

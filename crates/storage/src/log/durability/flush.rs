@@ -203,7 +203,6 @@ impl Log {
     /// Syncs all segments of `view` but the last.
     pub(in crate::log) fn sync_closed_segments(&self, view: &View) -> Result<(), StorageError> {
         self.sync_segments(view, view.segments.len() - 1)?;
-        self.sync_names()?;
         self.published
             .raise_synced_end(Offset(view.active().base()));
         Ok(())
@@ -214,7 +213,6 @@ impl Log {
         let journal = journal.map(|journal| (journal, journal.position()));
         let view = self.view();
         self.sync_segments(&view, view.segments.len())?;
-        self.sync_names()?;
         self.published.raise_synced_end(view.end);
         if let Some((journal, position)) = journal {
             journal.note_synced(position);
@@ -222,7 +220,7 @@ impl Log {
         Ok(self.durable_end_offset())
     }
 
-    /// Syncs the unsynced ones of the first `count` segments.
+    /// Syncs the unsynced ones of the first `count` segments, and their names.
     pub(in crate::log) fn sync_segments(
         &self,
         view: &View,
@@ -244,6 +242,11 @@ impl Log {
                 self.check_earlier_syncs(segment)?;
                 segment.set_synced(size);
             }
+        }
+        // Journal commits skip promised bytes, so the names must be durable first (J2).
+        self.sync_names()?;
+        for (index, segment) in view.segments.iter().enumerate().take(count).skip(first) {
+            segment.raise_promised(view.size_of(index));
         }
         Ok(())
     }
