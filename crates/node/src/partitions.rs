@@ -8,7 +8,7 @@
 //! | `topic_changes.rs`, `log_creation.rs`, `tiered.rs` | new, changed, deleted and refused partitions |
 //! | `roles.rs`, `isr_proposals.rs` | leader changes, truncation, ISR changes |
 //! | `watch.rs` | stalled followers, hanging and slow disks |
-//! | `journals.rs`, `maintenance.rs`, `cleaning.rs` | syncs, checkpoints, retention, compaction, disk failures |
+//! | `journals.rs`, `sync_retries.rs`, `maintenance.rs`, `cleaning.rs` | syncs, checkpoints, retention, compaction, disk failures |
 //! | `moves.rs`, `assignments.rs`, `disk_space.rs` | the log directory of each replica |
 //!
 //! This module knows neither requests nor coordinators. It reports to the layers above through [`Output`] and
@@ -35,6 +35,7 @@ mod output;
 mod partition;
 mod roles;
 mod storage;
+mod sync_retries;
 mod tiered;
 mod topic_changes;
 mod watch;
@@ -50,7 +51,7 @@ use parking_lot::Mutex;
 use self::{
     assignments::DirectoryAssignments, cleaning::Cleaning, counters::ReplicaCounters,
     deletions::WaitingDeletions, isr_proposals::IsrProposals, log_creation::PendingCreations,
-    moves::Moves, watch::Watch,
+    moves::Moves, sync_retries::SyncRetries, watch::Watch,
 };
 use crate::{context::NodeContext, topics::is_internal_topic};
 
@@ -89,6 +90,7 @@ pub(crate) struct HostedPartitions {
     isr_proposals: IsrProposals,
     /// When the next check for followers that lag behind is due.
     lag_check: Alarm,
+    sync_retries: SyncRetries,
     watch: Watch,
     /// Measures the bytes sent to followers that count for `leader.replication.throttled.rate`.
     leader_throttle: Mutex<Throttle>,
@@ -123,6 +125,7 @@ impl HostedPartitions {
             assignments: DirectoryAssignments::default(),
             isr_proposals: IsrProposals::default(),
             lag_check: Alarm::default(),
+            sync_retries: SyncRetries::default(),
             fetcher_updates: Mutex::default(),
             deletions: WaitingDeletions::default(),
             moves: Moves::default(),
@@ -156,6 +159,7 @@ impl HostedPartitions {
     /// Runs the periodic work that is due. Never blocks.
     pub(crate) fn tick(&self, now: Now, out: &mut Vec<Output>) {
         self.follow_disk_space(now.mono, out);
+        self.sync_retries.tick(now.mono, out);
         if self.assignments.next_review.take_if_due(now.mono) {
             self.send_assignments(now.mono, out);
         }
@@ -173,6 +177,7 @@ impl HostedPartitions {
             self.has_disk_space_changed().then_some(Mono(0)),
             self.assignments.next_review.due(),
             self.lag_check.due(),
+            self.sync_retries.due(),
             self.watch.next_round.due(),
         ];
         deadlines.into_iter().flatten().min()

@@ -106,7 +106,7 @@ impl Node {
 
     /// Processes an error of the partition's log. If data may be lost, the log directory goes offline, and
     /// waiting requests for its partitions are answered. Otherwise, for example if a file could not be opened or
-    /// the disk is full, the next append or checkpoint tries again.
+    /// the disk is full, the next append or checkpoint tries again, and [`Self::tick`] repeats a failed sync.
     pub fn log_failed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
         self.partitions.log_failed(partition, out);
     }

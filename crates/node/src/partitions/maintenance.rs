@@ -64,6 +64,8 @@ impl HostedPartitions {
         partition.sync_ended(out);
         if let Some(fault) = partition.log().fault() {
             self.directories.report(partition.directory(), fault);
+        } else if partition.take_sync_shortage() {
+            self.sync_retries.add(partition, out);
         }
         self.process_disk_failures(out);
     }

@@ -144,6 +144,8 @@ pub struct Partition {
     /// Whether a change of the role waits for the end of an append.
     has_next_role: AtomicBool,
     sync_turn: SyncTurn,
+    /// Whether a sync has failed for lack of file descriptors or space, and no retry is scheduled yet.
+    has_sync_shortage: AtomicBool,
     writeback_mark: WritebackMark,
     /// Whether [`Output::WriteIndex`] was returned, and no thread has begun to write the index entries.
     index_write_requested: AtomicBool,
@@ -195,6 +197,7 @@ impl Partition {
             has_next_role: AtomicBool::new(false),
             progress: Mutex::new(Progress::new(role)),
             sync_turn: SyncTurn::default(),
+            has_sync_shortage: AtomicBool::new(false),
             index_write_requested: AtomicBool::new(false),
             has_synced_records: AtomicBool::new(false),
             retired: AtomicBool::new(false),
@@ -321,17 +324,27 @@ impl Partition {
     /// log, which the caller passes to [`Node::synced`](crate::Node::synced). Waits for the disk.
     ///
     /// # Errors
-    /// When the sync fails. The log refuses writes after that.
+    /// When the sync fails. The log refuses writes after that, unless a file could not be opened for lack of
+    /// descriptors or space.
     pub fn sync(&self) -> Result<Offset, StorageError> {
         let log = self.begin_sync();
-        match log.flush() {
+        let flushed = match log.flush() {
             // The topic is deleted, and no request waits for the sync.
             Err(StorageError::Closed) if self.is_retired() => Ok(log.durable_end_offset()),
             // The partition was moved to another log directory, with all records synced. There may be appends
             // to the new log since.
             Err(StorageError::Closed) => self.log().flush(),
             flushed => flushed,
+        };
+        if matches!(&flushed, Err(StorageError::Io(fault)) if fault.is_shortage()) {
+            self.has_sync_shortage.store(true, Ordering::Release);
         }
+        flushed
+    }
+
+    /// Whether a sync has failed for lack of file descriptors or space since the last call.
+    pub(super) fn take_sync_shortage(&self) -> bool {
+        self.has_sync_shortage.swap(false, Ordering::AcqRel)
     }
 
     /// Orders that index entries are written to their files, if some are in memory only.

@@ -31,6 +31,7 @@ mod restore;
 mod schemas;
 mod shares;
 mod streams_groups;
+mod sync_retries;
 mod threads;
 mod topics;
 mod transactions;
