@@ -1,7 +1,7 @@
 //! A blocking client, which sends encoded requests and receives frames.
 
 use std::{
-    io::{Read, Write},
+    io::{self, Read, Write},
     net::{SocketAddr, TcpStream},
     ops::Range,
     time::Duration,
@@ -268,14 +268,44 @@ impl Inbox {
         if self.buffer.len() < wanted {
             self.buffer.resize(wanted.next_power_of_two(), 0);
         }
-        let count = self
-            .stream
-            .read(&mut self.buffer[self.filled.end..])
+        let count = read_uninterrupted(&mut self.stream, &mut self.buffer[self.filled.end..])
             .during("waiting for an answer")?;
         if count == 0 {
             return Err(BenchError::Unsupported("this: it closed the connection"));
         }
         self.filled.end += count;
         Ok(())
+    }
+}
+
+/// Repeats a read that a signal has interrupted. The kernel does not restart reads of a socket that has a timeout.
+fn read_uninterrupted(stream: &mut impl Read, buffer: &mut [u8]) -> io::Result<usize> {
+    loop {
+        match stream.read(buffer) {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            read => return read,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Fails with these errors, last one first, and then reads one byte.
+    struct Failing(Vec<io::ErrorKind>);
+
+    impl Read for Failing {
+        fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
+            self.0.pop().map_or(Ok(1), |kind| Err(kind.into()))
+        }
+    }
+
+    #[test]
+    fn only_interrupted_reads_are_repeated() {
+        use io::ErrorKind::{Interrupted, WouldBlock};
+        let mut stream = Failing(vec![Interrupted, Interrupted, WouldBlock]);
+        let mut read = || read_uninterrupted(&mut stream, &mut [0]).map_err(|error| error.kind());
+        assert_eq!([read(), read()], [Err(WouldBlock), Ok(1)]);
     }
 }

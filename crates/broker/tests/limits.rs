@@ -128,7 +128,7 @@ fn clients_do_not_lock_out_other_nodes() {
     let _voter = connect(&broker, "CONTROLLER");
     call(&mut client, 0, &ApiVersionsRequest::default());
     let _follower = connect(&broker, "BROKERS");
-    assert_eq!(client.read(&mut [0]).unwrap(), 0);
+    assert_eq!(client.read_to_end(&mut Vec::new()).unwrap(), 0);
     broker.stop().unwrap();
 }
 
