@@ -1,14 +1,12 @@
 //! The `.properties` format of Java.
 
-use std::{
-    collections::BTreeMap,
-    fmt::{self, Write as _},
-};
+use std::{collections::BTreeMap, fmt};
 
 use ottla_security::sasl::Host;
+use ottla_types::properties::{self, Syntax, is_invisible, latin_1};
 
 use self::providers::Providers;
-use crate::{error::ConfigError, schema::value::is_invisible, terms::ConfigMap};
+use crate::{error::ConfigError, terms::ConfigMap};
 
 mod encoding;
 pub(crate) mod providers;
@@ -50,7 +48,7 @@ impl Properties {
     /// [`ConfigError::MalformedEscape`] for a `\u` without four hexadecimal digits, the only thing
     /// Java refuses.
     pub fn parse(bytes: &[u8]) -> Result<Self, ConfigError> {
-        Self::of_text(&encoding::latin_1(bytes), Syntax::Java)
+        Self::of_text(&latin_1(bytes), Syntax::Java)
     }
 
     /// Like [`Self::parse`], for text that is decoded already.
@@ -124,10 +122,10 @@ impl Properties {
 
     fn of_text(text: &str, syntax: Syntax) -> Result<Self, ConfigError> {
         let mut properties = Self::default();
-        for (line, text) in logical_lines(text, syntax) {
-            let (key, value) = split(&text, syntax);
-            properties.put(unescape(key, line)?, unescape(value, line)?, line);
-        }
+        properties::parse(text, syntax, |key, value, line| {
+            properties.put(key, value, line)
+        })
+        .map_err(|error| ConfigError::MalformedEscape { line: error.line })?;
         Ok(properties)
     }
 
@@ -174,10 +172,7 @@ impl Properties {
     pub fn to_text(&self) -> String {
         let mut text = String::new();
         for Entry { key, value, .. } in &self.entries {
-            escape(&mut text, key, true);
-            text.push('=');
-            escape(&mut text, value, false);
-            text.push('\n');
+            properties::write_entry(&mut text, key, value);
         }
         text
     }
@@ -205,139 +200,6 @@ impl Properties {
         match self.entries.get_mut(position) {
             Some(old) => *old = entry,
             None => self.entries.push(entry),
-        }
-    }
-}
-
-/// Lines without comments and blank ones, continuations joined, each with the number of its first.
-fn logical_lines(text: &str, syntax: Syntax) -> Vec<(usize, String)> {
-    let is_blank = |char| syntax.is_blank(char);
-    let mut lines = Vec::new();
-    let mut open: Option<(usize, String)> = None;
-    let natural = text.replace("\r\n", "\n");
-    let mut natural = natural.split(['\n', '\r']).enumerate().peekable();
-    while let Some((index, line)) = natural.next() {
-        let mut trimmed = line.trim_start_matches(is_blank);
-        // Stray blanks after the backslash of a list that continues on an indented line.
-        if syntax == Syntax::Edited
-            && trimmed
-                .trim_end()
-                .strip_suffix('\\')
-                .is_some_and(|it| it.trim_end().ends_with(','))
-            && natural
-                .peek()
-                .is_some_and(|(_, next)| next.starts_with(is_blank))
-        {
-            trimmed = trimmed.trim_end();
-        }
-        if open.is_none() && (trimmed.is_empty() || trimmed.starts_with(['#', '!'])) {
-            continue;
-        }
-        let (start, mut joined) = open.take().unwrap_or_else(|| (index + 1, String::new()));
-        let trailing = trimmed.len() - trimmed.trim_end_matches('\\').len();
-        let continues = trailing % 2 == 1;
-        joined.push_str(&trimmed[..trimmed.len() - usize::from(continues)]);
-        if !continues || natural.peek().is_none() {
-            lines.push((start, joined));
-        } else if !joined.is_empty() {
-            open = Some((start, joined));
-        }
-    }
-    lines.extend(open);
-    lines
-}
-
-/// Splits a line at the first `=`, `:` or blank that is not escaped; blanks around it go.
-fn split(line: &str, syntax: Syntax) -> (&str, &str) {
-    let is_blank = |char| syntax.is_blank(char);
-    let mut escaped = false;
-    let end = line.char_indices().find(|(_, char)| {
-        let ends = !escaped && (matches!(char, '=' | ':') || is_blank(*char));
-        escaped = !escaped && *char == '\\';
-        ends
-    });
-    let Some((end, _)) = end else {
-        return (line, "");
-    };
-    let (key, rest) = line.split_at(end);
-    let rest = rest.trim_start_matches(is_blank);
-    let value = rest.strip_prefix(['=', ':']).unwrap_or(rest);
-    (key, value.trim_start_matches(is_blank))
-}
-
-/// Resolves escapes. `\uXXXX` is a UTF-16 unit, so a character beyond the first plane takes two.
-fn unescape(text: &str, line: usize) -> Result<String, ConfigError> {
-    if !text.contains('\\') {
-        return Ok(text.to_owned());
-    }
-    let mut units: Vec<u16> = Vec::with_capacity(text.len());
-    let mut buffer = [0; 2];
-    let mut rest = text.chars();
-    while let Some(char) = rest.next() {
-        let char = match char {
-            '\\' => match rest.next() {
-                Some('u') => {
-                    let unit = hex_unit(&mut rest).ok_or(ConfigError::MalformedEscape { line })?;
-                    units.push(unit);
-                    continue;
-                }
-                Some('t') => '\t',
-                Some('n') => '\n',
-                Some('r') => '\r',
-                Some('f') => '\u{c}',
-                Some(other) => other,
-                None => continue,
-            },
-            other => other,
-        };
-        units.extend_from_slice(char.encode_utf16(&mut buffer));
-    }
-    Ok(String::from_utf16_lossy(&units))
-}
-
-fn hex_unit(rest: &mut std::str::Chars<'_>) -> Option<u16> {
-    let mut unit: u16 = 0;
-    for _ in 0..4 {
-        let digit = rest.next()?.to_digit(16)?;
-        unit = unit << 4 | u16::try_from(digit).ok()?;
-    }
-    Some(unit)
-}
-
-fn escape(text: &mut String, plain: &str, is_key: bool) {
-    for (index, char) in plain.chars().enumerate() {
-        match char {
-            ' ' if is_key || index == 0 => text.push_str("\\ "),
-            '\t' => text.push_str("\\t"),
-            '\n' => text.push_str("\\n"),
-            '\r' => text.push_str("\\r"),
-            '\u{c}' => text.push_str("\\f"),
-            '\\' | '=' | ':' | '#' | '!' => {
-                text.push('\\');
-                text.push(char);
-            }
-            ' '..='~' => text.push(char),
-            other => {
-                for unit in other.encode_utf16(&mut [0; 2]) {
-                    write!(text, "\\u{unit:04X}").unwrap_or_default();
-                }
-            }
-        }
-    }
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Syntax {
-    Java,
-    /// Tolerates the invisible characters that editors and web pages leave.
-    Edited,
-}
-
-impl Syntax {
-    fn is_blank(self, char: char) -> bool {
-        match self {
-            Self::Java => matches!(char, ' ' | '\t' | '\u{c}'),
-            Self::Edited => is_invisible(char),
         }
     }
 }

@@ -5,13 +5,12 @@
 
 use std::{fs, path::Path};
 
+use ottla_types::properties::is_invisible;
+
 use super::Warning;
 use crate::{
     properties::Properties,
-    schema::{
-        table::find,
-        value::{is_invisible, split_list},
-    },
+    schema::{table::find, value::split_list},
     terms::{ConfigMap, Scope},
 };
 

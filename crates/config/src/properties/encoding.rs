@@ -1,5 +1,7 @@
 //! Detection of the text encoding of a file.
 
+use ottla_types::properties::latin_1;
+
 use crate::error::ConfigError;
 
 /// The text of a file in UTF-8 or UTF-16. Lines that are not valid UTF-8 are read as ISO-8859-1.
@@ -48,8 +50,4 @@ pub(super) fn utf_16_order(bytes: &[u8]) -> Option<fn([u8; 2]) -> u16> {
         [0xfe, 0xff, ..] | [0, _, ..] => Some(u16::from_be_bytes),
         _ => None,
     }
-}
-
-pub(super) fn latin_1(bytes: &[u8]) -> String {
-    bytes.iter().copied().map(char::from).collect()
 }

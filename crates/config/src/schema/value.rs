@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use ottla_types::properties::is_invisible;
+
 use crate::{
     error::{ConfigError, Reason},
     terms::Type,
@@ -248,12 +250,6 @@ pub(crate) fn double_text(value: f64) -> String {
         Some((mantissa, exponent)) => format!("{mantissa}.0E{exponent}"),
         None => text,
     }
-}
-
-/// Whether a character is white space, has no width, or is a byte order mark.
-pub(crate) fn is_invisible(char: char) -> bool {
-    char.is_whitespace()
-        || matches!(char, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}' | '\u{feff}')
 }
 
 #[cfg(test)]
