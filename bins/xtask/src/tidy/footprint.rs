@@ -15,6 +15,8 @@ const TLS: &[&str] = &[
 const KERBEROS: &[&str] = &["libloading"];
 const HTTP: &[&str] = &["axum", "hyper"];
 const ASYNC: &[&str] = &["tokio"];
+const SASL: &[&str] = &["ottla-security", "hmac", "pbkdf2", "jsonwebtoken"];
+const CONFIG: &[&str] = &["ottla-config", "regex", "regex-automata", "serde_json"];
 
 /// A package with these arguments of cargo, and the libraries that it must not depend on, even indirectly.
 struct Rule {
@@ -23,7 +25,7 @@ struct Rule {
     banned: &'static [&'static [&'static str]],
 }
 
-const RULES: [Rule; 5] = [
+const RULES: [Rule; 6] = [
     Rule {
         package: "ottla-protocol",
         features: &["--all-features"],
@@ -33,6 +35,11 @@ const RULES: [Rule; 5] = [
         package: "ottla-storage",
         features: &["--all-features"],
         banned: &[ASYNC, TLS],
+    },
+    Rule {
+        package: "ottla-storage",
+        features: &["--no-default-features"],
+        banned: &[SASL, CONFIG],
     },
     Rule {
         package: "ottla-node",

@@ -6,6 +6,7 @@ use std::{
     sync::Arc,
 };
 
+#[cfg(feature = "config")]
 use ottla_config::BrokerConfig;
 use ottla_types::Uuid;
 
@@ -26,7 +27,8 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// The directories of `log.dirs` and `metadata.log.dir`.
+    /// The directories of `log.dirs` and `metadata.log.dir`. Needs the feature `config`.
+    #[cfg(feature = "config")]
     #[must_use]
     pub fn of(config: &BrokerConfig) -> Self {
         Self {

@@ -11,8 +11,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use ottla_config::Properties;
-use ottla_types::{BrokerId, Uuid};
+use ottla_types::{
+    BrokerId, Uuid,
+    properties::{self, Syntax},
+};
 
 use super::MetaPropertiesError;
 
@@ -71,7 +73,15 @@ impl MetaProperties {
     pub fn parse(bytes: &[u8]) -> Result<Self, MetaPropertiesError> {
         // An editor may have added a byte order mark.
         let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
-        let values = Properties::parse(bytes).map_err(|_| MetaPropertiesError::MalformedEscape)?;
+        let mut values = BTreeMap::new();
+        properties::parse(
+            &properties::latin_1(bytes),
+            Syntax::Java,
+            |key, value, _| {
+                values.insert(key, value);
+            },
+        )
+        .map_err(|_| MetaPropertiesError::MalformedEscape)?;
         let version = match values.get("version") {
             None => 0,
             Some(text) => text
@@ -90,11 +100,11 @@ impl MetaProperties {
             }
             other => return Err(MetaPropertiesError::UnknownVersion(other)),
         };
-        let cluster_id = values.get("cluster.id").map(str::to_owned);
+        let cluster_id = values.get("cluster.id").cloned();
         if version == 1 && cluster_id.is_none() {
             return Err(MetaPropertiesError::NoClusterId);
         }
-        let directory_id = values.get("directory.id").map(str::parse);
+        let directory_id = values.get("directory.id").map(|text| text.parse());
         Ok(Self {
             version,
             cluster_id,
@@ -109,10 +119,10 @@ impl MetaProperties {
     /// error can name what is missing.
     #[must_use]
     pub fn encode(&self) -> String {
-        let mut properties = Properties::default();
+        let mut text = String::new();
         let mut push = |key: &str, value: Option<String>| {
             if let Some(value) = value {
-                properties.set(key, value);
+                properties::write_entry(&mut text, key, &value);
             }
         };
         push("version", Some(self.version.to_string()));
@@ -124,7 +134,7 @@ impl MetaProperties {
             "node.id"
         };
         push(key, self.node_id.map(|id| id.to_string()));
-        properties.to_text()
+        text
     }
 }
 
