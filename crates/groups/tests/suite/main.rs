@@ -1,6 +1,8 @@
 //! The group coordinator: transcripts, and the properties of each kind of group.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+#[path = "../classic_model/mod.rs"]
+mod classic_model;
 mod cluster;
 mod consumer_properties;
 mod consumers;
