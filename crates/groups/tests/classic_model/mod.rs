@@ -8,17 +8,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_groups::{
     Call, Coordinator, GroupConfig, GroupReply, GroupRequest, KeyValue, Output, WriteId,
 };
-use ottla_protocol::messages::{
-    DeleteGroupsRequest, HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, OffsetCommitKey,
-    OffsetCommitRequest, OffsetCommitValue, SyncGroupRequest,
-    join_group_request::JoinGroupRequestProtocol,
-    leave_group_request::MemberIdentity,
-    offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic},
-    offset_fetch_request::OffsetFetchRequestGroup,
-    sync_group_request::SyncGroupRequestAssignment,
+use ottla_protocol::{
+    Reader,
+    messages::{
+        DeleteGroupsRequest, HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest,
+        OffsetCommitKey, OffsetCommitRequest, OffsetCommitValue, SyncGroupRequest,
+        join_group_request::JoinGroupRequestProtocol,
+        leave_group_request::MemberIdentity,
+        offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic},
+        offset_fetch_request::OffsetFetchRequestGroup,
+        sync_group_request::SyncGroupRequestAssignment,
+    },
 };
 use ottla_types::{ErrorCode, Mono, Now, Offset, RequestToken, WallMs};
-use ottla_wire::Reader;
 
 pub(crate) const CLIENTS: usize = 5;
 

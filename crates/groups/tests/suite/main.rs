@@ -1,4 +1,4 @@
-//! The group coordinator: transcripts, and the properties of each kind of group.
+//! The group coordinator: transcripts, the fuzz corpus, and the properties of each kind of group.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 #[path = "../classic_model/mod.rs"]
@@ -6,6 +6,7 @@ mod classic_model;
 mod cluster;
 mod consumer_properties;
 mod consumers;
+mod corpus;
 mod properties;
 mod script;
 mod share_properties;

@@ -1,0 +1,42 @@
+//! The body of the coordinator's fuzz target.
+
+use crate::classic_model::{CLIENTS, Step, World};
+
+/// Runs the steps that `data` encodes, two bytes each, on the model of a classic group.
+pub(crate) fn groups(data: &[u8]) {
+    let mut world = World::new();
+    for &[kind, argument] in data.as_chunks().0 {
+        world.run(&step(kind, argument));
+    }
+    // A move checks that every request has an answer, and that the log can be loaded.
+    world.run(&Step::Move);
+}
+
+/// The low four bits of `argument` choose a client or an append, the next three a version, and the highest is a flag.
+fn step(kind: u8, argument: u8) -> Step {
+    let index = usize::from(argument & 0x0f);
+    let client = index % CLIENTS;
+    let version = 9 - i16::from((argument >> 4) & 7) % 7;
+    let flag = argument & 0x80 != 0;
+    match kind % 10 {
+        0 => Step::Join {
+            client,
+            version,
+            changed: flag,
+        },
+        1 => Step::Sync { client },
+        2 => Step::Heartbeat { client },
+        3 => Step::Leave { client },
+        4 => Step::CommitOffset {
+            client,
+            in_group: flag,
+        },
+        5 => Step::Delete,
+        6 => Step::Settle { index, fails: flag },
+        7 => Step::SettleAll,
+        8 => Step::Advance {
+            ms: 50 * u64::from(argument),
+        },
+        _ => Step::Move,
+    }
+}
