@@ -6,5 +6,5 @@ mod corpus;
 mod golden;
 mod json;
 mod leniency;
-#[path = "../vectors/mod.rs"]
+#[path = "../../examples/check-messages/vectors.rs"]
 mod vectors;

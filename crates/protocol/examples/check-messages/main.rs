@@ -12,7 +12,6 @@ use std::{
     process::ExitCode,
 };
 
-#[path = "../tests/vectors/mod.rs"]
 mod vectors;
 
 fn main() -> ExitCode {

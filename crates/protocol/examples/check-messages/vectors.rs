@@ -1,6 +1,7 @@
 //! Compares a line of the golden files with the results of decoding and encoding.
 
 use ottla_protocol::{
+    Writer,
     group::GroupKey,
     json::{Json as _, from_json, to_json},
     messages::ControlRecordTypeSchema,
@@ -9,7 +10,6 @@ use ottla_protocol::{
     share::ShareKey,
     transaction::TransactionKey,
 };
-use ottla_wire::Writer;
 use serde_json::{Value, json};
 
 /// Checks the type and version in front of the key or value of a coordinator's record.
