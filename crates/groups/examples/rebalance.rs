@@ -11,12 +11,10 @@
 use std::{error::Error, sync::Arc, time::Duration};
 
 use ottla_groups::{
-    Call, Coordinator, GroupConfig, GroupReply, GroupRequest, KeyValue, Output, Topic, Topics,
+    Call, Coordinator, ErrorCode, GroupConfig, GroupReply, GroupRequest, KeyValue, Now, Offset,
+    Output, RequestToken, Topic, Topics, Uuid,
+    messages::{ConsumerGroupHeartbeatRequest, consumer_group_heartbeat_request::TopicPartitions},
 };
-use ottla_protocol::messages::{
-    ConsumerGroupHeartbeatRequest, consumer_group_heartbeat_request::TopicPartitions,
-};
-use ottla_types::{ErrorCode, Now, Offset, RequestToken, Uuid};
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 

@@ -8,11 +8,10 @@
 //! which connection a request came from.
 //!
 //! ```
-//! use ottla_groups::{Call, Coordinator, GroupConfig, GroupReply, GroupRequest, Output};
-//! use ottla_protocol::messages::{
+//! use ottla_groups::{Call, Coordinator, ErrorCode, GroupConfig, GroupReply, GroupRequest, Now, Output, RequestToken};
+//! use ottla_groups::messages::{
 //!     OffsetCommitRequest, offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic},
 //! };
-//! use ottla_types::{ErrorCode, Now, RequestToken};
 //!
 //! let mut coordinator = Coordinator::new(GroupConfig::default(), 42);
 //! coordinator.loaded(Now::default());
@@ -88,3 +87,12 @@ pub use record::{KeyValue, OFFSETS_TOPIC, RecordFault};
 pub use request::{Call, CallDetails, GroupReply, GroupRequest};
 pub use share::{ShareCallId, ShareStateCall, ShareStateRequest, ShareStateResult};
 pub use topics::{Topic, Topics};
+
+// Re-exports, so that programs need only this crate.
+#[doc(no_inline)]
+pub use ottla_protocol::messages;
+#[doc(inline)]
+pub use ottla_types::{
+    ErrorCode, Mono, Now, Offset, ProducerEpoch, ProducerId, RequestToken, TopicId, TopicPartition,
+    Uuid, WallMs,
+};

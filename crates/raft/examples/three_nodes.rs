@@ -15,10 +15,9 @@ use std::{
 };
 
 use ottla_raft::{
-    Destination, ElectionState, FetchResponse, Input, LogState, Output, Raft, RaftStart,
-    ReplicaKey, RequestId, Response, Timing,
+    BrokerId, Destination, ElectionState, FetchResponse, Input, LeaderEpoch, LogState, Mono,
+    Offset, Output, Raft, RaftStart, ReplicaKey, RequestId, RequestToken, Response, Timing,
 };
-use ottla_types::{BrokerId, LeaderEpoch, Mono, Offset, RequestToken};
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 

@@ -73,3 +73,7 @@ pub use message::{
 pub use raft::{Detection, Raft, RaftStart, ReplicaStatus};
 pub use replica::{ElectionState, ReplicaKey};
 pub use timing::Timing;
+
+// Re-exports, so that programs need only this crate.
+#[doc(inline)]
+pub use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Mono, Offset, RequestToken, Uuid};

@@ -6,8 +6,7 @@
 //! never learns which topic it works for.
 //!
 //! ```
-//! use ottla_replication::{Leader, LeaderStart, Settings};
-//! use ottla_types::{BrokerId, LeaderEpoch, Offset, RequestToken};
+//! use ottla_replication::{BrokerId, Leader, LeaderEpoch, LeaderStart, Offset, RequestToken, Settings};
 //!
 //! // The only replica of a partition. With `sync_for_ack`, acknowledged records are on the disk.
 //! let mut leader = Leader::new(LeaderStart {
@@ -48,3 +47,7 @@ pub use in_sync::{IsrProposal, IsrRefusal};
 pub use leader::{Leader, LeaderStart, LeaderUpdate, Settings};
 pub use progress::{FollowerFetch, FollowerProgress};
 pub use throttle::Throttle;
+
+// Re-exports, so that programs need only this crate.
+#[doc(inline)]
+pub use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Mono, Offset, RequestToken};

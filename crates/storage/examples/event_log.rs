@@ -10,8 +10,11 @@
 
 use std::{
     collections::BTreeMap,
+    env,
     error::Error,
+    fs,
     hash::{BuildHasher as _, RandomState},
+    process,
     time::SystemTime,
 };
 
@@ -21,14 +24,19 @@ type Result<T> = std::result::Result<T, Box<dyn Error>>;
 type Inventory = BTreeMap<String, String>;
 
 fn main() -> Result<()> {
-    let directory = tempfile::tempdir()?;
+    let directory = env::temp_dir().join(format!(
+        "ottla-event-log-{}-{}",
+        process::id(),
+        now().wall.0
+    ));
+    fs::create_dir(&directory)?;
     let config = LogConfig {
         compact: true,
         // Otherwise retention could delete the latest event of an item once it is old.
         delete: false,
         ..LogConfig::default()
     };
-    let (log, _) = Log::open_dir(directory.path(), config.clone())?;
+    let (log, _) = Log::open_dir(&directory, config.clone())?;
 
     append(&log, "tea", Some("10"))?;
     append(&log, "coffee", Some("5"))?;
@@ -47,13 +55,13 @@ fn main() -> Result<()> {
 
     // A clean close lets the next start skip recovery. After a crash, `open_dir` checks the end of the log.
     log.close_clean()?;
-    let (log, recovered) = Log::open_dir(directory.path(), config)?;
+    let (log, recovered) = Log::open_dir(&directory, config)?;
     println!("Reopened; recovery read {} bytes.", recovered.bytes_read);
     assert_eq!(replay(&log)?, compacted);
     assert_eq!(append(&log, "tea", Some("6"))?, Offset(5));
 
     log.close_clean()?;
-    Ok(directory.close()?)
+    Ok(fs::remove_dir_all(directory)?)
 }
 
 /// Appends one event and returns its offset.
