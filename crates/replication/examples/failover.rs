@@ -1,0 +1,190 @@
+//! Two replicas of a partition: an `acks=all` write, the loss of the leader, and its return as a follower.
+//!
+//! [`Leader`] and [`Follower`] see only offsets and epochs. This program plays the disks, the network and the
+//! controller. It shows that an acknowledged record survives, and that the former leader drops a record that only it has.
+//!
+//! ```sh
+//! cargo run -p ottla-replication --example failover
+//! ```
+#![allow(clippy::print_stdout, reason = "an example")]
+
+use std::error::Error;
+
+use ottla_replication::{
+    BrokerEpoch, BrokerId, EpochEnd, ErrorCode, Follower, FollowerFetch, FollowerStart, Leader,
+    LeaderEpoch, LeaderStart, Mono, Offset, RequestToken,
+};
+
+type Result<T> = std::result::Result<T, Box<dyn Error>>;
+
+const REPLICAS: [BrokerId; 2] = [BrokerId(1), BrokerId(2)];
+/// The epoch of both brokers' registrations at the controller.
+const BROKER_EPOCH: BrokerEpoch = BrokerEpoch(1);
+/// The clock stands still, so no follower leaves the in-sync set for lagging.
+const NOW: Mono = Mono(0);
+
+fn main() -> Result<()> {
+    let [mut one, mut two] = REPLICAS.map(Replica::new);
+    let mut leader = one.lead(LeaderEpoch(0), &REPLICAS, Offset(0))?;
+    let mut follower = two.follow(&leader, Offset(0))?;
+
+    println!(
+        "Broker 1 leads. It acknowledges a write once the next fetch shows that broker 2 has it."
+    );
+    one.produce(&mut leader, RequestToken(1), "tea")?;
+    two.fetch(&mut follower, &one, &mut leader)?;
+    assert!(leader.completed().is_empty());
+    two.fetch(&mut follower, &one, &mut leader)?;
+    assert_eq!(leader.completed(), [(RequestToken(1), Ok(()))]);
+
+    println!("Broker 1 is cut off during a write. The controller elects broker 2.");
+    one.produce(&mut leader, RequestToken(2), "lost")?;
+    let mut former = leader;
+    let mut leader = two.lead(LeaderEpoch(1), &[two.id], follower.high_watermark())?;
+    two.produce(&mut leader, RequestToken(3), "coffee")?;
+    // `min.insync.replicas` is 1, so the leader alone is enough.
+    assert_eq!(leader.completed(), [(RequestToken(3), Ok(()))]);
+
+    println!("Broker 1 learns of the election, fails the waiting write, and follows.");
+    former.resign();
+    let refusal = Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    assert_eq!(former.completed(), [(RequestToken(2), refusal)]);
+    let mut follower = one.follow(&leader, former.high_watermark())?;
+    // One fetch finds the divergence, one copies the record, and one reports the new log end.
+    for _ in 0..3 {
+        one.fetch(&mut follower, &two, &mut leader)?;
+    }
+    assert_eq!(
+        one.log,
+        [(LeaderEpoch(0), "tea"), (LeaderEpoch(1), "coffee")]
+    );
+
+    println!("Broker 2 proposes that broker 1 is in sync again, and the controller accepts.");
+    let proposal = leader.propose_isr(NOW).ok_or("no proposal")?;
+    let isr: Vec<_> = proposal.isr.iter().map(|(id, _)| *id).collect();
+    leader.isr_accepted(&isr, proposal.partition_epoch + 1);
+    assert!(leader.isr().eq(REPLICAS));
+    Ok(())
+}
+
+/// A broker's copy of the partition. Its log is in memory, so each append counts as synced at once.
+struct Replica {
+    id: BrokerId,
+    log: Vec<(LeaderEpoch, &'static str)>,
+}
+
+impl Replica {
+    fn new(id: BrokerId) -> Self {
+        Self {
+            id,
+            log: Vec::new(),
+        }
+    }
+
+    fn lead(&self, epoch: LeaderEpoch, isr: &[BrokerId], high_watermark: Offset) -> Result<Leader> {
+        let mut leader = Leader::new(LeaderStart {
+            now: NOW,
+            local: self.id,
+            leader_epoch: epoch,
+            // A controller raises it with each change of the partition. Up to here, those are only elections.
+            partition_epoch: epoch.0,
+            replicas: REPLICAS.to_vec(),
+            isr: isr.to_vec(),
+            log_end: self.end()?,
+            synced_end: self.end()?,
+            high_watermark,
+            ..LeaderStart::default()
+        });
+        // Only a registered, unfenced broker may join the in-sync set.
+        for id in REPLICAS {
+            leader.eligibility_changed(id, Some(BROKER_EPOCH));
+        }
+        Ok(leader)
+    }
+
+    fn follow(&self, leader: &Leader, high_watermark: Offset) -> Result<Follower> {
+        Ok(Follower::new(FollowerStart {
+            leader: leader.local(),
+            leader_epoch: leader.leader_epoch(),
+            log_start: Offset(0),
+            log_end: self.end()?,
+            synced_end: self.end()?,
+            last_epoch: self.last_epoch(),
+            high_watermark,
+            sync_before_fetch: true,
+        }))
+    }
+
+    /// Appends a record with `acks=all`. The answer comes from [`Leader::completed`].
+    fn produce(
+        &mut self,
+        leader: &mut Leader,
+        token: RequestToken,
+        value: &'static str,
+    ) -> Result<()> {
+        leader.check_enough_replicas().map_err(ErrorCode::name)?;
+        self.log.push((leader.leader_epoch(), value));
+        let end = self.end()?;
+        leader.appended(end, true);
+        leader.wait(token, end);
+        leader.synced(end);
+        println!("  broker {} appends {value:?}", self.id);
+        Ok(())
+    }
+
+    /// One Fetch request to `source`, and its response. A real leader first refuses a request of another leader epoch.
+    fn fetch(&mut self, follower: &mut Follower, source: &Self, leader: &mut Leader) -> Result<()> {
+        let position = follower.next_fetch().ok_or("not ready to fetch")?;
+        let known = source.epoch_end(position.last_fetched_epoch)?;
+        if known.epoch < position.last_fetched_epoch || known.end < position.offset {
+            return self.truncate(follower, known);
+        }
+        let fetch = FollowerFetch {
+            broker: self.id,
+            broker_epoch: BROKER_EPOCH,
+            offset: position.offset,
+            log_start: position.log_start,
+        };
+        leader
+            .follower_fetched(NOW, fetch)
+            .map_err(ErrorCode::name)?;
+        for &(epoch, value) in source.log.iter().skip(position.offset.0.try_into()?) {
+            self.log.push((epoch, value));
+            follower.appended(self.end()?, epoch);
+            println!("  broker {} copies {value:?}", self.id);
+        }
+        follower.synced(self.end()?);
+        follower.leader_reported(leader.high_watermark(), Offset(0));
+        Ok(())
+    }
+
+    fn truncate(&mut self, follower: &mut Follower, diverging: EpochEnd) -> Result<()> {
+        let end = follower.diverged(diverging, Some(self.epoch_end(diverging.epoch)?));
+        self.log.truncate(end.0.try_into()?);
+        follower.truncated(end, self.last_epoch());
+        println!("  broker {} truncates its log to offset {end}", self.id);
+        Ok(())
+    }
+
+    /// The largest epoch of the log up to `epoch`, and the offset at which it ends.
+    fn epoch_end(&self, epoch: LeaderEpoch) -> Result<EpochEnd> {
+        let end = self.log.partition_point(|record| record.0 <= epoch);
+        Ok(EpochEnd {
+            epoch: self.log[..end].last().map_or(epoch, |record| record.0),
+            end: Offset(end.try_into()?),
+        })
+    }
+
+    fn last_epoch(&self) -> LeaderEpoch {
+        self.log.last().map_or(LeaderEpoch::NONE, |record| record.0)
+    }
+
+    fn end(&self) -> Result<Offset> {
+        Ok(Offset(self.log.len().try_into()?))
+    }
+}
+
+#[test]
+fn the_example_passes_its_own_checks() -> Result<()> {
+    main()
+}
