@@ -96,3 +96,8 @@ pub use ottla_types::{
     ErrorCode, Mono, Now, Offset, ProducerEpoch, ProducerId, RequestToken, TopicId, TopicPartition,
     Uuid, WallMs,
 };
+
+/// Runs the program in the README as a doctest.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;

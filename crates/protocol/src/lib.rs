@@ -197,3 +197,8 @@ pub use persisted::{RecordError, group, metadata, share, transaction};
 pub use recode::{RecodeError, recode};
 pub use records::Records;
 pub use splitter::{FrameError, FrameSplitter};
+
+/// Runs the program in the README as a doctest.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;

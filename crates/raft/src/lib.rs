@@ -14,43 +14,8 @@
 //! Q5  a leader never leads the same epoch again after a restart
 //! Q6  committed records are never truncated: the state machine halts instead
 //!
-//! A quorum of one voter takes the same steps as any other:
-//!
-//! ```
-//! use ottla_raft::{ElectionState, Input, LogState, Output, Raft, RaftStart, ReplicaKey, Timing};
-//! use ottla_types::{BrokerId, LeaderEpoch, Mono, Offset};
-//!
-//! let local = ReplicaKey::without_directory(BrokerId(1));
-//! let now = Mono(0);
-//! let mut raft = Raft::new(RaftStart {
-//!     now,
-//!     local,
-//!     voters: vec![local],
-//!     voter_changes: Vec::new(),
-//!     election: ElectionState::default(),
-//!     log: LogState::default(),
-//!     timing: Timing::default(),
-//!     seed: 1,
-//! });
-//!
-//! // The caller's loop: carry out each output, and report the result.
-//! let mut log_end = 0;
-//! let mut committed = Offset(0);
-//! while let Some(output) = raft.poll_output() {
-//!     match output {
-//!         Output::PersistElection(_) => raft.handle(now, Input::ElectionPersisted),
-//!         Output::AppendLeaderChange { epoch, .. } => {
-//!             log_end += 1;
-//!             raft.handle(now, Input::Appended { end: Offset(log_end), epoch });
-//!         }
-//!         Output::SyncLog => raft.handle(now, Input::Synced { end: Offset(log_end) }),
-//!         Output::HighWatermark(offset) => committed = offset,
-//!         _ => {}
-//!     }
-//! }
-//! assert_eq!(raft.append_epoch(), Some(LeaderEpoch(1)));
-//! assert_eq!(committed, Offset(1));
-//! ```
+//! The caller reports each event to [`Raft::handle`], and carries out what [`Raft::poll_output`] returns.
+//! The crate's README has this loop for one voter, and the example `three_nodes` for three.
 //!
 //! Spec: KIP-595 (Raft), KIP-630 (snapshots), KIP-853 (voter sets in the log), KIP-996 (pre-vote).
 #![warn(clippy::wildcard_enum_match_arm)]
@@ -77,3 +42,8 @@ pub use timing::Timing;
 // Re-exports, so that programs need only this crate.
 #[doc(inline)]
 pub use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Mono, Offset, RequestToken, Uuid};
+
+/// Runs the program in the README as a doctest.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;

@@ -51,3 +51,8 @@ pub use throttle::Throttle;
 // Re-exports, so that programs need only this crate.
 #[doc(inline)]
 pub use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Mono, Offset, RequestToken};
+
+/// Runs the program in the README as a doctest.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;

@@ -5,31 +5,8 @@
 //! records are deleted by age, by size or on demand. Nothing runs in the background: this crate has
 //! no threads, clock or network. One [`Log`] can be shared by any number of threads.
 //!
-//! ```
-//! use std::{env, error::Error, fs, process, time::SystemTime};
-//!
-//! use ottla_storage::{Log, LogConfig, Now, RecordDraft};
-//!
-//! fn main() -> Result<(), Box<dyn Error>> {
-//!     let dir = env::temp_dir().join(format!("orders-{}", process::id()));
-//!     let (log, _) = Log::open_dir(&dir, LogConfig::default())?;
-//!
-//!     let now = Now::from(SystemTime::now());
-//!     for order in ["tea", "coffee"] {
-//!         let record = RecordDraft::new(now.wall, None, Some(order.as_bytes()));
-//!         log.append(now, &[record])?;
-//!     }
-//!     // From here on, both records survive a power cut.
-//!     log.flush()?;
-//!
-//!     log.replay(log.log_start_offset(), |record| {
-//!         let order = String::from_utf8_lossy(record.value.unwrap_or_default());
-//!         println!("{}: {order}", record.offset);
-//!     })?;
-//!     log.close_clean()?;
-//!     Ok(fs::remove_dir_all(dir)?)
-//! }
-//! ```
+//! Start with [`Log::open_dir`], [`Log::append`], [`Log::flush`] and [`Log::replay`]. The crate's
+//! README has a complete program.
 //!
 //! The directory belongs to the log alone, and is created if it does not exist. Only one process at
 //! a time can open it, even to read: others get [`OpenError::InUse`].
@@ -189,3 +166,8 @@ pub use ottla_types::{
 };
 #[doc(inline)]
 pub use ottla_wire::Chunk;
+
+/// Runs the program in the README as a doctest.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;
