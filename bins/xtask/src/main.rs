@@ -8,8 +8,9 @@ usage: cargo xtask codegen           write crates/protocol/src/generated and doc
        cargo xtask tidy              checks of dependencies, generated files, links, unfinished work, large files
        cargo xtask compat [--baseline COMMIT]
                                      checks the public API of every crate against the latest release
-       cargo xtask packages [--no-verify | --contents-only]
-                                     packages all crates, and runs the examples against the packages
+       cargo xtask packages [--no-verify | --contents-only | --core-only]
+                                     packages all crates, and runs the examples against the packages;
+                                     --core-only just runs the core crates' programs in empty projects
        cargo xtask platforms [--toolchain DIR] [TARGET]...
                                      type-checks the workspace for macOS and Linux on ARM
        cargo xtask dist [--binary PATH] [--no-deb] [--test [--help]]

@@ -2,10 +2,12 @@
 //!
 //! Packages every crate, and builds and runs the examples in a separate project: first against the packaged crates,
 //! then against the last commit through a git URL. All of it happens in a new temporary directory, because Cargo
-//! would reuse its build of an earlier package with the same version.
+//! would reuse its build of an earlier package with the same version. The programs of the core crates also run
+//! with only the dependencies that their READMEs name.
 #![expect(clippy::print_stderr, reason = "a development tool")]
 
 mod includes;
+mod standalone;
 
 use std::{
     fs,
@@ -13,9 +15,10 @@ use std::{
     process::Command,
 };
 
+use self::standalone::Projects;
 use crate::steps::{self, StepError, io_error};
 
-const USAGE: &str = "cargo xtask packages [--no-verify | --contents-only]";
+const USAGE: &str = "cargo xtask packages [--no-verify | --contents-only | --core-only]";
 
 /// The version of all packages.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -24,34 +27,36 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 const PROXY: &str = "logging_proxy";
 
 /// The examples, by package.
-const EXAMPLES: [(&str, &str); 5] = [
+const EXAMPLES: [(&str, &str); 6] = [
     ("ottla-storage", "event_log"),
     ("ottla-protocol", PROXY),
     ("ottla-raft", "three_nodes"),
+    ("ottla-replication", "failover"),
     ("ottla-groups", "rebalance"),
     ("ottla-broker", "integration_test"),
 ];
 
 /// The Ottla crates that the examples use, apart from their own packages.
-const OTHER_CRATES: [&str; 2] = ["ottla-client", "ottla-types"];
+const OTHER_CRATES: [&str; 1] = ["ottla-client"];
 
 /// The other dependencies of the examples.
-const LIBRARIES: &str = r#"tempfile = "3"
-tokio = { version = "1", features = ["macros", "rt-multi-thread"] }
+const LIBRARIES: &str = r#"tokio = { version = "1", features = ["macros", "rt-multi-thread"] }
 "#;
 
 /// Runs the check. `--no-verify` does not build each package on its own; `--contents-only` builds nothing.
+/// `--core-only` packages nothing, and runs the programs of the core crates against the checkout.
 ///
 /// # Errors
 /// When a step fails.
 pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
+    let root = root.canonicalize().map_err(io_error(root))?;
     let (verify, run_examples) = match args {
         [] => (true, true),
         [option] if option == "--no-verify" => (false, true),
         [option] if option == "--contents-only" => (false, false),
+        [option] if option == "--core-only" => return core_against_checkout(&root),
         _ => return Err(StepError::Usage(USAGE)),
     };
-    let root = root.canonicalize().map_err(io_error(root))?;
     let work = tempfile::tempdir().map_err(io_error(&std::env::temp_dir()))?;
     let check = Check {
         root: &root,
@@ -73,6 +78,16 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
         check.examples_against_git()?;
     }
     Ok(())
+}
+
+/// Keeps its build for the next run, since Cargo notices changes in a checkout.
+fn core_against_checkout(root: &Path) -> Result<(), StepError> {
+    let projects = Projects {
+        root,
+        target: &steps::target_dir(root).join("standalone"),
+        patches: "",
+    };
+    projects.check(|name| root.join("crates").join(name))
 }
 
 struct Check<'a> {
@@ -135,9 +150,19 @@ impl Check<'_> {
 
     fn examples_against_packages(&self, names: &[String]) -> Result<(), StepError> {
         let patches = names.iter().filter(|name| name.starts_with("ottla-"));
-        let patches =
-            patches.map(|name| format!("{name} = {{ path = \"../{name}-{VERSION}\" }}\n"));
+        let patches = patches.map(|name| {
+            format!(
+                "{name} = {{ path = {} }}\n",
+                toml_path(&self.unpacked(name))
+            )
+        });
         let patches = format!("[patch.crates-io]\n{}", patches.collect::<String>());
+        let projects = Projects {
+            root: self.root,
+            target: &self.work.join("target"),
+            patches: &patches,
+        };
+        projects.check(|name| self.unpacked(&format!("ottla-{name}")))?;
         self.examples("against-packages", &format!("\"={VERSION}\""), &patches)
     }
 
@@ -176,8 +201,10 @@ impl Check<'_> {
             .map(|(package, _)| package)
             .chain(&OTHER_CRATES);
         let crates: String = crates.map(|name| format!("{name} = {source}\n")).collect();
-        let manifest = format!(
-            "[package]\nname = \"{name}\"\nedition = \"2024\"\n\n[workspace]\n\n[dependencies]\n{crates}{LIBRARIES}\n{patches}"
+        let manifest = manifest(
+            name,
+            &format!("[dependencies]\n{crates}{LIBRARIES}"),
+            patches,
         );
         let path = project.join("Cargo.toml");
         fs::write(&path, manifest).map_err(io_error(&path))?;
@@ -195,4 +222,16 @@ impl Check<'_> {
 
 fn copy(from: &Path, to: &Path) -> Result<(), StepError> {
     fs::copy(from, to).map(drop).map_err(io_error(from))
+}
+
+/// A path as a TOML string, for which JSON's quoting is valid.
+fn toml_path(path: &Path) -> String {
+    serde_json::Value::from(path.to_string_lossy()).to_string()
+}
+
+/// The manifest of a project that belongs to no other workspace.
+fn manifest(name: &str, dependencies: &str, patches: &str) -> String {
+    format!(
+        "[package]\nname = \"{name}\"\nedition = \"2024\"\n\n[workspace]\n\n{dependencies}\n{patches}"
+    )
 }
