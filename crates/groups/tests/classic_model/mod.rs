@@ -11,8 +11,9 @@ use ottla_groups::{
 use ottla_protocol::{
     Reader,
     messages::{
-        DeleteGroupsRequest, HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest,
-        OffsetCommitKey, OffsetCommitRequest, OffsetCommitValue, SyncGroupRequest,
+        DeleteGroupsRequest, GroupMetadataKey, HeartbeatRequest, JoinGroupRequest,
+        LeaveGroupRequest, OffsetCommitKey, OffsetCommitRequest, OffsetCommitValue,
+        SyncGroupRequest,
         join_group_request::JoinGroupRequestProtocol,
         leave_group_request::MemberIdentity,
         offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic},
@@ -309,6 +310,10 @@ impl World {
         while let Some(output) = self.coordinator.poll_output() {
             match output {
                 Output::Append { write, records, .. } => {
+                    // An empty group also expires without a request, and then restarts its generations.
+                    if records.iter().any(is_group_tombstone) {
+                        self.protocols.clear();
+                    }
                     assert_eq!(self.pending.insert(write, records), None);
                 }
                 Output::Reply { token, reply } => {
@@ -380,6 +385,10 @@ impl World {
         self.drain();
         assert_eq!(self.fetched, Some(offset_in(&self.log)));
     }
+}
+
+fn is_group_tombstone((key, value): &KeyValue) -> bool {
+    value.is_none() && Reader::new(key).i16().unwrap() == GroupMetadataKey::TYPE
 }
 
 fn offset_in(log: &[KeyValue]) -> i64 {
