@@ -1,5 +1,6 @@
 //! Log directories that earlier releases wrote. `tests/fixtures/releases/README.md` describes their contents.
 
+mod features;
 mod mirror;
 mod security;
 
@@ -8,7 +9,6 @@ use std::{
     fs,
     path::{Path, PathBuf},
     process::Command,
-    thread,
 };
 
 use ottla_protocol::{
@@ -18,6 +18,7 @@ use ottla_protocol::{
         list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic},
     },
 };
+use ottla_test_wait as wait;
 use ottla_types::ErrorCode;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -59,6 +60,16 @@ fn start_with(data: TempDir, more: &[&str]) -> Server {
     Server::start_with(data, &[&settings, more].concat())
 }
 
+/// The `server.properties` for running `ottla storage` on one log directory.
+fn offline_properties(directory: &Path) -> String {
+    format!(
+        "process.roles=broker,controller\nnode.id=1\nlog.dirs={}\n\
+         listeners=PLAINTEXT://localhost:0,CONTROLLER://localhost:0\n\
+         controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=localhost:0\n",
+        directory.display()
+    )
+}
+
 /// Runs a tool that must succeed, and returns its standard output.
 fn run(arguments: &[&str]) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
@@ -77,16 +88,15 @@ fn call<R: Request>(server: &Server, version: i16, request: &R, pointer: &str) -
         ErrorCode::CONCURRENT_TRANSACTIONS,
     ];
     let mut connection = Connection::open(server.address());
-    for _ in 0..1_000_000 {
+    wait::retry(|| {
         let response = connection.call(version, request);
         let part = response.pointer(pointer).unwrap();
-        if !retriable.iter().any(|code| part["errorCode"] == code.0) {
-            assert_eq!(part["errorCode"], 0, "{response}");
-            return part.clone();
+        if retriable.iter().any(|code| part["errorCode"] == code.0) {
+            return Err(format!("{:?} returns {response}", R::API_KEY));
         }
-        thread::yield_now();
-    }
-    panic!("{:?} keeps failing", R::API_KEY);
+        assert_eq!(part["errorCode"], 0, "{response}");
+        Ok(part.clone())
+    })
 }
 
 fn list_offset(server: &Server, topic: &str, partition: i32, timestamp: i64) -> i64 {
@@ -120,12 +130,12 @@ fn list_offsets_request(
 }
 
 fn offset_of(server: &Server, request: &ListOffsetsRequest<'_>) -> i64 {
-    let partition = call(server, 6, request, "/topics/0/partitions/0");
+    let partition = call(server, 8, request, "/topics/0/partitions/0");
     partition["offset"].as_i64().unwrap()
 }
 
-/// The offsets that a group has committed in `orders`, by partition.
-fn committed(server: &Server, group: &str) -> BTreeMap<i64, i64> {
+/// The offsets that a group has committed in a topic, by partition.
+fn committed(server: &Server, group: &str, topic: &str) -> BTreeMap<i64, i64> {
     let request = OffsetFetchRequest {
         group_id: group.into(),
         topics: None,
@@ -133,9 +143,9 @@ fn committed(server: &Server, group: &str) -> BTreeMap<i64, i64> {
     };
     let response = call(server, 7, &request, "");
     let topics = response["topics"].as_array().unwrap().iter();
-    let orders = topics.filter(|topic| topic["name"] == "orders");
+    let named = topics.filter(|it| it["name"] == topic);
     let number = |partition: &Value, field: &str| partition[field].as_i64().unwrap();
-    orders
+    named
         .flat_map(|topic| topic["partitions"].as_array().unwrap())
         .map(|it| (number(it, "partitionIndex"), number(it, "committedOffset")))
         .collect()
@@ -172,7 +182,10 @@ fn check_contents(server: &Server) {
         assert_eq!(at(EARLIEST)..at(LATEST), offsets, "{topic}-{partition}");
         check_records(server, (topic, partition), "read_uncommitted", offsets);
     }
-    assert_eq!(committed(server, "readers"), [(0, 12), (1, 3)].into());
+    assert_eq!(
+        committed(server, "readers", "orders"),
+        [(0, 12), (1, 3)].into()
+    );
 
     let topics = ["topics", "--bootstrap-server", server.address()];
     let listed = run(&[&topics[..], &["--list", "--exclude-internal"]].concat());
@@ -194,7 +207,7 @@ fn check_transactions(server: &Server) {
     let all = [0, 1, 2, 4, 5, 7, 8, 10, 11];
     check_records(server, payments, "read_uncommitted", all);
     check_records(server, payments, "read_committed", [0, 1, 2, 7, 8]);
-    assert_eq!(committed(server, "payers"), [(0, 7)].into());
+    assert_eq!(committed(server, "payers", "orders"), [(0, 7)].into());
 
     let describe = DescribeTransactionsRequest {
         transactional_ids: vec!["payer".into()],
@@ -273,6 +286,24 @@ fn logins_acls_quotas_and_a_mirror_of_af7c19b_work_after_a_crash() {
 }
 
 #[test]
+fn logins_acls_quotas_and_a_mirror_of_5b66f9c_work_after_a_clean_stop() {
+    check_secured("5b66f9c-stopped");
+}
+
+#[test]
+fn logins_acls_quotas_and_a_mirror_of_5b66f9c_work_after_a_crash() {
+    check_secured("5b66f9c-killed");
+}
+
+#[test]
+fn records_that_are_only_in_a_journal_of_5b66f9c_are_recovered() {
+    let server = start(unpack("5b66f9c-power-cut"));
+    check_contents(&server);
+    check_transactions(&server);
+    check_after_restart(server);
+}
+
+#[test]
 fn records_that_are_only_in_a_journal_of_37bff71_are_recovered() {
     let server = start(unpack("37bff71-power-cut"));
     check_contents(&server);
@@ -284,13 +315,7 @@ fn records_that_are_only_in_a_journal_of_37bff71_are_recovered() {
 fn storage_recover_writes_back_a_journal_of_37bff71() {
     let (data, home) = (unpack("37bff71-power-cut"), TempDir::new().unwrap());
     let config = home.path().join("server.properties");
-    let properties = format!(
-        "process.roles=broker,controller\nnode.id=1\nlog.dirs={}\n\
-         listeners=PLAINTEXT://localhost:0,CONTROLLER://localhost:0\n\
-         controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=localhost:0\n",
-        data.path().display()
-    );
-    fs::write(&config, properties).unwrap();
+    fs::write(&config, offline_properties(data.path())).unwrap();
     run(&["storage", "recover", "--config", config.to_str().unwrap()]);
     assert!(!data.path().join(JOURNAL).exists());
 
@@ -340,6 +365,9 @@ fn the_segments_alone_lack_the_records_of_the_journal() {
     assert_eq!(list_offset(&server, "orders", 0, LATEST), 10);
     assert_eq!(list_offset(&server, "orders", 1, LATEST), 10);
     assert_eq!(list_offset(&server, "payments", 0, LATEST), 0);
-    assert_eq!(committed(&server, "readers"), [(0, 5), (1, 1)].into());
+    assert_eq!(
+        committed(&server, "readers", "orders"),
+        [(0, 5), (1, 1)].into()
+    );
     server.stop();
 }

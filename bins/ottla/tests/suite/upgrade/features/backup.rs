@@ -1,0 +1,38 @@
+//! `ottla restore` from the bucket of a release.
+
+use std::fs;
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::{
+    EARLIEST, LATEST, bucket_url, check_settings, check_topics, dead_letters, list_offset, schemas,
+    start, tool, unpack,
+};
+
+#[test]
+fn a_backup_of_5b66f9c_is_restored_into_an_empty_cluster() {
+    let (source, target) = (unpack("5b66f9c-features-killed"), TempDir::new().unwrap());
+    fs::create_dir(target.path().join("bucket")).unwrap();
+    let (server, registry) = start(target);
+
+    let bucket = bucket_url(source.path());
+    let restore = format!("restore --bucket {bucket} --execute --output json");
+    let report: Value = serde_json::from_str(&tool(&server, &restore)).unwrap();
+    let topics = [
+        "_schemas", "dlq.jobs", "encoded", "history", "jobs", "prices", "spread",
+    ];
+    assert_eq!(report["result"]["topics"], json!(topics), "{report:#}");
+    tool(&server, "restore --enable-retention --execute");
+
+    check_topics(&server, 10);
+    check_settings(&server);
+    // A topic that is neither tiered nor compacted is empty, and continues at its end.
+    let bounds = [EARLIEST, LATEST].map(|it| list_offset(&server, "dlq.jobs", 0, it));
+    assert_eq!(bounds, [1, 1]);
+    // The backup has only the start offset, so the accepted record at offset 3 counts again.
+    assert_eq!(dead_letters::progress(&server), (2, 3));
+    schemas::check(&server, &registry);
+    schemas::check_next_id(&registry);
+    server.stop();
+}
