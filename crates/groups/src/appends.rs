@@ -137,8 +137,12 @@ impl Coordinator {
                     self.reopen_classic_group(now, &id);
                 }
                 // A group of the same id was created meanwhile. It inherits `created_by`, which
-                // tells whether the log has a record of the group.
-                Entry::Occupied(mut anew) => anew.get_mut().created_by = group.created_by,
+                // tells whether the log has a record of the group. If another failed deletion has
+                // restored an older group, that earlier creation counts.
+                Entry::Occupied(mut other) => {
+                    let created_by = &mut other.get_mut().created_by;
+                    *created_by = group.created_by.min(*created_by);
+                }
             }
         }
         if let Some(created) = effects.created {
