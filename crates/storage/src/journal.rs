@@ -158,6 +158,13 @@ impl Journal {
         self.stage() == READY
     }
 
+    /// Whether a commit would wait for another write to the journal. For the crash tests.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn would_block_commit(&self) -> bool {
+        self.writer.is_locked()
+    }
+
     /// Counts a sync of a log in this directory. Returns `true` if it is time to
     /// [create](Self::make) the journal: there is none, and one sync was requested for each MiB of
     /// its minimum size. Each failed attempt multiplies that number by 16, up to four times.
@@ -371,7 +378,10 @@ impl Journal {
         };
         let mut commit = Commit::begin(ring);
         for ((log, topic_id), outcome) in logs.iter().zip(&mut outcomes) {
-            let membership = log.join(|| Membership::new(self.clone(), log, *topic_id));
+            let Some(membership) = log.join(|| Membership::new(self.clone(), log, *topic_id))
+            else {
+                continue;
+            };
             // The flush that follows returns the error of a closed or failed log.
             let Ok(waiting) = log.unpromised() else {
                 continue;
@@ -399,8 +409,8 @@ impl Journal {
         if !has_room {
             return;
         }
-        for member in commit.members() {
-            if member.note(position) {
+        for (member, end) in commit.members() {
+            if member.note(position, *end) {
                 self.members.lock().push(Arc::clone(member));
             }
         }

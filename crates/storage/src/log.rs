@@ -287,6 +287,13 @@ impl Log {
         }
     }
 
+    /// Whether an append would wait for another call. For the crash tests.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn would_block_append(&self) -> bool {
+        self.writer.is_locked()
+    }
+
     fn view(&self) -> View {
         self.published.lock().clone()
     }

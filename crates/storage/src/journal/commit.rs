@@ -18,7 +18,8 @@ pub(super) struct Commit<'l, 'o> {
     /// Where the commit begins in `bytes`.
     start: usize,
     waiting: Vec<Waiting<'l, 'o>>,
-    members: Vec<Arc<Member>>,
+    /// The logs with bytes in the commit, and the end offset of each.
+    members: Vec<(Arc<Member>, Offset)>,
 }
 
 /// A log that waits for the commit.
@@ -53,7 +54,7 @@ impl<'l, 'o> Commit<'l, 'o> {
         self.len() == COMMIT_HEADER
     }
 
-    pub(super) fn members(&self) -> &[Arc<Member>] {
+    pub(super) fn members(&self) -> &[(Arc<Member>, Offset)] {
         &self.members
     }
 
@@ -99,7 +100,7 @@ impl<'l, 'o> Commit<'l, 'o> {
             }
         }
         if self.bytes.len() > before {
-            self.members.push(Arc::clone(member));
+            self.members.push((Arc::clone(member), found.end()));
         }
         self.waiting.push(Waiting {
             log,

@@ -51,13 +51,26 @@ impl Ring {
 
     /// Writes a commit of whole blocks, durably.
     pub(super) fn write(&mut self, position: u64, bytes: &[u8]) -> io::Result<()> {
-        self.end = position + blocks(bytes.len());
+        let end = position + blocks(bytes.len());
+        debug_assert!(
+            self.end <= position && end - self.header.start <= self.header.capacity,
+            "J3: the commit at {position}..{end} overwrites one in {}..{}",
+            self.header.start,
+            self.end
+        );
+        self.end = end;
         let at = COMMITS_AT + position % self.header.capacity;
         self.file.write_durably(bytes, at)
     }
 
     /// Durably releases everything before `start`.
     pub(super) fn begin_at(&mut self, start: u64) -> io::Result<()> {
+        debug_assert!(
+            (self.header.start..=self.end).contains(&start),
+            "J3: the start {start} is outside {}..={}",
+            self.header.start,
+            self.end
+        );
         if start == self.header.start {
             return Ok(());
         }

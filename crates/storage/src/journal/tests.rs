@@ -6,7 +6,7 @@ use super::*;
 use crate::{
     LogConfig, OpenState, RecordDraft,
     directory::{LogDirectory, partition_metadata},
-    fs::{Crash, MemoryFileSystem},
+    fs::{Call, Crash, MemoryFileSystem, StallingFileSystem},
 };
 
 mod unreadable;
@@ -143,6 +143,38 @@ fn a_commit_includes_synced_bytes_whose_file_name_is_not_durable() {
     assert_eq!(home.commit(&[&log]), [Some(Offset(2))]);
     let fs = home.after_power_cut();
     assert_eq!(values(&open(&fs, "a-0")), ["one", "two"]);
+}
+
+#[test]
+fn the_first_commit_of_a_log_journals_nothing_that_a_running_truncation_removes() {
+    let home = Home::new(0x10_0000);
+    let (fs, path) = (
+        StallingFileSystem::new(Arc::new(home.fs.clone())),
+        Path::new("/data/a-0"),
+    );
+    // A standalone log writes a checkpoint just before it publishes a truncation, and can be paused there.
+    let (log, _) = Log::open_dir_in(Arc::new(fs.clone()), path, LogConfig::default()).unwrap();
+    partition_metadata::write(&home.fs, path, TOPIC).unwrap();
+    append(&log, "one");
+    append(&log, "old");
+    log.checkpoint().unwrap();
+    append(&log, "old");
+    let stall = fs.stall(
+        Call::Rename,
+        path.join("recovery-point-offset-checkpoint.tmp"),
+    );
+    std::thread::scope(|scope| {
+        scope.spawn(|| log.truncate_to(Now::default(), Offset(1)).unwrap());
+        stall.wait_for_a_call();
+        home.commit(&[&log]);
+        stall.end();
+    });
+
+    append(&log, "new");
+    append(&log, "new");
+    log.flush().unwrap();
+    let fs = home.after_power_cut();
+    assert_eq!(values(&open(&fs, "a-0")), ["one", "new", "new"]);
 }
 
 #[test]

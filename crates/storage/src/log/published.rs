@@ -60,7 +60,7 @@ impl Published {
     /// The state of a newly opened log that is on disk up to `durable_end`.
     pub(super) fn new(view: View, log_start: Offset, durable_end: Offset, is_tiered: bool) -> Self {
         let size = view.segments.iter().map(|segment| segment.size()).sum();
-        Self {
+        let published = Self {
             append_positions: Mutex::default(),
             log_start: AtomicI64::new(log_start.0),
             first_base: AtomicI64::new(view.segments.first().map_or(0, |first| first.base())),
@@ -73,7 +73,29 @@ impl Published {
             truncations: Arc::default(),
             lowest_truncation: AtomicI64::new(i64::MAX),
             view: Mutex::new(view),
+        };
+        published.debug_assert_order();
+        published
+    }
+
+    /// Asserts L1 in debug builds. The caller holds the view's lock or `flushing`, so that the offsets can only rise.
+    pub(super) fn debug_assert_order(&self) {
+        if !cfg!(debug_assertions) {
+            return;
         }
+        // Each offset is read before its upper bound.
+        let [start, first_base, synced, durable, end] = [
+            &self.log_start,
+            &self.first_base,
+            &self.synced_end,
+            &self.durable_end,
+            &self.log_end,
+        ]
+        .map(|offset| offset.load(Ordering::Acquire));
+        assert!(
+            start.max(first_base) <= end && synced <= durable && durable <= end,
+            "L1: log start {start}, first segment {first_base}, synced end {synced}, durable end {durable}, log end {end}"
+        );
     }
 
     /// The view, to be changed.
@@ -91,6 +113,7 @@ impl Published {
         // In this order, so that the durable end is never behind.
         self.durable_end.fetch_max(end.0, Ordering::AcqRel);
         self.synced_end.fetch_max(end.0, Ordering::AcqRel);
+        self.debug_assert_order();
     }
 
     /// Shows the log with its end moved up.
@@ -98,6 +121,7 @@ impl Published {
         view.position = position;
         view.end = end;
         self.log_end.store(end.0, Ordering::Release);
+        self.debug_assert_order();
     }
 
     /// Announces that the end of the log is about to be cut off. A reader that meets any of the changes made
@@ -120,6 +144,7 @@ impl Published {
         self.checkpointed.fetch_min(end, Ordering::AcqRel);
         self.log_start.fetch_min(end, Ordering::AcqRel);
         self.first_base.fetch_min(end, Ordering::AcqRel);
+        self.debug_assert_order();
         old
     }
 
@@ -142,6 +167,7 @@ impl Published {
             end.store(at, Ordering::Release);
         }
         self.log_start.store(log_start.0, Ordering::Release);
+        self.debug_assert_order();
         old
     }
 }

@@ -113,6 +113,7 @@ impl Log {
         {
             return;
         }
+        self.published.debug_assert_order();
         self.change_epochs(offset, |epochs| epochs.truncate_start(offset));
     }
 

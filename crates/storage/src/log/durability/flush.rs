@@ -203,8 +203,9 @@ impl Log {
     /// Syncs all segments of `view` but the last.
     pub(in crate::log) fn sync_closed_segments(&self, view: &View) -> Result<(), StorageError> {
         self.sync_segments(view, view.segments.len() - 1)?;
-        self.published
-            .raise_synced_end(Offset(view.active().base()));
+        // A follower's new segment may begin after the log end, until its first batch is written.
+        let end = Offset(view.active().base()).min(view.end);
+        self.published.raise_synced_end(end);
         Ok(())
     }
 
@@ -215,7 +216,7 @@ impl Log {
         self.sync_segments(&view, view.segments.len())?;
         self.published.raise_synced_end(view.end);
         if let Some((journal, position)) = journal {
-            journal.note_synced(position);
+            journal.note_synced(position, view.end);
         }
         Ok(self.durable_end_offset())
     }

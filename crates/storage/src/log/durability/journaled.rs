@@ -39,6 +39,11 @@ impl Unpromised {
         &self.pieces
     }
 
+    /// The offset after the last record.
+    pub(crate) const fn end(&self) -> Offset {
+        self.view.end
+    }
+
     pub(crate) fn bytes(&self) -> u64 {
         self.pieces.iter().map(|piece| piece.to - piece.from).sum()
     }
@@ -80,9 +85,14 @@ impl Piece {
 }
 
 impl Log {
-    /// The log's membership in the journal, created by `make` at the first call.
-    pub(crate) fn join(&self, make: impl FnOnce() -> Membership) -> &Membership {
-        self.journal.get_or_init(|| Box::new(make()))
+    /// The log's membership in the journal, created by `make` at the first call. `None` if the log cannot join now.
+    pub(crate) fn join(&self, make: impl FnOnce() -> Membership) -> Option<&Membership> {
+        if let Some(membership) = self.journal.get() {
+            return Some(membership);
+        }
+        // A running truncation or deletion has found no membership, and would not void the new entries (J4).
+        let _flushing = self.flushing.try_lock()?;
+        Some(self.journal.get_or_init(|| Box::new(make())))
     }
 
     /// The bytes that a power cut would lose.
@@ -117,14 +127,32 @@ impl Log {
             return None;
         }
         for piece in &found.pieces {
+            debug_assert!(
+                piece.from <= piece.segment.promised(),
+                "J2: a commit leaves a gap before {piece:?}"
+            );
             piece.segment.raise_promised(piece.to);
         }
+        debug_assert!(
+            self.is_promised(&found.view),
+            "J1: a commit of {} lacks bytes before offset {}",
+            self.dir.display(),
+            found.view.end
+        );
         let end = found.view.end;
         self.published
             .durable_end
             .fetch_max(end.0, Ordering::AcqRel);
+        self.published.debug_assert_order();
         drop(view);
         Some(end)
+    }
+
+    /// Whether each byte of `view` after the synced end is in a synced commit or a synced file.
+    fn is_promised(&self, view: &View) -> bool {
+        let first = view.floor(self.synced_end_offset());
+        let mut segments = view.segments.iter().enumerate().skip(first);
+        segments.all(|(index, segment)| segment.promised() >= view.size_of(index))
     }
 
     /// Whether some of the log's journal entries before `position` may not be synced in its own
@@ -151,7 +179,7 @@ impl Log {
     /// Syncs the log, and voids all its journal entries. Call it before the log's files are
     /// changed, and hold the writer's lock until then, so that no new entry is added.
     pub(in crate::log) fn leave_journal(&self) -> Result<(), StorageError> {
-        if self.tie_to_journal().is_some() {
+        if self.is_tied_to_journal() {
             self.flush_batches()?;
         }
         Ok(self.void(EVERYTHING)?)
@@ -160,23 +188,14 @@ impl Log {
     /// Voids the journal's entries for the segments with base offsets in `first..end`. These must
     /// be closed and synced.
     pub(in crate::log) fn void(&self, (first, end): (i64, i64)) -> Result<(), Fault> {
-        match self.tie_to_journal() {
+        match self.journal.get() {
             Some(journal) => journal.void(first, end),
             None => Ok(()),
         }
     }
 
-    /// Whether the journal may hold something of this log.
+    /// Whether the journal may hold something of this log. The answer stays valid while the caller holds `flushing`.
     pub(in crate::log) fn is_tied_to_journal(&self) -> bool {
-        self.tie_to_journal().is_some()
-    }
-
-    /// The log's membership in the journal, if a commit may hold bytes of this log that are no
-    /// longer promised.
-    fn tie_to_journal(&self) -> Option<&Membership> {
-        // A commit registers the log before it reads the view. So either that commit sees
-        // everything published before this call, or this call sees the membership.
-        drop(self.view());
-        self.journal.get().map(|journal| &**journal)
+        self.journal.get().is_some()
     }
 }

@@ -2,7 +2,7 @@
 
 use std::{fmt::Debug, sync::Arc};
 
-use ottla_types::Uuid;
+use ottla_types::{Offset, Uuid};
 use parking_lot::Mutex;
 
 use crate::{fault::Fault, log::Log};
@@ -28,7 +28,7 @@ pub(crate) struct Member {
     span: Mutex<Span>,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Debug, Default)]
 struct Span {
     /// The oldest commit with bytes that may not be synced in the log's files.
     oldest: Option<u64>,
@@ -36,6 +36,8 @@ struct Span {
     newest: Option<u64>,
     /// Whether the log is in the journal's list of members.
     is_listed: bool,
+    /// The position and the end offset of each commit with records after the synced end. Empty in release builds.
+    unsynced: Vec<(u64, Offset)>,
 }
 
 impl Member {
@@ -47,22 +49,32 @@ impl Member {
         self.topic_id
     }
 
-    /// Notes that the commit at `position` has bytes of the log. Returns whether the log is to be listed.
-    pub(crate) fn note(&self, position: u64) -> bool {
+    /// Notes that the commit at `position` has records of the log up to `end`. Returns whether the log is to be listed.
+    pub(crate) fn note(&self, position: u64, end: Offset) -> bool {
         let mut span = self.span.lock();
+        if cfg!(debug_assertions) {
+            span.unsynced.push((position, end));
+        }
         span.oldest.get_or_insert(position);
         span.newest = Some(position);
         !std::mem::replace(&mut span.is_listed, true)
     }
 
     /// Notes that the log's bytes in all commits before `position` are synced in its own files.
-    pub(crate) fn note_synced(&self, position: u64) {
+    pub(crate) fn note_synced(&self, position: u64, synced_end: Offset) {
         let mut span = self.span.lock();
         let is_behind = span.newest.is_some_and(|newest| newest >= position);
         span.oldest = span
             .oldest
             .filter(|_| is_behind)
             .map(|oldest| oldest.max(position));
+        span.unsynced.retain(|(_, end)| *end > synced_end);
+        debug_assert!(
+            (span.unsynced.first())
+                .is_none_or(|(at, _)| span.oldest.is_some_and(|oldest| oldest <= *at)),
+            "J2: the journal may release records of {} after its synced end {synced_end}: {span:?}",
+            self.name
+        );
     }
 
     /// Notes that the journal no longer holds anything of the log. The log must not be voided
@@ -70,6 +82,7 @@ impl Member {
     pub(crate) fn note_void(&self) {
         let mut span = self.span.lock();
         (span.oldest, span.newest) = (None, None);
+        span.unsynced.clear();
     }
 
     pub(crate) fn oldest(&self) -> Option<u64> {
@@ -122,8 +135,8 @@ impl Membership {
     }
 
     /// Notes that the log's journal entries before `position` are synced in its own files.
-    pub(crate) fn note_synced(&self, position: u64) {
-        self.member.note_synced(position);
+    pub(crate) fn note_synced(&self, position: u64, synced_end: Offset) {
+        self.member.note_synced(position, synced_end);
     }
 
     /// Whether some of the log's journal entries before `position` may not be synced in its own

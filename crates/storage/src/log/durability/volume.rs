@@ -102,7 +102,7 @@ impl Log {
         self.published.raise_synced_end(mark.view.end);
         drop(view);
         if let Some(journal) = self.journal.get() {
-            journal.note_synced(mark.position);
+            journal.note_synced(mark.position, mark.view.end);
         }
     }
 }
