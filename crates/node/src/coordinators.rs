@@ -95,6 +95,8 @@ pub(crate) trait Machine: fmt::Debug + Send + Sized + 'static {
     fn poll_output(&mut self) -> Option<MachineOutput<Self>>;
     /// Refuses all requests from now on, since this node no longer leads the partition.
     fn unload(&mut self);
+    /// Panics if an invariant of the state machine is broken.
+    fn check_invariants(&self);
     fn summary(&self) -> Self::Summary {
         Self::Summary::default()
     }
@@ -334,6 +336,13 @@ impl<M: Machine> Coordinators<M> {
             settings,
             log_settings,
             seeds: Mutex::new(SplitMix64::new(seed)),
+        }
+    }
+
+    /// Panics if an invariant of a state machine is broken.
+    pub(crate) fn check_invariants(&self) {
+        for coordinator in self.coordinators.read().values() {
+            coordinator.state.lock().machine.check_invariants();
         }
     }
 

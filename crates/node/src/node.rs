@@ -120,6 +120,19 @@ impl Node {
         }
     }
 
+    /// Panics if an invariant of a partition leader, a coordinator or a share partition is broken. For the simulation.
+    #[doc(hidden)]
+    pub fn check_invariants(&self) {
+        for partition in self.all_partitions() {
+            partition.check_invariants();
+        }
+        let coordinators = &self.machines.coordinators;
+        coordinators.groups.check_invariants();
+        coordinators.transactions.check_invariants();
+        coordinators.shares.check_invariants();
+        self.machines.shares.check_invariants();
+    }
+
     pub(crate) fn context(&self) -> &NodeContext {
         &self.context
     }

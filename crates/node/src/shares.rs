@@ -129,6 +129,17 @@ impl SharePartitions {
         }
     }
 
+    /// Panics if an invariant of the sessions or of a share partition is broken.
+    pub(crate) fn check_invariants(&self) {
+        self.sessions.lock().check_invariants();
+        let all = self.partitions.lock().all();
+        for shared in all {
+            if let Some(machine) = &shared.state.lock().machine {
+                machine.check_invariants();
+            }
+        }
+    }
+
     pub(crate) fn sessions(&self) -> MutexGuard<'_, ShareSessions> {
         self.sessions.lock()
     }

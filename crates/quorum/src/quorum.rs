@@ -235,4 +235,14 @@ impl Quorum {
     pub const fn image(&self) -> &Image {
         &self.committed
     }
+
+    /// Panics if an invariant of Raft, the committed image or the active controller is broken. For the simulation.
+    #[doc(hidden)]
+    pub fn check_invariants(&self) {
+        self.raft.check_invariants();
+        self.committed.check_invariants();
+        if let Some(leading) = &self.leading {
+            leading.controller.check_invariants();
+        }
+    }
 }

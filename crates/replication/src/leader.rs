@@ -171,6 +171,12 @@ impl Leader {
         leader
     }
 
+    /// The current settings.
+    #[must_use]
+    pub const fn settings(&self) -> &Settings {
+        &self.settings
+    }
+
     /// This broker.
     #[must_use]
     pub const fn local(&self) -> BrokerId {

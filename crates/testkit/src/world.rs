@@ -17,6 +17,7 @@
 //! V10  a share group receives every committed record, and none again that it has accepted
 //! V11  without faults, the cluster becomes fully replicated after each procedure of the operator, a leader with a
 //!      full disk hands over, and a stalled follower leaves the ISR
+//! V12  after each event, `check_invariants` holds for every state machine of the node
 //! ```
 //!
 //! [`history`](crate::history) defines the anomalies. [`failover`] has short runs with one fault, which check the

@@ -421,6 +421,10 @@ impl Machine for Groups {
         self.coordinator.group_counts()
     }
 
+    fn check_invariants(&self) {
+        self.coordinator.check_invariants();
+    }
+
     fn unload(&mut self) {
         self.is_active = false;
         self.coordinator.unload();

@@ -211,6 +211,10 @@ impl Machine for Shares {
         })
     }
 
+    fn check_invariants(&self) {
+        self.coordinator.check_invariants();
+    }
+
     fn unload(&mut self) {
         self.coordinator.unload();
     }

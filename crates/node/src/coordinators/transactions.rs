@@ -243,6 +243,10 @@ impl Machine for Transactions {
         )
     }
 
+    fn check_invariants(&self) {
+        self.coordinator.check_invariants();
+    }
+
     fn unload(&mut self) {
         self.coordinator.unload();
     }

@@ -428,6 +428,9 @@ impl Partition {
     /// for them. To be called after every change of the state machine: only this function moves the published
     /// high watermark.
     fn publish(&self, progress: &mut Progress, out: &mut Vec<Output>) {
+        if cfg!(debug_assertions) {
+            progress.assert_commits_are_durable(self.log().durable_end_offset());
+        }
         let log_end = progress.role.log_end();
         self.log_end.store(log_end.0, Ordering::Release);
         let watermark = progress.role.high_watermark();
@@ -437,6 +440,13 @@ impl Partition {
             progress.wake_satisfied_fetches(out);
         }
         progress.wake_completed_appends(out);
+    }
+
+    /// Panics if an invariant of the leader state machine is broken.
+    pub(crate) fn check_invariants(&self) {
+        if let Some(leader) = self.progress.lock().role.leader() {
+            leader.check_invariants();
+        }
     }
 
     /// The outcome of an append with `acks=all`. `None` if it is not committed yet.

@@ -13,12 +13,14 @@ use super::{
 use crate::history::Anomaly;
 
 impl World {
-    /// Checks a node that may have new metadata or a new role (V1, V2, V9).
+    /// Checks a node after an event (V1, V2, V9, V12).
     pub(super) fn check_node(&mut self, place: usize) {
         let machine = &mut self.machines[place];
         let Some(node) = &machine.node else {
             return;
         };
+        node.node().check_invariants();
+        node.quorum().check_invariants();
         if let Some(epoch) = node.quorum().leads() {
             let is_new = !self.leaders.contains_key(&epoch.0);
             let leader = *self.leaders.entry(epoch.0).or_insert(place);

@@ -1,6 +1,6 @@
 //! The replication state of a partition, and the requests that wait for it to change.
 
-use std::sync::Arc;
+use std::{collections::VecDeque, sync::Arc};
 
 use ottla_types::{ErrorCode, LeaderEpoch, Offset};
 
@@ -21,6 +21,8 @@ pub(super) struct Progress {
     /// Fetches of followers, which wait for the log end.
     followers: Vec<Arc<FetchWait>>,
     pub(super) uncommitted: UncommittedBytes,
+    /// The end offsets of the uncommitted appends that have to be synced. Empty in release builds.
+    awaiting_sync: VecDeque<Offset>,
 }
 
 /// The conditions that the leader state machine sets for an append.
@@ -47,6 +49,7 @@ impl Progress {
             fetches: Vec::new(),
             followers: Vec::new(),
             uncommitted: UncommittedBytes::default(),
+            awaiting_sync: VecDeque::new(),
         }
     }
 
@@ -73,7 +76,24 @@ impl Progress {
         if let Some(leader) = self.role.leader() {
             leader.appended(end, waits_for_sync);
         }
+        if cfg!(debug_assertions) && waits_for_sync {
+            self.awaiting_sync.push_back(end);
+        }
         wake_satisfied(&mut self.followers, bytes, out);
+    }
+
+    /// Asserts that the high watermark acknowledges no append that has to be synced and ends after `durable_end` (P3).
+    pub(super) fn assert_commits_are_durable(&mut self, durable_end: Offset) {
+        if !matches!(&self.role, Role::Leader(leader) if leader.settings().sync_for_ack) {
+            return self.awaiting_sync.clear();
+        }
+        let watermark = self.role.high_watermark();
+        while let Some(end) = self.awaiting_sync.pop_front_if(|end| *end <= watermark) {
+            assert!(
+                end <= durable_end,
+                "P3: an append up to {end} is acknowledged, but the log is durable only up to {durable_end}"
+            );
+        }
     }
 
     pub(super) fn subscribe(&mut self, wait: &Arc<FetchWait>, is_follower: bool) {
