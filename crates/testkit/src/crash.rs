@@ -9,6 +9,8 @@
 //! that needs space, with a full disk from this call on. The called component must report the error, and either go out
 //! of service or continue. The next start must find what was promised.
 //!
+//! In the scenarios named `interleaved-*`, another thread appends and commits at each file operation of an action.
+//!
 //! C1  a state is checked once for each promise
 //! C2  scenario, seed and id of a state are enough to build it again, independent of the other [`Options`]
 //! C3  bugs are injected into the file system, below the tested code
@@ -197,6 +199,9 @@ pub fn scenarios(seed: u64) -> Vec<Box<dyn Explore>> {
         all.push(Box::new(scenario));
     }
     all.push(Box::new(node_faults::FailingDirectory));
+    for scenario in journal_scripts::interleaved() {
+        all.push(Box::new(scenario));
+    }
     all
 }
 

@@ -31,6 +31,7 @@ const SEEDS_WITH_BUGS: [u64; 13] = [28, 31, 41, 44, 52, 91, 183, 205, 224, 228, 
 #[derive(Default)]
 struct Arguments {
     is_long: bool,
+    skips_mistakes: bool,
     bug: Option<String>,
     scenario: Option<String>,
     state: Option<StateId>,
@@ -59,6 +60,7 @@ fn main() -> ExitCode {
         None => match arguments.scenario.as_deref() {
             Some(name) if name.starts_with(MISTAKES) => test_mistakes(&arguments, name),
             Some(_) => run(&arguments, None),
+            None if arguments.skips_mistakes => run(&arguments, None),
             None => match (run(&arguments, None), test_mistakes(&arguments, MISTAKES)) {
                 (ExitCode::SUCCESS, ExitCode::SUCCESS) => ExitCode::SUCCESS,
                 _ => ExitCode::FAILURE,
@@ -111,6 +113,7 @@ fn parse() -> Result<Arguments, String> {
         let mut value = || args.next().ok_or_else(|| format!("{arg} needs a value"));
         match arg.as_str() {
             "--long" => arguments.is_long = true,
+            "--no-mistakes" => arguments.skips_mistakes = true,
             "--plant-bug" => arguments.bug = Some(value()?),
             "--scenario" => arguments.scenario = Some(value()?),
             "--state" => arguments.state = Some(value()?.parse().map_err(|e| format!("{e}"))?),

@@ -1,5 +1,7 @@
 //! Carries out the actions on logs that share a journal.
 
+pub(super) mod interleaved;
+
 use std::{collections::BTreeMap, error::Error, path::Path, sync::Arc};
 
 use ottla_records::{AnyHeader, BatchBuilder, RecordDraft, any_batches};
@@ -25,9 +27,9 @@ use super::{
 /// An open log directory with a journal, and its promise.
 pub(super) struct OpenDirectory<'a> {
     fs: Arc<dyn FileSystem>,
-    directory: LogDirectory,
+    directory: Arc<LogDirectory>,
     journal: Arc<Journal>,
-    logs: BTreeMap<&'static str, Log>,
+    logs: BTreeMap<&'static str, Arc<Log>>,
     promises: &'a Promises<JournalPromise>,
 }
 
@@ -49,9 +51,9 @@ impl<'a> OpenDirectory<'a> {
         let journal = Journal::new(Arc::clone(&fs), Path::new(DIRECTORY), config);
         let open_directory = Self {
             fs,
-            directory,
+            directory: Arc::new(directory),
             journal: Arc::new(journal),
-            logs,
+            logs: (logs.into_iter().map(|(name, log)| (name, Arc::new(log)))).collect(),
             promises,
         };
         for (name, log) in &open_directory.logs {
@@ -70,7 +72,7 @@ impl<'a> OpenDirectory<'a> {
     fn lower_recovery_points(&self) -> Result<(), DiskFailed> {
         let which = OffsetCheckpoint::RecoveryPoint;
         let kept = self.attempt(|directory| directory.checkpoint_or_none(which))?;
-        let is_past = |(name, log): (&&str, &Log)| {
+        let is_past = |(name, log): (&&str, &Arc<Log>)| {
             let kept = kept.get(&partition(name));
             kept.is_some_and(|kept| *kept > log.log_end_offset())
         };
@@ -266,7 +268,7 @@ impl<'a> OpenDirectory<'a> {
 
     fn open_log(&mut self, name: &'static str, at: &PartitionDirectory) -> Result<(), DiskFailed> {
         let log = self.promises.attempt(|| open_new(&self.fs, at))?;
-        self.logs.insert(name, log);
+        self.logs.insert(name, Arc::new(log));
         Ok(())
     }
 
@@ -321,7 +323,7 @@ impl<'a> OpenDirectory<'a> {
         let (names, logs): (Vec<_>, Vec<_>) = places
             .iter()
             .filter_map(|place| self.logs.get_key_value(TOPICS[*place]))
-            .map(|(name, log)| (*name, (log, topics[name].id)))
+            .map(|(name, log)| (*name, (&**log, topics[name].id)))
             .unzip();
         let ends = self.journal.commit(&logs);
         for (name, end) in names.into_iter().zip(ends) {
@@ -335,7 +337,8 @@ impl<'a> OpenDirectory<'a> {
 
     fn flush(&self, name: &str, log: &Log) -> Result<(), DiskFailed> {
         let end = self.attempt_on(log, Log::flush)?.0;
-        self.change(name, |promise| promise.flushed(end));
+        // An interleaved commit may have promised more.
+        self.change(name, |promise| promise.flushed(end.max(promise.durable)));
         Ok(())
     }
 

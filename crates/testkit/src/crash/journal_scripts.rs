@@ -2,7 +2,10 @@
 
 use ottla_types::SplitMix64;
 
-use super::journal_scenario::{Action, JournalScenario, TOPICS};
+use super::{
+    journal_actions::interleaved::Interleaved,
+    journal_scenario::{Action, JournalScenario, TOPICS},
+};
 
 /// The fixed scenarios, and the random one of `seed`.
 pub(super) fn scenarios(seed: u64) -> Vec<JournalScenario> {
@@ -15,6 +18,63 @@ pub(super) fn scenarios(seed: u64) -> Vec<JournalScenario> {
         actions: PARTS.to_vec(),
     };
     vec![space, parts, random_scenario(seed)]
+}
+
+/// The scenarios whose last action is interrupted by appends and commits.
+pub(super) fn interleaved() -> impl Iterator<Item = Interleaved> {
+    use Action::{
+        Append, ApplyRetention, Checkpoint, Commit, Compact, Delete, DeleteBefore, Flush, Restart,
+        Roll, Truncate, Unlink,
+    };
+    // The first log was never flushed. One record is in the journal, and one is not durable.
+    const NEW: &[Action] = &[
+        Append(1, &[10]),
+        Append(0, &[20]),
+        Commit(&[0, 1]),
+        Append(0, &[30]),
+    ];
+    // The first log has two segments, with records that are synced, only in the journal, and not durable.
+    const ROLLED: &[Action] = &[
+        Append(1, &[10]),
+        Append(0, &[20]),
+        Flush(0),
+        Append(0, &[30]),
+        Commit(&[0, 1]),
+        Append(0, &[40]),
+        Roll(0),
+        Append(0, &[50]),
+    ];
+    // The first log has unsynced records, and has not joined the journal.
+    const UNJOINED: &[Action] = &[
+        Append(1, &[10]),
+        Commit(&[1]),
+        Append(0, &[20]),
+        Roll(0),
+        Append(0, &[30]),
+    ];
+    const DELETED: [Action; 3] = [Commit(&[0]), DeleteBefore(0, 1), ApplyRetention(0)];
+    let scripts: [(&str, &[&[Action]]); 12] = [
+        ("interleaved-first-flush", &[NEW, &[Flush(0)]]),
+        ("interleaved-flush", &[ROLLED, &[Flush(0)]]),
+        ("interleaved-checkpoint", &[NEW, &[Checkpoint(0)]]),
+        ("interleaved-roll", &[NEW, &[Roll(0)]]),
+        ("interleaved-commit", &[ROLLED, &[Commit(&[0])]]),
+        ("interleaved-truncation", &[ROLLED, &[Truncate(0, 3)]]),
+        (
+            "interleaved-first-truncation",
+            &[UNJOINED, &[Truncate(0, 1)]],
+        ),
+        ("interleaved-restart", &[ROLLED, &[Restart(0, 5)]]),
+        ("interleaved-retention", &[ROLLED, &DELETED]),
+        ("interleaved-unlink", &[ROLLED, &DELETED, &[Unlink(0)]]),
+        ("interleaved-compaction", &[ROLLED, &[Flush(0), Compact(0)]]),
+        ("interleaved-topic-deletion", &[ROLLED, &[Delete(0)]]),
+    ];
+    let scenarios = scripts.map(|(name, parts)| JournalScenario {
+        name,
+        actions: parts.concat(),
+    });
+    scenarios.into_iter().map(Interleaved)
 }
 
 /// A scenario with random actions.

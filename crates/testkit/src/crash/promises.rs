@@ -2,7 +2,11 @@
 
 use std::{
     error::Error,
-    sync::{Arc, Mutex, PoisonError},
+    fmt,
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 use ottla_storage::Log;
@@ -17,6 +21,24 @@ use super::{
 pub struct Promises<P> {
     now: Mutex<Arc<P>>,
     faults: Option<Arc<Faults>>,
+    /// Whether a power cut is tested before each step.
+    has_power_cuts: AtomicBool,
+    interruption: Mutex<Option<Interruption<P>>>,
+}
+
+/// The work of another thread, which happens in the middle of an action.
+struct Interruption<P> {
+    /// The number of step boundaries to pass first.
+    skipped: usize,
+    work: Work<P>,
+}
+
+type Work<P> = Box<dyn FnOnce(&Promises<P>) + Send>;
+
+impl<P> fmt::Debug for Interruption<P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Interruption({})", self.skipped)
+    }
 }
 
 /// The disk has failed, and the scenario can only continue after a new start.
@@ -31,6 +53,8 @@ impl<P: Clone> Promises<P> {
         Self {
             now: Mutex::new(promise),
             faults: None,
+            has_power_cuts: AtomicBool::new(true),
+            interruption: Mutex::new(None),
         }
     }
 
@@ -42,6 +66,8 @@ impl<P: Clone> Promises<P> {
         Self {
             now: Mutex::default(),
             faults: Some(faults),
+            has_power_cuts: AtomicBool::new(true),
+            interruption: Mutex::new(None),
         }
     }
 
@@ -54,6 +80,45 @@ impl<P: Clone> Promises<P> {
     /// The current promise.
     pub fn now(&self) -> Arc<P> {
         Arc::clone(&self.now.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Turns the power cuts off for steps that other scenarios test already, or on again.
+    pub(super) fn set_power_cuts(&self, is_on: bool) {
+        self.has_power_cuts.store(is_on, Ordering::Relaxed);
+    }
+
+    pub(super) fn has_power_cuts(&self) -> bool {
+        self.has_power_cuts.load(Ordering::Relaxed)
+    }
+
+    /// Schedules `work` for a boundary of the following steps: 0 is before the first step, 1 after it, and so on.
+    pub(super) fn interrupt_at(&self, boundary: usize, work: impl FnOnce(&Self) + Send + 'static) {
+        *self.interruption() = Some(Interruption {
+            skipped: boundary,
+            work: Box::new(work),
+        });
+    }
+
+    /// Removes the scheduled work. Returns `false` if it has run.
+    pub(super) fn cancel_interruption(&self) -> bool {
+        self.interruption().take().is_some()
+    }
+
+    /// Runs the scheduled work if it is due. The disk calls this before and after each step.
+    pub(super) fn pass_boundary(&self) {
+        let scheduled = self.interruption().take();
+        match scheduled {
+            Some(Interruption { skipped: 0, work }) => work(self),
+            Some(Interruption { skipped, work }) => {
+                let skipped = skipped - 1;
+                *self.interruption() = Some(Interruption { skipped, work });
+            }
+            None => {}
+        }
+    }
+
+    fn interruption(&self) -> MutexGuard<'_, Option<Interruption<P>>> {
+        (self.interruption.lock()).unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The kind of the simulated fault, if there is one.

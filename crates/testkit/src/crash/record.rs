@@ -48,6 +48,9 @@ impl<P: Clone> Recorder<P> {
     }
 
     fn note(&self, disk: &MemoryFileSystem, before: impl FnOnce() -> String) {
+        if !self.promises.has_power_cuts() {
+            return;
+        }
         self.points().push(Point {
             disk: disk.fork(),
             promise: self.promises.now(),
@@ -55,21 +58,30 @@ impl<P: Clone> Recorder<P> {
         });
     }
 
-    fn before(&self, call: &str, path: &Path) {
+    /// Records the disk, and makes a call that changes it in one step.
+    fn step<T>(&self, call: &str, path: &Path, run: impl FnOnce() -> T) -> T {
+        self.promises.pass_boundary();
         self.note(&self.disk, || format!("{call} {}", path.display()));
+        let result = run();
+        self.promises.pass_boundary();
+        result
     }
 
-    /// Like [`Self::before`], for a call that consists of several steps.
-    fn before_each(&self, call: &str, path: &Path, run: impl Fn(&MemoryFileSystem)) {
-        for step in 0.. {
+    /// Like [`Self::step`], for a call that consists of several steps.
+    fn steps<T>(&self, call: &str, path: &Path, run: impl Fn(&MemoryFileSystem) -> T) -> T {
+        self.promises.pass_boundary();
+        for step in (0..).take_while(|_| self.promises.has_power_cuts()) {
             let cut = self.disk.fork();
             cut.cut_power_at(step);
             run(&cut);
             if !cut.is_cut() {
-                return;
+                break;
             }
             self.note(&cut, || format!("{call} {}", path.display()));
         }
+        let result = run(&self.disk);
+        self.promises.pass_boundary();
+        result
     }
 }
 
@@ -96,8 +108,8 @@ impl<P> fmt::Debug for RecordedFile<P> {
 
 impl<P: Clone + Send + Sync> File for RecordedFile<P> {
     fn write_at(&self, parts: &[IoSlice<'_>], offset: u64) -> io::Result<()> {
-        self.recorder.before("write", &self.path);
-        self.file.write_at(parts, offset)
+        self.recorder
+            .step("write", &self.path, || self.file.write_at(parts, offset))
     }
 
     fn read_at(&self, to: &mut Vec<u8>, max: usize, offset: u64) -> io::Result<usize> {
@@ -109,8 +121,8 @@ impl<P: Clone + Send + Sync> File for RecordedFile<P> {
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
-        self.recorder.before("set length", &self.path);
-        self.file.set_len(len)
+        self.recorder
+            .step("set length", &self.path, || self.file.set_len(len))
     }
 
     fn allocate(&self, offset: u64, len: u64) -> io::Result<()> {
@@ -118,28 +130,30 @@ impl<P: Clone + Send + Sync> File for RecordedFile<P> {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.recorder.before("sync", &self.path);
-        self.file.sync_data()
+        self.recorder
+            .step("sync", &self.path, || self.file.sync_data())
     }
 }
 
 impl<P: Clone + Send + Sync + 'static> FileSystem for Recorded<P> {
     fn open(&self, path: &Path, access: Access) -> io::Result<Arc<dyn File>> {
-        if !matches!(access, Access::Read | Access::Write) && self.0.disk.metadata(path).is_err() {
-            self.0.before("create", path);
-        }
+        let open = || self.0.disk.open(path, access);
+        let creates =
+            !matches!(access, Access::Read | Access::Write) && self.0.disk.metadata(path).is_err();
+        let file = match creates {
+            true => self.0.step("create", path, open)?,
+            false => open()?,
+        };
         Ok(Arc::new(RecordedFile {
             recorder: Arc::clone(&self.0),
             path: path.to_owned(),
-            file: self.0.disk.open(path, access)?,
+            file,
         }))
     }
 
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
-        self.0.before_each("make directory", path, |disk| {
-            drop(disk.create_dir_all(path));
-        });
-        self.0.disk.create_dir_all(path)
+        self.0
+            .steps("make directory", path, |disk| disk.create_dir_all(path))
     }
 
     fn read_dir(&self, path: &Path) -> io::Result<Vec<DirEntry>> {
@@ -151,31 +165,29 @@ impl<P: Clone + Send + Sync + 'static> FileSystem for Recorded<P> {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        self.0.before("rename", from);
-        self.0.disk.rename(from, to)
+        self.0.step("rename", from, || self.0.disk.rename(from, to))
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
-        self.0.before("remove", path);
-        self.0.disk.remove_file(path)
+        self.0
+            .step("remove", path, || self.0.disk.remove_file(path))
     }
 
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
-        self.0.before_each("remove directory", path, |disk| {
-            drop(disk.remove_dir_all(path));
-        });
-        self.0.disk.remove_dir_all(path)
+        self.0
+            .steps("remove directory", path, |disk| disk.remove_dir_all(path))
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        self.0.before("sync directory", path);
-        self.0.disk.sync_dir(path)
+        self.0
+            .step("sync directory", path, || self.0.disk.sync_dir(path))
     }
 
     fn sync_volumes(&self, paths: &[&Path]) -> io::Result<bool> {
         let first = paths.first().copied().unwrap_or_else(|| Path::new("/"));
-        self.0.before("sync the volume of", first);
-        self.0.disk.sync_volumes(paths)
+        self.0.step("sync the volume of", first, || {
+            self.0.disk.sync_volumes(paths)
+        })
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Lock>> {

@@ -2,11 +2,26 @@
 
 use ottla_testkit::crash::{BUGS, Explore, Options, Progress, explore, scenarios};
 
-/// All scenarios without a node. Those with one are in `power_cut.rs`.
+/// All scenarios without a node or interleaving. Those with a node are in `power_cut.rs`.
 fn scenarios_of_storage() -> Vec<Box<dyn Explore>> {
     let mut all = scenarios(1);
     all.retain(|scenario| !scenario.scenario().starts_with("node-"));
+    all.retain(|scenario| !scenario.scenario().starts_with("interleaved-"));
     all
+}
+
+/// `cargo xtask crash` runs the other interleaved scenarios.
+#[test]
+fn a_commit_during_a_flush_or_roll_loses_no_record() {
+    let all = scenarios(1);
+    for name in ["interleaved-first-flush", "interleaved-roll"] {
+        let scenario = all.iter().find(|it| it.scenario() == name).unwrap();
+        let progress = Progress::default();
+        explore(scenario.as_ref(), &Options::brief(1), &progress);
+        let failures = progress.failures();
+        assert!(failures.is_empty(), "{failures:#?}");
+        assert!(progress.states() > 20, "{name}");
+    }
 }
 
 #[test]
