@@ -10,9 +10,8 @@ use super::{Local, contents, encryption, in_directory, indexes, key, segment, up
 use crate::ObjectKind;
 
 #[tokio::test]
-#[ignore = "needs the plugin's samples in OTTLA_REFERENCE/tiered-storage"]
 async fn the_samples_are_read_and_written_byte_for_byte() {
-    let samples = Path::new(&variable("OTTLA_REFERENCE")).join("tiered-storage");
+    let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tiering/tests/data");
     let (bucket, store) = in_directory(&samples.join("bucket"), "key.prefix=demo/");
     let (plain, compressed) = (tempdir().unwrap(), tempdir().unwrap());
     let (copy, copy_store) = in_directory(plain.path(), "chunk.size=1024");

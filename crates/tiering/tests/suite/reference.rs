@@ -1,7 +1,6 @@
 //! Comparisons with samples that Apache Kafka 4.3.1 and Aiven's plugin wrote.
 //!
-//! The samples are not in the repository. `OTTLA_REFERENCE` names a directory whose `tiered-storage` has them:
-//! `partitioner.txt`, `metadata-records.txt`, and a `bucket` with the five segments of the first ten records.
+//! `tests/data/README.md` describes them.
 
 use std::{fs, path::PathBuf};
 
@@ -19,8 +18,9 @@ use crate::{
 };
 
 fn sample(name: &str) -> PathBuf {
-    let root = std::env::var_os("OTTLA_REFERENCE").expect("OTTLA_REFERENCE is not set");
-    PathBuf::from(root).join("tiered-storage").join(name)
+    PathBuf::from(env!("CARGO_MANIFEST_DIR"))
+        .join("tests/data")
+        .join(name)
 }
 
 fn rows(name: &str) -> Vec<Vec<String>> {
@@ -32,7 +32,6 @@ fn rows(name: &str) -> Vec<Vec<String>> {
 }
 
 #[test]
-#[ignore = "needs the samples in OTTLA_REFERENCE"]
 fn metadata_partitions_are_apaches() {
     let rows = rows("partitioner.txt");
     assert_eq!(rows.len(), 12);
@@ -46,7 +45,6 @@ fn metadata_partitions_are_apaches() {
 }
 
 #[test]
-#[ignore = "needs the samples in OTTLA_REFERENCE"]
 fn records_are_apaches_byte_for_byte() {
     let (mut catalogue, rows) = (Catalogue::default(), rows("metadata-records.txt"));
     assert_eq!(rows.len(), 28);
@@ -122,7 +120,6 @@ fn bucket() -> (TestStore, Vec<Span>) {
 }
 
 #[test]
-#[ignore = "needs the samples in OTTLA_REFERENCE"]
 fn fetches_from_apaches_bucket_return_its_records() {
     let (store, spans) = bucket();
     let (_, indexes) = load(&spans[4].segment);
@@ -162,7 +159,6 @@ fn fetches_from_apaches_bucket_return_its_records() {
 }
 
 #[test]
-#[ignore = "needs the samples in OTTLA_REFERENCE"]
 fn searches_in_apaches_bucket_give_its_answers() {
     let (store, spans) = bucket();
     let search = |timestamp: i64, log_start: i64| {
