@@ -10,7 +10,8 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 version=$("$binary" --version)
-name=ottla-${version#ottla }
+version=${version#ottla }
+name=ottla-${version%% *}
 home=$work/$name
 install -D -m 755 "$binary" "$home/bin/ottla"
 

@@ -15,6 +15,7 @@ cd "$work"
 
 version=$("$binary" --version)
 version=${version#ottla }
+version=${version%% *}
 # A pre-release sorts before its release.
 version=${version//-/\~}
 maintainer="${DEBFULLNAME:-Ottla developers} <${DEBEMAIL:-ottla@example.invalid}>"

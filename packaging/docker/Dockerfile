@@ -2,6 +2,8 @@
 FROM rust:1.95-bookworm AS build
 WORKDIR /source
 COPY . .
+# For `ottla --version`, since the build context has no Git history.
+ARG OTTLA_COMMIT
 RUN cargo xtask dist --no-deb
 
 FROM debian:bookworm-slim

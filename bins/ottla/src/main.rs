@@ -22,10 +22,14 @@ use crate::{
 
 const SERVER: &str = "server-start";
 
+/// The abbreviated commit of this build, or `unknown`.
+const COMMIT: &str = env!("OTTLA_COMMIT");
+
 /// The prefixes of the scripts in a Kafka distribution.
 const SCRIPT_PREFIXES: [&str; 3] = ["connect-", "kafka-", "zookeeper-"];
 
 fn main() -> ExitCode {
+    ottla_metrics::build::set_commit(COMMIT);
     let mut arguments = std::env::args_os();
     let program = lossy(arguments.next());
     let called = file_name(&program);
@@ -73,8 +77,10 @@ fn run(typed: &str, script: Option<&str>, mut arguments: Vec<OsString>) -> ExitC
             Ok(())
         }
         "version" | "--version" => {
-            io.out
-                .line(format_args!("ottla {}", env!("CARGO_PKG_VERSION")));
+            io.out.line(format_args!(
+                "ottla {} ({COMMIT})",
+                env!("CARGO_PKG_VERSION")
+            ));
             Ok(())
         }
         SERVER => return server::run(script, arguments),

@@ -178,6 +178,8 @@ impl ProcessMetrics {
             &["unsynced"],
             evictions.unsynced,
         );
+        let build = [env!("CARGO_PKG_VERSION"), ottla_metrics::build::commit()];
+        scrape.add(&process::BUILD_INFO, &build, 1);
         scrape.set(&process::START_SECONDS, self.started as f64 / 1000.0);
         scrape.set(&process::START_MILLIS, self.started);
         scrape.set(

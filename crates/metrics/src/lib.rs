@@ -14,6 +14,8 @@
 //! # Ok::<(), ottla_metrics::UnknownStyle>(())
 //! ```
 
+#[doc(hidden)]
+pub mod build;
 pub mod catalog;
 mod documentation;
 mod histogram;

@@ -12,8 +12,9 @@ use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 use crate::{
-    harness::{command, finish, run},
+    harness::{Cluster, command, finish, run},
     server::Server,
+    tiering::console,
 };
 
 /// A command line of each tool that connects to a broker, without the broker's address.
@@ -281,4 +282,16 @@ fn server_stop_signals_only_the_selected_server() {
     assert_eq!(run("", &format!("server-stop --node-id={first}")).ok(), "");
     stopped.wait_for("Terminating process due to signal SIGTERM");
     run(spared.address(), "topics --bootstrap-server {B} --list").ok();
+}
+
+#[test]
+fn the_version_and_a_metric_show_the_commit() {
+    let (version, commit) = (env!("CARGO_PKG_VERSION"), env!("OTTLA_COMMIT"));
+    assert_eq!(
+        run("", "--version").ok(),
+        format!("ottla {version} ({commit})\n")
+    );
+    let metrics = console(&Cluster::start(1), "/metrics", None);
+    let sample = format!("\nottla_build_info{{version=\"{version}\",commit=\"{commit}\"}} 1\n");
+    assert!(metrics.contains(&sample), "{metrics}");
 }

@@ -66,6 +66,8 @@ declare! {
     MAX_LOG_FILES: Gauge [] = Ottla "ottla_log_files_limit";
     /// Files of logs that were closed to free their descriptors. `state` is `synced`, or `unsynced` if that took a sync.
     EVICTED_LOG_FILES: Counter ["state"] = Ottla "ottla_log_files_evicted_total";
+    /// Always 1. The labels are those of `ottla --version`; an embedded broker has the commit `unknown`.
+    BUILD_INFO: Gauge ["version", "commit"] = Ottla "ottla_build_info";
     /// Start of the process, in seconds since 1970.
     START_SECONDS: Gauge [] = Process "process_start_time_seconds";
     /// Start of the process, in milliseconds since 1970.
