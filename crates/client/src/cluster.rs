@@ -211,7 +211,7 @@ impl Cluster {
             report_failure(&connector.config, id, (&host, port), stage, &error).await;
             Err(error)
         };
-        pool.open_or_connect(id, connect).await
+        pool.open_or_connect(id, Box::pin(connect)).await
     }
 
     /// The connection to the broker `id`, if one is open.

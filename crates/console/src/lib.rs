@@ -33,6 +33,7 @@ mod node_identity;
 mod outcomes;
 mod pages;
 mod registry;
+mod routing;
 mod sampler;
 mod session;
 mod settings;

@@ -2,7 +2,8 @@
 //!
 //! # Adding a page
 //!
-//! 1. Give the area's module a `pub(super) fn routes() -> Router`, and merge it in [`routes`].
+//! 1. Give the area's module a `pub(super) fn routes() -> Router`, and merge it in [`routes`]. Take `get` and `post`
+//!    from [`routing`](crate::routing).
 //! 2. A handler takes a [`Visit`](crate::visit::Visit), a [`Name`](crate::links::Name) if the path has one, and
 //!    [`Fields`](crate::form::Fields) for a posted form. It talks to the cluster only through `visit.admin()`,
 //!    and returns `Result<Response>`; `?` turns a `ClientError` into the error page.

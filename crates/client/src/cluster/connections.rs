@@ -6,6 +6,7 @@
 
 use std::{
     collections::BTreeMap,
+    pin::Pin,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
@@ -45,12 +46,21 @@ impl Connections {
 
     /// The connection to `node`: the open one, or the result of the attempt under way, or of a new
     /// attempt, which is `connect`.
-    pub(super) async fn open_or_connect(
+    ///
+    /// The returned future does not contain `connect`. Otherwise the future of every request would contain those of TLS and SASL,
+    /// which are slow to compile.
+    pub(super) fn open_or_connect(
         &self,
         node: i32,
-        connect: impl Future<Output = Result<Connection, ClientError>> + Send + 'static,
+        connect: Pin<Box<dyn Future<Output = Result<Connection, ClientError>> + Send>>,
+    ) -> impl Future<Output = Result<Arc<Connection>, ClientError>> {
+        self.outcome(self.attempt(node, connect))
+    }
+
+    async fn outcome(
+        &self,
+        mut attempt: watch::Receiver<Outcome>,
     ) -> Result<Arc<Connection>, ClientError> {
-        let mut attempt = self.attempt(node, connect);
         let result = match attempt.wait_for(Option::is_some).await {
             Ok(outcome) => outcome.clone().unwrap_or(Err(ClientError::Disconnected)),
             // The runtime is shutting down and has dropped the task.

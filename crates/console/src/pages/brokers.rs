@@ -3,7 +3,7 @@
 mod quorum;
 
 use askama::Template;
-use axum::{Router, response::Response, routing::get};
+use axum::{Router, response::Response};
 use ottla_client::{ConfigResource, admin::health::Health};
 
 pub(super) use self::quorum::QuorumTable;
@@ -13,6 +13,7 @@ use crate::{
     form::Fields,
     format,
     links::Name,
+    routing::{get, post},
     snapshot::{Broker, Snapshot},
     ui::{DiskUse, Frame, Listing, Section, SortKey, broker_label, broker_tone, render},
     visit::Visit,
@@ -21,7 +22,7 @@ use crate::{
 pub(super) fn routes() -> Router {
     Router::new()
         .route("/brokers", get(list))
-        .route("/brokers/{id}", get(detail).post(configure))
+        .route("/brokers/{id}", get(detail).merge(post(configure)))
 }
 
 /// The card with all brokers.

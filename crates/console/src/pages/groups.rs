@@ -9,10 +9,7 @@ mod reset_plan;
 
 use std::collections::BTreeMap;
 
-use axum::{
-    Router,
-    routing::{get, post},
-};
+use axum::Router;
 use ottla_client::{
     Admin, ClientError, ErrorCode, TopicPartition,
     admin::groups::{GroupDescription, GroupKind, GroupLag, GroupState},
@@ -22,6 +19,7 @@ use crate::{
     command::CommandLine,
     error::{Error, Result},
     format,
+    routing::{get, post},
     visit::Visit,
 };
 
@@ -37,7 +35,10 @@ pub(super) fn routes() -> Router {
         .route("/groups", get(list::show))
         .route("/groups/{id}", get(detail::show))
         .route("/groups/{id}/why", get(detail::why))
-        .route("/groups/{id}/reset", get(reset::form).post(reset::apply))
+        .route(
+            "/groups/{id}/reset",
+            get(reset::form).merge(post(reset::apply)),
+        )
         .route("/groups/{id}/delete", post(delete::group))
         .route("/groups/{id}/delete-offsets", post(delete::offsets))
 }

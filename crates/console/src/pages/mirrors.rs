@@ -1,12 +1,13 @@
 //! The mirrors that copy to and from this cluster.
 
 use askama::Template;
-use axum::{Router, response::Response, routing::get};
+use axum::{Router, response::Response};
 
 use crate::{
     error::{Error, Result},
     format, links,
     mirrors::{Mirrors, Traces},
+    routing::get,
     ui::{Frame, Section, render},
     visit::Visit,
 };

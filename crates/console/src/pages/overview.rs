@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use askama::Template;
-use axum::{Router, response::Response, routing::get};
+use axum::{Router, response::Response};
 use ottla_client::admin::health::Health;
 use ottla_types::Saturate;
 
@@ -15,6 +15,7 @@ use crate::{
     lag::Lag,
     links,
     mirrors::Mirrors,
+    routing::get,
     snapshot::{Group, Snapshot, Topic},
     time_lag::TimeLag,
     ui::{Chart, Frame, Section, StateBadge, Unit, Verdict, render},

@@ -11,21 +11,26 @@ mod runs;
 
 use std::sync::Arc;
 
-use axum::{
-    Extension, Router,
-    http::StatusCode,
-    routing::{get, post},
-};
+use axum::{Extension, Router, http::StatusCode};
 use ottla_client::admin::balance::{BalanceError, Goal};
 
-use crate::{command::CommandLine, error::Error, format, visit::Visit};
+use crate::{
+    command::CommandLine,
+    error::Error,
+    format,
+    routing::{get, post},
+    visit::Visit,
+};
 
 const PATH: &str = "/reassignments";
 
 pub(super) fn routes() -> Router {
     Router::new()
         .route(PATH, get(overview::show))
-        .route("/reassignments/move", get(moves::form).post(moves::start))
+        .route(
+            "/reassignments/move",
+            get(moves::form).merge(post(moves::start)),
+        )
         .route("/reassignments/cancel", post(moves::cancel))
         .route("/reassignments/elect", post(election::elect))
         .route("/reassignments/automatic", post(automatic::set_mode))

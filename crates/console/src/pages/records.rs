@@ -28,7 +28,9 @@ mod text;
 mod views;
 mod write;
 
-use axum::{Router, routing::get};
+use axum::Router;
+
+use crate::routing::{get, post};
 
 pub(super) use self::{
     context::{Context, Slots},
@@ -47,8 +49,14 @@ pub(super) fn routes() -> Router {
         .route(&path("/dead-letters"), get(dead_letter_list::page))
         .route(&path("/export"), get(export::form))
         .route(&path("/export/file"), get(export::file))
-        .route(&path("/produce"), get(produce::form).post(produce::submit))
-        .route(&path("/resend"), get(resend::form).post(resend::submit))
+        .route(
+            &path("/produce"),
+            get(produce::form).merge(post(produce::submit)),
+        )
+        .route(
+            &path("/resend"),
+            get(resend::form).merge(post(resend::submit)),
+        )
         .route(&path("/{partition}/{offset}"), get(detail::page))
         .route(&path("/{partition}/{offset}/key"), get(detail::key))
         .route(&path("/{partition}/{offset}/value"), get(detail::value))

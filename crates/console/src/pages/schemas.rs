@@ -9,10 +9,9 @@ mod text;
 mod topic;
 mod usage;
 
-use axum::{
-    Router,
-    routing::{get, post},
-};
+use axum::Router;
+
+use crate::routing::{get, post};
 
 pub(super) use self::{ids::versions_with, text::format_label};
 

@@ -13,11 +13,9 @@ mod summary;
 mod tiers;
 mod unused;
 
-use axum::{
-    Router,
-    response::Redirect,
-    routing::{get, post},
-};
+use axum::{Router, response::Redirect};
+
+use crate::routing::{get, post};
 
 use crate::links::{self, Name};
 
@@ -25,7 +23,10 @@ pub(super) fn routes() -> Router {
     let open = async |Name(name): Name| Redirect::to(&(links::topic(name) + "/records"));
     // The first three are not below `/topics`, where any word may be the name of a topic.
     Router::new()
-        .route("/create-topic", get(create::form).post(create::create))
+        .route(
+            "/create-topic",
+            get(create::form).merge(post(create::create)),
+        )
         .route("/unused", get(unused::page))
         .route("/unused/delete", post(delete_unused::delete))
         .route("/topics", get(list::page))
@@ -36,7 +37,7 @@ pub(super) fn routes() -> Router {
         .route("/topics/{name}/producers", get(clients::producers))
         .route(
             "/topics/{name}/settings",
-            get(settings::page).post(settings::change),
+            get(settings::page).merge(post(settings::change)),
         )
         .route("/topics/{name}/manage", get(manage::page))
         .route(

@@ -3,11 +3,7 @@
 mod hanging;
 
 use askama::Template;
-use axum::{
-    Router,
-    response::Response,
-    routing::{get, post},
-};
+use axum::{Router, response::Response};
 use futures_util::future::join_all;
 use ottla_client::{
     TopicPartition,
@@ -23,6 +19,7 @@ use crate::{
     form::Fields,
     format,
     links::{self, Name},
+    routing::{get, post},
     ui::{Frame, Listing, Section, SortKey, render},
     visit::Visit,
 };
