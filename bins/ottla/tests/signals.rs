@@ -11,6 +11,7 @@ use std::{
     process::{Command, Stdio},
 };
 
+use ottla_test_wait as wait;
 use tempfile::TempDir;
 
 const ANY_PORT: &str = "127.0.0.1:0";
@@ -31,7 +32,7 @@ fn stop_with(mut command: Command, directory: &Path, moment: &str, signals: &[&s
         kill(signal, &process.id().to_string());
     }
     let rest: Vec<String> = log.map(Result::unwrap).collect();
-    assert_eq!(process.wait().unwrap().code(), Some(0), "{rest:#?}");
+    assert_eq!(wait::for_exit(&mut process).code(), Some(0), "{rest:#?}");
     assert!(directory.join(".kafka_cleanshutdown").exists(), "{rest:#?}");
     // A supervisor that reads this line may start the next server, so nothing may follow it.
     assert!(
@@ -146,7 +147,7 @@ fn a_server_that_waits_for_other_controllers_can_be_stopped() {
     assert!(log.any(|line| line.unwrap().contains("Formatting")));
     kill("TERM", &process.id().to_string());
     let rest: Vec<String> = log.map(Result::unwrap).collect();
-    assert_eq!(process.wait().unwrap().code(), Some(1), "{rest:#?}");
+    assert_eq!(wait::for_exit(&mut process).code(), Some(1), "{rest:#?}");
     assert!(
         rest.last()
             .unwrap()

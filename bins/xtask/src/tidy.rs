@@ -2,8 +2,9 @@
 //!
 //! The checks find dependencies between crates or modules that `docs/develop/edges.txt` does not allow, heavy libraries in crates that
 //! must do without them, libraries that `cargo run` and `cargo test` would each build, outdated generated files, marks of
-//! unfinished work, broken links and paths in the docs, and files that are too long. Reports all findings.
+//! unfinished work, disabled debug assertions, broken links and paths in the docs, and files that are too long. Reports all findings.
 
+mod assertions;
 mod docs;
 mod footprint;
 mod layers;
@@ -106,6 +107,7 @@ pub fn run(root: &Path) -> Result<(), TidyError> {
         collect(&root.join(top), &mut files)?;
     }
     findings.extend(docs::check(root, &files)?);
+    let manifest = read(&root.join("Cargo.toml"))?;
     for path in files {
         let place = path
             .strip_prefix(root)
@@ -114,6 +116,7 @@ pub fn run(root: &Path) -> Result<(), TidyError> {
             .to_string();
         let text = read(&path)?;
         findings.extend(check_text(&place, &text));
+        findings.extend(assertions::check(&manifest, &place, &text));
         findings.extend(layers.check(&place, &text));
     }
     findings.sort();

@@ -21,6 +21,7 @@ use ottla_protocol::{
     parse_response,
 };
 use ottla_storage::fs::{Call, OpenFiles, OsFileSystem, StallingFileSystem};
+use ottla_test_wait as wait;
 use ottla_testkit::{batch, fetch_request, produce_request, records_of};
 use ottla_types::{ErrorCode, WallMs};
 use rustix::{
@@ -267,7 +268,9 @@ fn the_index_entries_of_many_partitions_reach_their_files() {
     append(&mut producer, 0..PARTITIONS);
     for partition in 0..PARTITIONS {
         let index = home.path().join(format!("t-{partition}/{:020}.index", 0));
-        wait_until(|| index.metadata().is_ok_and(|it| it.len() > 0));
+        wait::until("the file is written", || {
+            index.metadata().is_ok_and(|it| it.len() > 0)
+        });
     }
     broker.stop().unwrap();
 }
@@ -290,17 +293,8 @@ fn a_checkpoint_advances_only_the_recovery_points_of_large_logs() {
     let request = produce_request(1, "t", &large);
     (0..135).for_each(|_| call(&mut producer, 12, &request));
     let file = home.path().join("recovery-point-offset-checkpoint");
-    wait_until(|| std::fs::read_to_string(&file).is_ok_and(|it| it.ends_with("t 0 136\nt 1 0\n")));
+    wait::until("the file is written", || {
+        std::fs::read_to_string(&file).is_ok_and(|it| it.ends_with("t 0 136\nt 1 0\n"))
+    });
     broker.stop().unwrap();
-}
-
-#[expect(clippy::disallowed_methods, reason = "a change of a file is no event")]
-fn wait_until(is_met: impl Fn() -> bool) {
-    for _ in 0..6000 {
-        if is_met() {
-            return;
-        }
-        std::thread::sleep(Duration::from_millis(10));
-    }
-    panic!("the condition was not met within a minute");
 }

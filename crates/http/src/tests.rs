@@ -116,10 +116,14 @@ async fn connections_beyond_a_limit_are_closed_while_all_others_are_busy() {
         server.hanging.recv().await.unwrap();
         assert_eq!(rest(server.send(GET).await).await, "");
         drop(first);
-        while !rest(server.send(GET).await)
-            .await
-            .starts_with("HTTP/1.1 200")
-        {}
+        let served = async {
+            while !rest(server.send(GET).await)
+                .await
+                .starts_with("HTTP/1.1 200")
+            {}
+        };
+        let limited = tokio::time::timeout(Duration::from_mins(2), served);
+        limited.await.expect("the closed connection still counts");
     }
 }
 

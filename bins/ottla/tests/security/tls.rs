@@ -19,6 +19,7 @@ use ottla_protocol::messages::{
     FetchRequest, MetadataRequest,
     fetch_request::{FetchPartition, FetchTopic},
 };
+use ottla_test_wait::block_on;
 use ottla_tls::{Authority, KeyStore, Settings, TrustStore};
 use tempfile::TempDir;
 
@@ -127,13 +128,6 @@ fn plain(address: &str) -> Connector {
 
 fn connector(address: &str, settings: &Settings) -> Connector {
     plain(address).with_tls(settings).unwrap()
-}
-
-fn block_on<T>(future: impl Future<Output = T>) -> T {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build();
-    runtime.unwrap().block_on(future)
 }
 
 /// The text of the error that ends a call. It is no timeout, so the call was not retried.

@@ -2,15 +2,15 @@
 #![allow(dead_code, reason = "each test uses its part")]
 
 use std::{
+    cell::RefCell,
     fs,
-    io::{BufRead as _, BufReader, Lines},
     net::{SocketAddr, TcpListener, TcpStream},
     path::Path,
-    process::{Child, ChildStderr, Command, Output, Stdio},
-    sync::mpsc::{Receiver, Sender, channel},
-    thread,
+    process::{Child, Command, Output, Stdio},
+    vec,
 };
 
+use ottla_test_wait::{self as wait, Lines};
 use tempfile::TempDir;
 
 /// A free loopback address. It is left in TIME_WAIT, so that only an explicit bind gets it for the next minute.
@@ -27,8 +27,9 @@ pub(crate) struct Server {
     process: Child,
     address: String,
     directory: Option<TempDir>,
-    rest: Option<thread::JoinHandle<()>>,
-    said: Receiver<String>,
+    /// The lines up to the one with the address, unless [`Self::wait_for`] has read them.
+    first_lines: RefCell<vec::IntoIter<String>>,
+    log: Lines,
 }
 
 impl Server {
@@ -63,26 +64,25 @@ impl Server {
         directory: TempDir,
     ) -> Self {
         let mut process = command.spawn().unwrap();
-        let mut lines = BufReader::new(process.stderr.take().unwrap()).lines();
-        let (say, said) = channel();
-        let address = listening(name, &mut lines, &say);
-        let rest = thread::spawn(move || {
-            lines.for_each(|line| say.send(line.unwrap_or_default()).unwrap_or_default());
-        });
-        Self {
+        let mut server = Self {
+            log: Lines::of(process.stderr.take().unwrap()),
             process,
-            address,
+            address: String::new(),
             directory: Some(directory),
-            rest: Some(rest),
-            said,
-        }
+            first_lines: RefCell::default(),
+        };
+        let prefix = format!("Listening on {name}://");
+        let lines = server.log.through(&prefix);
+        let (_, rest) = lines.last().unwrap().split_once(&prefix).unwrap();
+        server.address = rest.split(' ').next().unwrap().to_owned();
+        server.first_lines.replace(lines.into_iter());
+        server
     }
 
-    /// The next line it says with `text` in it.
+    /// The next line of the log that contains `text`.
     pub(crate) fn wait_for(&self, text: &str) -> String {
-        let mut lines = self.said.iter();
-        let found = lines.find(|line| line.contains(text));
-        found.unwrap_or_else(|| panic!("it ended without saying {text:?}"))
+        let found = self.first_lines.borrow_mut().find(|it| it.contains(text));
+        found.unwrap_or_else(|| self.log.find(text))
     }
 
     pub(crate) fn address(&self) -> &str {
@@ -136,26 +136,27 @@ impl Server {
     pub(crate) fn kill(mut self) -> TempDir {
         self.process.kill().unwrap();
         self.process.wait().unwrap();
-        self.rest.take().unwrap().join().unwrap();
         self.directory.take().unwrap()
     }
 
     /// Stops the server, and returns the lines of its log that [`Self::wait_for`] has not read.
     pub(crate) fn into_log(mut self) -> String {
-        let said = std::mem::replace(&mut self.said, channel().1);
-        self.stop();
-        said.iter().map(|line| line + "\n").collect()
+        self.terminate();
+        let lines = self.first_lines.take().chain(self.log.rest());
+        lines.map(|line| line + "\n").collect()
     }
 
     /// Asks it to end and checks that it does so in good order; its directory stays.
     pub(crate) fn stop(mut self) -> TempDir {
+        self.terminate();
+        self.directory.take().unwrap()
+    }
+
+    fn terminate(&mut self) {
         let process = self.process.id().to_string();
         let killed = Command::new("kill").arg(process).status().unwrap();
         assert!(killed.success());
-        let status = self.process.wait().unwrap();
-        assert_eq!(status.code(), Some(0));
-        self.rest.take().unwrap().join().unwrap();
-        self.directory.take().unwrap()
+        assert_eq!(wait::for_exit(&mut self.process).code(), Some(0));
     }
 }
 
@@ -227,22 +228,4 @@ pub(crate) fn command(directory: &Path, listener: &str) -> Command {
         .stdout(Stdio::null())
         .stderr(Stdio::piped());
     command
-}
-
-/// The address that the server says it listens on.
-fn listening(
-    name: &str,
-    lines: &mut Lines<BufReader<ChildStderr>>,
-    say: &Sender<String>,
-) -> String {
-    let mut said = Vec::new();
-    for line in lines {
-        let line = line.unwrap();
-        say.send(line.clone()).unwrap();
-        if let Some((_, rest)) = line.split_once(&format!("Listening on {name}://")) {
-            return rest.split(' ').next().unwrap().to_owned();
-        }
-        said.push(line);
-    }
-    panic!("the server did not start:\n{}", said.join("\n"));
 }

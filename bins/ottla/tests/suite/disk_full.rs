@@ -26,6 +26,7 @@ use ottla_protocol::{
     },
 };
 use ottla_records::{BatchBuilder, Decompressor, RecordDraft, batches};
+use ottla_test_wait as wait;
 use ottla_types::ErrorCode;
 use ottla_wire::Reader;
 use tempfile::TempDir;
@@ -46,8 +47,19 @@ struct Disk {
 }
 
 impl Disk {
-    /// `None` where none can be mounted.
+    /// `None` where none can be mounted, unless `OTTLA_TEST_NO_SKIPS` is set.
+    #[expect(clippy::print_stdout, reason = "the output of a test")]
     fn mount() -> Option<Self> {
+        let disk = Self::try_mount();
+        if disk.is_none() {
+            let may_skip = std::env::var_os("OTTLA_TEST_NO_SKIPS").is_none();
+            assert!(may_skip, "`unshare -rm` cannot mount a tmpfs here");
+            println!("skipped: no tmpfs can be mounted here");
+        }
+        disk
+    }
+
+    fn try_mount() -> Option<Self> {
         let at = TempDir::new().unwrap();
         let script = "mount -t tmpfs -o \"$2\" tmpfs \"$1\" && echo mounted && exec cat";
         let mut holder = Command::new("unshare")
@@ -196,7 +208,7 @@ impl Server {
                 .unwrap()
                 .success()
         );
-        assert_eq!(self.process.wait().unwrap().code(), Some(0));
+        assert_eq!(wait::for_exit(&mut self.process).code(), Some(0));
     }
 
     fn is_running(&mut self) -> bool {
@@ -381,7 +393,6 @@ impl Client {
 #[test]
 fn a_full_disk_refuses_writes_and_nothing_else() {
     let Some(disk) = Disk::mount() else {
-        println!("skipped: no tmpfs can be mounted here");
         return;
     };
     let mut server = Server::start(&disk);
@@ -445,7 +456,6 @@ fn a_full_disk_refuses_writes_and_nothing_else() {
 #[test]
 fn a_journal_that_has_no_room_is_missed_in_one_line() {
     let Some(disk) = Disk::mount() else {
-        println!("skipped: no tmpfs can be mounted here");
         return;
     };
     let mut server = Server::start(&disk);
@@ -463,7 +473,6 @@ fn a_journal_that_has_no_room_is_missed_in_one_line() {
 #[test]
 fn logs_that_cannot_be_created_are_reported_in_one_line_with_the_cause() {
     let Some(disk) = Disk::mount() else {
-        println!("skipped: no tmpfs can be mounted here");
         return;
     };
     let server = Server::start(&disk);

@@ -2,9 +2,9 @@
 
 use std::{
     fs,
-    io::{self, BufRead as _, BufReader, Lines, Read as _, Write as _},
+    io::{self, Read as _, Write as _},
     net::{TcpListener, TcpStream},
-    process::{Child, ChildStderr, Command, Stdio},
+    process::{Child, Command, Stdio},
     sync::mpsc::channel,
     thread,
 };
@@ -18,6 +18,7 @@ use ottla_protocol::{
     },
     parse_response,
 };
+use ottla_test_wait::{self as wait, Lines};
 use ottla_types::{ErrorCode, Uuid};
 use tempfile::TempDir;
 
@@ -102,14 +103,14 @@ fn address_in(line: &str) -> String {
 
 struct Broker {
     process: Child,
-    log: Lines<BufReader<ChildStderr>>,
+    log: Lines,
     _directory: TempDir,
 }
 
 impl Broker {
     fn spawn(command: &mut Command, directory: TempDir) -> Self {
         let mut process = command.stderr(Stdio::piped()).spawn().unwrap();
-        let log = BufReader::new(process.stderr.take().unwrap()).lines();
+        let log = Lines::of(process.stderr.take().unwrap());
         Self {
             process,
             log,
@@ -118,14 +119,7 @@ impl Broker {
     }
 
     fn wait_for(&mut self, text: &str) -> String {
-        let mut seen = Vec::new();
-        let mut lines = self
-            .log
-            .by_ref()
-            .map(Result::unwrap)
-            .inspect(|line| seen.push(line.clone()));
-        let found = lines.find(|line| line.contains(text));
-        found.unwrap_or_else(|| panic!("no {text:?} in {seen:#?}"))
+        self.log.find(text)
     }
 
     fn terminate(&self) {
@@ -149,7 +143,7 @@ fn a_broker_of_another_cluster_exits_with_the_cause() {
     let mut broker = cluster.add_broker(&["initial.broker.registration.timeout.ms=3000"]);
     let line = broker.wait_for("unable to register");
     assert!(line.contains("INCONSISTENT_CLUSTER_ID"), "{line}");
-    assert_eq!(broker.process.wait().unwrap().code(), Some(1));
+    assert_eq!(wait::for_exit(&mut broker.process).code(), Some(1));
 }
 
 #[test]
@@ -268,7 +262,7 @@ fn a_start_that_cannot_join_keeps_the_clean_shutdown_marker() {
     let mut broker = cluster.add_broker(&[&log_dirs]);
     broker.wait_for("Kafka Server started");
     broker.terminate();
-    assert!(broker.process.wait().unwrap().success());
+    assert!(wait::for_exit(&mut broker.process).success());
     let before = marker();
     assert!(!before.contains("-1"), "{before}");
 
@@ -281,7 +275,7 @@ fn a_start_that_cannot_join_keeps_the_clean_shutdown_marker() {
     cluster.assert_obstacle(&[&log_dirs, &servers], "cannot connect or log in");
     let mut broker = cluster.add_broker(&[&log_dirs, &servers, timeout]);
     broker.wait_for("unable to register");
-    assert_eq!(broker.process.wait().unwrap().code(), Some(1));
+    assert_eq!(wait::for_exit(&mut broker.process).code(), Some(1));
     assert_eq!(marker(), before);
 }
 

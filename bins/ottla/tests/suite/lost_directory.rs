@@ -3,14 +3,14 @@
 
 use std::{
     fs,
-    io::{BufRead as _, BufReader},
     path::Path,
     process::{Child, Command, Stdio},
 };
 
+use ottla_test_wait::{self as wait, Lines};
 use tempfile::TempDir;
 
-struct Server(Child);
+struct Server(Child, Lines);
 
 impl Server {
     fn start(directories: &str, metadata: &Path) -> Self {
@@ -28,29 +28,19 @@ impl Server {
         ] {
             command.arg("--override").arg(setting);
         }
-        let process = command
+        let mut process = command
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::piped())
             .spawn()
             .unwrap();
-        Self(process)
+        let log = Lines::of(process.stderr.take().unwrap());
+        Self(process, log)
     }
 
     /// Reads the server's stderr up to and including the first line that contains `text`.
     fn said_until(&mut self, text: &str) -> Vec<String> {
-        let mut said = Vec::new();
-        // Not more than the lines, so that the next call goes on behind them.
-        let output = self.0.stderr.as_mut().unwrap();
-        let mut lines = BufReader::with_capacity(1, output).lines();
-        while let Some(Ok(line)) = lines.next() {
-            let is_it = line.contains(text);
-            said.push(line);
-            if is_it {
-                return said;
-            }
-        }
-        panic!("no {text:?} in:\n{}", said.join("\n"));
+        self.1.through(text)
     }
 }
 
@@ -90,5 +80,5 @@ fn directories_that_are_lost_one_after_the_other() {
         "Shutdown broker because all log dirs in {} have failed",
         all.join(", ")
     ));
-    assert_eq!(server.0.wait().unwrap().code(), Some(1));
+    assert_eq!(wait::for_exit(&mut server.0).code(), Some(1));
 }

@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use ottla_test_wait as wait;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tempfile::TempDir;
 
@@ -19,7 +20,7 @@ const ANY_PORT: &str = "127.0.0.1:0";
 fn stop(mut process: Child) {
     let id = process.id().to_string();
     assert!(Command::new("kill").arg(id).status().unwrap().success());
-    assert_eq!(process.wait().unwrap().code(), Some(0));
+    assert_eq!(wait::for_exit(&mut process).code(), Some(0));
 }
 
 /// Starts a server and reads its log until it listens on the port that is returned.

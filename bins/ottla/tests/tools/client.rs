@@ -14,6 +14,7 @@ use ottla_client::{
     Admin, AutoOffsetReset, ClientConfig, Consumer, ConsumerConfig, Decompressor, Isolation,
     NewTopic, PartitionBatches, ProduceRecord, Producer, ProducerConfig, TopicPartition,
 };
+use ottla_test_wait::block_on;
 use tempfile::TempDir;
 
 use crate::server::Server;
@@ -33,14 +34,6 @@ const HASTY: [&str; 9] = [
     "share.coordinator.state.topic.num.partitions=1",
     "transaction.state.log.num.partitions=3",
 ];
-
-/// Runs `test`, and fails instead of waiting for ever.
-fn block_on<T>(test: impl Future<Output = T>) -> T {
-    let mut builder = tokio::runtime::Builder::new_current_thread();
-    let runtime = builder.enable_all().build().unwrap();
-    let limited = async { tokio::time::timeout(Duration::from_secs(240), test).await };
-    runtime.block_on(limited).expect("the test hangs")
-}
 
 fn server() -> Server {
     let single = [

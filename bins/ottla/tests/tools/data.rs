@@ -6,6 +6,7 @@ use std::{
     process::{Command, Stdio},
 };
 
+use ottla_test_wait as wait;
 use serde_json::{Value, json};
 
 use crate::harness::{Cluster, command};
@@ -141,7 +142,7 @@ fn the_verifiable_consumers_report_what_the_producer_reported() {
         "shutdown_complete",
     ];
     assert_eq!(names.collect::<Vec<_>>(), expected);
-    assert_eq!(member.wait().unwrap().code(), Some(130));
+    assert_eq!(wait::for_exit(&mut member).code(), Some(130));
 }
 
 #[test]

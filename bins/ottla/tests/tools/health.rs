@@ -1,11 +1,8 @@
 //! `health`, and its verdict in `why` and `top`, on clusters with staged faults.
 
-use std::{
-    fs,
-    net::TcpListener,
-    time::{Duration, Instant},
-};
+use std::{fs, net::TcpListener};
 
+use ottla_test_wait as wait;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
@@ -16,24 +13,16 @@ use crate::{
 
 /// The exit code and the JSON of `health OPTIONS`, once its summary starts with `expected`.
 #[track_caller]
-#[expect(
-    clippy::disallowed_methods,
-    reason = "the limit only ends a test that fails"
-)]
 pub(crate) fn verdict(bootstrap: &str, options: &str, expected: &str) -> (i32, Value) {
     let line = format!("health {options} --output json --bootstrap-server {{B}}");
-    let start = Instant::now();
-    loop {
+    wait::retry(|| {
         let ran = run(bootstrap, &line);
         let answer: Value = serde_json::from_str(&ran.out).unwrap();
         if answer["summary"].as_str().unwrap().starts_with(expected) {
-            return (ran.code.unwrap(), answer);
+            return Ok((ran.code.unwrap(), answer));
         }
-        assert!(
-            start.elapsed() < Duration::from_mins(1),
-            "expected {expected}: {answer:#}"
-        );
-    }
+        Err(format!("expected {expected}: {answer:#}"))
+    })
 }
 
 /// A node that is paused until this is dropped.

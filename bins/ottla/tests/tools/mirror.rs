@@ -8,6 +8,7 @@ use std::{
     process::{Child, Stdio},
 };
 
+use ottla_test_wait as wait;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
@@ -156,26 +157,20 @@ fn the_old_script_prints_a_file_that_continues_its_work() {
     let address = |line: String| Some(line.split_once("http://")?.1.split_once('/')?.0.to_owned());
     let address = log.find_map(address).unwrap();
     let copied = r#"ottla_mirror_records_total{source="source",target="target",topic="orders"} "#;
-    let records = loop {
+    let records = wait::for_value("a record is copied", || {
         let (mut stream, mut page) = (TcpStream::connect(&address).unwrap(), String::new());
         stream
             .write_all(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
             .unwrap();
         stream.read_to_string(&mut page).unwrap();
-        if let Some(records) = page
-            .lines()
-            .find_map(|it| it.strip_prefix(copied))
-            .filter(|it| *it != "0")
-        {
-            break records.to_owned();
-        }
-        std::thread::park_timeout(std::time::Duration::from_millis(20));
-    };
+        let records = page.lines().find_map(|it| it.strip_prefix(copied));
+        records.filter(|it| *it != "0").map(str::to_owned)
+    });
     assert_eq!(records, "1");
     let read = "console-consumer --bootstrap-server {B} --topic orders --partition 0 --offset earliest --max-messages 1";
     assert_eq!(run(to, read).ok(), "new\n");
 
     kill_process(Pid::from_child(&mirror.0), Signal::TERM).unwrap();
     assert!(log.any(|line| line.contains("INFO Kafka MirrorMaker stopped.")));
-    assert_eq!(mirror.0.wait().unwrap().code(), Some(0));
+    assert_eq!(wait::for_exit(&mut mirror.0).code(), Some(0));
 }

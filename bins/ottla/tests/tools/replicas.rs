@@ -10,17 +10,13 @@ use std::{
 use ottla_client::{
     AlterConfig, ClientConfig, ConfigResource, NewTopic, ProduceRecord, Producer, ProducerConfig,
 };
+pub(crate) use ottla_test_wait::block_on;
 use serde_json::{Value, json};
 
 use crate::harness::{Cluster, command};
 
 const RATE: &str = "leader.replication.throttled.rate";
 const LIST: &str = "leader.replication.throttled.replicas";
-
-pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
-    let mut runtime = tokio::runtime::Builder::new_current_thread();
-    runtime.enable_all().build().unwrap().block_on(future)
-}
 
 /// Runs a tool on `cluster`.
 pub(crate) fn tool(cluster: &Cluster, line: &str) -> crate::harness::Ran {

@@ -7,9 +7,10 @@ use std::{
     path::{Path, PathBuf},
     sync::atomic::{AtomicBool, Ordering},
     thread,
-    time::{Duration, Instant},
+    time::Duration,
 };
 
+pub(crate) use ottla_test_wait::retry as until;
 use serde_json::{Value, json};
 
 use crate::{
@@ -32,25 +33,6 @@ fn create(cluster: &Cluster, name: &str, setting: &str) {
         &format!("topics --create --topic {name} --replica-assignment 1{options}"),
     )
     .ok();
-}
-
-/// Repeats `attempt` until it succeeds, for at most two minutes. A number of attempts would be no limit of time: each
-/// run of a tool unparks this thread, and so ends the next pause at once.
-#[track_caller]
-#[expect(
-    clippy::disallowed_methods,
-    reason = "only a failing test reaches the limit"
-)]
-pub(crate) fn until<T>(mut attempt: impl FnMut() -> Result<T, String>) -> T {
-    let (began, mut last) = (Instant::now(), String::new());
-    while began.elapsed() < Duration::from_secs(120) {
-        match attempt() {
-            Ok(value) => return value,
-            Err(state) => last = state,
-        }
-        thread::park_timeout(Duration::from_millis(100));
-    }
-    panic!("still: {last}");
 }
 
 fn await_offset(cluster: &Cluster, topic: &str, time: &str, least: i64) {

@@ -4,10 +4,10 @@ use std::{
     fs,
     io::{BufRead as _, BufReader},
     process::{Child, Command, Stdio},
-    time::{Duration, Instant},
 };
 
 use ottla_client::{ClientConfig, ProduceRecord, Producer, ProducerConfig, TransactionConfig};
+use ottla_test_wait as wait;
 use serde_json::Value;
 
 use crate::{
@@ -17,21 +17,15 @@ use crate::{
 
 /// The answer to `question`, once its causes are `expected`. Metadata takes a moment to reach every broker.
 #[track_caller]
-#[expect(
-    clippy::disallowed_methods,
-    reason = "the limit only ends a test that fails"
-)]
 fn diagnosed(cluster: &Cluster, question: &str, expected: &[&str]) -> Value {
-    let mut answer = Value::Null;
-    let start = Instant::now();
-    while start.elapsed() < Duration::from_mins(1) {
-        answer = tool(cluster, &format!("why {question} --output json")).json();
+    wait::retry(|| {
+        let answer = tool(cluster, &format!("why {question} --output json")).json();
         let findings = answer["findings"].as_array().unwrap().iter();
         if Vec::from_iter(findings.map(|it| it["cause"].as_str().unwrap())) == expected {
-            return answer;
+            return Ok(answer);
         }
-    }
-    panic!("expected {expected:?}: {answer:#}");
+        Err(format!("expected {expected:?}: {answer:#}"))
+    })
 }
 
 /// Runs a suggested command in a shell, as a user would, and returns its output.

@@ -359,12 +359,15 @@ async fn read_from_follower(follower_port: u16) -> usize {
     };
     let mut consumer = Consumer::new(client, config);
     consumer.assign([TopicPartition::new(TOPIC, 0)]);
-    while consumer
-        .poll(Duration::from_secs(20))
-        .await
-        .unwrap()
-        .is_empty()
-    {}
+    model::limited(async {
+        while consumer
+            .poll(Duration::from_secs(20))
+            .await
+            .unwrap()
+            .is_empty()
+        {}
+    })
+    .await;
     leader.fetches.load(Ordering::Acquire)
 }
 
@@ -406,10 +409,13 @@ async fn a_consumer_goes_on_asking_for_a_coordinator_past_its_poll_interval() {
     };
     let mut consumer = Consumer::new(client, config);
     consumer.subscribe(Subscription::Topics(vec![TOPIC.into()]));
-    while broker.coordinator_lookups.load(Ordering::Acquire) < 4 {
-        let polled = consumer.poll(Duration::from_millis(20)).await;
-        assert!(polled.unwrap().is_empty());
-    }
+    model::limited(async {
+        while broker.coordinator_lookups.load(Ordering::Acquire) < 4 {
+            let polled = consumer.poll(Duration::from_millis(20)).await;
+            assert!(polled.unwrap().is_empty());
+        }
+    })
+    .await;
 }
 
 /// Starts `broker` as the leader of two partitions.
@@ -456,9 +462,12 @@ async fn a_partition_that_returned_records_is_fetched_last() {
         ..FakeBroker::default()
     });
     let mut consumer = consumer_of_both(client);
-    while broker.fetches.load(Ordering::Acquire) < 2 {
-        consumer.poll(Duration::from_millis(20)).await.unwrap();
-    }
+    model::limited(async {
+        while broker.fetches.load(Ordering::Acquire) < 2 {
+            consumer.poll(Duration::from_millis(20)).await.unwrap();
+        }
+    })
+    .await;
     assert!(broker.first_asked.lock().unwrap().starts_with(&[0, 1]));
 }
 

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, io::Write, net::IpAddr, thread, time::Duration};
 
 use ottla_net::{BindOptions, Limits, QuotaLimits, ResponseMemory};
+use ottla_test_wait as wait;
 
 use crate::{
     bench::{Bench, Client, OTHER, Options, PRODUCE, frame},
@@ -58,9 +59,9 @@ fn no_buffer_is_held_while_nothing_is_buffered() {
     idle.expect_answer("idle");
     waiting.send(OTHER, Verb::Park, "waiting");
     // The tasks give their buffers back shortly after they have answered.
-    while bench.server.buffers().lent_bytes() > 0 {
-        thread::yield_now();
-    }
+    wait::until("all buffers are returned", || {
+        bench.server.buffers().lent_bytes() == 0
+    });
 }
 
 #[test]
@@ -70,9 +71,9 @@ fn an_announced_length_costs_no_memory() {
     client.write(&(90i32 << 20).to_be_bytes());
     client.write(&[0; 500]);
     // Once both have arrived and the connection waits again, it holds what fits them.
-    while !(504..1024).contains(&bench.server.buffers().lent_bytes()) {
-        thread::yield_now();
-    }
+    wait::until("the buffer fits the received bytes", || {
+        (504..1024).contains(&bench.server.buffers().lent_bytes())
+    });
 }
 
 #[test]
@@ -287,9 +288,7 @@ fn use_up(bench: &Bench, memory: &ResponseMemory) -> Client {
     let mut slow = bench.connect_with_receive_buffer(64 * 1024);
     slow.send(OTHER, Verb::Large, &LARGE_ANSWER.to_string());
     bench.expect_handled(&LARGE_ANSWER.to_string());
-    while memory.used() < LARGE_ANSWER {
-        thread::yield_now();
-    }
+    wait::until("the answer is counted", || memory.used() >= LARGE_ANSWER);
     slow
 }
 

@@ -94,7 +94,7 @@ fn a_peer_that_resets_gives_back_what_waits() {
     client.write(&bytes);
     bench.expect_handled("never read");
     bench.expect_parked("waits");
-    while client.stream.peek(&mut [0]).expect("an answer") == 0 {}
+    assert_eq!(client.stream.peek(&mut [0]).expect("an answer"), 1);
     // Closing with unread bytes resets the connection.
     drop(client);
     bench.expect(Event::Closed(1));

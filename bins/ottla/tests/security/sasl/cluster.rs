@@ -6,10 +6,10 @@ use std::{
     path::Path,
     process::{Command, Stdio},
     thread,
-    time::{Duration, Instant},
 };
 
 use ottla_protocol::{Writer, encode_request, messages as m};
+use ottla_test_wait as wait;
 use tempfile::TempDir;
 
 use super::{PACKAGE, peer::Peer};
@@ -184,18 +184,6 @@ fn log_in_plain(address: &str, user: &str, password: &str) -> Peer {
     peer
 }
 
-/// Polls until `is_done`. The limit is that of a [`Peer`]'s reads, and only keeps a fault from hanging the test.
-#[expect(
-    clippy::disallowed_methods,
-    reason = "the limit only ends a test that would hang"
-)]
-fn wait_until(what: &str, mut is_done: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(60);
-    while !is_done() {
-        assert!(Instant::now() < deadline, "gave up waiting until {what}");
-    }
-}
-
 /// Waits until the node has an ACL for `topic`. A node that forwards learns of it a moment after its answer.
 fn wait_for_acl(peer: &mut Peer, topic: String) {
     let filter = m::DescribeAclsRequest {
@@ -208,7 +196,7 @@ fn wait_for_acl(peer: &mut Peer, topic: String) {
         permission_type: 1,
         ..Default::default()
     };
-    wait_until("the node has the ACL", || {
+    wait::until("the node has the ACL", || {
         !peer.call(3, &filter).unwrap()["resources"][0].is_null()
     });
 }
@@ -329,7 +317,7 @@ fn an_unknown_name_has_one_salt_on_all_brokers_and_after_a_restart() {
         let created =
             log_in_plain(node.address(), "admin", "crayon").call(7, &creation(format!("t{id}")));
         assert_eq!(created.unwrap()["topics"][0]["errorCode"], 0);
-        wait_until("the node lists the topic", || {
+        wait::until("the node lists the topic", || {
             admin(node, "topics --list").contains(&format!("t{id}"))
         });
     }

@@ -3,6 +3,7 @@
 use std::net::{TcpListener, TcpStream};
 
 use ottla_protocol::messages::MetadataRequest;
+use ottla_test_wait as wait;
 use tempfile::TempDir;
 
 use super::{PACKAGE, peer::Peer};
@@ -68,7 +69,9 @@ fn a_listener_is_added_reconfigured_kept_and_removed() {
     let mut alice = log_in(new, "alice").unwrap();
     // The broker registers the listener in the background.
     let request = MetadataRequest::default();
-    while alice.call(12, &request).unwrap()["brokers"][0]["port"] != address.port() {}
+    wait::until("the new port is advertised", || {
+        alice.call(12, &request).unwrap()["brokers"][0]["port"] == address.port()
+    });
 
     assert!(set(&server, &users("user_bob=pencil")).0);
     server.wait_for("Listener NEW has applied its dynamic SASL settings");

@@ -1,12 +1,13 @@
 //! `/livez`, `/readyz` and `/syncz` through the life of a node.
 
-use std::{sync::Arc, thread, time::Duration};
+use std::{sync::Arc, thread};
 
 use ottla_broker::{Broker, Topic};
 use ottla_client::{
     Admin, AlterConfig, ClientConfig, ConfigResource, ProduceRecord, Producer, ProducerConfig,
 };
 use ottla_storage::fs::{Call, OsFileSystem, StallingFileSystem};
+use ottla_test_wait as wait;
 use ottla_tls::Settings;
 use tempfile::TempDir;
 
@@ -117,9 +118,9 @@ fn a_restarted_broker_is_in_sync_only_when_it_has_caught_up() {
     thread::scope(|scope| {
         // The start returns when the replica is in sync.
         let start = scope.spawn(|| cluster.start_node(1));
-        while try_get(&Settings::default(), &ready, None).is_err() && !start.is_finished() {
-            thread::park_timeout(Duration::from_millis(20));
-        }
+        wait::until("the admin listener answers", || {
+            try_get(&Settings::default(), &ready, None).is_ok() || start.is_finished()
+        });
         get_until(&ready, |it| it == "ok\n");
         // The other replicas are those of the offsets topic.
         let behind = get_until(&now, |it| it.starts_with("not in sync: 1 of "));

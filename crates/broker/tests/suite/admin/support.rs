@@ -8,6 +8,8 @@ use std::{
 
 use ottla_broker::{Broker, Builder, EmbeddedCluster, Options};
 use ottla_config::Sources;
+use ottla_test_wait as wait;
+pub(crate) use ottla_test_wait::block_on;
 use ottla_tls::{Settings, https_agent};
 
 pub(crate) fn builder() -> Builder {
@@ -51,13 +53,6 @@ pub(crate) fn free_address() -> String {
     address.to_string()
 }
 
-pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build();
-    runtime.unwrap().block_on(future)
-}
-
 /// The status and the body, or the error of the connection.
 pub(crate) fn try_get(
     tls: &Settings,
@@ -82,15 +77,10 @@ pub(crate) fn get(url: &str) -> (u16, String) {
 
 /// Requests `url` until its body is as `is_expected` wants it.
 pub(crate) fn get_until(url: &str, is_expected: impl Fn(&str) -> bool) -> String {
-    let mut body = String::new();
-    for _ in 0..3000 {
-        body = get(url).1;
-        if is_expected(&body) {
-            return body;
-        }
-        std::thread::park_timeout(Duration::from_millis(20));
-    }
-    panic!("{url} still has:\n{body}");
+    wait::retry(|| match get(url).1 {
+        body if is_expected(&body) => Ok(body),
+        body => Err(format!("{url} still has:\n{body}")),
+    })
 }
 
 /// The value of a series in a scrape.

@@ -6,16 +6,9 @@ use ottla_client::{
     AutoOffsetReset, ClientConfig, Connector, Consumer, ConsumerConfig, Decompressor,
     ProduceRecord, Producer, ProducerConfig, Subscription,
 };
+pub(crate) use ottla_test_wait::block_on;
 
 pub(crate) const TOPIC: &str = "orders";
-
-/// Runs a future on a new runtime with one thread.
-pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build();
-    runtime.unwrap().block_on(future)
-}
 
 pub(crate) fn connector(servers: &str) -> Connector {
     ClientConfig::new(servers).unwrap().into()

@@ -1,12 +1,10 @@
 //! A strict reader of a node's scrape.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_broker::Broker;
 use ottla_metrics::{Scrape, Selection};
+use ottla_test_wait as wait;
 
 type Labels = BTreeMap<String, String>;
 
@@ -49,14 +47,10 @@ impl Samples {
 
     /// Scrapes until `condition` holds. A request is counted only after its response was sent.
     pub(crate) fn when(broker: &Broker, condition: impl Fn(&Self) -> bool) -> Self {
-        for _ in 0..1200 {
-            let samples = Self::of(broker);
-            if condition(&samples) {
-                return samples;
-            }
-            std::thread::park_timeout(Duration::from_millis(50));
-        }
-        panic!("the condition never held: {:?}", Self::of(broker));
+        wait::retry(|| match Self::of(broker) {
+            samples if condition(&samples) => Ok(samples),
+            samples => Err(format!("the condition never held: {samples:?}")),
+        })
     }
 
     /// The value of the series with exactly these labels.

@@ -13,6 +13,7 @@ use ottla_client::{
     ConsumerConfig, Decompressor, Isolation, ProduceRecord, Producer, ProducerConfig,
     TopicPartition, admin::OffsetQuery,
 };
+pub(super) use ottla_test_wait::until as eventually;
 use tempfile::TempDir;
 
 pub(super) use crate::embedded::client::{TOPIC, block_on};
@@ -37,18 +38,6 @@ pub(super) fn builder(bucket: &Path) -> Builder {
         .set("log.initial.task.delay.ms", 0)
         .set("log.retention.check.interval.ms", 20)
         .set("log.segment.delete.delay.ms", 0)
-}
-
-/// Waits until `condition` holds, for at most a minute.
-#[track_caller]
-pub(super) fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
-    for _ in 0..2400 {
-        if condition() {
-            return;
-        }
-        std::thread::park_timeout(Duration::from_millis(25));
-    }
-    panic!("this never happened: {what}");
 }
 
 /// The files under `directory` with this extension. Files may vanish meanwhile.

@@ -17,6 +17,7 @@ use ottla_schemas::{
     Format,
     wire::{Guid, SchemaId, prefix},
 };
+use ottla_test_wait as wait;
 use ottla_testkit::produce_request;
 use ottla_tls::{Settings, https_agent};
 use ottla_types::{ErrorCode, WallMs};
@@ -166,14 +167,10 @@ impl Client {
 
     /// Repeats a value until `is_final` accepts the answer.
     pub(super) fn until(&mut self, value: &[u8], is_final: impl Fn(&Produced) -> bool) -> Produced {
-        for _ in 0..1200 {
-            let produced = self.values(&[value]);
-            if is_final(&produced) {
-                return produced;
-            }
-            std::thread::park_timeout(Duration::from_millis(50));
-        }
-        panic!("the answer is still {:?}", self.values(&[value]));
+        wait::retry(|| match self.values(&[value]) {
+            produced if is_final(&produced) => Ok(produced),
+            produced => Err(format!("the answer is still {produced:?}")),
+        })
     }
 
     /// Sends one request for each batch, with a single write.
