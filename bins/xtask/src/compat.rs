@@ -1,27 +1,21 @@
 //! `cargo xtask compat`: checks that programs written against a release still compile.
 //!
-//! Runs cargo-semver-checks on every crate in `crates/`, with the working tree as a minor release after the baseline
-//! commit. Each side is documented once as a whole workspace, and the baseline is cached in `target/compat`.
+//! `released-api.tsv` lists the signatures and trait implementations of the latest release. The check documents the working tree once,
+//! which also checks the links in its doc comments, and compares the result with that list.
 //!
-//! The tool finds missing items, changed parameter counts, new fields and variants of exhaustive types, and lost auto
-//! traits and derives. Two checks of our own follow:
-//!
-//! - `compat/missing.rs`: every released path and trait implementation remains, and has no new `#[cfg(feature)]`.
-//! - `compat/exhaustive.rs`: a public struct or enum that is new since the baseline must be able to grow.
-//!
-//! Not compared are the types of parameters, fields, constants and return values, the targets of aliases, bounds,
-//! associated types, `#[cfg_attr]`, the features in the manifests, and `#[doc(hidden)]` items.
-//! `docs/develop/compatibility.md` has the full list.
+//! The full check documents the release too, verifies the list, and runs cargo-semver-checks as a second opinion.
+//! `docs/develop/compatibility.md` has the rules, and what is not checked.
 #![expect(clippy::print_stderr, reason = "a development tool")]
 
 use std::{fmt::Display, fs, path::Path};
 
 use serde_json::Value;
 
-mod exhaustive;
+mod collect;
 mod features;
 mod inline;
-mod missing;
+mod listing;
+mod names;
 mod paths;
 mod rustdoc;
 mod signature;
@@ -29,52 +23,96 @@ mod signature;
 mod test_workspace;
 mod tool;
 
-use exhaustive::ExhaustiveTypes;
-use missing::Api;
-use rustdoc::Builder;
+use listing::Listing;
+use rustdoc::{Builder, Docs};
 use tool::Tool;
 
 use crate::steps::{self, StepError, io_error};
 
-const USAGE: &str = "cargo xtask compat [--baseline COMMIT]";
+const USAGE: &str = "cargo xtask compat [--full | --baseline COMMIT | --record]";
 
 /// The latest release.
-const RELEASE: &str = "af7c19b";
+const RELEASE: &str = "5b66f9c";
+
+/// The listing of [`RELEASE`].
+const RECORDED: &str = "bins/xtask/released-api.tsv";
 
 /// Runs the check with the given arguments.
 ///
 /// # Errors
 /// When there are breaking changes, or the check cannot be made.
 pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
-    let commit = match args {
-        [] => RELEASE,
-        [option, commit] if option == "--baseline" => commit,
+    let target = steps::target_dir(root);
+    let (builder, recorded) = (Builder::new(root, &target), root.join(RECORDED));
+    let (commit, baseline) = match Vec::from_iter(args.iter().map(String::as_str))[..] {
+        [] => (RELEASE, None),
+        ["--full"] => (RELEASE, Some(builder.document_commit(RELEASE)?)),
+        ["--baseline", commit] => (commit, Some(builder.document_commit(commit)?)),
+        ["--record"] => {
+            let listing = collect::listing(&builder.document_commit(RELEASE)?, None)?.to_string();
+            return fs::write(&recorded, header(&listing) + &listing).map_err(io_error(&recorded));
+        }
         _ => return Err(StepError::Usage(USAGE)),
     };
-    let work = steps::target_dir(root).join("compat");
-    let builder = Builder::new(root, &work);
-    let baseline = builder.document_commit(commit)?;
-    let current = builder.document_working_tree()?;
-    let tool = Tool::install(root, &work)?;
-
-    let mut problems = Vec::new();
-    for name in baseline.crates().filter(|name| !current.contains(name)) {
-        problems.push(format!("{name} was removed"));
+    let text = match &baseline {
+        Some(docs) => collect::listing(docs, None)?.to_string(),
+        None => read_recorded(&recorded)?,
+    };
+    if commit == RELEASE && text != read_recorded(&recorded)? {
+        return Err(outdated());
     }
-    let (mut released_types, mut current_types) =
-        (ExhaustiveTypes::default(), ExhaustiveTypes::default());
-    let (mut released_api, mut current_api) = (Api::new(&baseline)?, Api::new(&current)?);
-    for name in current.crates() {
-        let new = inline::with_reexports(&current, name, &baseline)?;
-        current_types.add_crate(&new)?;
-        current_api.add_paths(&new)?;
-        if !baseline.contains(name) {
-            eprintln!("{name}: new");
-            continue;
-        }
-        let old = inline::with_reexports(&baseline, name, &baseline)?;
-        released_types.add_crate(&old)?;
-        released_api.add_paths(&old)?;
+    let released = Listing::parse(&text)?;
+    let docs = builder.document_working_tree()?;
+    let current = collect::listing(&docs, Some(&released))?;
+    let mut problems = released.problems(&current);
+    if let Some(baseline) = &baseline {
+        problems.extend(run_tool(
+            &Tool::install(root, &builder.work())?,
+            baseline,
+            &docs,
+        )?);
+    }
+    if !problems.is_empty() {
+        return Err(StepError::Check(format!(
+            "the check against {commit} has failed:\n{}",
+            problems.join("\n")
+        )));
+    }
+    let added = released.new_paths(&current).len();
+    eprintln!("the public API is compatible with {commit}, and has {added} new public items");
+    Ok(())
+}
+
+/// The first line of the file. Its checksum reveals an edit, such as a search and replace in the whole repository.
+fn header(listing: &str) -> String {
+    let checksum = crc32fast::hash(listing.as_bytes());
+    format!(
+        "# The public API of {RELEASE}, written by `cargo xtask compat --record`. CRC {checksum:08x}\n"
+    )
+}
+
+fn read_recorded(path: &Path) -> Result<String, StepError> {
+    let text = fs::read_to_string(path).map_err(io_error(path))?;
+    let (_, listing) = text
+        .split_once('\n')
+        .filter(|(_, listing)| text.starts_with(&header(listing)))
+        .ok_or_else(outdated)?;
+    Ok(listing.to_owned())
+}
+
+fn outdated() -> StepError {
+    StepError::Check(format!(
+        "{RECORDED} is not the API of {RELEASE}; run `cargo xtask compat --record`"
+    ))
+}
+
+/// Runs cargo-semver-checks on each released crate that has changed. Returns a line for each that it refuses.
+fn run_tool(tool: &Tool, baseline: &Docs, current: &Docs) -> Result<Vec<String>, StepError> {
+    let is_released = |name: &str| baseline.contains(name);
+    let mut problems = Vec::new();
+    for name in current.crates().filter(|name| is_released(name)) {
+        let old = inline::with_reexports(baseline, name, &is_released)?;
+        let new = inline::with_reexports(current, name, &is_released)?;
         if has_same_items(&old, &new) {
             eprintln!("{name}: unchanged");
         } else if !tool.check(name, &old, &new)? {
@@ -83,20 +121,7 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
             ));
         }
     }
-    problems.extend(released_api.missing_in(&current_api));
-    for path in current_types.not_in(&released_types) {
-        problems.push(format!(
-            "{path} is new and exhaustive: add #[non_exhaustive], or make a field private"
-        ));
-    }
-    if !problems.is_empty() {
-        return Err(StepError::Check(format!(
-            "the check against {commit} has failed:\n{}",
-            problems.join("\n")
-        )));
-    }
-    eprintln!("the public API is compatible with {commit}");
-    Ok(())
+    Ok(problems)
 }
 
 /// Whether two crates differ in nothing but comments and source positions.

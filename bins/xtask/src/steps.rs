@@ -89,6 +89,15 @@ pub(crate) fn output(command: &mut Command) -> Result<String, StepError> {
     }
 }
 
+/// The target triple of this machine.
+pub(crate) fn host(root: &Path) -> Result<String, StepError> {
+    output(
+        Command::new("rustc")
+            .current_dir(root)
+            .arg("--print=host-tuple"),
+    )
+}
+
 /// The packages in the output of `cargo metadata` with these arguments.
 pub(crate) fn packages(root: &Path, args: &[&str]) -> Result<Vec<Value>, StepError> {
     let text = output(

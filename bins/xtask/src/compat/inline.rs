@@ -17,8 +17,12 @@ mod tests;
 
 /// The JSON of the crate `name`, with its re-exports of other crates in `docs` inlined.
 ///
-/// A crate of `baseline` that is re-exported whole becomes an empty module, since it has a check of its own.
-pub(super) fn with_reexports(docs: &Docs, name: &str, baseline: &Docs) -> Result<Value, StepError> {
+/// A released crate that is re-exported whole becomes an empty module, since it has a check of its own.
+pub(super) fn with_reexports(
+    docs: &Docs,
+    name: &str,
+    is_released: &dyn Fn(&str) -> bool,
+) -> Result<Value, StepError> {
     let mut inliner = Inliner::new(docs.get(name)?.clone())?;
     // An inlined module can itself re-export from a third crate.
     loop {
@@ -29,7 +33,7 @@ pub(super) fn with_reexports(docs: &Docs, name: &str, baseline: &Docs) -> Result
             return Ok(inliner.json);
         }
         for reexport in reexports {
-            inliner.inline(&reexport, docs, baseline)?;
+            inliner.inline(&reexport, docs, is_released)?;
         }
     }
 }
@@ -91,7 +95,7 @@ impl Inliner {
         &mut self,
         reexport: &Reexport,
         docs: &Docs,
-        baseline: &Docs,
+        is_released: &dyn Fn(&str) -> bool,
     ) -> Result<(), StepError> {
         let Reexport { target, origin, .. } = reexport;
         if self.has_item(*target) {
@@ -107,7 +111,7 @@ impl Inliner {
             .ok_or_else(not_found)?;
         let source_id = parse_id(id)?;
 
-        if source["root"] == source_id && !reexport.is_glob && baseline.contains(origin) {
+        if source["root"] == source_id && !reexport.is_glob && is_released(origin) {
             let mut module = source["index"][id].clone();
             module["id"] = json!(target);
             module["inner"]["module"]["items"] = json!([]);

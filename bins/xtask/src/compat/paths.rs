@@ -111,17 +111,6 @@ pub(super) fn definition(json: &Value, id: &Value) -> Option<String> {
     Some(Vec::from_iter(segments.iter().filter_map(Value::as_str)).join("::"))
 }
 
-/// The ids of the fields of a struct, including the private ones.
-pub(super) fn fields(definition: &Value) -> Result<&[Value], StepError> {
-    match &definition["kind"] {
-        unit if unit == "unit" => Ok(&[]),
-        kind => list(
-            kind.get("tuple")
-                .unwrap_or_else(|| &kind["plain"]["fields"]),
-        ),
-    }
-}
-
 pub(super) fn is_public(it: &Value) -> bool {
     it["visibility"] == "public"
 }
@@ -164,4 +153,23 @@ pub(super) fn name(it: &Value) -> Result<&str, StepError> {
 pub(super) fn list(value: &Value) -> Result<&[Value], StepError> {
     let list = value.as_array().map(Vec::as_slice);
     list.ok_or_else(|| invalid_json(format!("{value} is not a list")))
+}
+
+/// The elements of an optional list.
+pub(super) fn elements(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+/// The name and the content of a serialized enum.
+pub(super) fn variant(value: &Value) -> (&str, &Value) {
+    let entry = value.as_object().and_then(|it| it.iter().next());
+    entry.map_or_else(
+        || (text(value), &Value::Null),
+        |(name, inner)| (name.as_str(), inner),
+    )
+}
+
+/// The text of an optional string.
+pub(super) fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
 }

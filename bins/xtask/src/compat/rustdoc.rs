@@ -4,78 +4,99 @@ use std::{
     cell::OnceCell,
     collections::BTreeMap,
     fs,
+    os::unix::fs::PermissionsExt as _,
     path::{Path, PathBuf},
     process::Command,
 };
 
 use serde_json::Value;
 
-use super::{UNOPTIMIZED, invalid_json, recreate_dir};
-use crate::steps::{self, StepError, cargo, io_error, output};
+use super::{UNOPTIMIZED, invalid_json, paths::text, recreate_dir};
+use crate::steps::{self, StepError, callers_cargo, cargo, io_error, output};
 
-/// The flags that cargo-semver-checks uses when it runs rustdoc itself.
-const RUSTDOCFLAGS: &str = "-Z unstable-options --output-format=json --document-private-items \
-                            --document-hidden-items --cap-lints=allow";
+/// The flags for the JSON that cargo-semver-checks needs.
+const JSON_FLAGS: &str = "-Z unstable-options --output-format=json --document-hidden-items";
 
-/// The rustdoc JSON of all library crates of one source tree, by crate name.
-pub(super) struct Docs(BTreeMap<String, (PathBuf, OnceCell<Value>)>);
+/// Allows the unstable JSON output. If Cargo had this variable, it would compile the dependencies again.
+const RUSTDOC: &str = "#!/bin/sh\nRUSTC_BOOTSTRAP=1 exec rustdoc \"$@\"\n";
+
+/// The file with the Cargo features of each crate, beside the rustdoc JSON.
+const FEATURES: &str = "features.json";
+
+/// The rustdoc JSON and the Cargo features of the crates in `crates/`, by crate name.
+pub(super) struct Docs {
+    crates: BTreeMap<String, (PathBuf, OnceCell<Value>)>,
+    features: Value,
+}
 
 impl Docs {
     fn open(directory: &Path) -> Result<Self, StepError> {
-        let mut crates = BTreeMap::new();
-        for entry in fs::read_dir(directory).map_err(io_error(directory))? {
-            let path = entry.map_err(io_error(directory))?.path();
-            if path.extension().is_some_and(|ending| ending == "json") {
-                let name = path.file_stem().unwrap_or_default().display().to_string();
-                crates.insert(name, (path, OnceCell::new()));
-            }
-        }
+        let features = read_json(&directory.join(FEATURES))?;
+        let names = features.as_object().into_iter().flat_map(|it| it.keys());
+        let file = |name: &str| (directory.join(format!("{name}.json")), OnceCell::new());
+        let crates = BTreeMap::from_iter(names.map(|name| (name.clone(), file(name))));
         if crates.is_empty() {
-            let problem = format!("no files in {}", directory.display());
+            let problem = format!("no crates in {}", directory.display());
             return Err(invalid_json(problem));
         }
-        Ok(Self(crates))
+        Ok(Self { crates, features })
+    }
+
+    /// The table `[features]` of a crate's manifest.
+    pub(super) fn features(&self, name: &str) -> &Value {
+        &self.features[name]
     }
 
     pub(super) fn crates(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str)
+        self.crates.keys().map(String::as_str)
     }
 
     pub(super) fn contains(&self, name: &str) -> bool {
-        self.0.contains_key(name)
+        self.crates.contains_key(name)
     }
 
     /// The JSON of a crate, parsed on first use.
     pub(super) fn get(&self, name: &str) -> Result<&Value, StepError> {
         let missing = || invalid_json(format!("no file for {name}"));
-        let (path, parsed) = self.0.get(name).ok_or_else(missing)?;
+        let (path, parsed) = self.crates.get(name).ok_or_else(missing)?;
         if let Some(json) = parsed.get() {
             return Ok(json);
         }
-        let text = fs::read_to_string(path).map_err(io_error(path))?;
-        let json = text.parse();
-        let json = json.map_err(|error| invalid_json(format!("{name}: {error}")))?;
+        let json = read_json(path)?;
         Ok(parsed.get_or_init(|| json))
     }
 }
 
-/// Runs rustdoc. All source trees share one target directory, so that third-party crates are compiled once.
+fn read_json(path: &Path) -> Result<Value, StepError> {
+    let text = fs::read_to_string(path).map_err(io_error(path))?;
+    text.parse()
+        .map_err(|error| invalid_json(format!("{}: {error}", path.display())))
+}
+
+/// Runs rustdoc.
 pub(super) struct Builder<'a> {
     root: &'a Path,
-    work: &'a Path,
+    target: &'a Path,
 }
 
 impl<'a> Builder<'a> {
-    /// A builder for the workspace `root` that keeps its files in `work`.
-    pub(super) fn new(root: &'a Path, work: &'a Path) -> Self {
-        Self { root, work }
+    /// A builder for the workspace `root` with the target directory `target`.
+    pub(super) fn new(root: &'a Path, target: &'a Path) -> Self {
+        Self { root, target }
     }
 
+    /// The directory for the files of the check.
+    pub(super) fn work(&self) -> PathBuf {
+        self.target.join("compat")
+    }
+
+    /// Documents the working tree, and fails on a warning. It shares the compiled dependencies with clippy.
     pub(super) fn document_working_tree(&self) -> Result<Docs, StepError> {
         eprintln!("documenting the working tree");
-        let directory = self.work.join("current");
-        recreate_dir(&directory)?;
-        self.document(self.root, &directory)?;
+        let mut cargo = callers_cargo(self.root);
+        cargo.env("RUSTDOCFLAGS", format!("{JSON_FLAGS} -D warnings"));
+        let directory = self.work().join("current");
+        self.document(cargo, self.root, self.target, &directory)?;
         Docs::open(&directory)
     }
 
@@ -90,12 +111,16 @@ impl<'a> Builder<'a> {
         })?;
         let version = output(Command::new("rustdoc").current_dir(self.root).arg("-V"))?;
         let version = version.split(' ').nth(1).unwrap_or_default();
-        let directory = self.work.join(format!("{hash}-{version}"));
-        if !directory.exists() {
+        let directory = self.work().join(format!("{hash}-{version}"));
+        if !directory.join(FEATURES).exists() {
             eprintln!("documenting {commit}");
-            let source = self.work.join(format!("{hash}-source"));
+            let source = self.work().join(format!("{hash}-source"));
             self.export(&hash, &source)?;
-            self.document(&source, &directory)?;
+            // Cargo runs in the working tree, so that both sides use the same toolchain.
+            let mut cargo = cargo(self.root);
+            cargo.args(UNOPTIMIZED).args(self.skip_c_builds(&source)?);
+            cargo.env("RUSTDOCFLAGS", format!("{JSON_FLAGS} --cap-lints=allow"));
+            self.document(cargo, &source, &source.join("target"), &directory)?;
             fs::remove_dir_all(&source).map_err(io_error(&source))?;
         }
         Docs::open(&directory)
@@ -110,64 +135,61 @@ impl<'a> Builder<'a> {
         Ok(())
     }
 
-    /// Documents the crates in `source/crates`. `directory` receives either all files or none.
-    fn document(&self, source: &Path, directory: &Path) -> Result<(), StepError> {
-        self.switch_to(source)?;
-        let written = self.target().join("doc");
-        recreate_dir(&written)?;
-        let mut doc = self.cargo("doc", source);
-        doc.args(["--no-deps", "--lib", "--all-features"])
-            .args(UNOPTIMIZED)
-            .args(self.skip_c_builds(source)?)
-            // The JSON output is unstable.
-            .env("RUSTC_BOOTSTRAP", "1")
-            .env("RUSTDOCFLAGS", RUSTDOCFLAGS);
-        let crates = source.join("crates");
-        for entry in fs::read_dir(&crates).map_err(io_error(&crates))? {
-            let path = entry.map_err(io_error(&crates))?.path();
-            if path.join("Cargo.toml").is_file() {
-                let name = path.file_name().unwrap_or_default().display();
-                doc.arg(format!("--package=ottla-{name}"));
+    /// Documents the workspace `source`, and moves the results for `source/crates` to `directory`. [`FEATURES`] is written last.
+    fn document(
+        &self,
+        mut cargo: Command,
+        source: &Path,
+        target: &Path,
+        directory: &Path,
+    ) -> Result<(), StepError> {
+        recreate_dir(directory)?;
+        let rustdoc = directory.join("rustdoc");
+        fs::write(&rustdoc, RUSTDOC).map_err(io_error(&rustdoc))?;
+        fs::set_permissions(&rustdoc, fs::Permissions::from_mode(0o755))
+            .map_err(io_error(&rustdoc))?;
+        // Cargo skips a crate whose HTML pages exist.
+        recreate_dir(&target.join("doc"))?;
+        let manifest = format!("--manifest-path={}", source.join("Cargo.toml").display());
+        cargo.args([
+            "doc",
+            "--quiet",
+            "--locked",
+            "--workspace",
+            "--no-deps",
+            &manifest,
+        ]);
+        cargo.args(["--all-features", "--document-private-items"]);
+        output(
+            cargo
+                .arg("--target-dir")
+                .arg(target)
+                .env("RUSTDOC", &rustdoc),
+        )?;
+
+        let mut features = serde_json::Map::new();
+        for package in steps::packages(self.root, &[&manifest, "--no-deps"])? {
+            let parent = Path::new(text(&package["manifest_path"]))
+                .ancestors()
+                .nth(2);
+            if parent.is_some_and(|it| it.ends_with("crates")) {
+                let name = text(&package["name"]).replace('-', "_");
+                let written = target.join(format!("doc/{name}.json"));
+                fs::rename(&written, directory.join(format!("{name}.json")))
+                    .map_err(io_error(&written))?;
+                features.insert(name, package["features"].clone());
             }
         }
-        output(&mut doc)?;
-        fs::rename(&written, directory).map_err(io_error(directory))
+        let path = directory.join(FEATURES);
+        fs::write(&path, Value::Object(features).to_string()).map_err(io_error(&path))
     }
 
     fn skip_c_builds(&self, source: &Path) -> Result<Vec<String>, StepError> {
-        let mut rustc = Command::new("rustc");
-        let host = output(rustc.current_dir(self.root).arg("--print=host-tuple"))?;
+        let host = steps::host(self.root)?;
         let manifest = format!("--manifest-path={}", source.join("Cargo.toml").display());
         let args = [&manifest, "--all-features", "--filter-platform", &host];
         let packages = steps::packages(self.root, &args)?;
         Ok(steps::skip_c_builds(&packages, &host))
-    }
-
-    /// Removes the workspace crates of another source tree from the target directory. Cargo identifies them by
-    /// relative path and modification time, so it could take them for up to date.
-    fn switch_to(&self, source: &Path) -> Result<(), StepError> {
-        let marker = self.work.join("last-source");
-        let name = source.as_os_str().as_encoded_bytes();
-        if marker.exists() && fs::read(&marker).map_err(io_error(&marker))? == name {
-            return Ok(());
-        }
-        if self.target().exists() {
-            output(self.cargo("clean", source).arg("--workspace"))?;
-        }
-        fs::write(&marker, name).map_err(io_error(&marker))
-    }
-
-    fn target(&self) -> PathBuf {
-        self.work.join("build")
-    }
-
-    /// Runs in the working tree whatever `source` is, so that both sides use the same toolchain.
-    fn cargo(&self, subcommand: &str, source: &Path) -> Command {
-        let mut cargo = cargo(self.root);
-        cargo.args([subcommand, "--quiet", "--locked"]);
-        cargo.arg("--manifest-path").arg(source.join("Cargo.toml"));
-        cargo.arg("--target-dir").arg(self.target());
-        cargo
     }
 
     fn git(&self) -> Command {

@@ -56,7 +56,7 @@ fn reexported_items_are_copied_with_their_fields_methods_and_traits() {
     let plain = docs.get("ottla_top").unwrap();
     assert!(target(plain, item(plain, &plain["root"]), "Moved").is_null());
 
-    let json = &with_reexports(&docs, "ottla_top", &docs).unwrap();
+    let json = &with_reexports(&docs, "ottla_top", &|_| true).unwrap();
     let top = item(json, &json["root"]);
 
     let moved = &target(json, top, "Moved")["inner"]["struct"];
