@@ -33,7 +33,7 @@ def main() -> int:
     passed = False
     try:
         Run(options, work, table).all()
-        passed = table.show()
+        passed = table.show(options.allow_skips)
     finally:
         process.end_all()
         if options.keep or not passed:
@@ -53,6 +53,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--only", metavar="NAMES", type=lambda text: text.split(","), default=GROUPS,
                         help=f"some of {', '.join(GROUPS)}, separated by commas; cargo-install is a release build")
     parser.add_argument("--install-root", type=path, metavar="DIR", help="keep the binary of cargo-install in DIR/bin")
+    parser.add_argument("--allow-skips", action="store_true", help="do not fail for tests whose prerequisites are missing")
     parser.add_argument("--keep", action="store_true", help="keep the folder with data and logs after success")
     options = parser.parse_args()
     if unknown := set(options.only) - set(GROUPS):

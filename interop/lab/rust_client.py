@@ -85,7 +85,7 @@ def run(apache: Apache, ottla: Path | None, server: str, work: Path, table: Tabl
 def build_examples() -> dict[str, str]:
     """The paths of the examples, by name."""
     cargo = os.environ.get("CARGO", "cargo")
-    argv = [cargo, "build", "--package", "ottla-client", "--examples", "--message-format", "json"]
+    argv = [cargo, "build", "--workspace", "--examples", "--message-format", "json"]
     messages = map(json.loads, process.run(argv, 1200, cwd=ROOT).splitlines())
     return {message["target"]["name"]: message["executable"] for message in messages if message.get("executable")}
 

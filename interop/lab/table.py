@@ -34,7 +34,7 @@ class Table:
             failed = str(failure)
         self.add(scenario, name, time.monotonic() - started, skipped, failed, "; ".join(shown))
 
-    def show(self):
+    def show(self, allow_skips=False):
         print()
         width = max((len(name) for _, name, *_ in self.rows), default=0)
         for scenario, name, result, seconds, note in self.rows:
@@ -42,5 +42,8 @@ class Table:
             print(f"{scenario:<12} {name:<{width}} {result:<8} {seconds:>5.0f} s  {line}")
         counts = [sum(row[2] == result for row in self.rows) for result in ("passed", "FAILED", "skipped")]
         print("\n{} passed, {} failed, {} skipped".format(*counts), flush=True)
+        if counts[2] and not allow_skips:
+            print("interop: a skipped test fails the run; install what it needs, or pass --allow-skips", flush=True)
+            return False
         # A run that ran nothing shows nothing.
-        return counts[1] == 0 and bool(self.rows)
+        return counts[1] == 0 and counts[0] > 0

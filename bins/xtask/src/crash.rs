@@ -1,6 +1,7 @@
 //! `cargo xtask crash` and `cargo xtask simulate`: the long runs of `ottla-testkit`.
 //!
-//! Both use one optimized build, which takes less time than the runs would without it.
+//! Both use one optimized build, which takes less time than the runs would without it. They select the whole workspace, and so
+//! share their libraries with the binary of `cargo xtask interop`.
 #![expect(clippy::print_stderr, reason = "a development tool")]
 
 use std::{io, path::Path, process::Command};
@@ -29,7 +30,7 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), CrashError> {
 /// # Errors
 /// When they fail.
 pub fn simulate(root: &Path, args: &[String]) -> Result<(), CrashError> {
-    cargo(root, "test --test suite -- --ignored", args)
+    cargo(root, "test --test simulations -- --ignored", args)
 }
 
 fn cargo(root: &Path, line: &str, args: &[String]) -> Result<(), CrashError> {
@@ -38,7 +39,7 @@ fn cargo(root: &Path, line: &str, args: &[String]) -> Result<(), CrashError> {
     let status = Command::new("cargo")
         .current_dir(root)
         .args(words.next())
-        .args(["--package", "ottla-testkit", "--profile", "crash"])
+        .args(["--profile", "crash"])
         .args(words)
         .args(args)
         .status()?;

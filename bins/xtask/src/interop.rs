@@ -1,5 +1,4 @@
 //! `cargo xtask interop`: builds the broker, and runs the test suite `interop/run.py` with it.
-#![expect(clippy::print_stderr, reason = "a development tool")]
 
 use std::{
     env, io,
@@ -17,7 +16,7 @@ pub enum InteropError {
     #[error("interop failed")]
     Failed,
     /// A program could not be started.
-    #[error("starting {program}")]
+    #[error("starting {program}: {source}")]
     Start {
         /// The program.
         program: String,
@@ -26,39 +25,47 @@ pub enum InteropError {
     },
 }
 
-/// Runs the suite with the given arguments. Prints a message and succeeds if there is no Python.
+/// Runs the suite with the given arguments.
 pub fn run(root: &Path, args: &[String]) -> Result<(), InteropError> {
-    let is_quick = args.iter().any(|arg| arg == "--quick");
-    run_script(root, "interop/run.py", args, is_quick)
+    let has = |option: &str| args.iter().any(|arg| arg == option);
+    let profile = match (has("--release"), has("--quick")) {
+        (true, _) => "release",
+        (false, true) => "dev",
+        (false, false) => "crash",
+    };
+    let args = Vec::from_iter(args.iter().filter(|arg| *arg != "--release").cloned());
+    run_script(root, "interop/run.py", &args, profile)
 }
 
 /// Runs the browser tests of the console with a debug build, like [`run`].
 pub fn console(root: &Path, args: &[String]) -> Result<(), InteropError> {
-    run_script(root, "interop/console/run.py", args, true)
+    run_script(root, "interop/console/run.py", args, "dev")
 }
 
 /// Compares the cost of requests in a release build with the recorded baseline, like [`run`].
 pub fn cost(root: &Path, args: &[String]) -> Result<(), InteropError> {
-    run_script(root, "interop/bench/request_cost.py", args, false)
+    run_script(root, "interop/bench/request_cost.py", args, "release")
 }
 
 fn run_script(
     root: &Path,
     script: &str,
     args: &[String],
-    is_quick: bool,
+    profile: &str,
 ) -> Result<(), InteropError> {
     let Some(python) = ["python3", "python"]
         .into_iter()
         .find(|name| is_python(name))
     else {
-        eprintln!("interop: skipped, there is no Python 3 on the PATH");
-        return Ok(());
+        return Err(start_error(
+            "Python 3.9 or later",
+            io::ErrorKind::NotFound.into(),
+        ));
     };
     let mut suite = Command::new(python);
     suite.arg(root.join(script)).args(args);
     if starts_ottla(args) {
-        suite.arg("--ottla").arg(build(root, is_quick)?);
+        suite.arg("--ottla").arg(build(root, profile)?);
     }
     let status = suite
         .status()
@@ -76,19 +83,26 @@ fn starts_ottla(args: &[String]) -> bool {
     let apache = args
         .iter()
         .any(|arg| arg == "apache" || arg == "--server-kind=apache");
-    !(named("--server") || named("--ottla") || named("--help") || named("-h") || apache)
+    !(["--server", "--ottla", "--list", "--help", "-h"]
+        .into_iter()
+        .any(named)
+        || apache)
 }
 
-/// Builds the binary: for a quick run with the same build as the tests of the workspace, else with optimizations.
-fn build(root: &Path, quick: bool) -> Result<PathBuf, InteropError> {
+/// Builds the binary with a Cargo profile.
+fn build(root: &Path, profile: &str) -> Result<PathBuf, InteropError> {
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut build = Command::new(&cargo);
-    build.current_dir(root).args(["build", "--bin", "ottla"]);
-    // A quick run selects the whole workspace, and so gets the features that the tests have.
-    if !quick {
-        build.args(["--package", "ottla", "--release"]);
-        // The suite checks the histories of clients with it.
-        build.args(["--package", "ottla-sim", "--bin", "ottla-sim"]);
+    build
+        .current_dir(root)
+        .args(["build", "--bin", "ottla", "--profile", profile]);
+    // The other profiles select the whole workspace, and so share their libraries with the tests.
+    if profile == "release" {
+        build.args(["--package", "ottla", "--package", "ottla-sim"]);
+    }
+    // The scenarios check the histories of clients with it.
+    if profile != "dev" {
+        build.args(["--bin", "ottla-sim"]);
     }
     let status = build
         .status()
@@ -99,7 +113,7 @@ fn build(root: &Path, quick: bool) -> Result<PathBuf, InteropError> {
     let target =
         env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), |dir| root.join(dir));
     Ok(target
-        .join(if quick { "debug" } else { "release" })
+        .join(if profile == "dev" { "debug" } else { profile })
         .join("ottla"))
 }
 

@@ -162,7 +162,6 @@ def fetch(cache: Path) -> Path:
 
 
 def build_example() -> str:
-    argv = [os.environ.get("CARGO", "cargo"), "build", "--package", "ottla-schemas", "--no-default-features", "--features", "avro",
-            "--example", "avro_answers", "--message-format", "json"]
+    argv = [os.environ.get("CARGO", "cargo"), "build", "--workspace", "--example", "avro_answers", "--message-format", "json"]
     messages = map(json.loads, process.run(argv, 1200, cwd=HERE).splitlines())
     return next(str(message["executable"]) for message in messages if message.get("executable"))

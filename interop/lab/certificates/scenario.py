@@ -39,7 +39,7 @@ def run(apache: Apache, work: Path, seed: int, table: Table) -> None:
         work.mkdir(parents=True)
         path = work / "cases.jsonl"
         cargo = os.environ.get("CARGO", "cargo")
-        argv = [cargo, "run", "--quiet", "--package", "ottla-tls", "--example", "chains", "--", seed, CHAINS]
+        argv = [cargo, "run", "--quiet", "--example", "chains", "--", seed, CHAINS]
         cases = [json.loads(line) for line in process.run(argv, 1200, cwd=ROOT).split("\n") if line]
         # The Java program takes its own key from the first case.
         cases.sort(key=lambda case: (case["topics"] != ["dates"], case["subject"] is None))

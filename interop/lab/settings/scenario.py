@@ -99,7 +99,7 @@ def environment(variables: dict[str, str]) -> bytes:
 
 def build_reader() -> str:
     cargo = os.environ.get("CARGO", "cargo")
-    argv = [cargo, "build", "--package", "ottla-config", "--example", "read_sources", "--message-format", "json"]
+    argv = [cargo, "build", "--workspace", "--example", "read_sources", "--message-format", "json"]
     messages = map(json.loads, process.run(argv, 1200, cwd=ROOT).splitlines())
     return next(str(message["executable"]) for message in messages if message.get("executable"))
 
