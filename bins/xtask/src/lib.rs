@@ -5,6 +5,7 @@ pub mod codegen;
 pub mod compat;
 pub mod crash;
 pub mod dist;
+pub mod fuzz;
 pub mod interop;
 pub mod matrix;
 pub mod packages;

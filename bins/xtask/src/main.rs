@@ -6,7 +6,7 @@ use std::{fmt::Display, path::Path, process::ExitCode};
 const USAGE: &str = "\
 usage: cargo xtask codegen           write crates/protocol/src/generated and docs/reference/protocol-matrix.md
        cargo xtask tidy              checks of dependencies, generated files, links, unfinished work, large files
-       cargo xtask compat [--baseline COMMIT]
+       cargo xtask compat [--full | --baseline COMMIT | --record]
                                      checks the public API of every crate against the latest release
        cargo xtask packages [--no-verify | --contents-only | --core-only]
                                      packages all crates, and runs the examples against the packages;
@@ -18,9 +18,11 @@ usage: cargo xtask codegen           write crates/protocol/src/generated and doc
        cargo xtask interop [--help]  real Kafka clients and data directories against a live broker
        cargo xtask console [PYTEST OPTIONS]
                                      tests the web console in a browser
-       cargo xtask crash [--long] [--plant-bug NAME|all] [--scenario NAME [--state STATE]] [--seed N]
-                                     tests 20,000 (or a million) states that a power cut can leave
+       cargo xtask crash [--long] [--no-mistakes] [--plant-bug NAME|all] [--scenario NAME [--state STATE]] [--seed N]
+                                     tests the states that a power cut can leave
        cargo xtask simulate [FILTER] the simulations that are too slow for `cargo test`
+       cargo xtask fuzz --check | --build | TARGET [LIBFUZZER OPTION]...
+                                     type-checks or builds all fuzz targets, or runs one
        cargo xtask cost [--record] [--ottla BINARY]
                                      compares the instructions, allocations and system calls of requests with a baseline
        cargo xtask bad-input --server HOST:PORT
@@ -45,6 +47,7 @@ fn main() -> ExitCode {
         Some(("console", rest)) => exit(xtask::interop::console(&root, rest)),
         Some(("crash", rest)) => exit(xtask::crash::run(&root, rest)),
         Some(("simulate", rest)) => exit(xtask::crash::simulate(&root, rest)),
+        Some(("fuzz", rest)) => exit(xtask::fuzz::run(&root, rest)),
         Some(("cost", rest)) => exit(xtask::interop::cost(&root, rest)),
         Some(("bad-input", rest)) => exit(xtask::bad_input::run(&root, rest)),
         _ => {

@@ -1,0 +1,102 @@
+//! `cargo xtask fuzz`: checks, builds and runs the fuzz targets with the stable toolchain, and so without AddressSanitizer.
+
+use std::{fs, path::Path, process::Command};
+
+use crate::steps::{self, StepError, io_error};
+
+const USAGE: &str = "cargo xtask fuzz --check | --build | TARGET [LIBFUZZER OPTION]...";
+
+const MANIFEST: &str = "--manifest-path=fuzz/Cargo.toml";
+
+/// The instrumentation that guides libFuzzer, and the checks of a debug build.
+const RUSTFLAGS: &str = "--cfg=fuzzing -Cdebug-assertions -Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=4 \
+                         -Cllvm-args=-sanitizer-coverage-inline-8bit-counters -Cllvm-args=-sanitizer-coverage-pc-table \
+                         -Cllvm-args=-sanitizer-coverage-trace-compares";
+
+/// Runs the command with the given arguments.
+///
+/// # Errors
+/// When a target does not compile, or finds an input that fails.
+pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
+    match args {
+        [option] if option == "--check" => check(root),
+        [option] if option == "--build" => steps::run(&mut instrumented(root, "build")?),
+        [target, options @ ..] if !target.starts_with('-') => fuzz(root, target, options),
+        _ => Err(StepError::Usage(USAGE)),
+    }
+}
+
+/// Type-checks all targets. A file that the manifest does not list is an error.
+fn check(root: &Path) -> Result<(), StepError> {
+    let host = steps::host(root)?;
+    let packages = steps::packages(root, &[MANIFEST, "--filter-platform", &host])?;
+    let mut cargo = steps::cargo(root);
+    cargo
+        .args(["check", "--quiet", "--locked", MANIFEST])
+        .args(steps::skip_c_builds(&packages, &host));
+    // With this variable, libFuzzer is not compiled. Nothing is linked, so the file need not exist.
+    cargo.env("CUSTOM_LIBFUZZER_PATH", "/nonexistent/libfuzzer.a");
+    cargo.arg("--target-dir").arg(steps::target_dir(root));
+    let directory = root.join("fuzz/fuzz_targets");
+    for entry in fs::read_dir(&directory).map_err(io_error(&directory))? {
+        let path = entry.map_err(io_error(&directory))?.path();
+        if path.extension().is_some_and(|it| it == "rs") {
+            cargo.arg("--bin").args(path.file_stem());
+        }
+    }
+    steps::run(&mut cargo)
+}
+
+fn fuzz(root: &Path, target: &str, options: &[String]) -> Result<(), StepError> {
+    if !root
+        .join(format!("fuzz/fuzz_targets/{target}.rs"))
+        .is_file()
+    {
+        return Err(StepError::Check(format!(
+            "there is no fuzz target {target}; fuzz/README.md lists them"
+        )));
+    }
+    let [found, artifacts, corpus] =
+        ["found", "artifacts", "corpus"].map(|kind| format!("fuzz/{kind}/{target}/"));
+    for directory in [root.join(&found), root.join(&artifacts)] {
+        fs::create_dir_all(&directory).map_err(io_error(&directory))?;
+    }
+    let mut cargo = instrumented(root, "run")?;
+    cargo.args([
+        "--bin",
+        target,
+        "--",
+        "-timeout=60",
+        "-verbosity=0",
+        "-print_funcs=0",
+        "-print_final_stats=1",
+    ]);
+    cargo
+        .arg(format!("-artifact_prefix={artifacts}"))
+        .args(options);
+    // Files among the options are inputs to replay.
+    if options.iter().all(|it| it.starts_with('-')) {
+        cargo
+            .arg(found)
+            .args(root.join(&corpus).is_dir().then_some(corpus));
+    }
+    steps::run(&mut cargo)
+}
+
+fn instrumented(root: &Path, subcommand: &str) -> Result<Command, StepError> {
+    let mut cargo = steps::cargo(root);
+    // With an explicit target, build scripts do not get the flags.
+    cargo.args([
+        subcommand,
+        "--locked",
+        MANIFEST,
+        "--profile=quick",
+        "--target",
+        &steps::host(root)?,
+    ]);
+    cargo
+        .arg("--target-dir")
+        .arg(steps::target_dir(root).join("fuzz"));
+    cargo.env("RUSTFLAGS", RUSTFLAGS);
+    Ok(cargo)
+}
