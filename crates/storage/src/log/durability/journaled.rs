@@ -97,9 +97,10 @@ impl Log {
 
     /// The bytes that a power cut would lose.
     pub(crate) fn unpromised(&self) -> Result<Unpromised, StorageError> {
-        // In this order: a truncation after the count is seen by `promise`.
+        // A truncation lowers the promised size under this lock. With the view from before it, the
+        // removed bytes would look unpromised, and enter the journal after their voiding entry (J4).
+        let view = self.published.lock();
         let truncations = self.published.truncation_count();
-        let view = self.view();
         self.status.check_open()?;
         let first = view.floor(self.synced_end_offset().plus(-1));
         let mut pieces = Vec::new();
@@ -114,7 +115,7 @@ impl Log {
             }
         }
         Ok(Unpromised {
-            view,
+            view: view.clone(),
             truncations,
             pieces,
         })
