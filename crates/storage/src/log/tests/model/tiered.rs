@@ -99,7 +99,7 @@ impl World {
         }
     }
 
-    /// Opens the log. Its start may fall back as far as the stored one, but never rises.
+    /// Opens the log. Its start may fall back as far as the stored one, but never rises past a record.
     pub(super) fn open_tiered(&mut self, state: OpenState) -> Recovered {
         let opened = Log::open_tiered(
             Arc::new(self.fs.clone()),
@@ -109,8 +109,9 @@ impl World {
         );
         let (log, recovered) = opened.unwrap();
         let start = log.log_start_offset().0;
+        let first = self.history.batches.first().map_or(0, |it| it.first);
         assert!(
-            (self.kept_start..=self.log_start()).contains(&start),
+            (self.kept_start..=self.log_start().max(first)).contains(&start),
             "{start}"
         );
         self.log = Some(log);
