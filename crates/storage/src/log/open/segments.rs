@@ -87,7 +87,9 @@ impl Opening {
             return self.drop_segments(behind);
         };
         let (base, size) = (last.base(), last.size());
-        if self.has_batch_behind(base, size, behind)? {
+        // A clean stop leaves no incomplete write, so these bytes hold records even if no batch is intact.
+        let lacks_records = self.start.clean && self.end < self.start.recovery_point;
+        if lacks_records || self.has_batch_behind(base, size, behind)? {
             let kept = self.quarantine_tail(base, size)?;
             self.quarantine_segments(behind)?;
             if let Some(cut) = &mut self.recovered.cut {
@@ -219,7 +221,7 @@ impl Opening {
             self.end = point;
             return Ok(true);
         }
-        match end_of(&segment) {
+        match end_of(&segment, point) {
             Ok(end) => {
                 self.end = end;
                 Ok(true)
@@ -365,7 +367,7 @@ impl Opening {
 }
 
 /// The offset after the last batch, found from the last index entry on.
-fn end_of(segment: &Segment) -> Result<Offset, Box<dyn std::error::Error>> {
+fn end_of(segment: &Segment, recovery_point: Offset) -> Result<Offset, Box<dyn std::error::Error>> {
     let mut end = Offset(segment.base());
     if segment.size() == 0 {
         return Ok(end);
@@ -375,6 +377,10 @@ fn end_of(segment: &Segment) -> Result<Offset, Box<dyn std::error::Error>> {
     let mut scan = Scan::new(&*file, position, segment.size());
     while let Some(found) = scan.next().map_err(|error| scan_failed(segment, error))? {
         end = found.header.last_offset().next();
+    }
+    // No checksum covers the base offset of a batch.
+    if end < recovery_point || !segment.can_hold(end.0.saturating_sub(1)) {
+        return Err(format!("its last batch ends at the unexpected offset {end}").into());
     }
     Ok(end)
 }

@@ -1,7 +1,7 @@
 //! Keeping the bytes behind damage in files of their own, instead of deleting them.
 //!
 //! A log ends before the first batch that is damaged or incomplete. If intact batches lie behind it,
-//! more was lost than the end of the last write, and the operator may want to recover them:
+//! or the stop was clean, more was lost than the end of the last write, and the operator may want to recover them:
 //!
 //! ```text
 //! 00000000000000000120.log.4096.quarantined   the bytes from 4096 on of the segment at 120

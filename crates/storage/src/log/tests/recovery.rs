@@ -60,6 +60,41 @@ fn after_a_clean_stop_no_batch_is_read() {
 }
 
 #[test]
+fn a_damaged_base_offset_after_a_clean_stop_is_quarantined() {
+    for damaged in [0, 7, -8, 1_i64 << 40] {
+        let fs = disk();
+        let log = open_small(&fs);
+        log.truncate_fully_and_start_at(at(0), Offset(8)).unwrap();
+        append(&log, &["a", "b", "c"]);
+        let start = OpenState {
+            clean: true,
+            recovery_point: log.close_clean().unwrap(),
+            log_start_offset: Offset(9),
+            ..OpenState::default()
+        };
+        // Without the snapshot, the end of the log is taken from its last batch.
+        fs.remove_file(&PathBuf::from(DIR).join(format!("{:020}.snapshot", 11)))
+            .unwrap();
+        let name = last_log(&fs);
+        change(&fs, &name, |bytes| {
+            bytes[..8].copy_from_slice(&damaged.to_be_bytes())
+        });
+        let bytes = file(&fs, &name);
+
+        let (log, recovered) = open_with(&fs, small(), start);
+        assert!(
+            recovered.cut.is_some_and(|cut| cut.quarantined > 0),
+            "{damaged}"
+        );
+        assert!(
+            names(&fs).iter().any(|it| file(&fs, it) == bytes),
+            "{damaged}"
+        );
+        assert_eq!(log.log_end_offset(), Offset(9));
+    }
+}
+
+#[test]
 fn a_damaged_tail_is_cut_off() {
     let whole = disk();
     let expected = filled(&whole);
