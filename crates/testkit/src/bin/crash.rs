@@ -14,7 +14,7 @@ use ottla_testkit::{
     world::mistakes,
 };
 
-/// The minimum number of states in a run.
+/// The minimum number of states from the seeds after the given one.
 const STATES: u64 = 20_000;
 /// The minimum number of states with `--long`.
 const STATES_LONG: u64 = 1_000_000;
@@ -166,20 +166,24 @@ fn run(arguments: &Arguments, bug: Option<Bug>) -> ExitCode {
         eprintln!("  {MISTAKES}");
         return ExitCode::FAILURE;
     }
-    let goal = if arguments.is_long {
+    let mut goal = if arguments.is_long {
         STATES_LONG
     } else {
         STATES
     };
-    let others = (arguments.seed + 1..).filter(|seed| !SEEDS_WITH_BUGS.contains(seed));
-    for seed in SEEDS_WITH_BUGS.into_iter().chain(others) {
-        let is_seed_with_bug = SEEDS_WITH_BUGS.contains(&seed);
-        if arguments.scenario.is_some() || (progress.states() >= goal && !is_seed_with_bug) {
-            break;
-        }
+    let test_seed = |seed| {
         for scenario in random_scenarios(seed) {
             test_scenario(scenario.as_ref(), &Options { seed, ..options }, &progress);
         }
+    };
+    if arguments.scenario.is_none() {
+        SEEDS_WITH_BUGS.into_iter().for_each(test_seed);
+        goal += progress.states();
+        let others = (arguments.seed + 1..).filter(|seed| !SEEDS_WITH_BUGS.contains(seed));
+        // A scenario that fails at its start adds no states.
+        others
+            .take_while(|_| progress.states() < goal && progress.failed() == 0)
+            .for_each(test_seed);
     }
     progress.failures().iter().for_each(print_failure);
     let (states, failed) = (progress.states(), progress.failed());

@@ -67,7 +67,10 @@ pub(super) fn interleaved() -> impl Iterator<Item = Interleaved> {
         ("interleaved-restart", &[ROLLED, &[Restart(0, 5)]]),
         ("interleaved-retention", &[ROLLED, &DELETED]),
         ("interleaved-unlink", &[ROLLED, &DELETED, &[Unlink(0)]]),
-        ("interleaved-compaction", &[ROLLED, &[Flush(0), Compact(0)]]),
+        (
+            "interleaved-compaction",
+            &[ROLLED, &[Roll(0), Flush(0), Compact(0)]],
+        ),
         ("interleaved-topic-deletion", &[ROLLED, &[Delete(0)]]),
     ];
     let scenarios = scripts.map(|(name, parts)| JournalScenario {

@@ -56,14 +56,14 @@ const AFTERWARDS: [Action; 3] = [
 pub(in crate::crash) struct Interleaved(pub(in crate::crash) JournalScenario);
 
 impl Interleaved {
-    /// Runs the actions once. Returns `false` if the last one ends before `boundary`.
+    /// Runs the actions once. Returns whether the rival has run, or `None` if the last action ends before `boundary`.
     fn round(
         &self,
         fs: &Arc<dyn FileSystem>,
         promises: &Promises<JournalPromise>,
         rival: Rival,
         boundary: usize,
-    ) -> Result<bool, DiskFailed> {
+    ) -> Result<Option<bool>, DiskFailed> {
         let (&last, setup) = self.0.actions.split_last().expect("an action");
         let mut open = OpenDirectory::open(Arc::clone(fs), promises)?;
         for action in setup {
@@ -71,7 +71,7 @@ impl Interleaved {
         }
         open.schedule(rival, last, boundary);
         open = open.perform(last)?;
-        let was_interrupted = !promises.cancel_interruption();
+        let has_run = (!promises.cancel_interruption()).then(|| promises.has_power_cuts());
         for action in AFTERWARDS {
             open = open.perform(action)?;
         }
@@ -83,7 +83,7 @@ impl Interleaved {
         promises.attempt(|| fs.remove_dir_all(Path::new(DIRECTORY)))?;
         promises.attempt(|| fs.sync_volumes(&[Path::new("/")]))?;
         promises.change(std::mem::take);
-        Ok(was_interrupted)
+        Ok(has_run)
     }
 }
 
@@ -165,13 +165,15 @@ impl Scenario for Interleaved {
             return self.0.run(fs, promises, false);
         }
         promises.set_power_cuts(false);
+        let mut has_interrupted = false;
         for rival in RIVALS {
             let mut boundary = 0;
-            while self.round(&fs, promises, rival, boundary)? {
+            while let Some(has_run) = self.round(&fs, promises, rival, boundary)? {
+                has_interrupted |= has_run;
                 boundary += 1;
             }
-            assert!(boundary > 0, "the last action has no file operation");
         }
+        assert!(has_interrupted, "no rival could interrupt the last action");
         Ok(())
     }
 
