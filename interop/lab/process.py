@@ -68,6 +68,8 @@ def run(argv, timeout_s, stdin=subprocess.DEVNULL, stdout=None, env=None, cwd=No
         out, err = process.communicate()
         raise Failure(f"{describe(argv)} did not end within {timeout_s} s{last_lines(err)}") from None
     finally:
+        if process.poll() is None:
+            _kill_session(process)
         _live.discard(process)
     if process.returncode not in codes:
         raise Failure(f"{describe(argv)} ended with code {process.returncode}{last_lines(err or out)}")

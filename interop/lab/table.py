@@ -42,8 +42,10 @@ class Table:
             print(f"{scenario:<12} {name:<{width}} {result:<8} {seconds:>5.0f} s  {line}")
         counts = [sum(row[2] == result for row in self.rows) for result in ("passed", "FAILED", "skipped")]
         print("\n{} passed, {} failed, {} skipped".format(*counts), flush=True)
+        if counts[0] == 0:
+            print("interop: no test has passed", flush=True)
+            return False
         if counts[2] and not allow_skips:
             print("interop: a skipped test fails the run; install what it needs, or pass --allow-skips", flush=True)
             return False
-        # A run that ran nothing shows nothing.
-        return counts[1] == 0 and counts[0] > 0
+        return counts[1] == 0

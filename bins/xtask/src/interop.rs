@@ -34,6 +34,11 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), InteropError> {
         (false, false) => "crash",
     };
     let args = Vec::from_iter(args.iter().filter(|arg| *arg != "--release").cloned());
+    if starts_ottla(&args) {
+        // With `--list` the suite only checks its arguments, so that a mistake is reported before the build.
+        let mut check = script_command(root, "interop/run.py", &args)?;
+        finish(check.arg("--list").stdout(Stdio::null()))?;
+    }
     run_script(root, "interop/run.py", &args, profile)
 }
 
@@ -53,6 +58,14 @@ fn run_script(
     args: &[String],
     profile: &str,
 ) -> Result<(), InteropError> {
+    let mut suite = script_command(root, script, args)?;
+    if starts_ottla(args) {
+        suite.arg("--ottla").arg(build(root, profile)?);
+    }
+    finish(&mut suite)
+}
+
+fn script_command(root: &Path, script: &str, args: &[String]) -> Result<Command, InteropError> {
     let Some(python) = ["python3", "python"]
         .into_iter()
         .find(|name| is_python(name))
@@ -64,12 +77,13 @@ fn run_script(
     };
     let mut suite = Command::new(python);
     suite.arg(root.join(script)).args(args);
-    if starts_ottla(args) {
-        suite.arg("--ottla").arg(build(root, profile)?);
-    }
+    Ok(suite)
+}
+
+fn finish(suite: &mut Command) -> Result<(), InteropError> {
     let status = suite
         .status()
-        .map_err(|source| start_error(python, source))?;
+        .map_err(|source| start_error("Python", source))?;
     if status.success() {
         Ok(())
     } else {
