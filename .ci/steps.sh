@@ -4,6 +4,7 @@
 names=()
 declare -A limits commands prerequisites results
 summary=()
+signals=0
 
 # step NAME MINUTES COMMAND...: declares a step. The command may be a function. `needs=NAME step ...` names an earlier step to run first.
 step() {
@@ -20,17 +21,16 @@ conda_install() {
   PATH=$PATH:$home/bin
 }
 
-# Ends the remaining processes of the current step. They get 20 seconds to stop their own servers.
+# Ends the remaining processes of the current step. They get 20 seconds to stop their own servers, or until a second Ctrl-C.
 end_processes() {
-  [ -n "${group:-}" ] || return 0
   if kill -TERM -- "-$group" 2>/dev/null; then
+    echo "Stopping the remaining processes of the step"
     for _ in {1..100}; do
-      kill -0 -- "-$group" 2>/dev/null || break
-      sleep 0.2
+      if ((signals > 1)) || ! kill -0 -- "-$group" 2>/dev/null; then break; fi
+      sleep 0.2 || true
     done
     kill -KILL -- "-$group" 2>/dev/null || true
   fi
-  group=
 }
 
 # Runs a command line with a limit in minutes. It gets a shell of its own, in which `set -e` applies whatever the caller does.
@@ -48,14 +48,18 @@ run_step() {
   local name=$1 needed=${prerequisites[$1]} status=0 result=passed wall=0 user=0 system=0 TIMEFORMAT='%0R %0U %0S'
   [ -z "${results[$name]:-}" ] || return 0
   [ -z "$needed" ] || run_step "$needed"
-  if [ -n "$needed" ] && [ "${results[$needed]}" != passed ]; then
+  if ((signals > 0)); then
+    result="FAILED: not run, after an interrupt"
+  elif [ -n "$needed" ] && [ "${results[$needed]}" != passed ]; then
     result="FAILED: not run, since $needed has failed"
   else
     echo "==> $name (limit ${limits[$name]} min)"
     { time run_limited "${limits[$name]}" "${commands[$name]}" 2>&3 3>&- || status=$?; } 3>&2 2>"$clock"
     end_processes
     read -r wall user system < <(tail -n 1 "$clock")
-    if ((status != 0 && wall + 1 >= limits[$name] * 60)); then
+    if ((signals > 0)); then
+      result="FAILED: interrupted"
+    elif ((status != 0 && wall + 1 >= limits[$name] * 60)); then
       result="FAILED: did not end within ${limits[$name]} min"
     elif ((status != 0)); then
       result="FAILED: exit code $status"
@@ -63,31 +67,33 @@ run_step() {
   fi
   results[$name]=$result
   summary+=("$(printf '%-42s %5d s %5d s CPU  %s' "$name" "$wall" $((user + system)) "$result")")
-  echo "<== ${summary[-1]}"
+  ((signals > 0)) || echo "<== ${summary[-1]}"
   [ "$result" = passed ] || failed+=("$name")
 }
 
 # Runs the named steps, or all. `fuzz` selects the step of that name, or else all steps named `fuzz-*`.
 run_steps() {
-  local chosen=() failed=() name word count
+  local chosen=() failed=() name word count script=.ci/${0##*/}
+  local usage="usage: ${SEED:+[SEED=N] }$script [--list | STEP...]"
   for word; do
     case $word in
       --list) printf '%s\n' "${names[@]}" && exit ;;
-      -h | --help) echo "usage: $0 [--list | STEP...]" && exit ;;
+      -h | --help) echo "$usage" && exit ;;
+      -*) echo "$usage" >&2 && exit 2 ;;
     esac
     count=${#chosen[@]}
     for name in "${names[@]}"; do
       if [[ $name == "$word" || ($name == "$word"-* && -z ${limits[$word]:-}) ]]; then chosen+=("$name"); fi
     done
     if ((${#chosen[@]} == count)); then
-      echo "$0: there is no step '$word'; --list prints the names" >&2
+      echo "$script has no step '$word'; see .ci/run --list and .ci/long --list" >&2
       exit 2
     fi
   done
   (($# > 0)) || chosen=("${names[@]}")
   clock=$(mktemp)
-  trap 'end_processes; rm -f "$clock"' EXIT
-  trap 'exit 130' HUP INT TERM
+  trap 'rm -f "$clock"' EXIT
+  trap 'signals=$((signals + 1))' HUP INT TERM
   [ -z "${SEED:-}" ] || echo "SEED=$SEED"
   for name in "${chosen[@]}"; do
     run_step "$name"
@@ -95,7 +101,7 @@ run_steps() {
   printf '%s\n' "" "${summary[@]}" "" "Total: $((SECONDS / 60)) min $((SECONDS % 60)) s"
   echo "steps: $((${#summary[@]} - ${#failed[@]})) passed, ${#failed[@]} failed"
   if ((${#failed[@]} > 0)); then
-    echo "Repeat with: ${SEED:+SEED=$SEED }$0 ${failed[*]}"
+    echo "Repeat with: ${SEED:+SEED=$SEED }$script ${failed[*]}"
     exit 1
   fi
 }
