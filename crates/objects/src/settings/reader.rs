@@ -9,6 +9,10 @@ use crate::{SettingsError, error::full_name};
 
 /// A value that is never printed.
 #[derive(Clone)]
+#[cfg_attr(
+    not(feature = "cloud"),
+    expect(dead_code, reason = "only cloud stores have secrets")
+)]
 pub(crate) struct Secret(pub(crate) Zeroizing<String>);
 
 impl Secret {
