@@ -80,10 +80,12 @@ impl Listing {
         types.map(|it| it.subject.as_str()).collect()
     }
 
-    /// The public paths of `current` that this release lacks.
+    /// The public items of `current` that this release lacks, without modules and further paths of a type.
     pub(super) fn new_paths<'a>(&self, current: &'a Self) -> BTreeSet<&'a str> {
         let released = BTreeSet::from_iter(self.visible().map(|it| it.subject.as_str()));
-        let paths = current.visible().filter(|it| !it.kind.starts_with("impl "));
+        let paths = current.visible().filter(|it| {
+            !it.kind.starts_with("impl ") && it.kind != "module" && !it.signature.starts_with("= ")
+        });
         paths
             .map(|it| it.subject.as_str())
             .filter(|it| !released.contains(it))
