@@ -213,7 +213,7 @@ impl Raft {
             return None;
         }
         loop {
-            let output = self.outputs.pop_front()?;
+            let mut output = self.outputs.pop_front()?;
             if matches!(output, Output::SyncLog) {
                 self.sync_queued = false;
             }
@@ -222,6 +222,14 @@ impl Raft {
             }
             if let Output::PersistElection(state) = output {
                 self.persisting = Some(state);
+            }
+            // A snapshot may have replaced the records while the response was queued. The next fetch gets that snapshot.
+            if let Output::Respond {
+                response: Response::Fetch(fetch),
+                ..
+            } = &mut output
+            {
+                fetch.records_from.take_if(|from| *from < self.log.start());
             }
             return Some(output);
         }
