@@ -27,7 +27,8 @@ pub(super) fn bind<T>(
     _: Listen<'_, T>,
 ) -> Result<Option<Port>, StartError> {
     let setting = config.admin.registry_listener.as_ref();
-    if setting.map_or(defaults.registry_address.is_some(), |it| !it.is_empty()) {
+    let is_default = defaults.registry_address.is_some();
+    if setting.map_or(is_default, |it| !it.is_empty()) {
         let reason = "ottla.schema.registry.listener cannot be used: this program was built without the Cargo feature `schemas`";
         return Err(StartError::Admin {
             reason: reason.to_owned(),
