@@ -14,7 +14,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Partitions of {{ $labels.job }} refuse writes, or its metadata quorum has no leader."
+          summary: "Partitions of {{ $labels.job }} refuse writes or have lost records, or its metadata quorum has no leader."
           description: "Run: ottla health"
 
       - alert: OttlaClusterDegraded
@@ -76,6 +76,19 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A log directory of {{ $labels.instance }} has failed. The node's log has the cause."
+
+      - alert: OttlaRecordsLost
+        expr: ottla_scrub_lost_offsets{job=~"ottla.*"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} offsets on {{ $labels.instance }} are damaged, and no intact copy exists."
+          description: "Consumers get CORRUPT_MESSAGE there. Run: ottla health"
+
+      - alert: OttlaSegmentsRepaired
+        expr: increase(ottla_scrub_repairs_total{job=~"ottla.*"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has repaired damaged segments. Its disk may be failing."
 
       - alert: OttlaCertificateExpiring
         expr: (ottla_certificate_expiry_timestamp_seconds{job=~"ottla.*"} - time()) / 86400 < 30

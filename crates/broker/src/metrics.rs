@@ -10,6 +10,7 @@ mod file_system;
 mod node;
 mod quorum;
 mod requests;
+mod scrub;
 #[cfg(feature = "tiering")]
 mod store;
 mod threads;
@@ -155,6 +156,7 @@ impl NodeMetrics {
             topics::collect_replicas(out, &snapshot);
             node::collect_broker(out, &snapshot);
             disks::collect(out, &node, &disks);
+            scrub::collect(out.scrape, &node.scrub_report(now));
             shared.threads.collect(out);
             let totals = &mut shared.remote_totals.lock();
             tiering::collect(out.scrape, totals, (&node, &snapshot), now);

@@ -11,6 +11,7 @@ mod offsets;
 pub mod overview;
 pub mod partitions;
 pub mod quotas;
+pub mod scrub;
 pub mod tiering;
 pub mod tokens;
 mod topics;

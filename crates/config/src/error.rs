@@ -431,6 +431,9 @@ pub enum Reason {
         "Class {0} could not be found. Ottla does not load Java plugins. Use the ottla.topic.policy.* settings instead."
     )]
     PolicyNotFound(String),
+    /// An interval of 0.
+    #[error("Value must be at least 1, or -1 to turn it off")]
+    PositiveOrOff,
 }
 
 const fn unknown_key(scope: Scope) -> &'static str {

@@ -8,6 +8,7 @@ pub(crate) mod listeners;
 pub(crate) mod protection;
 pub(crate) mod rules;
 pub(crate) mod sasl;
+mod scrub;
 pub(crate) mod sections;
 pub(crate) mod tiering;
 pub(crate) mod tls;

@@ -18,6 +18,7 @@ pub mod quorum;
 pub mod quotas;
 pub mod replicas;
 pub mod requests;
+pub mod scrub;
 #[cfg(test)]
 mod tests;
 pub mod tiering;
@@ -33,6 +34,7 @@ pub static SECTIONS: &[&Section] = &[
     &certificates::SECTION,
     &logs::SECTION,
     &disks::SECTION,
+    &scrub::SECTION,
     &tiering::SECTION,
     &backup::SECTION,
     &coordinators::SECTION,

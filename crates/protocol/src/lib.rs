@@ -179,6 +179,7 @@ mod prelude;
 pub mod quorum_state;
 mod recode;
 mod records;
+pub mod scrub_report;
 mod splitter;
 
 /// Every message and stored record: a struct for each, and a module for the structs within it.

@@ -53,6 +53,11 @@ fn all_tools_agree_on_a_dead_broker_and_on_a_lost_quorum() {
         (code, &healthy["voters"]["answering"]),
         (0, &json!([1, 2, 3]))
     );
+    let scrub = &healthy["scrub"][2];
+    assert_eq!(
+        [&scrub["broker"], &scrub["repairs"], &scrub["damaged"]],
+        [&json!(3), &json!(0), &json!([])]
+    );
     assert_eq!(verdict(brokers, "--can-stop 3", "Yes").0, 0);
     assert_eq!(verdict(brokers, "--can-stop 4", "Unknown").0, 1);
 

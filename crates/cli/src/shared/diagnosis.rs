@@ -6,6 +6,7 @@ use ottla_client::{
     Admin, Notices,
     admin::{
         health::{CheckResult, Health, Monitor},
+        scrub::{DamagedRange, ScrubReport, SetAsideRecords},
         why::{Diagnosis, Finding, Step},
     },
 };
@@ -105,6 +106,8 @@ pub(crate) fn health_document(health: &Health) -> Value {
             "underMinIsr": it.under_min_isr,
         })
     });
+    let ids = health.brokers.keys().copied();
+    let scrub = ids.filter_map(|id| Some(scrub_document(id, health.scrub_report(id)?)));
     let mut verdict = document(&health.diagnosis);
     verdict["status"] = health.status.name().into();
     verdict["observedAtMs"] = health.observed_at_ms.into();
@@ -112,6 +115,44 @@ pub(crate) fn health_document(health: &Health) -> Value {
     verdict["brokers"] = brokers.collect();
     verdict["voters"] = voters.into();
     verdict["partitions"] = partitions.into();
+    verdict["scrub"] = scrub.collect();
     verdict["stale"] = health.is_stale.into();
     verdict
+}
+
+fn scrub_document(broker: i32, report: &ScrubReport) -> Value {
+    let range = |it: &DamagedRange| {
+        json!({
+            "topic": &*it.topic,
+            "partition": it.partition.0,
+            "firstOffset": it.first.0,
+            "lastOffset": it.last.0,
+            "lost": it.is_lost,
+        })
+    };
+    let replica = |it: &SetAsideRecords| {
+        json!({
+            "topic": &*it.topic,
+            "partition": it.partition.0,
+            "files": it.files,
+        })
+    };
+    let age_ms: Option<u64> = report.scan_age.map(|it| it.as_millis().saturate());
+    let totals = report.totals();
+    json!({
+        "broker": broker,
+        "enabled": report.is_enabled,
+        "scanAgeMs": age_ms,
+        "scannedBytes": report.scanned_bytes,
+        "repairs": report.repairs,
+        "repairedBytes": report.repaired_bytes,
+        "damaged": Value::from_iter(report.damaged.iter().map(range)),
+        "setAside": Value::from_iter(report.set_aside.iter().map(replica)),
+        "totals": {
+            "repairingRanges": totals.repairing_ranges,
+            "lostRanges": totals.lost_ranges,
+            "lostOffsets": totals.lost_offsets,
+            "setAsideFiles": totals.set_aside_files,
+        },
+    })
 }

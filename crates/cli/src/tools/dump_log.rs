@@ -7,6 +7,7 @@ mod message;
 mod options;
 mod payload;
 mod problems;
+mod set_aside;
 mod snapshot;
 
 use std::{
@@ -70,6 +71,9 @@ fn dump_all(parsed: &Parsed, io: &Io) -> Result<(), Exception> {
             "timeindex" => index::dump_times(&settings, path, &io.out, &mut problems)?,
             "txnindex" => index::dump_transactions(path, &io.out)?,
             "snapshot" => snapshot::dump(path, io)?,
+            _ if set_aside::is_set_aside(path) => {
+                log::dump(&settings, path, &io.out, &mut problems)?
+            }
             _ => {
                 io.err.line(format_args!("Ignoring unknown file {name}"));
             }

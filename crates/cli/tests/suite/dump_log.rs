@@ -168,3 +168,55 @@ fn snapshots_and_transaction_indexes_that_are_no_good() -> Result<(), Box<dyn Er
     );
     Ok(())
 }
+
+/// Three batches of equal size, with the offsets 10 to 15.
+fn three_batches() -> Vec<u8> {
+    let batches = [10, 12, 14].map(|offset| {
+        let mut batch = segment();
+        batch[7] = offset;
+        batch
+    });
+    batches.concat()
+}
+
+/// The output and the errors for a file of the segment at offset 7.
+fn dump_file(suffix: &str, bytes: &[u8]) -> (String, String) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let path = directory.path().join(format!("{:020}.{suffix}", 7));
+    fs::write(&path, bytes).expect("writes");
+    let (code, out, err) = dump(&["--files", &path.to_string_lossy(), "--print-data-log"]);
+    assert_eq!(code, 0, "{err}");
+    (out, err)
+}
+
+#[test]
+fn set_aside_files_are_read_as_segments() {
+    let (expected, _) = dump_file("log", &three_batches());
+    for suffix in ["log.truncated", "log.96.diverged", "log.96.2.quarantined"] {
+        let (out, err) = dump_file(suffix, &three_batches());
+        assert!(out.lines().skip(1).eq(expected.lines().skip(1)), "{out}");
+        assert_eq!(err, "");
+    }
+    let (_, err) = dump_file("index.truncated", &three_batches());
+    assert!(err.starts_with("Ignoring unknown file"), "{err}");
+}
+
+#[test]
+fn damage_in_a_set_aside_file_hides_no_intact_batch() {
+    let size = segment().len();
+    // The checksum covers neither the base offset nor the leader epoch.
+    for byte in (8..12).chain(16..size) {
+        for (start, place) in [
+            (0, "position 0\n".to_owned()),
+            (size, format!("position {size}\n")),
+            (2 * size, "the end of ".to_owned()),
+        ] {
+            let mut bytes = three_batches();
+            bytes[start + byte] ^= 0x80;
+            let (out, _) = dump_file("log.96.quarantined", &bytes);
+            let damage = format!("Found {size} invalid bytes at {place}");
+            assert!(out.contains(&damage), "byte {byte}: {out}");
+            assert_eq!(out.matches("payload: two").count(), 2, "byte {byte}: {out}");
+        }
+    }
+}

@@ -20,7 +20,8 @@
 //! # Guarantees
 //!
 //! - H1: a check ends within its time limit, whatever the brokers do.
-//! - H2: the status is [`Status::Healthy`] only if every check was made.
+//! - H2: the status is [`Status::Healthy`] only if every check was made. The exception is the scan for damaged
+//!   records, which Apache Kafka lacks: the detail of [`Check::Disks`] names the brokers without one.
 //! - H3: metadata counts as current only if its broker has fetched from the quorum's leader during the check, and a
 //!   majority of the voters has too.
 //! - H4: an answer about a node is [`Answer::Yes`] only if it follows from current metadata.

@@ -37,6 +37,7 @@ pub(crate) fn broken(
     outcomes.push(config.check_listener_limits());
     outcomes.extend(groups(config.values()));
     outcomes.extend(config.check_tiering());
+    outcomes.push(config.check_scrub_interval());
     outcomes.into_iter().filter_map(Result::err)
 }
 

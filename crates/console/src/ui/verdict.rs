@@ -31,7 +31,12 @@ impl Verdict {
     /// The banner with all findings.
     pub(crate) fn full(visit: &Visit, health: &Health) -> Self {
         let details = Explanation::new(visit, health.diagnosis.clone()).without_summary();
-        let main = [Check::Quorum, Check::Brokers, Check::Partitions];
+        let main = [
+            Check::Quorum,
+            Check::Brokers,
+            Check::Disks,
+            Check::Partitions,
+        ];
         let checks = health.checks.iter().filter(|it| main.contains(&it.check));
         let checked = Vec::from_iter(checks.map(|it| &*it.detail)).join(". ");
         Self {

@@ -122,6 +122,8 @@ fn the_report_on_tiered_storage_names_only_topics_that_the_user_may_describe() {
     }
     let refusal = report().unwrap_err().code();
     assert_eq!(refusal, Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED));
+    let scrub = || block_on(Admin::new(bob.clone()).describe_scrub(1));
+    assert_eq!(scrub().unwrap_err().code(), refusal);
 
     let allow = "acls --add --allow-principal User:CN=bob --operation describe";
     administer(&format!("{allow} --topic open"));
@@ -132,4 +134,5 @@ fn the_report_on_tiered_storage_names_only_topics_that_the_user_may_describe() {
         Vec::from_iter(report.partitions.iter().map(|it| &*it.topic)),
         ["open"]
     );
+    assert!(scrub().unwrap().unwrap().damaged.is_empty());
 }

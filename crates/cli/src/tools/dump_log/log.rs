@@ -1,4 +1,4 @@
-//! Prints the batches and records of segments and of metadata snapshots.
+//! Prints the batches and records of segments, of their set-aside parts, and of metadata snapshots.
 
 use std::{collections::BTreeMap, fmt, path::Path};
 
@@ -14,7 +14,7 @@ use super::{
     payload::Decoder,
     print,
     problems::Problems,
-    read, unfinished,
+    read, set_aside, unfinished,
 };
 use crate::{io::Sink, java::exception::Exception};
 
@@ -37,7 +37,8 @@ pub(super) fn dump(
     let max_bytes = settings.max_bytes()?;
     let decoder = settings.decoder()?;
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    if name.ends_with(".log") {
+    let is_set_aside = set_aside::is_set_aside(path);
+    if name.ends_with(".log") || is_set_aside {
         let start = base_offset(path)?;
         print(out, format_args!("Log starting offset: {start}"));
     } else if name == BOOTSTRAP {
@@ -56,7 +57,11 @@ pub(super) fn dump(
             "Invalid size: {max_bytes} in read from FileRecords(size={size}, file={path}, start=0, end=2147483647)"
         ))
     })?;
-    let later = read_as_newest(&mut file);
+    let later = match is_set_aside {
+        // After a damaged size, this would change a byte inside an intact batch.
+        true => BTreeMap::new(),
+        false => read_as_newest(&mut file),
+    };
     let bytes = file.get(..limit).unwrap_or(&file);
     let mut dump = Dump {
         settings,
@@ -67,7 +72,10 @@ pub(super) fn dump(
         last: -1,
         gaps: Vec::new(),
     };
-    let result = dump.batches(bytes, path);
+    let result = match is_set_aside {
+        true => dump.intact_batches(bytes, base_offset(path)?),
+        false => dump.batches(bytes, path),
+    };
     if !dump.gaps.is_empty() {
         problems.gaps.insert(absolute_path(path), dump.gaps);
     }
@@ -186,21 +194,40 @@ impl Dump<'_> {
             let Some(batch) = walk.next(path)? else {
                 return Ok(position);
             };
-            print(
-                self.out,
-                format_args!(
-                    "{}",
-                    BatchLine {
-                        batch: &batch,
-                        position,
-                        magic: self.later.get(&position).copied(),
-                    }
-                ),
-            );
-            if self.settings.deep {
-                self.records(&batch)?;
-            }
+            self.batch(&batch, position)?;
         }
+    }
+
+    /// Prints the intact batches of a set-aside file, and the damage between them; the result is where they end.
+    fn intact_batches(&mut self, bytes: &[u8], segment_base: i64) -> Result<usize, Exception> {
+        let mut end = 0;
+        while let Some((position, batch)) = set_aside::next_intact(bytes, end, segment_base) {
+            if position > end {
+                let count = position - end;
+                print(
+                    self.out,
+                    format_args!("Found {count} invalid bytes at position {end}"),
+                );
+            }
+            self.batch(&batch, position)?;
+            end = position + batch.bytes().len();
+        }
+        // The file may begin at any offset.
+        self.gaps.retain(|(previous, _)| *previous != -1);
+        Ok(end)
+    }
+
+    fn batch(&mut self, batch: &AnyBatch<'_>, position: usize) -> Result<(), Exception> {
+        let line = BatchLine {
+            batch,
+            position,
+            magic: self.later.get(&position).copied(),
+        };
+        print(self.out, format_args!("{line}"));
+        if self.settings.deep {
+            self.records(batch)?;
+        }
+        Ok(())
     }
 
     fn records(&mut self, batch: &AnyBatch<'_>) -> Result<(), Exception> {

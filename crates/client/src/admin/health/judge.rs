@@ -6,6 +6,7 @@ mod disks;
 mod followers;
 mod partitions;
 mod quorum;
+mod scrub;
 mod tiering;
 mod transactions;
 
@@ -24,7 +25,7 @@ use crate::{
 };
 
 /// The order of findings: causes, then their consequences, then what can wait.
-const ORDER: [Cause; 32] = [
+const ORDER: [Cause; 35] = [
     Cause::NoBroker,
     Cause::QuorumLost,
     Cause::BrokerDown,
@@ -34,6 +35,8 @@ const ORDER: [Cause; 32] = [
     Cause::DiskFull,
     Cause::DiskStalled,
     Cause::ReplicasLost,
+    Cause::RecordsLost,
+    Cause::RecordsDamaged,
     Cause::TieringOff,
     Cause::BrokenLink,
     Cause::VoterDown,
@@ -53,6 +56,7 @@ const ORDER: [Cause; 32] = [
     Cause::TieredPartition,
     Cause::UploadOverdue,
     Cause::BackupOverdue,
+    Cause::RecordsSetAside,
     Cause::DiskNearlyFull,
     Cause::CertificateExpiring,
     Cause::BackupProblem,

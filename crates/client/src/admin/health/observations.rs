@@ -13,6 +13,7 @@ use crate::{
     admin::{
         cluster::Quorum,
         partitions::LogDir,
+        scrub::ScrubReport,
         tiering::{TieringReport, store_trouble},
         transactions::HangingTransaction,
     },
@@ -44,6 +45,8 @@ pub(super) struct Broker {
     pub(super) directories: Result<Vec<LogDir>, ClientError>,
     /// The state of tiered storage, if the broker reports it.
     pub(super) tiering: Result<Option<TieringReport>, ClientError>,
+    /// The results of the scan for damaged records, if the broker reports them.
+    pub(super) scrub: Result<Option<ScrubReport>, ClientError>,
 }
 
 #[derive(Clone, Debug)]
@@ -241,6 +244,11 @@ impl Observations {
     pub(super) fn tiering(&self, broker: i32) -> Option<&TieringReport> {
         let found = self.brokers.get(&broker).filter(|_| self.answers(broker))?;
         found.tiering.as_ref().ok()?.as_ref()
+    }
+
+    pub(super) fn scrub(&self, broker: i32) -> Option<&ScrubReport> {
+        let found = self.brokers.get(&broker).filter(|_| self.answers(broker))?;
+        found.scrub.as_ref().ok()?.as_ref()
     }
 
     pub(super) fn store_trouble(&self, broker: i32) -> Option<String> {

@@ -2,6 +2,7 @@
 
 mod blind_spots;
 mod properties;
+mod scrub;
 mod tiering;
 
 use std::{collections::BTreeMap, time::Duration};
@@ -58,6 +59,7 @@ fn broker(id: i32) -> Broker {
         silence: None,
         directories: Ok(vec![disk(50 * GIB)]),
         tiering: Ok(None),
+        scrub: Ok(None),
     }
 }
 

@@ -14,6 +14,7 @@ use crate::{
     BrokerNode, ClientError, PartitionMetadata, TopicPartition,
     admin::{
         cluster::Quorum,
+        scrub::ScrubReport,
         why::{Cause, Diagnosis},
     },
 };
@@ -55,7 +56,7 @@ pub enum Status {
     Unknown,
     /// Something is wrong, but no partition is known to refuse writes, except for a restore.
     Degraded,
-    /// Partitions refuse writes, or the quorum has no leader.
+    /// Partitions refuse writes, records are lost, or the quorum has no leader.
     Failing,
 }
 
@@ -83,7 +84,7 @@ pub enum Check {
     Quorum,
     /// Whether the brokers answer, and have contact with the quorum.
     Brokers,
-    /// The log directories.
+    /// The log directories, and the damaged records that brokers report in them.
     Disks,
     /// Leaders and ISRs.
     Partitions,
@@ -209,6 +210,12 @@ impl Health {
     pub fn has_log_dirs(&self) -> bool {
         let mut brokers = self.observations.brokers.values();
         brokers.any(|it| it.directories.is_ok())
+    }
+
+    /// The report of `broker` on damaged records, if it gave one.
+    #[must_use]
+    pub fn scrub_report(&self, broker: i32) -> Option<&ScrubReport> {
+        self.observations.scrub(broker)
     }
 
     pub(crate) fn is_quorum_lost(&self) -> bool {

@@ -183,6 +183,12 @@ causes! {
     WaitingForStore = "waiting-for-store",
     /// Topics refuse writes, because their restore has not finished.
     Restoring = "restoring",
+    /// Records are damaged, and neither another replica nor the bucket has them.
+    RecordsLost = "records-lost",
+    /// Records of a replica are damaged, and their repair is under way or waits for a copy.
+    RecordsDamaged = "records-damaged",
+    /// A replica has moved committed records that its leader lacks to `.truncated` files.
+    RecordsSetAside = "records-set-aside",
 }
 
 impl Diagnosis {

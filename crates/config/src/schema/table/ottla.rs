@@ -19,6 +19,8 @@ rows! {
         "Memory for unsent responses. Above it, requests that can have large responses wait, and clients that do not read are disconnected. 0 or less: 256 MiB, or an eighth of the cgroup memory limit if that is less.";
     Long "ottla.journal.bytes" = "-1", AtLeast(-1), Medium ReadOnly hidden,
         "Size of each log directory's journal, which makes writes to all its partitions durable with one sync. 0 disables the journal; -1 means 64 KiB per partition, at least 64 and at most 256 MiB.";
+    Long "ottla.scrub.interval.ms" = "604800000", AtLeast(-1), Medium ClusterWide hidden,
+        "Time from the end of one background scan of a log directory's segments for damaged records to the start of the next. -1 turns the periodic scan off; 0 is not allowed.";
     Boolean "ottla.storage.auto.format" = "true", Unchecked, Medium ReadOnly hidden,
         "Whether a start may format empty log directories. With `false`, only `ottla storage format` does, as in Apache Kafka, so a node whose disks are all unmounted cannot begin a new cluster.";
     String "ottla.ssl.crl.location" = null, Unchecked, Medium PerBroker hidden,

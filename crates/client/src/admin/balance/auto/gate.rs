@@ -35,6 +35,8 @@ pub(super) fn is_harmless(finding: &Finding, absent: &BTreeSet<i32>, is_repair: 
         Cause::UnderReplicated | Cause::UnderMinIsr | Cause::NoLeader => {
             is_repair && is_about_absent
         }
+        // A move deletes the set-aside files with their replica, but a repair moves only those of absent brokers.
+        Cause::RecordsSetAside => is_repair,
         // Moves do not make these worse, and they relieve a disk.
         Cause::Reassignment
         | Cause::DiskNearlyFull

@@ -22,6 +22,7 @@ use crate::{
         cluster::{Quorum, quorum},
         health::{Expiring, observations::Broker},
         partitions::{LogDir, log_dirs},
+        scrub::{self, ScrubReport},
         tiering::{self, TieringReport},
     },
 };
@@ -59,8 +60,12 @@ struct Greeting {
     certificates: Vec<(String, i64)>,
 }
 
-/// The log directories of a broker, and the report on tiered storage that came with them.
-type Storage = (Vec<LogDir>, Result<Option<TieringReport>, ClientError>);
+/// The log directories of a broker, and the reports that came with them.
+type Storage = (
+    Vec<LogDir>,
+    Result<Option<TieringReport>, ClientError>,
+    Result<Option<ScrubReport>, ClientError>,
+);
 
 enum Event {
     Greeted(i32, Result<Greeting, ClientError>),
@@ -153,6 +158,7 @@ async fn greet(connection: Arc<Connection>) -> Result<Greeting, ClientError> {
 async fn describe(pool: &Pool, plan: &Plan, id: i32, address: Address) -> Event {
     let directories = async {
         let mut request = tiering::request((!plan.lists_replicas).then(Vec::new));
+        scrub::ask(&mut request);
         let mut reply = pool.call(&address, plan.until, &request).await?;
         let mut found = log_dirs::described(&reply)?;
         if !plan.lists_replicas && found.iter().any(LogDir::hangs) {
@@ -161,7 +167,7 @@ async fn describe(pool: &Pool, plan: &Plan, id: i32, address: Address) -> Event 
             reply = pool.call(&address, plan.until, &request).await?;
             found = log_dirs::described(&reply)?;
         }
-        Ok((found, tiering::reported(&reply)))
+        Ok((found, tiering::reported(&reply), scrub::reported(&reply)))
     };
     let (quorum, directories) =
         join(describe_quorum(pool, &address, plan.until), directories).await;
@@ -242,16 +248,17 @@ impl Survey {
             let answering = self.registered.get(id).filter(|_| greeting.is_ok());
             if let Some(node) = listed.or(answering) {
                 let storage = self.directories.get(id).cloned();
-                let (directories, tiering) = match storage.unwrap_or(Err(ClientError::Disconnected))
-                {
-                    Ok((directories, tiering)) => (Ok(directories), tiering),
-                    Err(error) => (Err(error.clone()), Err(error)),
+                let storage = storage.unwrap_or(Err(ClientError::Disconnected));
+                let (directories, tiering, scrub) = match storage {
+                    Ok((directories, tiering, scrub)) => (Ok(directories), tiering, scrub),
+                    Err(error) => (Err(error.clone()), Err(error.clone()), Err(error)),
                 };
                 let broker = Broker {
                     node: node.clone(),
                     silence: greeting.as_ref().err().cloned(),
                     directories,
                     tiering,
+                    scrub,
                 };
                 brokers.insert(*id, broker);
             }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ottla_types::text::Quoted;
 
-use super::{BrokerStates, Report};
+use super::{BrokerStates, Report, scrub};
 use crate::{
     ClientError,
     admin::{
@@ -73,6 +73,7 @@ pub(super) fn check(seen: &Observations, states: &BrokerStates) -> Report {
     if let Some(least) = all.iter().filter_map(|it| free_percent(it)).min() {
         report.detail += &format!("; the fullest has {least}% free");
     }
+    scrub::check(&mut report, seen);
     report
 }
 

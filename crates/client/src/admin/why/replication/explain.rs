@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The findings of a health check that say nothing about replication, or that the followers' progress replaces.
-const LEFT_OUT: [Cause; 11] = [
+const LEFT_OUT: [Cause; 12] = [
     Cause::VoterDown,
     Cause::VoterBehind,
     Cause::UnderReplicated,
@@ -29,6 +29,7 @@ const LEFT_OUT: [Cause; 11] = [
     Cause::BackupOverdue,
     Cause::BackupProblem,
     Cause::Restoring,
+    Cause::RecordsSetAside,
 ];
 
 /// The size of each replica, by broker and partition.

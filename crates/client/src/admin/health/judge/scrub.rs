@@ -1,0 +1,186 @@
+//! The verdict on damaged and set-aside records, which is a part of the check of the disks.
+//!
+//! A broker without a report, such as one of Apache Kafka, is named in the detail, and does not change the status.
+
+use std::collections::BTreeSet;
+
+use ottla_types::text::Escaped;
+
+use super::Report;
+use crate::admin::{
+    health::{Status, observations::Observations},
+    scrub::{ScrubCounts, ScrubReport},
+    why::{
+        Cause, Finding,
+        text::{capitalized, counted, listed, named, roughly},
+    },
+};
+
+const PROCEDURE: &str = "docs/operate/disks.md#damaged-records";
+
+type Reports<'a> = [(i32, &'a ScrubReport)];
+
+pub(super) fn check(report: &mut Report, seen: &Observations) {
+    let (mut reports, mut unchecked) = (Vec::new(), Vec::new());
+    // The check of the disks has already reported the other brokers.
+    let all = seen.brokers.iter();
+    for (&id, broker) in all.filter(|(id, it)| seen.answers(**id) && it.directories.is_ok()) {
+        match &broker.scrub {
+            Ok(Some(scrub)) => reports.push((id, scrub)),
+            Ok(None) => unchecked.push(id),
+            Err(error) => {
+                unchecked.push(id);
+                let what = format!("The records of broker {id} were not checked");
+                report.skip(&what, error);
+            }
+        }
+    }
+    check_lost(report, &reports);
+    check_damaged(report, &reports);
+    check_set_aside(report, &reports);
+    if !report.detail.is_empty() {
+        for clause in details(&reports, unchecked) {
+            report.detail.extend(["; ", clause.as_str()]);
+        }
+    }
+}
+
+/// The age of the oldest scan, the number of repairs, and the brokers to which that age does not apply.
+fn details(reports: &Reports<'_>, unchecked: Vec<i32>) -> Vec<String> {
+    let mut clauses = Vec::new();
+    if let Some(age) = reports.iter().filter_map(|(_, it)| it.scan_age).max() {
+        clauses.push(format!("scanned {} ago", roughly(age.as_secs_f64())));
+    }
+    if !reports.is_empty() {
+        let repairs = reports.iter().map(|(_, it)| it.repairs);
+        clauses.push(counted(repairs.fold(0, u64::saturating_add), "repair"));
+    }
+    let pending = brokers(reports, |it| it.is_enabled && it.scan_age.is_none());
+    for (ids, state) in [
+        (pending, "no complete scan yet"),
+        (brokers(reports, |it| !it.is_enabled), "the scan is off"),
+        (unchecked, "records not checked"),
+    ] {
+        if !ids.is_empty() {
+            clauses.push(format!("{state} on {}", named("broker", &ids)));
+        }
+    }
+    clauses
+}
+
+fn check_lost(report: &mut Report, reports: &Reports<'_>) {
+    let ids = brokers(reports, |it| it.totals().lost_ranges > 0);
+    if ids.is_empty() {
+        return;
+    }
+    let text = format!(
+        "Records on {} are damaged, and no intact copy exists{} Consumers get CORRUPT_MESSAGE there. Restore the \
+         segment file from a backup, move the consumers past the range, or delete the records up to its end.",
+        named("broker", &ids),
+        listing(&ranges(reports, true), reports, "range", |it| it
+            .lost_ranges)
+    );
+    let brief = "damaged records have no intact copy".to_owned();
+    report.add(
+        Status::Failing,
+        brief,
+        finding(Cause::RecordsLost, &text, ids),
+    );
+}
+
+fn check_damaged(report: &mut Report, reports: &Reports<'_>) {
+    let ids = brokers(reports, |it| it.totals().repairing_ranges > 0);
+    if ids.is_empty() {
+        return;
+    }
+    let brief = format!("records on {} are damaged", named("broker", &ids));
+    let ranges = ranges(reports, false);
+    let text = format!(
+        "{}{} The repair is under way, or waits for another replica or the bucket. Start any broker that is down, and \
+         check the kernel's log for errors of the disk.",
+        capitalized(&brief),
+        listing(&ranges, reports, "range", |it| it.repairing_ranges)
+    );
+    report.add(
+        Status::Degraded,
+        brief,
+        finding(Cause::RecordsDamaged, &text, ids),
+    );
+}
+
+fn check_set_aside(report: &mut Report, reports: &Reports<'_>) {
+    let ids = brokers(reports, |it| it.totals().set_aside_files > 0);
+    if ids.is_empty() {
+        return;
+    }
+    let mut replicas = Vec::new();
+    for (id, scrub) in reports {
+        replicas.extend(scrub.set_aside.iter().map(|it| {
+            let (files, topic) = (counted(it.files, "file"), Escaped(&*it.topic));
+            format!("{files} of {topic}-{} on broker {id}", it.partition.0)
+        }));
+    }
+    let text = format!(
+        "Committed records were set aside, because their leader lacks them{} Read the .truncated files in the \
+         partition's directory with ottla dump-log, produce again what you need, and delete the files.",
+        listing(&replicas, reports, "file", |it| it.set_aside_files)
+    );
+    let brief = format!(
+        "committed records were set aside on {}",
+        named("broker", &ids)
+    );
+    report.add(
+        Status::Degraded,
+        brief,
+        finding(Cause::RecordsSetAside, &text, ids),
+    );
+}
+
+fn brokers(reports: &Reports<'_>, is_meant: fn(&ScrubReport) -> bool) -> Vec<i32> {
+    let meant = reports.iter().filter(|(_, it)| is_meant(it));
+    meant.map(|(id, _)| *id).collect()
+}
+
+/// The lost ranges, or the other damaged ones. A range that several replicas report appears once.
+fn ranges(reports: &Reports<'_>, is_lost: bool) -> Vec<String> {
+    let all = reports.iter().flat_map(|(_, it)| &it.damaged);
+    let meant = all.filter(|it| it.is_lost == is_lost);
+    let keys = meant.map(|it| (&*it.topic, it.partition.0, it.first.0, it.last.0));
+    let describe = |(topic, partition, first, last): (&str, i32, i64, i64)| match first == last {
+        true => format!("offset {first} of {}-{partition}", Escaped(topic)),
+        false => format!(
+            "offsets {first} to {last} of {}-{partition}",
+            Escaped(topic)
+        ),
+    };
+    BTreeSet::from_iter(keys)
+        .into_iter()
+        .map(describe)
+        .collect()
+}
+
+/// The end of a sentence that lists `items`, and a sentence about the entries that the brokers have only counted.
+fn listing(
+    items: &[String],
+    reports: &Reports<'_>,
+    noun: &str,
+    count: fn(&ScrubCounts) -> u64,
+) -> String {
+    let list = match items {
+        [] => ".".to_owned(),
+        _ => format!(": {}.", listed(items)),
+    };
+    let omitted = reports.iter().map(|(_, it)| count(&it.omitted));
+    match omitted.fold(0, u64::saturating_add) {
+        0 => list,
+        omitted => format!(
+            "{list} The brokers leave {} unnamed: this user may not describe the topics, or there are too many.",
+            counted(omitted, noun)
+        ),
+    }
+}
+
+fn finding(cause: Cause, text: &str, brokers: Vec<i32>) -> Finding {
+    let finding = Finding::new(cause, format!("{text} See {PROCEDURE}.")).about(brokers);
+    finding.step("List them for each broker", "health --output json", &[])
+}
