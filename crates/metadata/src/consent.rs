@@ -11,6 +11,7 @@ const MAY_BE_REMOVED: u8 = 2;
 const MAY_BE_REPLACED: u8 = 4;
 const HAS_FAST_FAILOVER: u8 = 8;
 const KEEPS_SESSION: u8 = 16;
+const COMPARES_LOGS: u8 = 32;
 
 /// The parts of fast failover to which a registered node has agreed. Apache Kafka's nodes, and Ottla's nodes without
 /// fast failover, have agreed to none.
@@ -65,6 +66,21 @@ impl Consent {
     #[must_use]
     pub const fn may_be_replaced(self) -> bool {
         self.0 & MAY_BE_REPLACED != 0
+    }
+
+    /// This consent, for a node that [compares logs](Self::compares_logs).
+    #[must_use]
+    #[doc(hidden)]
+    pub const fn with_log_comparison(self) -> Self {
+        Self(self.0 | COMPARES_LOGS)
+    }
+
+    /// Whether the node reports the state of its logs as a broker, and elects by such reports as a controller. This
+    /// does not depend on fast failover.
+    #[must_use]
+    #[doc(hidden)]
+    pub const fn compares_logs(self) -> bool {
+        self.0 & COMPARES_LOGS != 0
     }
 
     /// Whether the broker keeps its whole session even if its connection to the controller closes.

@@ -20,6 +20,7 @@ mod acls;
 mod activation;
 mod alter_configs;
 mod assign_directories;
+mod best_log;
 mod client_quotas;
 mod config;
 mod create_partitions;
@@ -31,6 +32,7 @@ mod elections;
 mod entropy;
 mod heartbeat;
 mod isr;
+mod log_reports;
 mod partition_change;
 mod placement;
 mod producer_ids;
@@ -47,11 +49,8 @@ use std::{
     time::Duration,
 };
 
-use ottla_config::BrokerConfig;
-use ottla_protocol::metadata::MetadataRecord;
-use ottla_types::{BrokerId, ErrorCode, Mono, Now, Offset, PartitionIndex, TopicId};
-
 pub use acls::{CreateAcls, DeleteAcls};
+use activation::PeriodicTasks;
 pub use activation::{Activate, Tick};
 pub use alter_configs::{
     AlterConfigs, ConfigChange, ConfigEntries, ConfigOperation, IncrementalAlterConfigs,
@@ -67,20 +66,22 @@ pub use early::{
     Dependents, SilentBroker, UNREACHABLE_DIRECTORY, WITHDRAWN_DIRECTORY, withdrawal_floor,
 };
 pub use elections::{ElectLeaders, ElectedLeaders, ElectionKind};
+use entropy::Entropy;
 pub use heartbeat::{BrokerHeartbeat, HeartbeatReply, LostContact};
 pub use isr::{AlterPartitions, AlteredPartition, IsrMember, IsrOutcome, IsrProposal};
+use ottla_config::BrokerConfig;
+use ottla_protocol::metadata::MetadataRecord;
+use ottla_types::{BrokerId, ErrorCode, Mono, Now, Offset, PartitionIndex, TopicId};
 pub use producer_ids::{AllocateProducerIds, PRODUCER_ID_BLOCK_LEN, ProducerIdBlock};
 pub use reassign::{ListReassignments, ReassignPartitions, Reassignment};
 pub use registration::{
     RegisterBroker, RegisterController, UnregisterBroker, UnregisterController,
 };
+use sessions::Sessions;
 pub use topic_name::check_topic_name;
 pub use update_features::{FeatureUpdate, FeatureUpdateKind, UpdateFeatures};
 
 use crate::{ConfigKind, Image, Position, Refusal, ReplayFault, Topic, VersionedRecord};
-use activation::PeriodicTasks;
-use entropy::Entropy;
-use sessions::Sessions;
 
 /// The most records that one decision may write.
 pub const MAX_RECORDS_PER_DECISION: usize = 10_000;
@@ -200,6 +201,7 @@ pub struct Controller {
     entropy: Entropy,
     sessions: Sessions,
     tasks: PeriodicTasks,
+    reports: log_reports::LogReports,
     out_of_sight: BTreeSet<BrokerId>,
     /// The preferred leaders that have withdrawn from their partitions, and are not back in the ISR yet.
     withdrawn_leaders: BTreeMap<(TopicId, PartitionIndex), BrokerId>,
@@ -221,6 +223,7 @@ impl Controller {
             entropy: Entropy::from_seed(seed),
             sessions: Sessions::new(config.session_timeout()),
             tasks: PeriodicTasks::default(),
+            reports: log_reports::LogReports::default(),
             out_of_sight: BTreeSet::new(),
             withdrawn_leaders: BTreeMap::new(),
             effective: config.broker.clone(),
@@ -236,6 +239,7 @@ impl Controller {
     /// The records of the decision before must have been applied.
     pub fn decide<C: Command>(&mut self, at: Moment, command: C) -> Decision<C::Reply> {
         let mut draft = Draft::new(at);
+        self.reports.begin_decision();
         let reply = command.decide(self, &mut draft);
         Decision {
             base_offset: at.next_offset,

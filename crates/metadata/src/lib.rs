@@ -31,6 +31,7 @@ mod controller;
 mod fault;
 mod features;
 mod image;
+mod log_report;
 mod record;
 mod refusal;
 mod version;
@@ -61,6 +62,8 @@ pub use image::{
     ScramCredential, ScramCredentials, Topic, TopicChanges, TopicPartitions, Topics,
     config_changes, topic_changes,
 };
+#[doc(hidden)]
+pub use log_report::{LogCondition, LogReport, ReportLogs};
 pub use record::{Position, VersionedRecord};
 pub use refusal::Refusal;
 pub use version::{MetadataVersion, UnknownMetadataVersion};

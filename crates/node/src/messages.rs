@@ -11,6 +11,7 @@ use ottla_transactions::{Markers, Producer};
 use ottla_types::{ErrorCode, LeaderEpoch, PartitionIndex, RequestToken, TopicId, TopicPartition};
 
 mod dead_letters;
+pub(crate) mod repair;
 mod reply_collector;
 
 pub(crate) use dead_letters::{LetterBatch, LetterFault, LetterRoute};

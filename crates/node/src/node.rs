@@ -25,16 +25,18 @@ use std::{
 };
 
 use ottla_config::BrokerConfig;
-use ottla_metadata::{Image, LevelRange, supported_features};
+use ottla_metadata::{Image, LevelRange, ReportLogs, supported_features};
 use ottla_protocol::ApiKey;
 use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
 use ottla_types::{BrokerEpoch, BrokerId, Now, RequestToken, Saturate};
 
-pub use self::backup::{BackupReport, BackupStatus};
-pub use self::config_check::ConfigCheck;
 use self::{
     auto_creations::AutoCreations, error_counts::ErrorCounts, replies::Replies,
     state_machines::StateMachines,
+};
+pub use self::{
+    backup::{BackupReport, BackupStatus},
+    config_check::ConfigCheck,
 };
 use crate::{
     admission::{Access, Admission, Caller, ConnectionFacts, Quotas, Rights},
@@ -343,6 +345,10 @@ impl Node {
             });
             let event = GroupEvent::TopicsDecided(outcomes.collect());
             self.machines.coordinators.groups.tell_all(&event, out);
+        }
+        if token.is_none() && matches!(reply, MetadataReply::Raft(_)) {
+            let outcome = reply.into_generic::<ReportLogs>().flatten();
+            return self.partitions.logs_reported(now.mono, outcome, out);
         }
         if let MetadataReply::AssignedReplicas(outcome) = &reply
             && token.is_none()

@@ -7,7 +7,8 @@
 //! | `lookup.rs` | finding the partition of a request |
 //! | `topic_changes.rs`, `log_creation.rs`, `tiered.rs` | new, changed, deleted and refused partitions |
 //! | `roles.rs`, `isr_proposals.rs` | leader changes, truncation, ISR changes |
-//! | `watch.rs` | stalled followers, hanging and slow disks |
+//! | `watch.rs`, `pauses.rs` | stalled followers, hanging and slow disks, pauses of this process |
+//! | `scrub.rs`, `log_reports.rs` | damaged segments and their repair; the reports for elections |
 //! | `journals.rs`, `sync_retries.rs`, `maintenance.rs`, `cleaning.rs` | syncs, checkpoints, retention, compaction, disk failures |
 //! | `moves.rs`, `assignments.rs`, `disk_space.rs` | the log directory of each replica |
 //!
@@ -26,6 +27,7 @@ mod isr_proposals;
 mod journals;
 mod log_config;
 mod log_creation;
+mod log_reports;
 mod lookup;
 mod maintenance;
 mod map;
@@ -33,7 +35,9 @@ mod moves;
 mod observer;
 mod output;
 mod partition;
+mod pauses;
 mod roles;
+mod scrub;
 mod storage;
 mod sync_retries;
 mod tiered;
@@ -42,20 +46,8 @@ mod watch;
 
 use std::{sync::Arc, time::Duration};
 
-use arc_swap::{ArcSwap, Guard};
-use ottla_config::BrokerConfig;
-use ottla_replication::Throttle;
-use ottla_types::{Mono, Now, Saturate, Uuid};
-use parking_lot::Mutex;
-
-use self::{
-    assignments::DirectoryAssignments, cleaning::Cleaning, counters::ReplicaCounters,
-    deletions::WaitingDeletions, isr_proposals::IsrProposals, log_creation::PendingCreations,
-    moves::Moves, sync_retries::SyncRetries, watch::Watch,
-};
-use crate::{context::NodeContext, topics::is_internal_topic};
-
 pub(crate) use alarm::Alarm;
+use arc_swap::{ArcSwap, Guard};
 pub use cleaning::{CleaningFault, CleaningJob};
 pub use counters::Traffic;
 pub use directories::{Directories, Directory, DirectoryError, DirectoryMetrics};
@@ -66,17 +58,29 @@ pub use maintenance::FailedDirectory;
 pub(crate) use map::Partitions;
 pub use moves::{Move, MoveFault, MoveStep};
 pub(crate) use observer::PartitionObserver;
+use ottla_config::BrokerConfig;
+use ottla_replication::Throttle;
+use ottla_types::{Mono, Now, Saturate, Uuid};
 pub(crate) use output::Task;
 pub use output::{CoordinatorTask, Output};
+use parking_lot::Mutex;
 pub(crate) use partition::{
     Acks, Append, BatchFormat, CommitWait, CopyError, Fetched, FirstBatch, FoundOffset,
     InternalRecords, Maintenance, OffsetQuery, ProduceRefusal, Produced, ProducerMarker, ReadBound,
     ReadOutcome, ReadRequest, RemoteState, RestoredBatches, SchemaOutcome, Schemas, SharedRead,
-    first_batch,
+    Truncation, first_batch,
 };
 pub use partition::{LeaderMetrics, Partition, ReplicaMetrics};
+pub(crate) use scrub::{Fetchings, RepairId};
 pub use storage::{FormatError, OpenedStorage, open_storage};
 pub(crate) use tiered::is_tiering_abandoned;
+
+use self::{
+    assignments::DirectoryAssignments, cleaning::Cleaning, counters::ReplicaCounters,
+    deletions::WaitingDeletions, isr_proposals::IsrProposals, log_creation::PendingCreations,
+    moves::Moves, sync_retries::SyncRetries, watch::Watch,
+};
+use crate::{context::NodeContext, topics::is_internal_topic};
 
 /// The replicas on this node, and the log directories that hold them.
 #[derive(Debug)]
@@ -92,6 +96,9 @@ pub(crate) struct HostedPartitions {
     lag_check: Alarm,
     sync_retries: SyncRetries,
     watch: Watch,
+    pauses: pauses::Pauses,
+    log_reports: log_reports::LogReports,
+    scrubber: scrub::Scrubber,
     /// Measures the bytes sent to followers that count for `leader.replication.throttled.rate`.
     leader_throttle: Mutex<Throttle>,
     /// Partitions whose leader or role has changed since the [`ReplicaFetchers`](crate::ReplicaFetchers) last
@@ -125,6 +132,9 @@ impl HostedPartitions {
             assignments: DirectoryAssignments::default(),
             isr_proposals: IsrProposals::default(),
             lag_check: Alarm::default(),
+            pauses: pauses::Pauses::default(),
+            log_reports: log_reports::LogReports::default(),
+            scrubber: scrub::Scrubber::default(),
             sync_retries: SyncRetries::default(),
             fetcher_updates: Mutex::default(),
             deletions: WaitingDeletions::default(),
@@ -158,6 +168,13 @@ impl HostedPartitions {
 
     /// Runs the periodic work that is due. Never blocks.
     pub(crate) fn tick(&self, now: Now, out: &mut Vec<Output>) {
+        self.note_awake(now.mono);
+        if self.log_reports.next.take_if_due(now.mono) {
+            self.report_logs(now.mono, out);
+        }
+        if self.scrubber.next_round.take_if_due(now.mono) {
+            self.scrub_round(now, out);
+        }
         self.follow_disk_space(now.mono, out);
         self.sync_retries.tick(now.mono, out);
         if self.assignments.next_review.take_if_due(now.mono) {
@@ -177,6 +194,8 @@ impl HostedPartitions {
             self.has_disk_space_changed().then_some(Mono(0)),
             self.assignments.next_review.due(),
             self.lag_check.due(),
+            self.log_reports.next.due(),
+            self.scrubber.next_round.due(),
             self.sync_retries.due(),
             self.watch.next_round.due(),
         ];

@@ -100,6 +100,7 @@ impl Node {
             .follow_dead_letter_settings(now.mono, &old, &changed_configs, out);
         self.log_topic_changes(&old, &changes);
         self.partitions().review_changed(now.mono, &changes, out);
+        self.partitions().report_changed(now.mono, &changes, out);
         if !changes.removed.is_empty() {
             let deleted = GroupEvent::PartitionsDeleted(deleted(&changes.removed).into());
             self.coordinators().groups.tell_all(&deleted, out);

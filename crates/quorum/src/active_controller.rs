@@ -106,6 +106,14 @@ impl Quorum {
         requester: Requester,
     ) -> Result<(), MetadataLogError> {
         let (id, mut refusal) = (registration.broker, None);
+        // The former session of this node's own broker does not hold up its registration.
+        let controller = self.leading.as_ref().map(|it| &it.controller);
+        if matches!(requester, Requester::Lifecycle)
+            && controller.is_some_and(|it| it.awaits_successors(now.mono, id))
+        {
+            self.answer(now, requester, None);
+            return Ok(());
+        }
         self.suspect_restart(now, &registration)?;
         self.decide(now, registration, requester, |reply| {
             refusal = reply.clone().err();
@@ -146,9 +154,11 @@ impl Quorum {
         requester: Requester,
         reply: impl FnOnce(R) -> Option<Reply>,
     ) -> Result<(), MetadataLogError> {
+        let voters = self.voters().collect();
         let Some(leading) = &mut self.leading else {
             return Ok(());
         };
+        leading.controller.set_voters(voters);
         let next_offset = self.log.log().log_end_offset();
         let decision = decide(&mut leading.controller, Moment { now, next_offset });
         let per_batch = if decision.atomic {
@@ -188,8 +198,12 @@ impl Quorum {
             self.commit(now, self.high_watermark)
         } else {
             let suspicions = matches!(requester, Requester::Nobody).then_some(&leading.suspicions);
-            let after = leading.controller.image();
-            log_decision(&before, after, suspicions, &mut self.decisions);
+            log_decision(
+                &before,
+                &leading.controller,
+                suspicions,
+                &mut self.decisions,
+            );
             let epoch = leading.epoch;
             let end = offset;
             self.raft.handle(now.mono, Input::Appended { end, epoch });

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_metadata::{Image, topic_changes};
+use ottla_metadata::{Controller, Image, topic_changes};
 use ottla_types::BrokerId;
 use tracing::{info, warn};
 
@@ -23,12 +23,12 @@ pub(crate) type Suspicions = BTreeMap<BrokerId, Suspicion>;
 /// the controller.
 pub(crate) fn log_decision(
     old: &Image,
-    new: &Image,
+    controller: &Controller,
     suspicions: Option<&Suspicions>,
     counts: &mut ControllerCounts,
 ) {
-    log_brokers(old, new, suspicions, counts);
-    log_partitions(old, new, counts);
+    log_brokers(old, controller.image(), suspicions, counts);
+    log_partitions(old, controller, counts);
 }
 
 fn log_brokers(
@@ -73,7 +73,8 @@ fn log_brokers(
     }
 }
 
-fn log_partitions(old: &Image, new: &Image, counts: &mut ControllerCounts) {
+fn log_partitions(old: &Image, controller: &Controller, counts: &mut ControllerCounts) {
+    let new = controller.image();
     let is_restarting = |id: BrokerId| {
         let both = old.cluster().broker(id).zip(new.cluster().broker(id));
         both.is_some_and(|(old, new)| new.in_controlled_shutdown || new.epoch != old.epoch)
@@ -87,9 +88,13 @@ fn log_partitions(old: &Image, new: &Image, counts: &mut ControllerCounts) {
             continue;
         };
         let may_lack_records = |id| {
-            before.replicas.len() > 1
-                && !before.isr.contains(&id)
-                && !before.eligible_leader_replicas.contains(&id)
+            controller
+                .may_have_lost_records((topic.id, index))
+                .unwrap_or_else(|| {
+                    before.replicas.len() > 1
+                        && !before.isr.contains(&id)
+                        && !before.eligible_leader_replicas.contains(&id)
+                })
         };
         let name = &topic.name;
         counts.leader_elections +=

@@ -79,7 +79,7 @@ impl From<OpaqueAnswer> for MetadataReply {
 }
 
 /// A [`Command`] of any type. `Debug` shows only the type, since a command may have secrets.
-pub(crate) trait GenericCommand: fmt::Debug + Send + Sync + RefUnwindSafe {
+pub(crate) trait GenericCommand: Any + fmt::Debug + Send + Sync + RefUnwindSafe {
     fn decide(self: Arc<Self>, controller: &mut Controller, at: Moment) -> Decision<MetadataReply>;
 }
 
@@ -99,7 +99,7 @@ impl<C> fmt::Debug for Typed<C> {
 
 impl<C> GenericCommand for Typed<C>
 where
-    C: Command<Reply: GenericReply> + Clone + Send + Sync + RefUnwindSafe,
+    C: Command<Reply: GenericReply> + Clone + Send + Sync + RefUnwindSafe + 'static,
 {
     fn decide(self: Arc<Self>, controller: &mut Controller, at: Moment) -> Decision<MetadataReply> {
         let decision = controller.decide(at, Arc::unwrap_or_clone(self).0);
@@ -145,6 +145,16 @@ impl MetadataCommand {
             },
             _ => None,
         }
+    }
+
+    /// Undoes [`Self::generic`].
+    pub(crate) fn as_generic<C: 'static>(&self) -> Option<&C> {
+        let Self::Raft(call) = self else { return None };
+        let OpaqueCall::Generic(command) = &call.0 else {
+            return None;
+        };
+        let command: &dyn Any = &**command;
+        command.downcast_ref::<Typed<C>>().map(|it| &it.0)
     }
 
     /// Undoes [`Self::in_envelope`].

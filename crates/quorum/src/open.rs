@@ -56,7 +56,7 @@ pub struct QuorumStart {
 impl QuorumStart {
     /// Puts this node's consent to fast failover into its registrations, and logs the parts that are turned off.
     fn register_consent(&mut self, failover: &FastFailover) {
-        let consent = Consent::of_config(failover);
+        let consent = Consent::of_config(failover).with_log_comparison();
         let broker = self.broker.iter_mut().map(|it| &mut it.incarnation_id);
         let controller = self.controller.iter_mut().map(|it| &mut it.incarnation_id);
         for id in broker.chain(controller) {

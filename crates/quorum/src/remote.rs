@@ -3,12 +3,12 @@
 
 mod admin;
 
-use std::{borrow::Cow, collections::BTreeMap};
+use std::{borrow::Cow, collections::BTreeMap, sync::Arc};
 
 use ottla_links::OutgoingRequest;
 use ottla_metadata::{
     AssignReplicasToDirs, CreateTopics, CreatedTopic, Endpoint, HeartbeatReply, LevelRange,
-    NewTopic, ProducerIdBlock, Refusal, TopicOutcome,
+    NewTopic, ProducerIdBlock, Refusal, ReportLogs, TopicOutcome,
 };
 use ottla_protocol::{
     Reader,
@@ -29,6 +29,7 @@ use ottla_types::{BrokerEpoch, ErrorCode, ProducerId, Uuid};
 use super::{
     alter_partition,
     command::{MetadataCommand, MetadataReply},
+    opaque::OpaqueAnswer,
     voters::{VoterChange, VoterChangeKind},
 };
 
@@ -40,6 +41,15 @@ pub(crate) const TIMEOUT_MS: i32 = 30_000;
 
 /// Encodes a command for another node's controller. `None` if it is for this node only, or needs an envelope.
 pub(crate) fn encode(command: &MetadataCommand) -> Option<OutgoingRequest> {
+    if let Some(report) = command.as_generic::<ReportLogs>() {
+        let mut request = AssignReplicasToDirsRequest {
+            broker_id: report.broker.0,
+            broker_epoch: report.broker_epoch.0,
+            ..AssignReplicasToDirsRequest::default()
+        };
+        request.unknown_tags.push(ReportLogs::TAG, &report.encode());
+        return Some(OutgoingRequest::new(request));
+    }
     Some(match command {
         MetadataCommand::CreateTopics(command) => {
             OutgoingRequest::new(create_topics_request(command))
@@ -276,6 +286,16 @@ pub(crate) fn decode(
     body: &mut Reader<'_>,
     version: i16,
 ) -> Option<MetadataReply> {
+    if command.as_generic::<ReportLogs>().is_some() {
+        let code = AssignReplicasToDirsResponse::decode(body, version)
+            .ok()?
+            .error_code;
+        return Some(if code.is_none() {
+            OpaqueAnswer::Generic(Ok(Arc::new(Ok::<(), ErrorCode>(())))).into()
+        } else {
+            command.refuse(code)
+        });
+    }
     Some(match command {
         MetadataCommand::CreateTopics(_) => {
             let response = CreateTopicsResponse::decode(body, version).ok()?;

@@ -219,7 +219,8 @@ impl Follower {
                 None => leader.end,
             }
         };
-        target.min(self.log_end).max(self.log_start)
+        // The log start may belong to the discarded history, so it is no lower bound.
+        target.min(self.log_end).max(Offset(0))
     }
 
     /// The log was truncated: it ends at `end`, and its last record is of `last_epoch`, `NONE` if it is

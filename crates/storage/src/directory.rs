@@ -47,11 +47,15 @@
 pub mod checkpoint;
 mod clean_shutdown;
 mod error;
+#[doc(hidden)]
+pub mod incomplete;
 pub mod inventory;
 mod layout;
 pub mod meta_properties;
 pub mod partition_metadata;
 mod partition_name;
+#[doc(hidden)]
+pub mod scrub_state;
 
 use std::{
     ffi::OsString,
@@ -60,6 +64,7 @@ use std::{
     sync::Arc,
 };
 
+use checkpoint::share_topics;
 use ottla_types::{BrokerEpoch, TopicId, TopicPartition, Uuid, text::Escaped};
 
 pub use self::{
@@ -76,7 +81,6 @@ use crate::{
     fs::{Access, DirEntry, FileSystem, Lock, rewrite},
     snapshot::SnapshotId,
 };
-use checkpoint::share_topics;
 
 /// The name of the lock file.
 pub const LOCK: &str = ".lock";

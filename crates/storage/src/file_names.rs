@@ -19,6 +19,9 @@ pub(crate) const STAGED: [&str; 2] = ["ottla.restart-epochs.tmp", "ottla.restart
 /// The marker file of a log that is being emptied for a restart. Its other files may be old or new.
 pub(crate) const RESTARTING: &str = "ottla.restarting";
 
+/// The marker of a log that may lack records at its end.
+pub(crate) const INCOMPLETE: &str = "ottla.incomplete";
+
 /// The files of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Kind {

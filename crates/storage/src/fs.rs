@@ -171,6 +171,14 @@ pub trait FileSystem: Debug + Send + Sync {
         self.open(path, Access::Write)
     }
 
+    /// Opens a file for reads that come from the disk and leave the page cache as it is, where the system can do that.
+    ///
+    /// # Errors
+    /// Any I/O error.
+    fn open_uncached(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+        self.open(path, Access::Read)
+    }
+
     /// Creates a directory and all missing ones above it.
     ///
     /// # Errors

@@ -153,6 +153,8 @@ pub use log::{
     SegmentReader, SegmentSummary, StorageError, Throttle, TimestampedOffset, UnverifiedBatch,
     Verification, VerificationGuard, close_together, next_to_clean, sync_together,
 };
+#[doc(hidden)]
+pub use log::{DamagedSegment, Patch, ReplicaState, SegmentCheck, SetAside, suspicions};
 // Re-exports, so that programs need only this crate.
 #[doc(inline)]
 pub use ottla_records::{

@@ -31,12 +31,13 @@ use std::{
 use ottla_types::{LeaderEpoch, Mono, Offset, ProducerId};
 use parking_lot::Mutex;
 
-use crate::{fault::Fault, fs::FileSystem};
+use crate::{directory::incomplete::Incomplete, fault::Fault, fs::FileSystem};
 
 mod append;
 mod buffers;
 mod clean;
 mod config;
+mod damage;
 mod durability;
 mod embedded;
 mod epochs;
@@ -64,36 +65,35 @@ pub use clean::{
     CleanError, CleanTools, Cleaned, Dirtiness, OffsetMap, OffsetMapFull, Throttle, next_to_clean,
 };
 pub use config::LogConfig;
+use config::Settings;
+pub use damage::{DamagedSegment, Patch, ReplicaState, SegmentCheck, SetAside, suspicions};
 pub use durability::{close::close_together, volume::sync_together};
+use durability::{flush_turns::FlushTurns, sync::Syncs};
+pub(crate) use durability::{
+    journaled::{Piece, Unpromised},
+    membership::{EVERYTHING, LogJournal, Member, Membership},
+};
+use epochs::SavedEpochs;
 pub use error::{AppendError, ReadError, StorageError};
 pub use lookup::{AbortedTransaction, TimestampedOffset};
 pub use open::{Cut, OpenState, Recovered};
 pub use own_directory::OpenError;
+use own_directory::OwnDirectory;
 pub use producers::{
     ProducerBatch, ProducerState,
     verification::{UnverifiedBatch, Verification, VerificationGuard},
 };
+use producers::{ProducerTable, snapshot_offsets::Snapshots};
+use published::{Published, View};
 pub use read::LogSlice;
+pub(crate) use segment::Segment;
+use status::Status;
 pub use summary::LogSummary;
 pub use tiered::{
     restart::RestartError,
     retention::LocalRetention,
     seal::{SealedSegment, SegmentReader, SegmentSummary},
 };
-
-pub(crate) use durability::{
-    journaled::{Piece, Unpromised},
-    membership::{EVERYTHING, LogJournal, Member, Membership},
-};
-
-use config::Settings;
-use durability::{flush_turns::FlushTurns, sync::Syncs};
-use epochs::SavedEpochs;
-use own_directory::OwnDirectory;
-use producers::{ProducerTable, snapshot_offsets::Snapshots};
-use published::{Published, View};
-pub(crate) use segment::Segment;
-use status::Status;
 
 /// The log of one partition. All methods may be called from any thread.
 ///
@@ -116,6 +116,8 @@ pub struct Log {
     flushed_at: AtomicU64,
     syncs: Syncs,
     pending: PendingWork,
+    is_replicated: AtomicBool,
+    incomplete: Mutex<Option<Box<Incomplete>>>,
     /// Set when the journal of the log directory is first used.
     journal: OnceLock<Box<Membership>>,
     /// For a log outside of a broker's log directories. `None` inside once the log is closed.

@@ -215,6 +215,10 @@ impl FileSystem for TimedFileSystem {
         Ok(self.timed(self.inner.open_durable(path)?, FileKind::of(path)))
     }
 
+    fn open_uncached(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+        self.inner.open_uncached(path)
+    }
+
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
         self.watch.time(Operation::Create, FileKind::Directory, || {
             self.inner.create_dir_all(path)

@@ -58,6 +58,7 @@ impl Command for Tick {
             let record = NoOpRecord::default();
             draft.push(plain(MetadataRecord::NoOpRecord(record)));
         }
+        controller.reports.expire(now);
         let token_check = controller.config.token_check_interval();
         if take_due(&mut controller.tasks.token_check, now, token_check)
             && controller.remove_expired_tokens(MAX_TOKENS_PER_TICK, draft)
@@ -133,6 +134,11 @@ impl Controller {
 
     /// Fences the broker whose session has expired first. Returns whether there was one.
     fn fence_one_stale_broker(&mut self, draft: &mut Draft) -> bool {
+        for id in self.sessions.lost(draft.mono()) {
+            if self.awaits_successors(draft.mono(), id) {
+                self.sessions.postpone(id, draft.mono() + SUCCESSOR_CHECK);
+            }
+        }
         while let Some((id, epoch)) = self.sessions.take_expired(draft.mono()) {
             let broker = self.image.cluster().broker(id);
             if let Some(broker) = broker.filter(|broker| broker.epoch == epoch && !broker.fenced) {
@@ -197,3 +203,6 @@ const MAX_ELECTIONS_PER_TICK: usize = 1000;
 
 /// Most expired delegation tokens that one tick removes.
 const MAX_TOKENS_PER_TICK: usize = 1000;
+
+/// The interval at which a fencing that waits for the heartbeats of other brokers is tried again.
+const SUCCESSOR_CHECK: Duration = Duration::from_millis(20);

@@ -20,7 +20,7 @@ pub const WITHDRAWN_DIRECTORY: Uuid = Uuid(*b"ottla-withdrawn0");
 pub const UNREACHABLE_DIRECTORY: Uuid = Uuid(*b"ottla-unreached0");
 
 /// A broker that sends frequent heartbeats counts as responsive for this long after each.
-const RESPONSIVE_FOR: Duration = Duration::from_secs(1);
+pub(super) const RESPONSIVE_FOR: Duration = Duration::from_secs(1);
 
 /// Delay between the return of a withdrawn replica to its ISR and the election of preferred leaders. The other replicas
 /// of its disk return meanwhile.

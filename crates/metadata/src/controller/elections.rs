@@ -1,6 +1,6 @@
 //! Elections of leaders, and changes of in-sync sets when brokers come and go.
 
-use ottla_types::{BrokerId, ErrorCode, PartitionIndex, Uuid};
+use ottla_types::{BrokerId, ErrorCode, Mono, PartitionIndex, Uuid};
 
 use super::{
     Command, Controller, Draft,
@@ -75,6 +75,7 @@ impl Command for ElectLeaders {
 
     fn decide(self, controller: &mut Controller, draft: &mut Draft) -> Self::Reply {
         draft.allow_splitting();
+        controller.reports.expire(draft.mono());
         let are_all = self.topics.is_none();
         let topics = self.topics.unwrap_or_else(|| {
             let all = controller.image.topics().iter();
@@ -84,7 +85,7 @@ impl Command for ElectLeaders {
         let mut elect = |(name, partitions): (String, Vec<PartitionIndex>)| {
             let mut outcomes = Vec::with_capacity(partitions.len());
             for index in partitions {
-                let outcome = controller.elect_leader(&name, index, self.kind);
+                let outcome = controller.elect_leader(draft.mono(), &name, index, self.kind);
                 let outcome = outcome.map(|record| draft.push(record));
                 let code = outcome.as_ref().err().map(|refusal| refusal.code);
                 if !are_all || code != Some(ErrorCode::ELECTION_NOT_NEEDED) {
@@ -166,6 +167,8 @@ impl Controller {
             keeps_eligible_leaders: self.image.features().keeps_eligible_leaders(),
             min_isr: self.effective_min_isr(topic),
             is_acceptable: &is_acceptable,
+            is_damaged: &|id| self.reports.is_damaged((topic.id, index), id),
+            elects_by_reports: self.elects_by_reports(partition),
             default_dir: &default_dir,
         };
         change.into_record(topic.id, index, &rules)
@@ -212,14 +215,15 @@ impl Controller {
     }
 
     fn elect_leader(
-        &self,
+        &mut self,
+        now: Mono,
         name: &str,
         index: PartitionIndex,
         kind: ElectionKind,
     ) -> Result<VersionedRecord, Refusal> {
         let unknown = |message| Refusal::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, message);
-        let topic = self.image.topics().by_name(name);
-        let topic = topic.ok_or_else(|| unknown(format!("No such topic as {name}")))?;
+        let topic = self.image.topics().by_name(name).cloned();
+        let topic = &topic.ok_or_else(|| unknown(format!("No such topic as {name}")))?;
         let partition = topic.partition(index);
         let partition =
             partition.ok_or_else(|| unknown(format!("No such partition as {name}-{index}")))?;
@@ -237,6 +241,10 @@ impl Controller {
         };
         if !is_needed {
             return Err(Refusal::bare(ErrorCode::ELECTION_NOT_NEEDED));
+        }
+        if kind == ElectionKind::Unclean && self.elects_by_reports(partition) {
+            let record = self.elect_best(now, (topic, index), partition)?;
+            return record.ok_or_else(|| Refusal::bare(none_found));
         }
         let mut change = PartitionChange::of(partition);
         change.election = election;

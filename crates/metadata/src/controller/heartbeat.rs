@@ -149,8 +149,15 @@ impl Controller {
 
     /// Fences a broker: removes it from every in-sync set, then marks it as fenced.
     pub(super) fn fence(&self, broker: &Broker, draft: &mut Draft) {
-        let in_sync = |p: &Partition| p.isr.contains(&broker.id);
-        self.change_partitions(BrokerChange::remove(broker.id), in_sync, draft);
+        let removal = BrokerChange::remove(broker.id);
+        let partitions = self.image.topics().partitions();
+        for (topic, index, partition) in partitions.filter(|(.., it)| it.isr.contains(&broker.id)) {
+            let mut change = self.change_for(removal, topic, partition);
+            if self.fails_with(draft.mono(), partition, broker.id) {
+                change.isr.clear();
+            }
+            draft.extend(self.change_record(topic, index, change, removal));
+        }
         let record = BrokerRegistrationChangeRecord {
             fenced: FENCE,
             ..change_of(broker)

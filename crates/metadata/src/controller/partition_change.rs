@@ -4,7 +4,7 @@
 //! smallest PartitionChange record that has the effect, or none if nothing changes.
 //!
 //! - I1 A leader is in the in-sync set, or else in the eligible set while the in-sync set is
-//!   empty, unless the election was allowed to be unclean; then it recovers.
+//!   empty, or has all records of such a replica. Otherwise the election is unclean, and the leader recovers.
 //! - I2 Without eligible leader replicas the last in-sync replica is never removed.
 //! - I3 The leader epoch rises with the leader, and whenever a replica is taken away.
 //!
@@ -40,6 +40,10 @@ pub(crate) struct Rules<'a> {
     pub(crate) min_isr: usize,
     /// Whether a broker could lead the partition now.
     pub(crate) is_acceptable: &'a dyn Fn(BrokerId) -> bool,
+    /// Whether a replica has reported that it cannot read all its records.
+    pub(crate) is_damaged: &'a dyn Fn(BrokerId) -> bool,
+    /// Whether only [`PartitionChange::choose`] gives the partition a leader once it has none in its ISR.
+    pub(crate) elects_by_reports: bool,
     /// Log directory for a replica that has none yet.
     pub(crate) default_dir: &'a dyn Fn(BrokerId) -> Uuid,
 }
@@ -65,6 +69,7 @@ pub(crate) struct PartitionChange<'a> {
     elr: Vec<BrokerId>,
     pub(crate) recovery: LeaderRecoveryState,
     pub(crate) election: Election,
+    chosen: Option<Elected>,
     /// A broker that has restarted after an unclean shutdown, and may have lost records.
     pub(crate) unclean_shutdown: Option<BrokerId>,
     /// Directories that replicas move to.
@@ -72,7 +77,7 @@ pub(crate) struct PartitionChange<'a> {
 }
 
 /// The result of an election.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Elected {
     leader: Option<BrokerId>,
     is_unclean: bool,
@@ -111,9 +116,18 @@ impl<'a> PartitionChange<'a> {
             elr: before.eligible_leader_replicas.clone(),
             recovery: before.leader_recovery_state,
             election: Election::Online,
+            chosen: None,
             unclean_shutdown: None,
             directories: BTreeMap::new(),
         }
+    }
+
+    /// Sets the result of an election that has compared the logs.
+    pub(crate) const fn choose(&mut self, leader: BrokerId, is_unclean: bool) {
+        self.chosen = Some(Elected {
+            leader: Some(leader),
+            is_unclean,
+        });
     }
 
     /// The record of the change, or `None` when nothing changes.
@@ -196,11 +210,12 @@ impl<'a> PartitionChange<'a> {
     }
 
     fn elect(&mut self, rules: &Rules<'_>, record: &mut PartitionChangeRecord<'static>) {
-        let elected = self.electable(rules);
+        let elected = self.chosen.unwrap_or_else(|| self.electable(rules));
         if elected.leader == self.before.leader {
             return;
         }
-        if let Some(leader) = elected.leader.filter(|leader| self.elr.contains(leader)) {
+        let starts_isr = |leader: &BrokerId| self.chosen.is_some() || self.elr.contains(leader);
+        if let Some(leader) = elected.leader.filter(starts_isr) {
             self.isr = vec![leader];
             // If the leader alone is enough, it commits records that the other eligible replicas lack.
             let commits_alone = rules.min_isr <= 1;
@@ -216,21 +231,28 @@ impl<'a> PartitionChange<'a> {
     }
 
     fn electable(&self, rules: &Rules<'_>) -> Elected {
+        if rules.elects_by_reports && (self.isr.is_empty() || self.before.leader.is_none()) {
+            return Elected::NOBODY;
+        }
         let is_valid = |id: BrokerId| {
             let has_all = self.isr.contains(&id) || (self.isr.is_empty() && self.elr.contains(&id));
             has_all && (rules.is_acceptable)(id)
         };
-        let preferred = self.replicas.first().copied();
-        if self.election == Election::Preferred
-            && let Some(leader) = preferred.filter(|id| is_valid(*id))
-        {
+        let preferred = self
+            .replicas
+            .first()
+            .filter(|_| self.election == Election::Preferred);
+        let in_order = preferred
+            .into_iter()
+            .chain(&self.before.leader)
+            .chain(&self.replicas);
+        let mut valid = in_order.copied().filter(|id| is_valid(*id));
+        let undamaged = valid.clone().find(|id| !(rules.is_damaged)(*id));
+        if let Some(leader) = undamaged.or_else(|| valid.next()) {
             return Elected::cleanly(leader);
         }
-        if let Some(leader) = self.before.leader.filter(|id| is_valid(*id)) {
-            return Elected::cleanly(leader);
-        }
-        if let Some(leader) = self.replicas.iter().copied().find(|id| is_valid(*id)) {
-            return Elected::cleanly(leader);
+        if rules.elects_by_reports {
+            return Elected::NOBODY;
         }
         if let Some(leader) = self.last_known_leader(rules) {
             return Elected::uncleanly(leader);

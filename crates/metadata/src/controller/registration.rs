@@ -5,13 +5,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_protocol::metadata::{MetadataRecord, UnregisterBrokerRecord};
-use ottla_protocol::{messages::v4_4::UnregisterControllerRecord, metadata::LaterMetadataRecord};
+use ottla_protocol::{
+    messages::v4_4::UnregisterControllerRecord,
+    metadata::{LaterMetadataRecord, MetadataRecord, UnregisterBrokerRecord},
+};
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Uuid};
 
 use super::{Command, Controller, Draft, elections::BrokerChange};
 use crate::{
-    Broker, Endpoint, LevelRange, MetadataVersion, Refusal, RegisteredController, VersionedRecord,
+    Broker, Consent, Endpoint, LevelRange, MetadataVersion, Refusal, RegisteredController,
+    VersionedRecord,
 };
 
 /// A broker registers. Reply: its broker epoch.
@@ -288,7 +291,7 @@ impl Controller {
     }
 
     /// Removes a restarted broker from every ISR, and from the eligible leader replicas of the partitions whose
-    /// records it may have lost. A broker without a `previous` registration may have lost all of them.
+    /// records it may have lost unnoticed. A broker without a `previous` registration may have lost all of them.
     fn remove_from_partitions(
         &self,
         request: &RegisterBroker,
@@ -297,6 +300,8 @@ impl Controller {
     ) {
         let id = request.broker;
         let is_clean = previous.is_some_and(|it| it.epoch == request.previous_broker_epoch);
+        let compares_logs =
+            previous.is_some() && Consent::of(request.incarnation_id).compares_logs();
         let previous_dirs = previous.map_or(&[][..], |it| &it.log_dirs);
         let is_gone = |dir: &Uuid| !request.log_dirs.contains(dir);
         let is_any_gone = previous_dirs.iter().any(is_gone);
@@ -312,12 +317,16 @@ impl Controller {
                 Some(dir) => is_gone(dir),
                 None => is_any_gone || dir == Some(Uuid::LOST_DIR),
             };
-            let broker_change = if is_clean && !may_be_gone {
+            let will_report = compares_logs && self.elects_by_reports(partition);
+            let broker_change = if (is_clean || will_report) && !may_be_gone {
                 BrokerChange::remove(id)
             } else {
                 BrokerChange::unclean_shutdown(id)
             };
             let mut change = self.change_for(broker_change, topic, partition);
+            if self.fails_with(draft.mono(), partition, id) {
+                change.isr.clear();
+            }
             if let (None, Some(wiped_dir)) = (known_dir, wiped_dir) {
                 // A replica without a directory counts as online, and could be elected although it is empty.
                 change.directories.insert(id, *wiped_dir);

@@ -8,6 +8,9 @@ use ottla_types::{BrokerEpoch, BrokerId, Mono, Offset};
 
 use crate::Image;
 
+/// The time in which a running broker finds a new active controller.
+const FIRST_CONTACT: Duration = Duration::from_secs(2);
+
 /// The sessions of all brokers that have sent heartbeats.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Sessions {
@@ -89,6 +92,31 @@ impl Sessions {
         let contact = self.contacts.get(&broker);
         let heard = contact.filter(|it| it.metadata_offset != Offset::NONE);
         heard.is_some_and(|it| it.lost_at.is_none() && now.since(it.last) <= time)
+    }
+
+    /// Whether the session of a broker was assumed so recently that its first heartbeat may still come.
+    pub(crate) fn is_expected(&self, now: Mono, broker: BrokerId) -> bool {
+        self.contacts.get(&broker).is_some_and(|it| {
+            it.metadata_offset == Offset::NONE
+                && it.lost_at.is_none()
+                && now.since(it.last) < FIRST_CONTACT
+        })
+    }
+
+    /// The brokers whose sessions have expired early, because contact was lost.
+    pub(crate) fn lost(&self, now: Mono) -> Vec<BrokerId> {
+        let lost = self
+            .contacts
+            .iter()
+            .filter(|(_, it)| it.lost_at.is_some_and(|at| now > at));
+        lost.map(|(id, _)| *id).collect()
+    }
+
+    /// Postpones the early end of a session.
+    pub(crate) fn postpone(&mut self, broker: BrokerId, until: Mono) {
+        self.contacts
+            .entry(broker)
+            .and_modify(|it| it.lost_at = Some(until));
     }
 
     /// Extends every session by `time`.

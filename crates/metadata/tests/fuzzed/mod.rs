@@ -23,6 +23,11 @@ use crate::support::{World, registration};
 ///
 /// The first byte chooses the metadata version. Each step takes three bytes: what happens, to whom, and how.
 pub(crate) fn controller(data: &[u8]) {
+    let decode =
+        |bytes: &[u8]| ottla_metadata::ReportLogs::decode(BrokerId(1), BrokerEpoch(1), bytes);
+    if let Some(report) = decode(data) {
+        assert_eq!(decode(&report.encode()), Some(report));
+    }
     let Some((version, steps)) = data.split_first() else {
         return;
     };

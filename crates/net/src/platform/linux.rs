@@ -42,6 +42,8 @@ pub(crate) fn poll_send_file(
         match sendfile(socket, file, Some(&mut position), length) {
             // The file system does not support it.
             Err(Errno::INVAL | Errno::NOSYS | Errno::OPNOTSUPP) => Ok(None),
+            // The copy that follows meets the error too, and tells the log.
+            Err(Errno::IO | Errno::BADMSG) | Ok(0) => Ok(None),
             sent => sent.map(Some),
         }
     })

@@ -1,6 +1,6 @@
 //! DeleteRecords (key 21), versions 0-2: raises the log start offset of partitions.
 //!
-//! KIPs: 107, 204. The request is answered when all live replicas have deleted the records.
+//! KIPs: 107, 204. The request is answered when all live replicas have stored the new offset.
 
 use std::{borrow::Cow, collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -56,7 +56,7 @@ impl Deletion {
     fn is_done(&self) -> bool {
         let mut outcomes = self.topics.iter().flat_map(|(_, partitions)| partitions);
         outcomes.all(|(_, outcome)| match outcome {
-            Ok((partition, start)) => partition.low_watermark().is_ok_and(|low| low >= *start),
+            Ok((partition, start)) => !partition.low_watermark().is_ok_and(|low| low < *start),
             Err(_) => true,
         })
     }
@@ -118,6 +118,7 @@ fn delete(call: &mut Call<'_>, topic: &str, index: i32, offset: i64) -> Outcome 
     let deleted = partition.delete_records(before);
     partition.finish_role_change(call.now, call.out);
     partition.report_log_failure(call.out);
+    partition.store_start(call.out);
     Ok((partition, deleted?))
 }
 

@@ -9,6 +9,7 @@
 
 mod nearest;
 mod remote;
+mod repair;
 mod throttle;
 
 use std::{borrow::Cow, sync::Arc, time::Duration};
@@ -35,6 +36,7 @@ use self::{
 use super::raft;
 use crate::{
     fetch_session::{FetchPartition, FetchPlan, PartitionAnswer, SessionRequest, TopicRef},
+    messages::repair::REPAIR_TAG,
     node::Node,
     partitions::{FetchWait, Partition, ReadBound, ReadOutcome, ReadRequest},
     request::{Call, Reply, WaitingRequest, node_endpoints},
@@ -108,6 +110,14 @@ pub(crate) fn handle(call: &mut Call<'_>, request: FetchRequest<'_>) -> Reply {
         return raft::fetch(call, request);
     }
     let by_id = call.version() >= 13;
+    if by_id
+        && request
+            .unknown_tags
+            .iter()
+            .any(|(tag, _)| tag == REPAIR_TAG)
+    {
+        return repair::handle(call, &request);
+    }
     let asked = requested_partitions(&request, by_id);
     let forgotten = forgotten_partitions(&request, by_id);
     let session = SessionRequest {

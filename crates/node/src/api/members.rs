@@ -9,7 +9,7 @@ use std::{borrow::Cow, collections::BTreeMap};
 
 use ottla_metadata::{
     AllocateProducerIds, AssignReplicasToDirs, BrokerHeartbeat, DirectoryAssignment, Endpoint,
-    LevelRange, Refusal, RegisterBroker, RegisterController, UnregisterBroker,
+    LevelRange, Refusal, RegisterBroker, RegisterController, ReportLogs, UnregisterBroker,
     UnregisterController,
 };
 use ottla_protocol::messages::{
@@ -286,6 +286,33 @@ pub(crate) fn assign_directories(
     call: &mut Call<'_>,
     request: Admitted<AssignReplicasToDirsRequest<'_>>,
 ) -> Reply {
+    if let Some((_, bytes)) = request
+        .unknown_tags
+        .iter()
+        .find(|(tag, _)| *tag == ReportLogs::TAG)
+    {
+        let respond = |call: &Call<'_>, error_code| {
+            call.respond(AssignReplicasToDirsResponse {
+                error_code,
+                ..AssignReplicasToDirsResponse::default()
+            })
+        };
+        let (broker, epoch) = (
+            BrokerId(request.broker_id),
+            BrokerEpoch(request.broker_epoch),
+        );
+        let Some(report) = ReportLogs::decode(broker, epoch, bytes) else {
+            return respond(call, ErrorCode::INVALID_REQUEST);
+        };
+        return call.ask_controller(
+            request.with(MetadataCommand::generic(report)),
+            TIMEOUT_MS,
+            move |call, reply| {
+                let error = reply.into_generic::<ReportLogs>().flatten().err();
+                respond(call, error.unwrap_or(ErrorCode::NONE))
+            },
+        );
+    }
     let assignments = request.directories.iter().flat_map(|directory| {
         let topics = directory.topics.iter();
         topics.flat_map(|topic| {

@@ -33,6 +33,7 @@ use ottla_protocol::{
 use ottla_records::Decompressor;
 use ottla_tiering::METADATA_TOPIC;
 use ottla_types::{ErrorCode, Mono, Now, RequestToken, Saturate, TopicId};
+pub(crate) use state::ProduceState;
 
 use self::{
     state::{ResponsePosition, refused, refused_by},
@@ -46,8 +47,6 @@ use crate::{
     request::{Call, Early, Reply, RequestContext},
     topics::is_internal_topic,
 };
-
-pub(crate) use state::ProduceState;
 
 /// Client id with which Apache Kafka's tools may write to internal topics.
 const ADMIN_CLIENT_ID: &str = "__admin_client";
@@ -364,7 +363,10 @@ impl<'a> ProduceRequests<'a> {
         let append = Append {
             batch,
             sent_bytes: bytes_of(data).len(),
-            acks,
+            acks: self
+                .node
+                .partitions()
+                .effective_acks(self.now.mono, &partition, acks),
             token: origin.token,
             verification,
             is_repeated,

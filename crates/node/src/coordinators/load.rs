@@ -117,6 +117,7 @@ impl<M: Machine> Coordinators<M> {
             if !is_view {
                 state.load = Load::Due;
             }
+            partition.log().suspect(offset);
             state.retry_pause = (state.retry_pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE);
             coordinator.next_load.set(now.mono + state.retry_pause, out);
             error!(

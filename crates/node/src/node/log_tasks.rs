@@ -140,7 +140,7 @@ impl Node {
 
     /// Runs a task of a coordinator. Waits for the disk of its partition.
     pub fn run_coordinator_task(&self, now: Now, task: CoordinatorTask, out: &mut Vec<Output>) {
-        task.run(now, out);
+        task.run(&self.partitions, now, out);
     }
 
     /// Loads the coordinator for a partition from the whole log. Waits for the disk.

@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use ottla_protocol::scrub_report::ScrubReport;
 use ottla_storage::{Cleaned, OffsetMap, StorageError};
 use ottla_types::{Now, Uuid};
 
@@ -153,6 +154,11 @@ impl Node {
         pace: &mut dyn FnMut(u64) -> bool,
     ) -> Result<Cleaned, CleaningFault> {
         self.partitions.clean(now, job, map, pace)
+    }
+
+    /// The state of the background scan, and the damage that it has found. Never blocks.
+    pub fn scrub_report(&self, now: Now) -> ScrubReport {
+        self.partitions.scrub_report(now)
     }
 
     /// Takes the next move that no other thread has. Call [`Node::put_back_move`] after the step.

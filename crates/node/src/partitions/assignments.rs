@@ -308,6 +308,8 @@ impl HostedPartitions {
                         || directory.condition() == DiskCondition::Stuck,
                     is_suspect: directory.condition() != DiskCondition::Healthy
                         || self.watch.is_isolated((topic, index)),
+                    is_unreadable: self.scrubber.awaits_repair((topic, index))
+                        && !self.has_report_reader(&self.context.image()),
                     min_isr: partition.config().min_insync_replicas.saturate(),
                     is_empty: partition.log().log_end_offset() == Offset(0),
                     is_outdated: directories.is_outdated(partition.directory()),

@@ -3,10 +3,11 @@
 //! Also ensures that no log is cleaned by two threads at a time. Not responsible for threads, nor for the limit
 //! of their rate.
 //!
-//! K1  a log that fails to be cleaned is skipped until the next start; the other logs are still cleaned
+//! K1  a log that fails to be cleaned is skipped until its repair or the next start; the other logs are still cleaned
 //! K2  a checkpoint names records as clean only after their segments were replaced
 
 mod expiry;
+mod other_replicas;
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -14,7 +15,7 @@ use ottla_records::OutputLimit;
 use ottla_storage::{
     CleanError, CleanTools, Cleaned, Dirtiness, OffsetMap, StorageError, next_to_clean,
 };
-use ottla_types::{Now, PartitionIndex, TopicId};
+use ottla_types::{Now, Offset, PartitionIndex, TopicId};
 use parking_lot::Mutex;
 
 use super::{HostedPartitions, directories::DirectoryError, partition::Partition};
@@ -24,6 +25,7 @@ use crate::support::with_causes;
 #[derive(Debug, Default)]
 pub(crate) struct Cleaning {
     state: Mutex<State>,
+    others: Mutex<other_replicas::CleanedOffsets>,
 }
 
 #[derive(Debug, Default)]
@@ -82,6 +84,7 @@ impl HostedPartitions {
                 || self.moves.of(partition).is_some()
                 || state.in_progress.contains(&id)
                 || state.uncleanable.contains(&id)
+                || !partition.log().damaged_segments().is_empty()
             {
                 continue;
             }
@@ -130,7 +133,11 @@ impl HostedPartitions {
             limit: self.context.output_limit().max(OutputLimit::default()),
             throttle: pace,
         };
-        let outcome = job.partition.log().clean(now, &job.dirty, &mut tools);
+        let keep_from = self.first_needed_deletion(job.partition.id());
+        let outcome = job
+            .partition
+            .log()
+            .clean_keeping_deletions(now, &job.dirty, keep_from, &mut tools);
         let outcome = outcome.map_err(CleaningFault::from).and_then(|cleaned| {
             self.directories
                 .store_first_dirty(&job.partition, cleaned.end)?;
@@ -142,6 +149,33 @@ impl HostedPartitions {
         if outcome.as_ref().is_err_and(|fault| !fault.is_passing()) {
             state.uncleanable.insert(id);
         }
+        outcome
+    }
+
+    /// Runs the `rewrite` of a damaged segment while no cleaner has the log.
+    pub(super) fn rewrite_segment<T>(
+        &self,
+        partition: &Partition,
+        base: Offset,
+        rewrite: impl FnOnce() -> Result<T, CleanError>,
+    ) -> Result<T, CleaningFault> {
+        let id = partition.id();
+        if !self.cleaning.state.lock().in_progress.insert(id) {
+            return Err(CleanError::Interrupted.into());
+        }
+        // The other replica may have compacted less.
+        let lowered = match self.directories.first_dirty(partition) {
+            Some(first_dirty) if first_dirty > base => {
+                self.directories.store_first_dirty(partition, base)
+            }
+            _ => Ok(()),
+        };
+        let outcome = lowered
+            .map_err(CleaningFault::from)
+            .and_then(|()| Ok(rewrite()?));
+        let mut state = self.cleaning.state.lock();
+        state.in_progress.remove(&id);
+        state.uncleanable.remove(&id);
         outcome
     }
 

@@ -35,6 +35,10 @@ use std::{
     },
 };
 
+pub(crate) use condition::DiskCondition;
+pub(crate) use lost::LOST_LOG;
+pub use metrics::DirectoryMetrics;
+pub(crate) use moving::CaughtUpCopy;
 use ottla_config::{BrokerConfig, ConfigError, TopicConfig};
 use ottla_quorum::LogCut;
 use ottla_storage::{
@@ -43,13 +47,16 @@ use ottla_storage::{
         DirectoryError as StorageDirectoryError, LogDirectory, OffsetCheckpoint,
         PartitionDirectory, PartitionOffsets,
         inventory::{DirectoryHistory, ReplicaList, is_unconfirmed},
+        scrub_state::ScrubState,
     },
     fs::FileSystem,
     journal::{Journal, JournalConfig},
 };
 use ottla_types::{BrokerEpoch, BrokerId, Now, Offset, Saturate, TopicId, TopicPartition, Uuid};
 use parking_lot::Mutex;
+pub(crate) use placing::Plan;
 use tracing::warn;
+pub(crate) use unclaimed::is_replica;
 
 use self::{
     checkpoints::Checkpoints, condition::Responsiveness, cuts::Cuts, history::History,
@@ -62,13 +69,6 @@ use super::{
     partition::{DirectoryRequests, DirectorySpace, Partition, PartitionLog},
 };
 use crate::support::{Random, Summary};
-
-pub(crate) use condition::DiskCondition;
-pub(crate) use lost::LOST_LOG;
-pub use metrics::DirectoryMetrics;
-pub(crate) use moving::CaughtUpCopy;
-pub(crate) use placing::Plan;
-pub(crate) use unclaimed::is_replica;
 
 /// Why a partition's directory cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -154,6 +154,7 @@ pub struct Directory {
     listed: ListedReplicas,
     /// Its copy of the node's history at the start.
     history: Option<DirectoryHistory>,
+    scrub_state: ScrubState,
     requests: Arc<DirectoryRequests>,
     /// Partitions of deleted topics whose directories are not marked as deleted yet.
     retired: Mutex<Vec<Arc<Partition>>>,
@@ -178,6 +179,7 @@ struct DirectoryContents {
     is_unconfirmed: bool,
     listed: ReplicaList,
     history: Option<DirectoryHistory>,
+    scrub_state: ScrubState,
     /// Partitions whose directories were removed while no process of the node ran.
     vanished: Vec<TopicPartition>,
 }
@@ -204,6 +206,11 @@ impl Directory {
     /// The journal that makes appends to all its logs durable with one sync.
     pub(crate) const fn journal(&self) -> &Arc<Journal> {
         &self.journal
+    }
+
+    /// The state of its scan at the start.
+    pub(crate) const fn scrub_state(&self) -> &ScrubState {
+        &self.scrub_state
     }
 
     pub(crate) fn space(&self) -> &DirectorySpace {
@@ -266,6 +273,7 @@ impl Directory {
         let first_dirty = handle.checkpoint_or_none(OffsetCheckpoint::Cleaner)?;
         let listed = ReplicaList::read(fs, handle.path())?;
         let history = DirectoryHistory::read(fs, handle.path())?;
+        let scrub_state = ScrubState::read(fs, handle.path())?;
         let is_unconfirmed = is_unconfirmed(fs, handle.path())?;
         let mut clean_shutdown_epoch = handle.take_clean_shutdown()?;
         handle.finish_deletions()?;
@@ -295,6 +303,7 @@ impl Directory {
             is_unconfirmed,
             listed: listed.unwrap_or_default(),
             history,
+            scrub_state,
             vanished,
         })
     }
@@ -375,6 +384,7 @@ impl Directories {
                 is_unconfirmed,
                 listed,
                 history,
+                scrub_state,
                 vanished,
             } = match Directory::read_contents(&*fs, &handle) {
                 Ok(contents) => contents,
@@ -411,6 +421,7 @@ impl Directories {
                 is_unconfirmed: AtomicBool::new(is_unconfirmed && handle.path() != metadata_path),
                 listed: ListedReplicas::new(listed),
                 history,
+                scrub_state,
                 requests: Arc::default(),
                 retired: Mutex::default(),
                 removing: Mutex::default(),
@@ -563,8 +574,8 @@ impl Directories {
         })
     }
 
-    /// Lowers the checkpointed recovery point to the new end of a truncated log. This must happen before the next
-    /// append, which would be taken for synced otherwise.
+    /// Lowers the checkpointed offsets to the new end of a truncated log. This must happen before the next append,
+    /// which would be taken for synced, deleted or compacted otherwise.
     pub(crate) fn note_cut(
         &self,
         partition: &Partition,
@@ -572,7 +583,7 @@ impl Directories {
     ) -> Result<(), DirectoryError> {
         let directory = self.log_dir_of(partition);
         let directory = directory.ok_or(DirectoryError::NoneOnline)?;
-        let lowered = directory.lower_recovery_point(&partition.name(), end);
+        let lowered = directory.lower_offsets(partition, end);
         self.report_error(directory, lowered)
     }
 

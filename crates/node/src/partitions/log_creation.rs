@@ -27,7 +27,7 @@ use std::{
 
 use ottla_metadata::{Image, Partition as PartitionRecord, Topic};
 use ottla_replication::LeaderUpdate;
-use ottla_storage::directory::PartitionDirectory;
+use ottla_storage::{ReplicaState, directory::PartitionDirectory};
 use ottla_types::{BrokerId, Now, Offset, PartitionIndex, Saturate, TopicId, TopicPartition, Uuid};
 use parking_lot::Mutex;
 use tracing::{error, warn};
@@ -441,6 +441,9 @@ impl HostedPartitions {
         self.map.store(Arc::new(partitions));
         self.pending_creations.end_hosting(lacking_space);
         self.assignments.review(ids);
+        if !hosted.is_empty() {
+            self.start_scrub(now.mono, out);
+        }
         self.process_disk_failures(out);
         for (creation, opened) in hosted {
             let partition = opened.partition;
@@ -480,6 +483,16 @@ impl HostedPartitions {
         let Some(record) = topic.and_then(|topic| topic.partition(creation.index)) else {
             return;
         };
+        let local = self.context.node_id();
+        let has_left = record.adding_replicas.contains(&local)
+            || self.directories.is_outdated(partition.directory());
+        if has_left
+            && !record.isr.contains(&local)
+            && !record.eligible_leader_replicas.contains(&local)
+        {
+            partition.note_outdated();
+        }
+        self.follow_membership(image, record, partition, out);
         if creation.image.offset < image.position().offset {
             self.raise_min_isr(image, &[partition], out);
             self.follow_record(now, image, record, partition, out);
@@ -495,7 +508,13 @@ impl HostedPartitions {
         let record = &creation.record;
         let (config, log_config) = creation.image.configs.clone();
         let directories = &self.directories;
-        let kind = (log_config, creation.image.is_tiered);
+        let replica = ReplicaState {
+            is_tiered: creation.image.is_tiered,
+            committed: Offset(0),
+            syncs: config.acks_all_sync,
+            has_gaps: config.cleanup.compact || config.is_being_restored(),
+        };
+        let kind = (log_config, replica);
         let opened = directories.open_log(now, topic, index, kind, creation.plan)?;
         let log = &opened.log.log;
         let assigned = LeaderAndIsr {
@@ -516,6 +535,7 @@ impl HostedPartitions {
         };
         let start = (now, &assigned, opened.high_watermark);
         let partition = Partition::new(identity, opened.log, config, start, lag_time_max);
+        partition.note_opened(opened.has_crashed);
         Ok(OpenedPartition {
             moving_to: self.find_move(topic, &partition),
             partition: Arc::new(partition),

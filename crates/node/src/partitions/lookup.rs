@@ -117,6 +117,15 @@ impl HostedPartitions {
         PartitionError { error_code, leader }
     }
 
+    /// A hosted partition whose log can be used.
+    pub(super) fn in_service(
+        &self,
+        (topic, index): (TopicId, PartitionIndex),
+    ) -> Option<Arc<Partition>> {
+        let partition = self.map.load().by_id(topic, index.0).cloned();
+        partition.filter(|it| !it.is_retired() && it.log().fault().is_none())
+    }
+
     /// Implements [`Node::all_partitions`](crate::Node::all_partitions).
     pub(crate) fn all_partitions(&self) -> Vec<Arc<Partition>> {
         self.map.load().iter().cloned().collect()

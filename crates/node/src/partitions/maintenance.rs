@@ -21,6 +21,7 @@ use super::{
     output::Output,
     partition::Partition,
 };
+use crate::support::with_causes;
 
 /// Number of threads that close logs at the shutdown. Each waits for the disk most of the time.
 const CLOSERS: usize = 8;
@@ -284,6 +285,7 @@ impl HostedPartitions {
             let hosted = self.map.load_full();
             self.directories.checkpoint_one(directory, &hosted)
         });
+        out.extend(self.deletions.take().into_iter().map(Output::Wake));
         let log_dir = self.directories.by_id(directory);
         if let Some(log_dir) = log_dir.filter(|log_dir| log_dir.is_online()) {
             self.look_for_space(now.mono, log_dir, out);
@@ -292,6 +294,34 @@ impl HostedPartitions {
             out.push(Output::KeepJournal(directory));
         }
         outcome.and(written)
+    }
+
+    /// Stores the log start offset of a partition, unless another checkpoint has. Returns whether that has worked.
+    pub(super) fn store_log_start(
+        &self,
+        now: Now,
+        partition: &Arc<Partition>,
+        out: &mut Vec<Output>,
+    ) -> bool {
+        if !partition.has_unstored_start() {
+            return true;
+        }
+        let mut stored = self.checkpoint(now, partition.directory(), u64::MAX, out);
+        if stored.as_ref().is_err_and(DirectoryError::is_shortage) {
+            // The deletion itself may free the space.
+            let deleted = partition.apply_retention(now).map_err(DirectoryError::from);
+            partition.report_log_failure(out);
+            stored =
+                deleted.and_then(|()| self.checkpoint(now, partition.directory(), u64::MAX, out));
+        }
+        if let Err(error) = &stored {
+            tracing::warn!(
+                "A crash would undo the last deletion of records in {}: {}",
+                partition.name(),
+                with_causes(error)
+            );
+        }
+        stored.is_ok() && self.in_service(partition.id()).is_some()
     }
 
     /// Implements [`Node::close`](crate::Node::close).

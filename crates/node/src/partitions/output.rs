@@ -5,7 +5,7 @@ use std::{fmt, sync::Arc};
 use ottla_quorum::MetadataRequest;
 use ottla_types::{Mono, Now, RequestToken, Uuid};
 
-use super::{maintenance::FailedDirectory, partition::Partition};
+use super::{HostedPartitions, maintenance::FailedDirectory, partition::Partition};
 use crate::messages::Message;
 
 /// A task for the program that runs the node. The outputs of one call can be processed in any order.
@@ -64,36 +64,88 @@ pub enum Output {
 /// A task of a coordinator, which may have to wait for the disk of its partition: see
 /// [`Node::run_coordinator_task`](crate::Node::run_coordinator_task).
 #[derive(Debug)]
-pub struct CoordinatorTask(Box<dyn Task>);
+pub struct CoordinatorTask(Work);
+
+#[derive(Debug)]
+enum Work {
+    Task(Box<dyn Task>),
+    Disk(Box<DiskTask>),
+}
+
+type DiskWork = dyn FnOnce(&HostedPartitions, &Arc<Partition>, Now, &mut Vec<Output>) + Send;
+
+/// Work of [`HostedPartitions`] that waits for the disk of a partition.
+pub(super) struct DiskTask {
+    partition: Arc<Partition>,
+    is_background: bool,
+    work: Box<DiskWork>,
+}
+
+impl fmt::Debug for DiskTask {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("DiskTask").field(&self.partition).finish()
+    }
+}
+
+impl DiskTask {
+    /// Short work for which a request may wait.
+    pub(super) fn urgent(
+        partition: &Arc<Partition>,
+        work: impl FnOnce(&HostedPartitions, &Arc<Partition>, Now, &mut Vec<Output>) + Send + 'static,
+    ) -> Output {
+        Self::order(partition, false, Box::new(work))
+    }
+
+    /// Work that may take long.
+    pub(super) fn background(
+        partition: &Arc<Partition>,
+        work: impl FnOnce(&HostedPartitions, &Arc<Partition>, Now, &mut Vec<Output>) + Send + 'static,
+    ) -> Output {
+        Self::order(partition, true, Box::new(work))
+    }
+
+    fn order(partition: &Arc<Partition>, is_background: bool, work: Box<DiskWork>) -> Output {
+        let task = Self {
+            partition: Arc::clone(partition),
+            is_background,
+            work,
+        };
+        Output::Coordinator(CoordinatorTask(Work::Disk(Box::new(task))))
+    }
+}
 
 /// The work of a [`CoordinatorTask`], for any kind of coordinator.
 pub(crate) trait Task: fmt::Debug + Send {
     fn partition(&self) -> &Arc<Partition>;
-    fn is_writeback(&self) -> bool {
-        false
-    }
+
     fn run(self: Box<Self>, now: Now, out: &mut Vec<Output>);
 }
 
 impl CoordinatorTask {
     pub(crate) fn new(task: impl Task + 'static) -> Self {
-        Self(Box::new(task))
+        Self(Work::Task(Box::new(task)))
     }
 
     /// The partition of the coordinator.
     #[must_use]
     pub fn partition(&self) -> &Arc<Partition> {
-        self.0.partition()
+        match &self.0 {
+            Work::Task(task) => task.partition(),
+            Work::Disk(task) => &task.partition,
+        }
     }
 
-    /// Whether the task only starts writeback of the partition's log. No request waits for it, and it blocks while the
+    /// Whether the task is background work, such as writeback or a scan. No request waits for it, and it blocks while the
     /// disk is busy, so other tasks should not queue behind it.
     #[must_use]
     pub fn is_writeback(&self) -> bool {
-        self.0.is_writeback()
+        matches!(&self.0, Work::Disk(task) if task.is_background)
     }
 
-    pub(crate) fn run(self, now: Now, out: &mut Vec<Output>) {
-        self.0.run(now, out);
+    pub(crate) fn run(self, hosted: &HostedPartitions, now: Now, out: &mut Vec<Output>) {
+        match self.0 {
+            Work::Task(task) => task.run(now, out),
+            Work::Disk(task) => (task.work)(hosted, &task.partition, now, out),
+        }
     }
 }

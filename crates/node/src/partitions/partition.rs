@@ -20,6 +20,7 @@
 //!     the epoch of its append: a high watermark of a later epoch does not acknowledge it
 //! P6  reads take no lock: log end, high watermark and leader epoch are atomics
 
+mod condition;
 mod directory_requests;
 mod directory_space;
 mod following;
@@ -34,6 +35,7 @@ mod role;
 mod schema_check;
 mod share_read;
 mod stalls;
+mod stored_start;
 mod sync_turn;
 mod tiered;
 mod uncommitted_bytes;
@@ -50,6 +52,10 @@ use std::{
 };
 
 use arc_swap::{ArcSwap, Guard};
+pub(crate) use directory_requests::DirectoryRequests;
+pub(crate) use directory_space::DirectorySpace;
+pub(crate) use following::{CopyError, Fetched, Truncation};
+pub use metrics::{LeaderMetrics, ReplicaMetrics};
 use ottla_config::TopicConfig;
 use ottla_replication::Settings;
 use ottla_storage::{AppendError, Fault, Log, LogConfig, StorageError, journal::JOURNAL};
@@ -58,16 +64,6 @@ use ottla_types::{
     TopicId, TopicPartition, Uuid, sharded::Permit,
 };
 use parking_lot::Mutex;
-use tracing::{debug, warn};
-
-use self::{progress::Progress, role::Role, sync_turn::SyncTurn, writeback::WritebackMark};
-use super::{counters::TopicCounters, fetch_wait::FetchWait, output::Output};
-use crate::support::with_causes;
-
-pub(crate) use directory_requests::DirectoryRequests;
-pub(crate) use directory_space::DirectorySpace;
-pub(crate) use following::{CopyError, Fetched, Truncation};
-pub use metrics::{LeaderMetrics, ReplicaMetrics};
 pub(crate) use produce::{
     Acks, Append, BatchFormat, InternalRecords, Produced, ProducerMarker, timestamp_type,
 };
@@ -80,6 +76,11 @@ pub(crate) use schema_check::{SchemaOutcome, Schemas};
 pub(crate) use share_read::SharedRead;
 pub(crate) use stalls::{FollowerSample, WaitingWrites};
 pub(crate) use tiered::{Maintenance, RemoteState};
+use tracing::{debug, warn};
+
+use self::{progress::Progress, role::Role, sync_turn::SyncTurn, writeback::WritebackMark};
+use super::{counters::TopicCounters, fetch_wait::FetchWait, output::Output};
+use crate::support::with_causes;
 
 /// Names of a partition, the id of this broker, and the counters of the topic.
 #[derive(Clone, Debug)]
@@ -147,6 +148,7 @@ pub struct Partition {
     /// Whether a sync has failed for lack of file descriptors or space, and no retry is scheduled yet.
     has_sync_shortage: AtomicBool,
     writeback_mark: WritebackMark,
+    stored_start: stored_start::StoredStart,
     /// Whether [`Output::WriteIndex`] was returned, and no thread has begun to write the index entries.
     index_write_requested: AtomicBool,
     /// Whether a sync of this process has covered records.
@@ -187,6 +189,7 @@ impl Partition {
         Self {
             identity,
             writeback_mark: WritebackMark::new(log.log.size()),
+            stored_start: stored_start::StoredStart::new(log.log.log_start_offset()),
             log: ArcSwap::from_pointee(log),
             config: ArcSwap::new(config),
             append_lock: Mutex::new(()),
@@ -276,14 +279,18 @@ impl Partition {
 
     /// Applies a changed topic configuration.
     pub(crate) fn reconfigure(
-        &self,
+        self: &Arc<Self>,
         config: Arc<TopicConfig>,
         log_config: Arc<LogConfig>,
         out: &mut Vec<Output>,
     ) {
         self.log().update_config(log_config);
         let settings = leader_settings(&config, self.lag_time_max);
-        self.config.store(config);
+        let has_synced = self.config.swap(config).acks_all_sync;
+        if settings.sync_for_ack && !has_synced {
+            // After a crash, the setting vouches for the earlier records too.
+            self.ask_sync(out);
+        }
         let mut progress = self.progress.lock();
         match &mut progress.role {
             Role::Leader(leader) => drop(leader.settings_changed(settings)),
@@ -397,6 +404,7 @@ impl Partition {
         if is_changed {
             // The setting may have changed while the new log was opened.
             self.log().set_tiered(old.log.is_tiered());
+            self.log().set_replicated(old.log.is_replicated());
             // This fails only if the old log is out of service already.
             drop(old.log.abandon());
             self.synced(self.log().durable_end_offset(), out);

@@ -61,10 +61,17 @@ impl HostedPartitions {
         self.process_disk_failures(out);
         truncated?;
         let (name, new_end) = (partition.name(), partition.log().log_end_offset());
-        if new_end.max(start) < committed {
+        self.scrub_soon(partition);
+        if matches!(cut, Truncation::FullyAndStartAt(_)) && start < end && new_end < end {
+            info!(
+                "Copying {name} again from offset {new_end}: its leader may have compacted deletions that it lacks."
+            );
+        } else if new_end.max(start) < committed {
             warn!(
                 "Truncated {name} from offset {end} to {new_end}, below the high watermark {committed}. \
-                 Committed records are lost because the leader does not have them, as after an unclean election."
+                 The leader does not have these committed records, as after an unclean election. They are kept in \
+                 {}/*.truncated, which 'ottla dump-log' reads.",
+                log.dir().display()
             );
         } else if start < end && new_end > end {
             info!(

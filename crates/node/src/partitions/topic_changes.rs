@@ -102,6 +102,7 @@ impl HostedPartitions {
         partition: &Arc<Partition>,
         out: &mut Vec<Output>,
     ) {
+        self.follow_membership(image, record, partition, out);
         let mut assignment = self.assignment(image, record);
         if self.is_refused(image, partition.topic()) {
             assignment.leader = BrokerId::NONE;

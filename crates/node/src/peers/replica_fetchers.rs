@@ -12,6 +12,7 @@
 
 mod fetcher;
 mod paused;
+mod repairs;
 mod restarts;
 mod stalls;
 
@@ -30,11 +31,14 @@ use ottla_protocol::messages::{
     list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic},
 };
 use ottla_replication::Throttle;
-use ottla_types::{BrokerId, ErrorCode, Mono, Now, Offset, PartitionIndex, Saturate, TopicId};
+use ottla_types::{
+    BrokerId, ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, Saturate, TopicId,
+};
 
 use self::{
     fetcher::Fetcher,
     paused::{LogStartQuery, PausedFollowers},
+    repairs::{Question, Repairs},
     restarts::{Outcome, Restarts, TIME_LIMIT, may_skip_uploaded},
     stalls::Cause,
 };
@@ -56,6 +60,8 @@ const FIRST_LINK: u64 = 1 << 32;
 
 /// The connection for the questions of [`Restarts`], which must not wait behind a fetch.
 const RESTART_CONNECTION: i32 = -1;
+/// The connection for the questions of [`Repairs`].
+const REPAIR_CONNECTION: i32 = -2;
 
 /// The reason for a request to a leader, kept until its response arrives.
 #[derive(Debug)]
@@ -66,6 +72,7 @@ enum RequestContext {
     LogStarts(LogStartQuery),
     /// A request of this attempt to start after the uploaded records.
     Restart(Id, u64),
+    Repair(Question),
 }
 
 /// The configuration of the fetchers.
@@ -95,6 +102,7 @@ pub struct ReplicaFetchers {
     assigned: BTreeMap<Id, FetcherId>,
     paused: PausedFollowers,
     restarts: Restarts,
+    repairs: Repairs,
     /// The usage of `follower.replication.throttled.rate`.
     throttle: Throttle,
 }
@@ -121,6 +129,7 @@ impl ReplicaFetchers {
             assigned: BTreeMap::new(),
             paused: PausedFollowers::default(),
             restarts: Restarts::default(),
+            repairs: Repairs::default(),
             throttle: replication_throttle(config),
         }
     }
@@ -205,6 +214,25 @@ impl ReplicaFetchers {
         }
     }
 
+    fn ask_replica(
+        &mut self,
+        node: &Node,
+        now: Mono,
+        (broker, request, question): (BrokerId, OutgoingRequest, Question),
+    ) {
+        let context = RequestContext::Repair(question);
+        match node.context().address_of(broker) {
+            Some(address) => self.links.send(
+                now,
+                (REPAIR_CONNECTION, &address),
+                request,
+                context,
+                repairs::TIME_LIMIT,
+            ),
+            None => self.links.fail(context),
+        }
+    }
+
     fn restart_ended(&mut self, now: Mono, id: Id, outcome: Outcome) {
         let fetcher = self
             .assigned
@@ -221,7 +249,7 @@ impl ReplicaFetchers {
         fetcher_id.filter(|(present, _)| *present == leader)
     }
 
-    fn send_fetch(&mut self, node: &Node, now: Now, id: FetcherId) {
+    fn send_fetch(&mut self, node: &Node, now: Now, id: FetcherId, out: &mut Vec<Output>) {
         let Some(fetcher) = self.fetchers.get_mut(&id) else {
             return;
         };
@@ -239,7 +267,7 @@ impl ReplicaFetchers {
             fetcher.pause_throttled(until.min(now.mono + THROTTLE_CHECK));
         }
         let to = (now.mono, &address);
-        let Some(request) = fetcher.request(to, &self.settings, node.broker_epoch()) else {
+        let Some(request) = fetcher.request(to, &self.settings, node.broker_epoch(), out) else {
             return;
         };
         let to = (number, &address);
@@ -282,6 +310,10 @@ impl ReplicaFetchers {
         let bytes = fetcher.take_throttled_bytes();
         if throttled_rate(node).is_some() {
             self.throttle.passed(now.mono, bytes);
+        }
+        for (id, offset) in fetcher.take_damaged() {
+            let request = repairs::request(&[id], Some((offset, LeaderEpoch::NONE)));
+            self.ask_replica(node, now.mono, (fetcher_id.0, request, Question::Hint));
         }
         for id in out_of_range {
             self.request_bounds(node, now, (fetcher_id.0, id, None));
@@ -387,6 +419,9 @@ impl PeerClient for ReplicaFetchers {
         while let Some((context, result)) = self.links.take_completed() {
             match context {
                 RequestContext::Fetch(fetcher) => self.on_fetched(node, now, fetcher, result, out),
+                RequestContext::Repair(question) => {
+                    self.repairs.on_answer(node, now, question, &result, out)
+                }
                 RequestContext::LogStarts(query) => query.on_result(now, &result, out),
                 RequestContext::Restart(id, attempt) => {
                     if let Some(outcome) = self.restarts.on_answer(node, (id, attempt), &result) {
@@ -400,6 +435,9 @@ impl PeerClient for ReplicaFetchers {
         }
         if node.context().serves_tiering() {
             self.step_restarts(node, now, out);
+        }
+        for request in self.repairs.step(node, now, out) {
+            self.ask_replica(node, now.mono, request);
         }
         for (leader, query) in self.paused.take_due(now.mono) {
             if let Some(address) = node.context().address_of(leader) {
@@ -415,13 +453,14 @@ impl PeerClient for ReplicaFetchers {
         }
         let fetchers: Vec<FetcherId> = self.fetchers.keys().copied().collect();
         for fetcher in fetchers {
-            self.send_fetch(node, now, fetcher);
+            self.send_fetch(node, now, fetcher, out);
         }
         self.fetchers.retain(|(leader, _), fetcher| {
             fetcher.stalls.report(now.mono, *leader);
             !fetcher.is_idle()
         });
-        let failing = self.fetchers.values().map(|it| it.stalls.count()).sum();
+        let stalled: usize = self.fetchers.values().map(|it| it.stalls.count()).sum();
+        let failing = stalled + self.paused.count();
         node.partitions()
             .counters()
             .failing_fetches
@@ -443,6 +482,7 @@ impl PeerClient for ReplicaFetchers {
             .chain(reports)
             .chain(self.paused.next_deadline())
             .chain(self.restarts.next_deadline())
+            .chain(self.repairs.next_deadline())
             .chain(self.links.next_deadline())
             .min()
     }

@@ -4,7 +4,7 @@ use std::{sync::Arc, task::Poll};
 
 use bytes::Bytes;
 use ottla_records::AnyHeader;
-use ottla_storage::AbortedTransaction;
+use ottla_storage::{AbortedTransaction, Patch};
 use ottla_tiering::{FetchQuery, FetchedRecords, StoreOutcome, StoreRequest};
 use ottla_types::{ErrorCode, Mono, Offset, RequestToken};
 
@@ -94,6 +94,51 @@ impl RemoteLogs {
                 continues_at: None,
             }));
         }
+    }
+
+    /// Returns the uploaded batches at a local offset for a repair, or starts to read them. None if it is not uploaded.
+    pub(crate) fn read_uploaded(
+        &self,
+        now: Mono,
+        partition: &Partition,
+        offset: Offset,
+    ) -> Poll<Result<Patch, ErrorCode>> {
+        let history = history_of(&partition.log());
+        let catalogue = self.catalogue.read();
+        let remote = catalogue.loaded_log(partition.id())?;
+        let span = remote.and_then(|it| it.chain(&history, offset).next());
+        drop(catalogue);
+        let Some(span) = span else {
+            return Poll::Ready(Ok(Patch {
+                offsets: offset..offset,
+                records: Vec::new(),
+            }));
+        };
+        let read = RemoteRead {
+            offset,
+            bound: ReadBound::LogEnd,
+            wanted_bytes: 1 << 20,
+            max_bytes: MAX_READ,
+            min_one: true,
+            waiter: None,
+        };
+        if let Some((_, entry)) = self.reads.lock().find(now, key_of(partition, &read), None) {
+            entry.is_used = !matches!(entry.state, State::Running(_));
+            return match &entry.state {
+                State::Running(_) => Poll::Pending,
+                State::Done(StoreOutcome::Fetched(fetched)) => {
+                    let records = from_offset(fetched.records.clone(), offset).into();
+                    Poll::Ready(Ok(Patch {
+                        offsets: offset..fetched.next_offset,
+                        records,
+                    }))
+                }
+                State::Done(_) | State::Failed => Poll::Ready(Err(ErrorCode::KAFKA_STORAGE_ERROR)),
+            };
+        }
+        let _pending =
+            self.start_fetch(now, partition, &read, (span.offsets.end, NEAR_SEGMENTS))?;
+        Poll::Pending
     }
 
     /// Like [`Partition::read_shared`], also before the local start.

@@ -25,7 +25,7 @@ pub const DIRECTORIES: &str = "ottla.directories";
 /// The marker file that the operator deletes to confirm that missing data is lost for good.
 pub const UNCONFIRMED: &str = "ottla.unconfirmed";
 
-const HEADER: &str = "version 1\n";
+pub(super) const HEADER: &str = "version 1\n";
 
 /// A replica, by the id of its topic and its partition.
 pub type ReplicaId = (TopicId, PartitionIndex);
@@ -217,12 +217,12 @@ pub fn mark_unconfirmed(fs: &dyn FileSystem, directory: &Path) -> Result<(), Dir
     replace(fs, &directory.join(UNCONFIRMED), "")
 }
 
-fn replace(fs: &dyn FileSystem, path: &Path, text: &str) -> Result<(), DirectoryError> {
+pub(super) fn replace(fs: &dyn FileSystem, path: &Path, text: &str) -> Result<(), DirectoryError> {
     let replaced = fs.replace(path, text.as_bytes());
     replaced.map_err(DirectoryError::io("write", path))
 }
 
-fn replica(topic: &str, index: &str) -> Option<ReplicaId> {
+pub(super) fn replica(topic: &str, index: &str) -> Option<ReplicaId> {
     Some((topic.parse().ok()?, PartitionIndex(index.parse().ok()?)))
 }
 
@@ -231,7 +231,7 @@ fn replica_line((topic, index): ReplicaId) -> String {
 }
 
 /// Calls `take` with the words of each complete line.
-fn for_each_entry(
+pub(super) fn for_each_entry(
     path: &Path,
     bytes: &[u8],
     mut take: impl FnMut(&[&str]),

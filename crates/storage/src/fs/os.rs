@@ -63,6 +63,7 @@ impl FileSystem for OsFileSystem {
         Ok(Arc::new(OsFile {
             file: platform::open(path, options)?,
             is_durable: false,
+            is_direct: false,
         }))
     }
 
@@ -71,8 +72,25 @@ impl FileSystem for OsFileSystem {
             Some(file) => Ok(Arc::new(OsFile {
                 file,
                 is_durable: true,
+                is_direct: false,
             })),
             None => self.open(path, Access::Write),
+        }
+    }
+
+    fn open_uncached(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+        // The alignment that direct reads need shows only in a read, and may exceed a block.
+        let is_aligned = |file: &Descriptor| {
+            !read_direct(file, &mut Vec::new(), 1, 0)
+                .is_err_and(|it| it.kind() == io::ErrorKind::InvalidInput)
+        };
+        match platform::open_direct(path)?.filter(is_aligned) {
+            Some(file) => Ok(Arc::new(OsFile {
+                file,
+                is_durable: false,
+                is_direct: true,
+            })),
+            None => self.open(path, Access::Read),
         }
     }
 
@@ -152,6 +170,8 @@ struct OsFile {
     file: Descriptor,
     /// Whether each write survives a power cut when it returns.
     is_durable: bool,
+    /// Whether reads bypass the page cache, and so have to be aligned.
+    is_direct: bool,
 }
 
 impl File for OsFile {
@@ -180,6 +200,9 @@ impl File for OsFile {
     }
 
     fn read_at(&self, to: &mut Vec<u8>, max: usize, offset: u64) -> io::Result<usize> {
+        if self.is_direct {
+            return read_direct(&self.file, to, max, offset);
+        }
         let start = to.len();
         to.reserve_exact(max);
         let spare = to.capacity() - start;
@@ -291,6 +314,34 @@ fn read_into_slice(file: &fs::File, to: &mut [u8], offset: u64) -> io::Result<us
         }
     }
     Ok(read)
+}
+
+/// Reads the whole blocks around a range into aligned memory, and appends the range to `to`.
+fn read_direct(file: &fs::File, to: &mut Vec<u8>, max: usize, offset: u64) -> io::Result<usize> {
+    const BLOCK: usize = 4096;
+    let skipped: usize = (offset % widen(BLOCK)).saturate();
+    let len = (skipped + max).next_multiple_of(BLOCK);
+    let mut memory = vec![0; len + BLOCK];
+    let start = memory.as_ptr().addr().wrapping_neg() % BLOCK;
+    let (blocks, mut read) = (&mut memory[start..start + len], 0);
+    // A part of a block is the end of the file.
+    while read < len && read.is_multiple_of(BLOCK) {
+        match rustix::io::pread(
+            file,
+            &mut blocks[read..],
+            offset - widen(skipped) + widen(read),
+        ) {
+            Ok(0) => break,
+            Ok(more) => read += more,
+            Err(Errno::INTR) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    let range = blocks
+        .get(skipped..read.min(skipped + max))
+        .unwrap_or_default();
+    to.extend_from_slice(range);
+    Ok(range.len())
 }
 
 const fn widen(len: usize) -> u64 {

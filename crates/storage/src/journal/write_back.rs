@@ -19,7 +19,8 @@ use super::{
 };
 use crate::{
     directory::{
-        CLEAN_SHUTDOWN, DirectoryError, inventory::ReplicaList, parse_name, partition_metadata,
+        CLEAN_SHUTDOWN, DirectoryError, METADATA_LOG, incomplete::Incomplete,
+        inventory::ReplicaList, parse_name, partition_metadata,
     },
     file_names::{segment_path, segment_paths},
     fs::{Access, File, FileSystem, rewrite},
@@ -172,7 +173,32 @@ impl Leftover {
         if cause != Cause::Outdated {
             remove(&self.directory.join(CLEAN_SHUTDOWN))?;
         }
+        if !matches!(
+            cause,
+            Cause::LastWrite | Cause::Outdated | Cause::MissingLog
+        ) {
+            self.mark_logs_short()?;
+        }
         Damage::keep(&*self.fs, &self.directory, &self.path, cause).map(Some)
+    }
+
+    /// Notes in every partition directory that records may be missing, since the damaged part may have had any log's.
+    fn mark_logs_short(&self) -> Result<(), DirectoryError> {
+        let entries = self
+            .fs
+            .read_dir(&self.directory)
+            .map_err(DirectoryError::io("list", &self.directory))?;
+        for entry in entries.iter().filter(|it| it.metadata.is_dir) {
+            let name = entry.name.to_string_lossy();
+            if compare::is_partition(&name) && name != METADATA_LOG {
+                let path = self.directory.join(&entry.name);
+                let written = Incomplete::short().write(&*self.fs, &path);
+                written.map_err(|fault| {
+                    DirectoryError::io("mark", &path)(io::Error::new(fault.kind(), fault))
+                })?;
+            }
+        }
+        Ok(())
     }
 
     /// Writes everything back to the files it was meant for, durably, and removes the journal. Call

@@ -527,6 +527,7 @@ pub(super) fn no_space(fault: Fault) -> AppendError {
 
 /// The error of a segment that cannot be read, or that holds no batch where one should be.
 pub(super) fn scan_failed(segment: &Segment, error: ScanError) -> StorageError {
+    segment.health.note(&error);
     let path = segment.path(Kind::Log);
     match error {
         ScanError::Io(error) => Fault::new("read", &path, error).into(),

@@ -39,7 +39,7 @@ use super::{
 mod dirtiness;
 mod filter;
 mod offset_map;
-mod output;
+pub(super) mod output;
 mod plan;
 mod rewrite;
 mod survey;
@@ -48,7 +48,6 @@ mod transactions;
 
 pub use dirtiness::{Dirtiness, next_to_clean};
 pub use offset_map::{OffsetMap, OffsetMapFull};
-
 use rewrite::Rewrite;
 use transactions::Transactions;
 
@@ -162,6 +161,25 @@ impl Log {
         dirty: &Dirtiness,
         tools: &mut CleanTools<'_>,
     ) -> Result<Cleaned, CleanError> {
+        self.clean_keeping_deletions(now, dirty, Offset(i64::MAX), tools)
+    }
+
+    /// Like [`Self::clean`], but the tombstones and transaction markers from `keep_from` on stay, however old they are.
+    ///
+    /// # Errors
+    /// The errors of [`Self::clean`].
+    #[doc(hidden)]
+    pub fn clean_keeping_deletions(
+        &self,
+        now: Now,
+        dirty: &Dirtiness,
+        keep_from: Offset,
+        tools: &mut CleanTools<'_>,
+    ) -> Result<Cleaned, CleanError> {
+        if !self.damaged_segments().is_empty() {
+            // A hole at the end of a segment would become a gap.
+            return Err(CleanError::Interrupted);
+        }
         let cuts = self.published.truncation_count();
         self.flush_closed_segments()?;
         let mut cleaned = Cleaned::from(dirty.first_dirty);
@@ -169,7 +187,7 @@ impl Log {
             if cleaned.end <= dirty.first_dirty {
                 return Ok(());
             }
-            Rewrite::new(self, now, dirty, cuts, tools, &mut cleaned)?.run()
+            Rewrite::new(self, now, dirty, cuts, tools, &mut cleaned)?.run(keep_from)
         });
         tools.map.release();
         outcome?;

@@ -11,7 +11,7 @@ use ottla_types::{LeaderEpoch, Now, Offset};
 use parking_lot::Mutex;
 
 use super::{
-    Flushing, Log, LogConfig, PendingWork, StorageError, Writer,
+    Flushing, Log, LogConfig, PendingWork, ReplicaState, StorageError, Writer,
     append::scan_failed,
     config::Settings,
     durability::{flush_turns::FlushTurns, sync::Syncs},
@@ -26,7 +26,7 @@ use super::{
     segment::Segment,
     status::Status,
 };
-use crate::{fault::Fault, file_names::Kind, fs::FileSystem};
+use crate::{directory::incomplete::Incomplete, fault::Fault, file_names::Kind, fs::FileSystem};
 
 mod remote_start;
 mod segments;
@@ -103,7 +103,7 @@ impl Log {
         config: impl Into<Arc<LogConfig>>,
         start: OpenState,
     ) -> Result<(Self, Recovered), StorageError> {
-        Self::open_as(fs, dir, config.into(), start, false)
+        Self::open_as(fs, dir, config.into(), start, (false, None))
     }
 
     /// Like [`open`](Self::open), for a log whose first records may be only in a remote store.
@@ -120,15 +120,15 @@ impl Log {
         config: impl Into<Arc<LogConfig>>,
         start: OpenState,
     ) -> Result<(Self, Recovered), StorageError> {
-        Self::open_as(fs, dir, config.into(), start, true)
+        Self::open_as(fs, dir, config.into(), start, (true, None))
     }
 
-    fn open_as(
+    pub(super) fn open_as(
         fs: Arc<dyn FileSystem>,
         dir: PathBuf,
         config: Arc<LogConfig>,
         start: OpenState,
-        is_tiered: bool,
+        (is_tiered, replica): (bool, Option<ReplicaState>),
     ) -> Result<(Self, Recovered), StorageError> {
         let is_new_dir = match fs.metadata(&dir) {
             Ok(_) => false,
@@ -142,7 +142,15 @@ impl Log {
         if listing.is_unsynced {
             write_again(&*fs, &dir, start.recovery_point)?;
         }
+        let incomplete = match listing.is_incomplete {
+            true => Incomplete::read(&*fs, &dir)?.map(Box::new),
+            false => None,
+        };
         let mut opening = Opening {
+            replica,
+            incomplete,
+            quarantined: Vec::new(),
+            has_quarantined: false,
             names_dirty: listing.is_dirty,
             recovered: Recovered {
                 quarantined_files: listing.quarantined,
@@ -169,6 +177,7 @@ impl Log {
         };
         opening.read_epochs()?;
         opening.open_segments()?;
+        opening.judge_end()?;
         let local_start = opening.settle_start()?;
         let log_start = opening.remote_start(local_start)?;
         opening.settle_epochs(log_start, local_start)?;
@@ -210,7 +219,14 @@ pub(super) struct Opening {
     has_epoch_file: bool,
     /// Whether a damaged producer snapshot was removed.
     pub(super) has_lost_snapshot: bool,
-    names_dirty: bool,
+    /// Set if the log has other replicas.
+    pub(super) replica: Option<ReplicaState>,
+    pub(super) incomplete: Option<Box<Incomplete>>,
+    /// The files that this recovery has quarantined, each with whether it is the rest of a segment.
+    pub(super) quarantined: Vec<(String, bool)>,
+    /// Whether it has tried to, even if there was no space.
+    pub(super) has_quarantined: bool,
+    pub(super) names_dirty: bool,
     is_new_dir: bool,
     is_tiered: bool,
     pub(super) recovered: Recovered,
@@ -374,6 +390,8 @@ impl Opening {
             },
             settings: Settings::new(self.config),
             status: Status::default(),
+            is_replicated: self.replica.is_some().into(),
+            incomplete: Mutex::new(self.incomplete),
             journal: OnceLock::new(),
             own_directory: None,
         };

@@ -15,6 +15,7 @@ use super::{
     Log, View,
     append::{positions::AppendPositions, scan_failed},
     buffers,
+    damage::missing_at,
     error::{ReadError, StorageError},
     file_bytes::LogBytes,
     scan::{Scan, ScanError},
@@ -67,7 +68,9 @@ impl Log {
         at_least_one: bool,
     ) -> Result<LogSlice, ReadError> {
         let wanted = (offset, max_bytes, upper_bound, at_least_one);
-        let data = self.find(wanted, Segment::read)?;
+        let data = self.find(wanted, |segment, extent, wanted| {
+            segment.read(extent, wanted)
+        })?;
         Ok(LogSlice {
             data: data.unwrap_or_default(),
         })
@@ -121,7 +124,7 @@ impl Log {
     fn find<T>(
         &self,
         (offset, max_bytes, upper_bound, at_least_one): (Offset, usize, Offset, bool),
-        take: impl Fn(&Segment, Extent, &SegmentRead) -> Result<T, ScanError>,
+        take: impl Fn(&Arc<Segment>, Extent, &SegmentRead) -> Result<T, ScanError>,
     ) -> Result<Option<T>, ReadError> {
         self.consistently_at(|view, truncations| {
             let (start, end) = (self.local_start_offset(), view.end);
@@ -165,6 +168,15 @@ impl Log {
                 if let Some(taken) = taken.map_err(|error| scan_failed(segment, error))? {
                     return Ok(Some(taken));
                 }
+                // Without compaction, the gap may be the lost end of the file.
+                let is_closed = index + 1 < view.segments.len();
+                if is_closed
+                    && self.is_replicated()
+                    && !segment.health.is_gap_accepted()
+                    && !self.config().compact
+                {
+                    return Err(scan_failed(segment, missing_at(segment.size())).into());
+                }
             }
             Ok(None)
         })
@@ -207,6 +219,14 @@ impl Segment {
         end: u64,
         append_positions: &Mutex<AppendPositions>,
     ) -> Result<Option<Extent>, ScanError> {
+        let (end, upper_bound) = match self.health.next_hole(wanted.offset) {
+            Some((position, first)) if first <= wanted.offset => return Err(missing_at(position)),
+            Some((position, first)) => (
+                end.min(position),
+                wanted.upper_bound.filter(|it| *it < first),
+            ),
+            None => (end, wanted.upper_bound),
+        };
         let known = |offset: Offset| append_positions.lock().position_of(self.base(), offset.0);
         let read_before = || self.read_ends.lock().position_of(wanted, end);
         let (position, first_size) = match known(wanted.offset).or_else(read_before) {
@@ -216,7 +236,7 @@ impl Segment {
                 None => return Ok(None),
             },
         };
-        let end = match wanted.upper_bound {
+        let end = match upper_bound {
             None => end,
             Some(bound) => match known(bound) {
                 Some(limit) => limit.min(end),
@@ -284,7 +304,7 @@ impl Segment {
     /// The requested part of the extent as a range of the file; `None` if reading it is possible only
     /// in memory, or `stays_in_file` refuses its length.
     fn range(
-        &self,
+        self: &Arc<Self>,
         extent: Extent,
         wanted: &SegmentRead,
         cuts: &Arc<AtomicU64>,
@@ -310,7 +330,7 @@ impl Segment {
             return Ok(Some(Chunk::default()));
         }
         let len = len.saturate();
-        let file = Arc::new(LogBytes::new(file, cuts));
+        let file = Arc::new(LogBytes::new(file, self, cuts));
         Ok(Some(FileRange::new(file, extent.position, len).into()))
     }
 

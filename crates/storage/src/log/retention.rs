@@ -9,7 +9,12 @@ use std::{
 
 use ottla_types::{Now, Offset};
 
-use super::{Flushing, Log, PendingDeletion, StorageError, append::scan_failed, segment::Segment};
+use super::{
+    Flushing, Log, PendingDeletion, StorageError,
+    append::scan_failed,
+    scan::{Scan, ScanError},
+    segment::Segment,
+};
 use crate::{
     fault::Fault,
     file_names::{self, Kind},
@@ -79,8 +84,9 @@ impl Log {
         let limit_ms = config.retention_ms;
         if limit_ms >= 0 {
             let too_old = self.count(high_watermark, |segment, _| {
-                let newest = self.newest_timestamp(segment)?;
-                Ok(now.wall.0.saturating_sub(newest) > limit_ms)
+                let is_old = |timestamp: i64| now.wall.0.saturating_sub(timestamp) > limit_ms;
+                Ok(is_old(self.newest_timestamp(segment)?)
+                    && unindexed_timestamp(segment).is_none_or(is_old))
             })?;
             self.remove_first(&mut flushing, now, &too_old, &mut removed)?;
         }
@@ -322,4 +328,25 @@ impl Log {
             _ => Ok(None),
         }
     }
+}
+
+/// A timestamp above the largest one of the time index, in the batch of that entry or in the last batches. The index has no
+/// checksum, and a leader's deletion reaches every replica.
+fn unindexed_timestamp(segment: &Segment) -> Option<i64> {
+    let find = || {
+        let Some((indexed, offset)) = segment.largest_timestamp()? else {
+            return Ok(None);
+        };
+        let (file, size) = (segment.log()?, segment.size());
+        let mut largest = segment
+            .locate(offset.0, size)?
+            .map(|it| it.header.max_timestamp());
+        let mut scan = Scan::new(&*file, segment.floor_position(i64::MAX)?, size);
+        while let Some(found) = scan.next_intact()? {
+            largest = largest.max(Some(found.header.max_timestamp()));
+        }
+        Ok::<_, ScanError>(largest.filter(|it| *it > indexed))
+    };
+    let found = find().inspect_err(|error| segment.health.note(error));
+    found.ok()?.inspect(|_| segment.health.suspect())
 }

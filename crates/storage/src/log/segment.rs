@@ -17,6 +17,7 @@ use ottla_types::{Offset, Saturate};
 use parking_lot::Mutex;
 
 use super::{
+    damage::Health,
     index::{OffsetEntry, OnDisk, SparseIndex, TimeEntry, TxnEntry},
     read::ReadEnds,
     scan::{Scan, ScanError, ScannedBatch},
@@ -50,6 +51,7 @@ pub(crate) struct Segment {
     has_tail: AtomicBool,
     /// Whether compaction has replaced the segment.
     pub(super) is_replaced: AtomicBool,
+    pub(super) health: Health,
     pub(crate) offsets: Mutex<SparseIndex<OffsetEntry>>,
     pub(crate) times: Mutex<TimeIndexState>,
     pub(crate) aborted: Mutex<SparseIndex<TxnEntry>>,
@@ -136,6 +138,7 @@ impl Segment {
             sealed: AtomicBool::new(parts.sealed),
             has_tail: AtomicBool::new(false),
             is_replaced: AtomicBool::new(false),
+            health: Health::default(),
             offsets: Mutex::new(parts.offsets),
             times: Mutex::new(TimeIndexState {
                 index: parts.times,
@@ -363,8 +366,17 @@ impl Segment {
         Ok(OnDisk { file, count })
     }
 
-    /// The position of the batch with the last index entry at or before `offset`.
+    /// The position of a batch at or before `offset`, with no known damage between the two.
     pub(crate) fn floor_position(&self, offset: i64) -> io::Result<u64> {
+        match self.health.floor(offset) {
+            None => self.indexed_position(offset),
+            Some((position, true)) => Ok(position.max(self.indexed_position(offset)?)),
+            Some((position, false)) => Ok(position),
+        }
+    }
+
+    /// The position of the batch with the last index entry at or before `offset`.
+    fn indexed_position(&self, offset: i64) -> io::Result<u64> {
         let relative = self.relative(offset);
         if let Some(found) = floor_in_tail(self.offsets.lock().tail(), |entry| {
             entry.relative <= relative
@@ -464,6 +476,13 @@ impl Segment {
                 Offset(self.base.saturating_add(entry.relative.into())),
             )
         }))
+    }
+
+    /// Gives up on the largest timestamp if its index entry cannot be read. The segment must be rewritten then.
+    pub(super) fn forget_unread_timestamp(&self) {
+        if self.largest_timestamp().is_err() {
+            self.times.lock().largest = LargestTimestamp::NONE;
+        }
     }
 
     pub(crate) fn open_offsets(&self) -> io::Result<OnDisk> {

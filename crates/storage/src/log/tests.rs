@@ -13,6 +13,7 @@ use crate::fs::{FileSystem, MemoryFileSystem};
 mod cleaning;
 mod closing;
 mod crash;
+mod damage;
 mod descriptors;
 mod durability;
 mod embedded;

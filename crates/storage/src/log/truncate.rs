@@ -10,13 +10,13 @@ use ottla_types::{Now, Offset};
 use parking_lot::MutexGuard;
 
 use super::{
-    Flushing, Log, StorageError, View, Writer,
+    Flushing, Log, SetAside, StorageError, View, Writer,
     append::scan_failed,
     epochs::Epochs,
     index::{OffsetEntry, TimeEntry, TxnEntry},
     producers::{Producers, snapshot},
     recovery::replay::replay,
-    scan::{Scan, ScanError},
+    scan::{FULL_SCAN_BYTES, Scan, ScanError},
     segment::{LargestTimestamp, NO_TIMESTAMP, Segment},
 };
 use crate::{
@@ -39,6 +39,33 @@ impl Log {
     /// # Errors
     /// [`StorageError`].
     pub fn truncate_to(&self, now: Now, offset: Offset) -> Result<Offset, StorageError> {
+        self.truncate(now, offset, None)
+    }
+
+    /// Like [`Self::truncate_to`], but the removed records are kept in files beside the log.
+    ///
+    /// # Errors
+    /// [`StorageError`], also if there is no space for committed records.
+    #[doc(hidden)]
+    pub fn truncate_keeping(
+        &self,
+        now: Now,
+        offset: Offset,
+        kind: SetAside,
+    ) -> Result<Offset, StorageError> {
+        let has_records = self.local_start_offset() < self.log_end_offset();
+        if kind == SetAside::Committed {
+            self.flush()?;
+        }
+        self.truncate(now, offset, has_records.then_some(kind))
+    }
+
+    fn truncate(
+        &self,
+        now: Now,
+        offset: Offset,
+        keep: Option<SetAside>,
+    ) -> Result<Offset, StorageError> {
         let mut flushing = self.flushing.lock();
         let mut writer = self.lock_writer()?;
         let view = self.view();
@@ -47,7 +74,7 @@ impl Log {
         }
         if offset.0 < self.published.first_base.load(Ordering::Acquire) {
             let offset = offset.min(self.log_start_offset());
-            self.restart(&mut flushing, &mut writer, now, offset)?;
+            self.restart(&mut flushing, &mut writer, now, offset, keep)?;
             return Ok(offset);
         }
         // Before the indexes are written (E2), and before anything is cut off: if there is no space,
@@ -55,12 +82,22 @@ impl Log {
         // now.
         self.write_epochs(&mut flushing)?;
         let cut = Truncation::of(&view, offset)?;
+        if let Some(kind) = keep {
+            cut.check_replayed(
+                flushing
+                    .snapshots
+                    .iter()
+                    .filter(|it| *it <= cut.kept.end.0)
+                    .last(),
+            )?;
+            self.set_tail_aside(&cut.segment, cut.kept.position, kind)?;
+        }
         self.leave_journal()?;
         self.lower_own_recovery_point(cut.kept.end)?;
         self.publish_truncation(&cut);
         writer.bytes_since_index = 0;
         self.latch_if_failed(
-            self.cut_files(&mut flushing, &cut)
+            self.cut_files(&mut flushing, &cut, keep)
                 .and_then(|()| self.reload_producers(&flushing, now, &writer, &cut))
                 .and_then(|()| self.write_own_checkpoints()),
         )?;
@@ -79,7 +116,7 @@ impl Log {
     ) -> Result<(), StorageError> {
         let mut flushing = self.flushing.lock();
         let mut writer = self.lock_writer()?;
-        self.restart(&mut flushing, &mut writer, now, offset)
+        self.restart(&mut flushing, &mut writer, now, offset, None)
     }
 
     /// Deletes all records before `offset`, or all if it is past the end. Their segments are removed by
@@ -125,6 +162,7 @@ impl Log {
         self.published.begin_truncation(&view);
         segment.keep_index_entries(&cut.entries);
         segment.set_size(cut.kept.position);
+        segment.health.truncate(cut.kept.position);
         segment.lower_promised(cut.kept.position);
         segment.set_sealed(false);
         if cut.kept.position == 0 {
@@ -135,9 +173,14 @@ impl Log {
     }
 
     /// Cuts the files to what readers see already.
-    fn cut_files(&self, flushing: &mut Flushing, cut: &Truncation) -> Result<(), StorageError> {
+    fn cut_files(
+        &self,
+        flushing: &mut Flushing,
+        cut: &Truncation,
+        keep: Option<SetAside>,
+    ) -> Result<(), StorageError> {
         let segment = &cut.segment;
-        self.remove_now(&cut.gone)?;
+        self.remove_now(&cut.gone, keep)?;
         let path = segment.path(Kind::Log);
         let failed = |error| Fault::new("cut", &path, error);
         let file = segment.log().map_err(failed)?;
@@ -169,9 +212,9 @@ impl Log {
 
     /// Removes segments, the last one first and batches before their indexes, so that a power cut
     /// meanwhile leaves neither a gap nor batches without their indexes.
-    fn remove_now(&self, segments: &[Arc<Segment>]) -> Result<(), Fault> {
+    fn remove_now(&self, segments: &[Arc<Segment>], keep: Option<SetAside>) -> Result<(), Fault> {
         for segment in segments.iter().rev() {
-            self.remove_if_there(&segment.path(Kind::Log))?;
+            self.remove_batches(segment, keep)?;
             self.sync_names()?;
             for kind in [Kind::OffsetIndex, Kind::TimeIndex, Kind::TxnIndex] {
                 self.remove_if_there(&segment.path(kind))?;
@@ -245,6 +288,7 @@ impl Log {
         writer: &mut Writer,
         now: Now,
         offset: Offset,
+        keep: Option<SetAside>,
     ) -> Result<(), StorageError> {
         self.leave_journal()?;
         let segment = Segment::empty(&self.fs, &self.dir, offset.0, now.wall.0);
@@ -254,7 +298,7 @@ impl Log {
         writer.bytes_since_index = 0;
         let first_len = writer.config.first_len();
         self.latch_if_failed(
-            self.replace_files(flushing, &old, &segment, first_len)
+            self.replace_files(flushing, (&old, keep), &segment, first_len)
                 .and_then(|()| self.write_own_checkpoints()),
         )
     }
@@ -291,8 +335,9 @@ impl Log {
         &self,
         flushing: &mut Flushing,
         old: &[Arc<Segment>],
+        keep: Option<SetAside>,
     ) -> Result<(), Fault> {
-        self.remove_now(old)?;
+        self.remove_now(old, keep)?;
         self.drop_snapshots_after(flushing, Offset::NONE)?;
         self.sync_names()
     }
@@ -301,11 +346,11 @@ impl Log {
     fn replace_files(
         &self,
         flushing: &mut Flushing,
-        old: &[Arc<Segment>],
+        (old, keep): (&[Arc<Segment>], Option<SetAside>),
         new: &Segment,
         first_len: u64,
     ) -> Result<(), StorageError> {
-        self.remove_all(flushing, old)?;
+        self.remove_all(flushing, old, keep)?;
         self.forget_epochs()?;
         let created = new.create_file(first_len);
         created.map_err(|error| Fault::new("create", &new.path(Kind::Log), error))?;
@@ -326,6 +371,34 @@ struct Truncation {
 }
 
 impl Truncation {
+    /// Checks the batches after `snapshot`, from which the state of the producers will be rebuilt. Damage there has to
+    /// be repaired before the log is changed.
+    fn check_replayed(&self, snapshot: Option<i64>) -> Result<(), StorageError> {
+        let from = snapshot.unwrap_or_default();
+        for (index, segment) in self
+            .kept
+            .segments
+            .iter()
+            .enumerate()
+            .skip(self.kept.floor(Offset(from)))
+        {
+            let check = || {
+                let (file, size) = (segment.log()?, self.kept.size_of(index));
+                let start = segment.locate(from, size)?.map_or(size, |it| it.position);
+                let mut scan = Scan::in_chunks(&*file, start, size, FULL_SCAN_BYTES);
+                while let Some(found) = scan.next()? {
+                    let position = found.position;
+                    scan.whole(&found)?
+                        .check_crc()
+                        .map_err(|error| ScanError::Bad { position, error })?;
+                }
+                Ok(())
+            };
+            check().map_err(|error| scan_failed(segment, error))?;
+        }
+        Ok(())
+    }
+
     /// Finds out what is left before `offset`. Changes nothing.
     fn of(view: &View, offset: Offset) -> Result<Self, StorageError> {
         let last = view.floor(offset);
@@ -333,7 +406,16 @@ impl Truncation {
         let segment = kept.last().unwrap_or_else(|| view.active());
         let failed = |error| scan_failed(segment, error);
         let size = view.size_of(last);
-        let (position, end) = match segment.locate(offset.0, size).map_err(failed)? {
+        let hole = segment
+            .health
+            .next_hole(offset)
+            .filter(|(_, first)| *first <= offset);
+        let found = if hole.is_none() {
+            segment.locate(offset.0, size).map_err(failed)?
+        } else {
+            None
+        };
+        let (position, end) = match found {
             Some(found) => {
                 let first = match found.header {
                     AnyHeader::V2(header) => header.base_offset(),
@@ -341,7 +423,7 @@ impl Truncation {
                 };
                 (found.position, offset.min(first))
             }
-            None => (size, offset),
+            None => hole.unwrap_or((size, offset)),
         };
         let entries = segment.entries_before(position, end);
         Ok(Self {

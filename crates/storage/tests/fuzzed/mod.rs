@@ -4,8 +4,12 @@ use std::{io::IoSlice, sync::Arc};
 
 use ottla_records::{HEADER_LEN, any_batches, crc32c, recompute_crc};
 use ottla_storage::{
-    Log, LogConfig, OpenState,
-    directory::inventory::{DirectoryHistory, ReplicaList},
+    Log, LogConfig, OpenState, ReplicaState,
+    directory::{
+        incomplete::Incomplete,
+        inventory::{DirectoryHistory, ReplicaList},
+        scrub_state::ScrubState,
+    },
     fs::{Access, FileSystem, MemoryFileSystem},
     journal::{JOURNAL, Leftover},
 };
@@ -53,6 +57,7 @@ pub(crate) fn segment_recovery(data: &[u8]) {
         );
         return;
     }
+    check_replica(fs.fork(), start);
     open(&fs, start);
     let end = open(&fs, OpenState::default());
     assert_eq!(
@@ -60,6 +65,23 @@ pub(crate) fn segment_recovery(data: &[u8]) {
         end,
         "recovered twice, ended twice"
     );
+}
+
+/// Opens and scans the log as a replica. Whatever it offers for a repair is intact.
+fn check_replica(fs: MemoryFileSystem, start: OpenState) {
+    let disk: Arc<dyn FileSystem> = Arc::new(fs);
+    let state = ReplicaState {
+        is_tiered: false,
+        committed: Offset(0),
+        syncs: true,
+        has_gaps: false,
+    };
+    let (log, _) = Log::open_replica(&disk, DIR.as_ref(), &Arc::default(), start, state).unwrap();
+    let mut check = log.check_segment(Offset(0)).unwrap();
+    check.step(&log, u64::MAX);
+    assert!(check.is_done());
+    let offer = log.read_intact(Offset(0), 1 << 16).unwrap();
+    assert!(any_batches(&offer.records).all(|it| it.is_ok_and(|it| it.check_crc().is_ok())));
 }
 
 /// A journal as it may be after anything: what it holds is found, and is no more than there are bytes.
@@ -159,13 +181,25 @@ const DIR: &str = "/data/t-0";
 /// The parts of a journal begin at multiples of this.
 const BLOCK: usize = 4096;
 
-/// The text of `ottla.replicas` or `ottla.directories`: whatever is parsed survives being written and parsed again.
+/// The text of `ottla.replicas` or a file of the same format: whatever is parsed survives being written and parsed again.
 pub(crate) fn inventory(data: &[u8]) {
     let path = std::path::Path::new("file");
     if let Ok(list) = ReplicaList::parse(path, data) {
         assert_eq!(
             ReplicaList::parse(path, list.encode().as_bytes()).unwrap(),
             list
+        );
+    }
+    if let Ok(state) = ScrubState::parse(path, data) {
+        assert_eq!(
+            ScrubState::parse(path, state.encode().as_bytes()).unwrap(),
+            state
+        );
+    }
+    if let Ok(known) = Incomplete::parse(path, data) {
+        assert_eq!(
+            Incomplete::parse(path, known.encode().as_bytes()).unwrap(),
+            known
         );
     }
     if let Ok(history) = DirectoryHistory::parse(path, data) {

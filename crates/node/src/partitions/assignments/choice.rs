@@ -21,6 +21,8 @@ pub(super) struct LocalLog {
     pub(super) cannot_write: bool,
     /// Whether its disk hangs or is slow, or its followers cannot reach it.
     pub(super) is_suspect: bool,
+    /// Whether it has damaged records, and the controller does not read the report about them.
+    pub(super) is_unreadable: bool,
     pub(super) min_isr: usize,
     /// Whether the log has never had a record.
     pub(super) is_empty: bool,
@@ -78,6 +80,11 @@ pub(super) fn choose(
     }
     let others = record.isr.iter().filter(|id| **id != local).count();
     let is_spare = has_successor && others >= withdrawal_floor(log.min_isr, record.replicas.len());
+    let has_led =
+        record.leader == Some(local) || record.directory_of(local) == Some(Uuid::LOST_DIR);
+    if log.is_unreadable && has_led && is_spare && !is_directory_gone {
+        return Choice::Report(Uuid::LOST_DIR);
+    }
     if log.is_suspect && is_spare && !is_directory_gone {
         return Choice::Withdraw;
     }

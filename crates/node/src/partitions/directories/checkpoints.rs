@@ -151,16 +151,20 @@ impl Directory {
         let inside = |partition: &&Arc<Partition>| {
             partition.directory() == self.id && !partition.is_retired()
         };
+        let mut starts = Vec::new();
         for partition in hosted.iter().filter(inside) {
             let name = partition.name();
             let log = partition.log();
             let start = log.log_start_offset();
+            if start != partition.stored_start() {
+                starts.push((partition, start));
+            }
             // The start of a tiered log cannot be derived from its segments.
             if log.is_tiered() || log.segments().first().is_none_or(|(base, _)| start > *base) {
                 log_starts.push((name.clone(), start));
             }
             recovery_points.push((name.clone(), log.recovery_point()));
-            high_watermarks.push((name, partition.high_watermark()));
+            high_watermarks.push((name, partition.checkpointed_high_watermark()));
         }
         // Collecting all entries at once fills the nodes of the map; inserting one by one leaves half of
         // them empty.
@@ -172,9 +176,38 @@ impl Directory {
         };
         if *checkpoints == now {
             // An idle node would not notice for days that the directory is gone.
-            return self.handle.check_present();
+            self.handle.check_present()?;
+        } else {
+            self.replace_checkpoints(&mut checkpoints, now)?;
         }
-        self.replace_checkpoints(&mut checkpoints, now)
+        for (partition, start) in starts {
+            partition.note_stored_start(start);
+        }
+        Ok(())
+    }
+
+    /// Lowers all stored offsets of a truncated log to its end.
+    pub(super) fn lower_offsets(
+        &self,
+        partition: &Partition,
+        end: Offset,
+    ) -> Result<(), StorageDirectoryError> {
+        let name = partition.name();
+        let is_above = |offsets: &PartitionOffsets| offsets.get(&name).is_some_and(|it| *it > end);
+        let lower = |offsets: &mut PartitionOffsets| {
+            is_above(offsets) && offsets.insert(name.clone(), end).is_some()
+        };
+        self.lower_recovery_point(&name, end)?;
+        let mut checkpoints = self.checkpoints.lock();
+        if is_above(&checkpoints.log_starts) || is_above(&checkpoints.high_watermarks) {
+            let mut lowered = checkpoints.clone();
+            lower(&mut lowered.log_starts);
+            lower(&mut lowered.high_watermarks);
+            self.replace_checkpoints(&mut checkpoints, lowered)?;
+        }
+        partition.note_stored_start(partition.stored_start().min(end));
+        drop(checkpoints);
+        self.change_first_dirty(lower)
     }
 
     /// Writes the files. If that fails, they may have old and new entries.

@@ -4,10 +4,10 @@ use std::sync::{Arc, atomic::Ordering};
 
 use ottla_metadata::Topic;
 use ottla_storage::{
-    Log, LogConfig, OpenState,
-    directory::{PartitionDirectory, inventory::ReplicaId},
+    Log, LogConfig, OpenState, ReplicaState,
+    directory::{PartitionDirectory, incomplete::Incomplete, inventory::ReplicaId},
 };
-use ottla_types::{Now, Offset, PartitionIndex, TopicId, TopicPartition};
+use ottla_types::{Now, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
 use tracing::warn;
 
 use super::{Directories, Directory, DirectoryError, Plan};
@@ -17,6 +17,7 @@ use crate::partitions::partition::PartitionLog;
 pub(crate) struct OpenedLog {
     pub(crate) log: PartitionLog,
     pub(crate) high_watermark: Offset,
+    pub(crate) has_crashed: bool,
 }
 
 impl Directories {
@@ -30,7 +31,7 @@ impl Directories {
         now: Now,
         topic: &Topic,
         index: PartitionIndex,
-        (config, is_tiered): (Arc<LogConfig>, bool),
+        (config, replica): (Arc<LogConfig>, ReplicaState),
         plan: Plan,
     ) -> Result<OpenedLog, DirectoryError> {
         if *self.is_abandoned.get_or_init(|| false) {
@@ -40,9 +41,12 @@ impl Directories {
             topic: Arc::clone(&topic.name),
             partition: index,
         };
+        let is_replicated = topic
+            .partition(index)
+            .is_some_and(|it| it.replicas.len() > 1);
+        let kind = (&config, replica, is_replicated);
         if let Some(existing) = self.claim(&name, topic, plan.assigned)?
-            && let Some(opened) =
-                self.open_in(now, topic.id, existing, (&config, is_tiered), false)?
+            && let Some(opened) = self.open_in(now, topic.id, existing, kind, false)?
         {
             return Ok(opened);
         }
@@ -51,8 +55,15 @@ impl Directories {
             return Err(DirectoryError::Lost);
         }
         let created = self.make(&name, topic, plan)?;
-        let opened = self.open_in(now, topic.id, created, (&config, is_tiered), true)?;
-        opened.ok_or(DirectoryError::Lost)
+        let opened = self.open_in(now, topic.id, created, kind, true)?;
+        let opened = opened.ok_or(DirectoryError::Lost)?;
+        if is_replicated
+            && (plan.assigned == Uuid::LOST_DIR || self.was_in_lost_directory(plan.assigned))
+        {
+            // The metadata may still name the replica as eligible.
+            opened.log.log.set_incomplete(Some(Incomplete::short()))?;
+        }
+        Ok(opened)
     }
 
     /// Opens the log in a partition directory. Returns `None`, and sets the directory aside, if the segments were
@@ -62,7 +73,7 @@ impl Directories {
         now: Now,
         topic: TopicId,
         (dir_index, found): (usize, PartitionDirectory),
-        (config, is_tiered): (&Arc<LogConfig>, bool),
+        (config, replica, is_replicated): (&Arc<LogConfig>, ReplicaState, bool),
         is_new: bool,
     ) -> Result<Option<OpenedLog>, DirectoryError> {
         let (directory, name) = (self.at(dir_index)?, &found.partition);
@@ -78,7 +89,14 @@ impl Directories {
                 return self.set_aside_emptied(directory, &found, id).map(|()| None);
             }
             let open_log = |start| {
-                let open = if is_tiered {
+                if is_replicated && !is_new {
+                    let replica = ReplicaState {
+                        committed: high_watermark,
+                        ..replica
+                    };
+                    return Log::open_replica(&self.fs, &found.path, config, start, replica);
+                }
+                let open = if replica.is_tiered {
                     Log::open_tiered
                 } else {
                     Log::open
@@ -109,6 +127,10 @@ impl Directories {
             }
             if !is_new {
                 directory.lower_recovery_point(name, log.log_end_offset())?;
+                let findings = &directory.scrub_state.findings;
+                findings
+                    .range((id, Offset::NONE)..=(id, Offset(i64::MAX)))
+                    .for_each(|(_, base)| log.suspect(*base));
             }
             Ok::<_, DirectoryError>(Some((log, recovered)))
         };
@@ -121,6 +143,7 @@ impl Directories {
                     directory.partitions.fetch_add(1, Ordering::Relaxed);
                 }
                 Ok(Some(OpenedLog {
+                    has_crashed: !start.clean,
                     high_watermark: high_watermark
                         .clamp(log.log_start_offset(), log.log_end_offset()),
                     log: directory.partition_log(log),

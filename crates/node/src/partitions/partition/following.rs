@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use ottla_replication::{EpochEnd, FetchPosition, OutOfRange, Reaction};
-use ottla_storage::{AppendError, RestartError, StorageError};
+use ottla_storage::{AppendError, RestartError, SetAside, StorageError};
 use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset, Saturate};
 
 use super::{Partition, role::last_epoch};
@@ -61,7 +61,9 @@ impl Partition {
     /// The leader and the offset of the next fetch. `None` if this broker is the leader, or if the log has to
     /// be synced or truncated first.
     pub(crate) fn next_fetch(&self) -> Option<FetchPosition> {
-        self.progress.lock().role.follower()?.next_fetch()
+        let mut position = self.progress.lock().role.follower()?.next_fetch()?;
+        position.log_start = position.log_start.min(self.stored_start());
+        Some(position)
     }
 
     /// Whether the log has to be synced before the next fetch.
@@ -202,7 +204,13 @@ impl Partition {
         match progress.role.follower()?.out_of_range(start, end) {
             OutOfRange::TruncateTo(end) => Some(Truncation::To(end)),
             OutOfRange::RestartAt(start) => Some(Truncation::FullyAndStartAt(start)),
-            OutOfRange::FetchAgain => None,
+            // An epoch that the leader cannot know comes from a damaged batch header.
+            OutOfRange::FetchAgain => {
+                let mut epochs = self.log().epochs().into_iter();
+                epochs
+                    .find(|(epoch, _)| *epoch > self.leader_epoch())
+                    .map(|(_, start)| Truncation::To(start))
+            }
         }
     }
 
@@ -229,18 +237,17 @@ impl Partition {
         let _request = log.begin_request().map_err(CopyError::Unavailable)?;
         let appending = self.append_lock.lock();
         let log = self.log();
-        let truncation = match truncation {
-            // The producer state at a remote offset is unknown, so the follower starts anew.
-            Truncation::To(end) if self.is_remote(end) => {
-                Truncation::FullyAndStartAt(log.log_start_offset())
-            }
-            truncation => truncation,
+        let is_committed = truncation.offset().max(log.log_start_offset()) < self.high_watermark();
+        let kind = if is_committed {
+            SetAside::Committed
+        } else {
+            SetAside::Diverged
         };
         let outcome = if self.is_led() {
             Ok(())
         } else {
             let truncated = match truncation {
-                Truncation::To(end) => log.truncate_to(now, end),
+                Truncation::To(end) => log.truncate_keeping(now, end, kind),
                 Truncation::FullyAndStartAt(start) => {
                     log.truncate_fully_and_start_at(now, start).map(|()| start)
                 }

@@ -52,12 +52,25 @@ impl Partition {
         }
     }
 
-    /// The lowest log start offset of all live replicas.
+    /// Whether the high watermark waits for a follower.
+    pub(super) fn is_in_isr(&self, follower: BrokerId) -> bool {
+        let mut progress = self.progress.lock();
+        progress
+            .role
+            .leader()
+            .is_some_and(|it| it.maximal_isr().any(|id| id == follower))
+    }
+
+    /// The lowest stored log start offset of all live replicas.
     pub(crate) fn low_watermark(&self) -> Result<Offset, ErrorCode> {
-        let start = self.log().log_start_offset();
+        let start = self.stored_start();
         let mut progress = self.progress.lock();
         let leader = progress.role.leader();
         let leader = leader.ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
+        if leader.is_under_min_isr() {
+            // An absent replica could still be elected, and would serve the records again.
+            return Err(ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND);
+        }
         Ok(leader.low_watermark(start))
     }
 

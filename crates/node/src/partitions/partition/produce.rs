@@ -23,7 +23,7 @@ use super::{
     progress::AppendTerms,
     schema_check::{SchemaCheck, SchemaOutcome, Schemas},
 };
-use crate::partitions::output::Output;
+use crate::partitions::{output::Output, pauses::Pause};
 
 /// The `acks` setting of a producer: when its request is answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,6 +32,10 @@ pub(crate) enum Acks {
     None,
     /// `1`: when the leader has appended the records.
     Leader,
+    /// `1` at a leader that may have been replaced: when its followers have fetched the records.
+    Confirmed,
+    /// `1` at such a leader whose followers cannot confirm it: with a retriable error.
+    Postponed,
     /// `-1`: when all in-sync replicas have the records.
     All,
 }
@@ -186,6 +190,34 @@ impl Partition {
                     self.counters().bytes_rejected.add(records.len().saturate());
                 }
             })
+    }
+
+    /// The terms of an `acks=1` write after a pause of this process.
+    pub(in crate::partitions) fn acks_after(&self, pause: Pause) -> Acks {
+        let progress = &mut *self.progress.lock();
+        let Some(leader) = progress
+            .role
+            .leader()
+            .filter(|it| it.followers().next().is_some())
+        else {
+            return Acks::Leader;
+        };
+        if progress.after_pause.0 != pause.ended_at {
+            progress.after_pause = (pause.ended_at, leader.log_end());
+        }
+        let has_successor = leader.maximal_isr().count() > 1;
+        if has_successor && !leader.is_under_min_isr() {
+            let is_confirmed = !pause.is_recent && leader.high_watermark() > progress.after_pause.1;
+            if is_confirmed {
+                Acks::Leader
+            } else {
+                Acks::Confirmed
+            }
+        } else if pause.is_recent && (has_successor || pause.was_long) {
+            Acks::Postponed
+        } else {
+            Acks::Leader
+        }
     }
 
     /// Appends records of a coordinator, if this node still leads in `leader_epoch`.
@@ -357,7 +389,8 @@ impl Partition {
         }
         let check = |append: &Append<'_>| match append.acks {
             Acks::All => terms.for_acks_all,
-            Acks::None | Acks::Leader => Ok(()),
+            Acks::Postponed => Err(ErrorCode::NOT_LEADER_OR_FOLLOWER),
+            Acks::None | Acks::Leader | Acks::Confirmed => Ok(()),
         };
         let batches = appends
             .clone()
@@ -437,7 +470,8 @@ impl Partition {
         let mut wants_sync = false;
         let mut conclude = |append: AppendFacts, appended: Appended| {
             let offset = appended.last_offset.next();
-            let waits = append.acks == Acks::All && progress.role.high_watermark() < offset;
+            let waits = matches!(append.acks, Acks::All | Acks::Confirmed)
+                && progress.role.high_watermark() < offset;
             // The followers of a new leader will never fetch an append that has outlasted this leadership.
             if !self.is_led() || waits && progress.role.leader_epoch() != terms.leader_epoch {
                 return Err(ProduceRefusal::bare(ErrorCode::NOT_LEADER_OR_FOLLOWER));
@@ -448,7 +482,7 @@ impl Partition {
             {
                 leader.wait(append.token, offset);
             }
-            wants_sync |= waits && syncs_for_ack;
+            wants_sync |= waits && append.acks == Acks::All && syncs_for_ack;
             Ok(Produced {
                 base_offset: appended.first_offset,
                 log_append_time: appended.log_append_time,

@@ -1,8 +1,9 @@
 //! The replication state of a partition, and the requests that wait for it to change.
 
-use std::{collections::VecDeque, sync::Arc};
+use std::{collections::VecDeque, ops::Range, sync::Arc};
 
-use ottla_types::{ErrorCode, LeaderEpoch, Offset};
+use ottla_metadata::LogCondition;
+use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset};
 
 use super::{
     role::{LeaderAndIsr, Role},
@@ -21,6 +22,13 @@ pub(super) struct Progress {
     /// Fetches of followers, which wait for the log end.
     followers: Vec<Arc<FetchWait>>,
     pub(super) uncommitted: UncommittedBytes,
+    pub(super) condition: LogCondition,
+    /// Whether the log dates from a time when the other replicas did not keep their tombstones for it.
+    pub(super) may_lack_deletions: bool,
+    /// The offsets that no replica has.
+    pub(super) lost: Box<[Range<Offset>]>,
+    /// The end of the last pause of the process, and the log end at the first `acks=1` write after it.
+    pub(super) after_pause: (Mono, Offset),
     /// The end offsets of the uncommitted appends that have to be synced. Empty in release builds.
     awaiting_sync: VecDeque<Offset>,
 }
@@ -49,6 +57,10 @@ impl Progress {
             fetches: Vec::new(),
             followers: Vec::new(),
             uncommitted: UncommittedBytes::default(),
+            condition: LogCondition::Intact,
+            may_lack_deletions: false,
+            lost: Box::default(),
+            after_pause: (Mono(0), Offset::NONE),
             awaiting_sync: VecDeque::new(),
         }
     }

@@ -1,9 +1,9 @@
 //! Reads from a partition: records, offsets by timestamp, and the end offsets of leader epochs.
 
-use std::sync::atomic::Ordering;
+use std::{ops::Range, sync::atomic::Ordering};
 
 use ottla_replication::FollowerFetch;
-use ottla_storage::{AbortedTransaction, Log, ReadError, StorageError};
+use ottla_storage::{AbortedTransaction, Log, Patch, ReadError, StorageError};
 use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, Saturate, WallMs};
 use ottla_wire::Chunk;
 
@@ -184,7 +184,7 @@ impl Partition {
         out: &mut Vec<Output>,
     ) -> Result<ReadOutcome, ErrorCode> {
         let leader_epoch = self.check_request(request)?;
-        let diverging = diverging(log, request)?;
+        let diverging = diverging(log, request)?.or_else(|| self.skipped_start(log, request));
         if let (Some((now, fetch)), None) = (request.follower, diverging) {
             if fetch.offset < log.log_start_offset() {
                 return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
@@ -214,6 +214,7 @@ impl Partition {
         let chunk = match read {
             Ok(chunk) => chunk,
             Err(_) if self.is_remote(offset) => return left_to_store(outcome, request.bound),
+            Err(_) if self.is_lost(offset) => return Err(ErrorCode::CORRUPT_MESSAGE),
             Err(error) => return Err(self.code_of(&error)),
         };
         if request.bound == ReadBound::LastStable {
@@ -229,6 +230,64 @@ impl Partition {
             outcome.records.push(chunk);
         }
         Ok(outcome)
+    }
+
+    /// The start of this log, if a follower outside the ISR has an empty log that starts later. That start may belong to
+    /// a discarded history, and an empty log has no epoch to show it.
+    fn skipped_start(&self, log: &Log, request: &ReadRequest) -> Option<(i32, i64)> {
+        let ((_, fetch), start) = (request.follower?, log.log_start_offset());
+        let is_empty = request.last_fetched_epoch < 0 && fetch.log_start >= fetch.offset;
+        if !is_empty || fetch.offset <= start || self.is_in_isr(fetch.broker) {
+            return None;
+        }
+        Some((log.epoch_at(start)?.0, start.0))
+    }
+
+    /// Reads checked batches for the repair of another replica, whose record before `offset` has the epoch `before`.
+    pub(crate) fn read_intact(
+        &self,
+        offset: Offset,
+        before: LeaderEpoch,
+        max_bytes: usize,
+    ) -> Result<(Patch, Vec<AbortedTransaction>), ErrorCode> {
+        let log = self.log();
+        let diverges = before.0 >= 0
+            && log
+                .epoch_at(Offset(offset.0.saturating_sub(1)))
+                .is_some_and(|it| it != before);
+        if max_bytes == 0 || diverges {
+            return Ok((
+                Patch {
+                    offsets: offset..offset,
+                    records: Vec::new(),
+                },
+                Vec::new(),
+            ));
+        }
+        let _request = log.begin_request()?;
+        let read = log.read_intact(offset, max_bytes).and_then(|patch| {
+            let aborted = match log.config().compact {
+                true => log.aborted_transactions(patch.offsets.start, patch.offsets.end)?,
+                false => Vec::new(),
+            };
+            Ok((patch, aborted))
+        });
+        read.map_err(|error| self.storage_failed(&error))
+    }
+
+    /// Sets the offsets that no replica has.
+    pub(crate) fn set_lost(&self, lost: Box<[Range<Offset>]>) {
+        self.progress.lock().lost = lost;
+    }
+
+    fn is_lost(&self, offset: Offset) -> bool {
+        offset >= self.log().log_start_offset()
+            && self
+                .progress
+                .lock()
+                .lost
+                .iter()
+                .any(|it| it.contains(&offset))
     }
 
     /// The error code for a failed read. Logs the cause, unless it is the client's.
@@ -248,15 +307,22 @@ impl Partition {
         }
     }
 
-    /// Logs the cause of a failed read, of which the client gets only `code`.
+    /// Logs the cause of a failed read, unless the damage is known. Returns the error for the client.
     fn read_failed(&self, error: &(dyn std::error::Error + 'static), code: ErrorCode) -> ErrorCode {
-        tracing::error!(
-            "Cannot read partition {}-{}: {}. Check the disk, or move the leadership to another replica.",
-            self.topic(),
-            self.index().0,
-            with_causes(error)
-        );
-        code
+        let log = self.log();
+        if log.damaged_segments().is_empty() {
+            tracing::error!(
+                "Cannot read partition {}: {}. The segment is checked for damage.",
+                self.name(),
+                with_causes(error)
+            );
+        }
+        // Clients retry this error, and a repair may be a moment away.
+        if log.is_replicated() || log.is_tiered() {
+            ErrorCode::KAFKA_STORAGE_ERROR
+        } else {
+            code
+        }
     }
 
     /// Fails while the high watermark of a new leader is before the start of its epoch. Until then, it may be

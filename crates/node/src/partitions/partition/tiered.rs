@@ -141,7 +141,10 @@ impl Partition {
         base: Offset,
         out: &mut Vec<Output>,
     ) -> Result<Option<SealedSegment>, StorageError> {
-        let sealed = self.log().seal_segment(base);
+        let log = self.log();
+        // The local copies are deleted after the upload, so damage must not get into the bucket.
+        log.verify_segment(base)?;
+        let sealed = log.seal_segment(base);
         self.note_failure(sealed, out)
     }
 

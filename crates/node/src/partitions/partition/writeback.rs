@@ -8,10 +8,8 @@ use std::sync::{
     atomic::{AtomicU64, Ordering::Relaxed},
 };
 
-use ottla_types::Now;
-
 use super::Partition;
-use crate::partitions::output::{CoordinatorTask, Output, Task};
+use crate::partitions::output::{DiskTask, Output};
 
 /// Writeback starts whenever a log has grown by this many bytes.
 const STEP_BYTES: u64 = 512 << 10;
@@ -42,28 +40,11 @@ impl Partition {
             .fetch_update(Relaxed, Relaxed, queue)
             .is_ok()
         {
-            out.push(Output::Coordinator(CoordinatorTask::new(Writeback(
-                Arc::clone(self),
-            ))));
+            out.push(DiskTask::background(self, |_, partition, _, _| {
+                let log = partition.log();
+                partition.writeback_mark.0.store(log.size(), Relaxed);
+                log.write_behind();
+            }));
         }
-    }
-}
-
-#[derive(Debug)]
-struct Writeback(Arc<Partition>);
-
-impl Task for Writeback {
-    fn partition(&self) -> &Arc<Partition> {
-        &self.0
-    }
-
-    fn is_writeback(&self) -> bool {
-        true
-    }
-
-    fn run(self: Box<Self>, _: Now, _: &mut Vec<Output>) {
-        let log = self.0.log();
-        self.0.writeback_mark.0.store(log.size(), Relaxed);
-        log.write_behind();
     }
 }

@@ -15,6 +15,7 @@ use ottla_protocol::messages::{
     fetch_response::PartitionData,
 };
 use ottla_replication::{EpochEnd, FetchPosition, Reaction};
+use ottla_storage::AppendError;
 use ottla_types::{
     BrokerEpoch, ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, Saturate as _, TopicId,
 };
@@ -26,7 +27,7 @@ use super::{
 };
 use crate::{
     node::Node,
-    partitions::{CopyError, Fetched, Output, Partition},
+    partitions::{CopyError, Fetched, Output, Partition, Truncation},
     support::with_causes,
 };
 
@@ -35,6 +36,11 @@ const SYNC_WAIT: Duration = Duration::from_millis(100);
 
 /// The `max_wait_ms` of the first requests that lack a partition because of its sync.
 const FIRST_WAIT_DURING_SYNC_MS: i32 = 5;
+
+/// A partition whose sync takes this long counts as failing.
+const SYNC_PATIENCE: Duration = Duration::from_secs(2);
+/// The `max_wait_ms` while a new log start offset is being stored. DeleteRecords waits for its report.
+const WAIT_DURING_CHECKPOINT_MS: i32 = 50;
 
 /// Pause after the first error of a partition. It doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
@@ -118,6 +124,8 @@ pub(super) struct Fetcher {
     throttled_bytes: u64,
     /// Partitions whose fetch offset the leader has only in the object store.
     moved: Vec<Arc<Partition>>,
+    /// Partitions for which the leader has sent a damaged batch, with the fetch offset.
+    damaged: Vec<(Id, Offset)>,
     pub(super) stalls: Stalls,
 }
 
@@ -226,6 +234,10 @@ impl Fetcher {
         }
     }
 
+    pub(super) fn take_damaged(&mut self) -> Vec<(Id, Offset)> {
+        std::mem::take(&mut self.damaged)
+    }
+
     pub(super) fn take_moved(&mut self) -> Vec<Arc<Partition>> {
         std::mem::take(&mut self.moved)
     }
@@ -273,7 +285,13 @@ impl Fetcher {
         // send.
         let earliest = self.not_before.max(self.syncing_until.unwrap_or_default());
         let waiting = self.to_include.iter().filter_map(|id| self.members.get(id));
-        let refused = waiting.map(|member| member.not_before.max(earliest));
+        let times = waiting.flat_map(|it| {
+            [
+                Some(it.not_before),
+                it.skipped_since.map(|at| at + SYNC_PATIENCE),
+            ]
+        });
+        let refused = times.flatten().map(|at| at.max(earliest));
         let all = refused.chain([self.not_before]).chain(self.syncing_until);
         all.filter(|at| *at > self.checked_at).min()
     }
@@ -307,13 +325,13 @@ impl Fetcher {
         std::mem::replace(&mut self.throttled_bytes, 0)
     }
 
-    /// The next Fetch request, for `leader`. `None` while no partition can be fetched.
-    pub(super) fn request(
+    /// The changed positions for a request that is sent now, and its `max_wait_ms`.
+    fn take_positions(
         &mut self,
-        (now, leader): (Mono, &Address),
+        now: Mono,
         settings: &FetchSettings,
-        broker_epoch: BrokerEpoch,
-    ) -> Option<OutgoingRequest> {
+        out: &mut Vec<Output>,
+    ) -> (BTreeMap<Id, FetchPosition>, i32) {
         self.checked_at = now;
         let mut positions = BTreeMap::new();
         let mut waiting = BTreeSet::new();
@@ -323,7 +341,22 @@ impl Fetcher {
             let Some(member) = self.members.get_mut(&id) else {
                 continue;
             };
+            if member.partition.store_start(out) {
+                max_wait_ms = max_wait_ms.min(WAIT_DURING_CHECKPOINT_MS);
+                waiting.insert(id);
+            }
+            let was_skipped = member.skipped_since.is_some();
             let (next, wait_limit_ms) = member.next_fetch(now);
+            match member.skipped_since {
+                // Whatever has made the sync necessary need not have ordered it.
+                Some(_) if !was_skipped && !member.partition.is_syncing() => {
+                    member.partition.ask_sync(out)
+                }
+                Some(since) if now.since(since) >= SYNC_PATIENCE => {
+                    self.stalls.failed(now, &member.partition, &Cause::Unsynced)
+                }
+                _ => {}
+            }
             max_wait_ms = max_wait_ms.min(wait_limit_ms);
             let is_ready = next.is_some();
             match next.filter(|_| member.not_before <= now) {
@@ -347,6 +380,18 @@ impl Fetcher {
             }
         }
         self.to_include = waiting;
+        (positions, max_wait_ms)
+    }
+
+    /// The next Fetch request, for `leader`. `None` while no partition can be fetched.
+    pub(super) fn request(
+        &mut self,
+        (now, leader): (Mono, &Address),
+        settings: &FetchSettings,
+        broker_epoch: BrokerEpoch,
+        out: &mut Vec<Output>,
+    ) -> Option<OutgoingRequest> {
+        let (positions, max_wait_ms) = self.take_positions(now, settings, out);
         let has_any = self
             .members
             .values()
@@ -494,13 +539,16 @@ impl Fetcher {
             return partition.fetch_refused(leader_epoch, data.error_code);
         }
         let diverging = &data.diverging_epoch;
-        if diverging.epoch >= 0 {
+        if diverging.epoch >= 0 || partition.lacks_deletions(Offset(data.high_watermark)) {
             self.to_include.insert(id);
             let theirs = EpochEnd {
                 epoch: LeaderEpoch(diverging.epoch),
                 end: Offset(diverging.end_offset),
             };
-            let cut = partition.diverged(leader_epoch, theirs)?;
+            let cut = match diverging.epoch {
+                0.. => partition.diverged(leader_epoch, theirs)?,
+                _ => Truncation::FullyAndStartAt(Offset(data.log_start_offset)),
+            };
             let error = node
                 .partitions()
                 .truncate_replica(now, partition, cut, out)
@@ -529,6 +577,16 @@ impl Fetcher {
             if appended.is_ok() && partition.log().log_end_offset() == cut.offset() {
                 appended = partition.append_fetched(now, &fetched, out);
             }
+        }
+        if matches!(
+            appended,
+            Err(CopyError::Append(
+                AppendError::Corrupt(_)
+                    | AppendError::OffsetsOutOfOrder { .. }
+                    | AppendError::Empty
+            ))
+        ) {
+            self.damaged.push((id, fetched.offset));
         }
         let has_moved = !records.is_empty() || partition.log().log_start_offset() != start;
         if has_moved || appended.is_err() {

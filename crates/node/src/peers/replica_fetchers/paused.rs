@@ -39,6 +39,10 @@ impl PausedFollowers {
         };
     }
 
+    pub(super) fn count(&self) -> usize {
+        self.partitions.len()
+    }
+
     pub(super) fn next_deadline(&self) -> Option<Mono> {
         (!self.partitions.is_empty()).then_some(self.next_query)
     }

@@ -21,6 +21,7 @@ pub(super) enum Cause {
     NoResponse,
     UnusableResponse,
     Refused(ErrorCode),
+    Unsynced,
     /// An error of the local log.
     Log(String),
     /// The reason why the follower cannot start after the uploaded part of the log.
@@ -42,7 +43,8 @@ impl fmt::Display for Cause {
                 "the leader supports no common Fetch version, or its response is malformed. Check its version \
                  and its advertised address",
             ),
-            Self::Refused(code) => write!(
+            Self::Unsynced => f.write_str("the sync of the fetched records fails or does not finish. Check this broker's disk and its open files"),
+Self::Refused(code) => write!(
                 f,
                 "the leader responds with {code}. Check its log, and that both brokers reach the controller"
             ),

@@ -49,6 +49,18 @@ pub(crate) fn open_write_through(path: &Path) -> io::Result<Option<Descriptor>> 
     }
 }
 
+/// Opens a file for reads that bypass the page cache. Returns `None` if the file system does not support direct I/O.
+pub(crate) fn open_direct(path: &Path) -> io::Result<Option<Descriptor>> {
+    let mut options = OpenOptions::new();
+    let options = options
+        .read(true)
+        .custom_flags(OFlags::DIRECT.bits().cast_signed());
+    match with_room(|| options.open(path)) {
+        Err(error) if error.kind() == io::ErrorKind::InvalidInput => Ok(None),
+        opened => opened.map(Some),
+    }
+}
+
 /// Runs `write` on a file from [`open_write_through`]. The bytes are durable when this returns.
 pub(crate) fn write_through(file: &fs::File, write: impl Fn() -> io::Result<()>) -> io::Result<()> {
     match write() {

@@ -21,6 +21,11 @@ pub(crate) fn open(path: &Path, options: OpenOptions) -> io::Result<Descriptor> 
     Descriptor::open(path, &options)
 }
 
+/// Direct I/O is not portable.
+pub(crate) fn open_direct(_path: &Path) -> io::Result<Option<Descriptor>> {
+    Ok(None)
+}
+
 /// Returns `None`, so that the caller syncs after each write. On macOS, `O_DSYNC` does not flush the drive's cache.
 pub(crate) fn open_write_through(_path: &Path) -> io::Result<Option<Descriptor>> {
     Ok(None)

@@ -26,6 +26,8 @@ pub(super) struct Filter<'a> {
     /// The offset map knows the keys of the records before this offset.
     pub(super) mapped_end: Offset,
     pub(super) now_ms: i64,
+    /// Tombstones and markers from this offset on do not expire.
+    pub(super) keep_from: Offset,
     pub(super) transactions: Transactions,
     producers: BTreeMap<i64, LastBatch>,
 }
@@ -61,6 +63,7 @@ impl<'a> Filter<'a> {
             mapped_end,
             now_ms,
             transactions,
+            keep_from: Offset(i64::MAX),
             producers: last.collect(),
         }
     }
@@ -84,7 +87,7 @@ impl<'a> Filter<'a> {
         let used = self.transactions.meet_control(header, marker);
         let is_over = header
             .delete_horizon_ms()
-            .is_some_and(|horizon| horizon <= self.now_ms);
+            .is_some_and(|horizon| horizon <= self.now_ms && header.last_offset() < self.keep_from);
         Decision {
             keeps_place,
             drops_records: used == MarkerUse::Emptied && is_over,
@@ -114,6 +117,7 @@ impl<'a> Filter<'a> {
             return false;
         }
         record.value.is_some()
+            || record.offset >= self.keep_from
             || match batch {
                 AnyHeader::V2(header) => header
                     .delete_horizon_ms()

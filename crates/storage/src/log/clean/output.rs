@@ -1,6 +1,6 @@
 //! The segment that replaces a group of segments, while it is being written.
 
-use std::{io::IoSlice, sync::Arc};
+use std::{io::IoSlice, ops::Range, sync::Arc};
 
 use ottla_records::{AnyHeader, BatchError};
 use ottla_types::Saturate;
@@ -27,7 +27,7 @@ use crate::{
 /// While a group is a single segment and every batch stays, nothing is written: perhaps the segment
 /// needs no replacement.
 #[derive(Debug)]
-pub(super) struct Output<'a> {
+pub(in crate::log) struct Output<'a> {
     log: &'a Log,
     base: i64,
     walk: IndexBuilder,
@@ -47,13 +47,13 @@ pub(super) struct Output<'a> {
 
 /// A finished segment. The names of its files end in `.cleaned`.
 #[derive(Debug)]
-pub(super) struct Replacement {
-    pub(super) segment: Arc<Segment>,
-    pub(super) kinds: Vec<Kind>,
+pub(in crate::log) struct Replacement {
+    pub(in crate::log) segment: Arc<Segment>,
+    pub(in crate::log) kinds: Vec<Kind>,
 }
 
 impl<'a> Output<'a> {
-    pub(super) fn new(log: &'a Log, group: &[Arc<Segment>], interval: u64) -> Self {
+    pub(in crate::log) fn new(log: &'a Log, group: &[Arc<Segment>], interval: u64) -> Self {
         let base = group.first().map_or(0, |segment| segment.base());
         let bytes: u64 = group.iter().map(|segment| segment.size()).sum();
         Self {
@@ -73,8 +73,28 @@ impl<'a> Output<'a> {
         }
     }
 
+    /// Like [`Self::new`], for a group that is replaced even if all its batches stay.
+    pub(in crate::log) fn replacing(log: &'a Log, group: &[Arc<Segment>], interval: u64) -> Self {
+        Self {
+            same_as: None,
+            ..Self::new(log, group, interval)
+        }
+    }
+
+    /// Adds bytes that are no batch, and returns their positions.
+    pub(in crate::log) fn pad(&mut self, bytes: &[u8]) -> Result<Range<u64>, CleanError> {
+        let start = self.walk.position();
+        self.write(bytes)?;
+        self.walk.skip(bytes.len().saturate());
+        Ok(start..self.walk.position())
+    }
+
     /// Adds a batch unchanged.
-    pub(super) fn keep(&mut self, header: &AnyHeader, bytes: &[u8]) -> Result<(), CleanError> {
+    pub(in crate::log) fn keep(
+        &mut self,
+        header: &AnyHeader,
+        bytes: &[u8],
+    ) -> Result<(), CleanError> {
         if self.same_as.is_none() {
             self.write(bytes)?;
         }
@@ -82,7 +102,7 @@ impl<'a> Output<'a> {
     }
 
     /// Removes a batch.
-    pub(super) fn drop_batch(&mut self, bytes: &[u8]) -> Result<(), CleanError> {
+    pub(in crate::log) fn drop_batch(&mut self, bytes: &[u8]) -> Result<(), CleanError> {
         self.depart()?;
         let freed: u64 = bytes.len().saturate();
         self.room += freed;
@@ -90,7 +110,7 @@ impl<'a> Output<'a> {
     }
 
     /// Adds `new`, the rest of the batch `old`. If `new` is larger and does not fit, `old` is kept.
-    pub(super) fn replace(
+    pub(in crate::log) fn replace(
         &mut self,
         old_header: &AnyHeader,
         old: &[u8],
@@ -108,18 +128,18 @@ impl<'a> Output<'a> {
     }
 
     /// Notes an aborted transaction whose marker was kept.
-    pub(super) fn push_aborted(&mut self, entry: TxnEntry) {
+    pub(in crate::log) fn push_aborted(&mut self, entry: TxnEntry) {
         self.walk.push_aborted(entry);
     }
 
     /// Bytes written since the last call.
-    pub(super) fn take_untold(&mut self) -> u64 {
+    pub(in crate::log) fn take_untold(&mut self) -> u64 {
         std::mem::take(&mut self.untold)
     }
 
     /// Completes and syncs all files. Returns `None` if the group did not change: nothing was written
     /// then.
-    pub(super) fn finish(
+    pub(in crate::log) fn finish(
         mut self,
         now_ms: i64,
         modified_ms: i64,
@@ -169,7 +189,7 @@ impl<'a> Output<'a> {
         Ok(())
     }
 
-    fn bad(&self, error: BatchError) -> CleanError {
+    pub(in crate::log) fn bad(&self, error: BatchError) -> CleanError {
         let position = self.walk.position();
         let path = file_names::path(&self.log.dir, self.base, Kind::Log);
         super::StorageError::Corrupt {
@@ -236,7 +256,7 @@ impl<'a> Output<'a> {
     }
 
     /// Whether the group will be replaced, so that its files are not read again.
-    pub(super) const fn replaces(&self) -> bool {
+    pub(in crate::log) const fn replaces(&self) -> bool {
         self.same_as.is_none()
     }
 

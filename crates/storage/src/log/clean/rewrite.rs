@@ -103,7 +103,8 @@ impl<'a> Rewrite<'a> {
     }
 
     /// Rewrites the groups one after the other, and replaces each before the next.
-    pub(super) fn run(mut self) -> Result<(), CleanError> {
+    pub(super) fn run(mut self, keep_from: Offset) -> Result<(), CleanError> {
+        self.filter.keep_from = keep_from;
         let sizes: Vec<_> = self
             .segments
             .iter()

@@ -37,14 +37,14 @@ impl Log {
     ///
     /// [`CleanError::Interrupted`] if the log was truncated since `truncations` were counted, or lost
     /// one of the segments.
-    pub(super) fn swap(
+    pub(in crate::log) fn swap(
         &self,
         now: Now,
         old: &[Arc<Segment>],
         new: Replacement,
         cuts: u64,
     ) -> Result<(), CleanError> {
-        let _flushing = self.flushing.lock();
+        let mut flushing = self.flushing.lock();
         self.status.check_open()?;
         // Under this lock the log is not truncated, and no closed segment is removed.
         let is_cut = self.published.truncation_count() != cuts;
@@ -77,6 +77,9 @@ impl Log {
             return Err(fault.into());
         }
         new.segment.unpin();
+        if let Some(last) = flushing.snapshots.last() {
+            self.drop_stray_snapshots(&mut flushing, last)?;
+        }
         Ok(())
     }
 
@@ -167,7 +170,7 @@ impl Log {
     }
 
     /// Removes the files written for a group that is not replaced after all.
-    pub(super) fn remove_cleaned(&self, old: &[Arc<Segment>]) {
+    pub(in crate::log) fn remove_cleaned(&self, old: &[Arc<Segment>]) {
         let _flushing = self.flushing.lock();
         // Once the log is closed, its directory may be another log's.
         if let (Some(first), Ok(())) = (old.first(), self.status.check_open()) {

@@ -315,7 +315,11 @@ impl Log {
     }
 
     /// Removes the snapshots that are neither at the start of a segment nor the last one.
-    fn drop_stray_snapshots(&self, flushing: &mut Flushing, last: i64) -> Result<(), Fault> {
+    pub(in crate::log) fn drop_stray_snapshots(
+        &self,
+        flushing: &mut Flushing,
+        last: i64,
+    ) -> Result<(), Fault> {
         let view = self.view();
         let is_base = |offset: i64| view.segments.iter().any(|s| s.base() == offset);
         let stray: Vec<i64> = flushing

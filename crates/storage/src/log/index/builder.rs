@@ -121,6 +121,12 @@ impl IndexBuilder {
         }
     }
 
+    /// Skips bytes that are no batch. The next batch gets an index entry, since no reader can step to it.
+    pub(in crate::log) const fn skip(&mut self, bytes: u64) {
+        self.position += bytes;
+        self.bytes_since_index = u64::MAX;
+    }
+
     /// Adds the last entry of the time index.
     pub(in crate::log) fn push_time(&mut self) {
         if let Some(largest) = self.largest

@@ -90,6 +90,7 @@ impl Opening {
         // A clean stop leaves no incomplete write, so these bytes hold records even if no batch is intact.
         let lacks_records = self.start.clean && self.end < self.start.recovery_point;
         if lacks_records || self.has_batch_behind(base, size, behind)? {
+            self.note_loss()?;
             let kept = self.quarantine_tail(base, size)?;
             self.quarantine_segments(behind)?;
             if let Some(cut) = &mut self.recovered.cut {
@@ -107,6 +108,7 @@ impl Opening {
             return Ok(());
         };
         if self.has_batch_behind(*first, 0, behind)? {
+            self.note_loss()?;
             self.quarantine_segments(bases)
         } else {
             self.drop_segments(bases)
@@ -137,7 +139,10 @@ impl Opening {
         if outcome.bytes_read == len {
             self.recovered.segments_indexed += 1;
         }
-        self.correct_epochs(&outcome);
+        let has_bad_field = self.replica.is_some() && outcome.fields.first_damaged(false).is_some();
+        if !has_bad_field {
+            self.correct_epochs(&outcome);
+        }
         // A damaged batch in here is left for readers to report, since the batches behind it may be
         // intact. Zeros at the end were allocated and never written: a power cut may have undone that
         // they were cut off.
@@ -149,17 +154,21 @@ impl Opening {
         };
         if outcome.parts.size < size {
             tracing::error!(
-                "{} is damaged at byte {}. The file is kept, and reads there fail. Restore this replica from another one",
+                "{} is damaged at byte {}. The file is kept, and reads there fail until it is repaired from another replica",
                 file_names::path(&self.dir, base, Kind::Log).display(),
                 outcome.parts.size
             );
         }
+        let is_suspect = has_bad_field || outcome.parts.size < len;
         let parts = SegmentParts {
             size,
             synced: true,
             ..outcome.parts
         };
-        self.push(base, parts);
+        let segment = self.push(base, parts);
+        if is_suspect {
+            segment.health.suspect();
+        }
         Ok(())
     }
 
@@ -217,7 +226,12 @@ impl Opening {
         let segment = self.push(base, parts);
         let point = self.start.recovery_point;
         let snapshot = self.listing.snapshots.last().copied();
-        if segment.size() > 0 && snapshot == Some(point.0) && point.0 > base {
+        // A replica reads its last batch, since an election relies on its end.
+        if self.replica.is_none()
+            && segment.size() > 0
+            && snapshot == Some(point.0)
+            && point.0 > base
+        {
             self.end = point;
             return Ok(true);
         }
@@ -245,7 +259,22 @@ impl Opening {
         base: i64,
         is_thorough: bool,
     ) -> Result<Option<Option<BatchError>>, StorageError> {
-        let outcome = self.read_segment(base, is_thorough)?;
+        let mut outcome = self.read_segment(base, is_thorough)?;
+        if let Some(replica) = self.replica {
+            let next = self.listing.logs.keys().find(|next| **next > base);
+            if next.is_some_and(|next| *next < outcome.end.0) {
+                outcome.fields.note_overlap();
+            }
+            let is_new =
+                next.is_none() && outcome.end > replica.committed.max(self.start.recovery_point);
+            if let Some(len) = outcome.fields.first_damaged(is_new && !replica.has_gaps) {
+                outcome = Recovery {
+                    len,
+                    ..self.recovery(base, is_thorough)
+                }
+                .run(&self.listing)?;
+            }
+        }
         self.recovered.segments_indexed += 1;
         self.end = outcome.end;
         self.correct_epochs(&outcome);

@@ -7,7 +7,7 @@
 //! 00000000000000000120.log.4096.quarantined   the bytes from 4096 on of the segment at 120
 //! 00000000000000000340.log.quarantined        a whole segment behind it
 //! ```
-//! A name that is taken gets a number. These files are never read, and only the operator removes them,
+//! A name that is taken gets a number. A replica may salvage their batches. Only the operator removes them,
 //! or the removal of the partition.
 //!
 //! Q1  the bytes are durable under their new name before they are cut off the log
@@ -63,6 +63,7 @@ impl Opening {
         let source = self.fs.open(&path, Access::Read);
         let source = source.map_err(|error| Fault::new("read", &path, error))?;
         let (target, is_there) = self.tail_name(&path, &*source, from, len)?;
+        self.note_file(&target, true);
         if is_there {
             return Ok(len - from);
         }
@@ -91,7 +92,8 @@ impl Opening {
     pub(in crate::log) fn quarantine_segments(&mut self, bases: &[i64]) -> Result<(), Fault> {
         for &base in bases.iter().rev() {
             let path = file_names::path(&self.dir, base, Kind::Log);
-            let target = self.free_name(&path)?;
+            let target = free_name(&*self.fs, &path, SUFFIX)?;
+            self.note_file(&target, false);
             self.rename(&path, &target)?;
             self.sync_dir()?;
             self.recovered.quarantined_files += 1;
@@ -112,7 +114,7 @@ impl Opening {
         len: u64,
     ) -> Result<(PathBuf, bool), Fault> {
         let stem = suffixed(path, &format!(".{from}"));
-        for name in names(&stem) {
+        for name in names(&stem, SUFFIX) {
             let failed = |error| Fault::new("read", &name, error);
             match self.fs.open(&name, Access::Read) {
                 Ok(file) if is_same(source, from, len, &*file).map_err(failed)? => {
@@ -126,15 +128,9 @@ impl Opening {
         Ok((stem, false))
     }
 
-    fn free_name(&self, path: &Path) -> Result<PathBuf, Fault> {
-        for name in names(path) {
-            match self.fs.metadata(&name) {
-                Ok(_) => {}
-                Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(name),
-                Err(error) => return Err(Fault::new("look at", &name, error)),
-            }
-        }
-        Ok(path.to_owned())
+    fn note_file(&mut self, path: &Path, is_tail: bool) {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        self.quarantined.push((name.into_owned(), is_tail));
     }
 
     fn rename(&mut self, from: &Path, to: &Path) -> Result<(), Fault> {
@@ -157,22 +153,44 @@ pub(super) fn is_quarantined(name: &str) -> bool {
     name.ends_with(SUFFIX)
 }
 
+/// The first name with this stem and suffix that no file has.
+pub(in crate::log) fn free_name(
+    fs: &dyn FileSystem,
+    stem: &Path,
+    suffix: &str,
+) -> Result<PathBuf, Fault> {
+    for name in names(stem, suffix) {
+        match fs.metadata(&name) {
+            Ok(_) => {}
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(name),
+            Err(error) => return Err(Fault::new("look at", &name, error)),
+        }
+    }
+    Ok(stem.to_owned())
+}
+
 /// The possible names, the plain one first.
-fn names(stem: &Path) -> impl Iterator<Item = PathBuf> {
-    let name = |number: u32| match number {
-        1 => suffixed(stem, SUFFIX),
-        _ => suffixed(stem, &format!(".{number}{SUFFIX}")),
+fn names(stem: &Path, suffix: &str) -> impl Iterator<Item = PathBuf> {
+    let name = move |number: u32| match number {
+        1 => suffixed(stem, suffix),
+        _ => suffixed(stem, &format!(".{number}{suffix}")),
     };
     (1..).map(name)
 }
 
-fn suffixed(path: &Path, suffix: &str) -> PathBuf {
+pub(in crate::log) fn suffixed(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(suffix);
     PathBuf::from(name)
 }
 
-fn copy(fs: &dyn FileSystem, source: &dyn File, from: u64, len: u64, to: &Path) -> io::Result<()> {
+pub(in crate::log) fn copy(
+    fs: &dyn FileSystem,
+    source: &dyn File,
+    from: u64,
+    len: u64,
+    to: &Path,
+) -> io::Result<()> {
     let target = fs.open(to, Access::Create)?;
     target.set_len(0)?;
     let mut at = from;
@@ -260,7 +278,7 @@ fn count(bytes: &[u8]) -> u64 {
     bytes.len().saturate()
 }
 
-const SUFFIX: &str = ".quarantined";
+pub(in crate::log) const SUFFIX: &str = ".quarantined";
 /// The size of the smallest batch.
 const BATCH_BYTES_MIN: u64 = 61;
 /// The position of the magic byte in a batch, and its value.

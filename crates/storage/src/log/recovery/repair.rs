@@ -34,6 +34,8 @@ pub(crate) struct Listing {
     pub(crate) is_unsynced: bool,
     /// Whether the directory has the marker [`LOST_EPOCHS`].
     pub(crate) has_lost_epochs: bool,
+    /// Whether it has the marker [`file_names::INCOMPLETE`].
+    pub(crate) is_incomplete: bool,
 }
 
 /// Finishes interrupted changes, and lists the directory.
@@ -44,6 +46,7 @@ pub(crate) fn repair(fs: &dyn FileSystem, dir: &Path) -> Result<Listing, Fault> 
         is_dirty: false,
         is_unsynced: false,
         has_lost_epochs: false,
+        is_incomplete: false,
         quarantined: 0,
     };
     let mut entries = repair.list()?;
@@ -73,6 +76,7 @@ pub(crate) fn repair(fs: &dyn FileSystem, dir: &Path) -> Result<Listing, Fault> 
     listing.is_dirty = repair.is_dirty;
     listing.is_unsynced = repair.is_unsynced;
     listing.has_lost_epochs = repair.has_lost_epochs;
+    listing.is_incomplete = repair.is_incomplete;
     listing.quarantined = repair.quarantined;
     Ok(listing)
 }
@@ -82,6 +86,7 @@ struct Repair<'a> {
     dir: &'a Path,
     is_dirty: bool,
     is_unsynced: bool,
+    is_incomplete: bool,
     has_lost_epochs: bool,
     quarantined: usize,
 }
@@ -104,6 +109,9 @@ impl Repair<'_> {
         self.quarantined = entries.iter().filter(is_aside).count();
         self.is_unsynced = entries.iter().any(|entry| entry.name == UNSYNCED);
         self.has_lost_epochs = entries.iter().any(|entry| entry.name == LOST_EPOCHS);
+        self.is_incomplete = entries
+            .iter()
+            .any(|entry| entry.name == file_names::INCOMPLETE);
         for name in STAGED {
             if entries.iter().any(|entry| entry.name == name) {
                 self.remove(&self.dir.join(name))?;

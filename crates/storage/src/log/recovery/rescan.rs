@@ -11,6 +11,7 @@ use crate::{
     file_names::{self, Kind},
     fs::{Access, File, FileSystem},
     log::{
+        damage::UncheckedFields,
         epochs::EpochRun,
         index::{
             Entry, OffsetEntry, OnDisk, SparseIndex, TimeEntry, TxnEntry,
@@ -50,6 +51,7 @@ pub(crate) struct RecoveredSegment {
     pub(crate) bytes_read: u64,
     /// The error of the first batch that is not intact.
     pub(crate) fault: Option<BatchError>,
+    pub(crate) fields: UncheckedFields,
 }
 
 impl Recovery<'_> {
@@ -188,6 +190,7 @@ impl Recovery<'_> {
         let mut walk = IndexBuilder::new(self.base, self.interval, resume);
         let from = walk.position();
         let mut scan = Scan::in_chunks(file, from, self.len, FULL_SCAN_BYTES);
+        let mut fields = UncheckedFields::default();
         let fault = loop {
             let found = match scan.next() {
                 Ok(Some(found)) => found,
@@ -196,6 +199,7 @@ impl Recovery<'_> {
                 Err(ScanError::Io(error)) => return Err(error),
             };
             if !walk.fits(&found.header) {
+                fields.note_overlap();
                 break Some(BatchError::Size {
                     size: found.header.size_in_bytes().saturate(),
                 });
@@ -207,6 +211,8 @@ impl Recovery<'_> {
                     Err(ScanError::Io(error)) => return Err(error),
                 }
             }
+            let expected = (from == 0 || found.position > from).then(|| walk.end());
+            fields.meet(found.position, &found.header, expected);
             walk.add(&found.header, found.size());
         };
         let bytes_read = self.len - from;
@@ -216,6 +222,7 @@ impl Recovery<'_> {
             parts: walk.into_parts(self.now_ms),
             bytes_read,
             fault,
+            fields,
         })
     }
 

@@ -479,3 +479,18 @@ fn a_full_disk_leaves_the_log_as_it_is() {
     assert_eq!(clean(&log, 0, 0), 3);
     assert_eq!(texts(&log), ["1 a=2", "2 b=1"]);
 }
+
+#[test]
+fn the_snapshots_of_merged_segments_are_removed() {
+    let fs = disk();
+    let (log, _) = open_with(&fs, LogConfig::default(), OpenState::default());
+    for _ in 0..10 {
+        put(&log, &[("key", Some("value"))]);
+        roll(&log);
+    }
+    clean(&log, 0, 0);
+    let snapshots = names(&fs)
+        .into_iter()
+        .filter(|it| it.ends_with(".snapshot"));
+    assert_eq!((log.segment_count(), snapshots.count()), (2, 1));
+}

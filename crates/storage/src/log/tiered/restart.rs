@@ -226,7 +226,7 @@ impl Log {
     ) -> Result<(), Fault> {
         let others = old.iter().filter(|old| old.base() != new.base());
         let others: Vec<_> = others.cloned().collect();
-        self.remove_all(flushing, &others)?;
+        self.remove_all(flushing, &others, None)?;
         flushing.snapshots.insert(new.base());
         if others.len() < old.len() {
             // The new segment has the files of an old one.

@@ -1,0 +1,299 @@
+//! The open repairs: when each is tried, and the use of the batches that were fetched for it.
+
+use std::{collections::BTreeSet, ops::Range, sync::Arc, time::Duration};
+
+use ottla_storage::{CleanError, DamagedSegment, Patch, directory::inventory::ReplicaId};
+use ottla_types::{Mono, Now, Offset, Saturate};
+use tracing::{debug, error, info, warn};
+
+use crate::{
+    partitions::{CleaningFault, HostedPartitions, Output, Partition, output::DiskTask},
+    support::{Summary, with_causes},
+};
+
+/// A replica, and the base offset of its damaged segment; `NONE` for the missing end of its log.
+pub(crate) type RepairId = (ReplicaId, Offset);
+
+const MAX_RUNNING: usize = 4;
+/// The pause after a failed attempt doubles between these limits.
+const FIRST_PAUSE: Duration = Duration::from_millis(500);
+const LONGEST_PAUSE: Duration = Duration::from_secs(8);
+/// The interval at which a segment with unreadable bytes is read again.
+const REREAD_INTERVAL: Duration = Duration::from_secs(30);
+
+#[derive(Debug, Default)]
+pub(super) struct Repair {
+    pub(super) holes: Vec<Range<Offset>>,
+    /// The offsets that no copy had in the last attempt that reached all (S3).
+    pub(super) lost: Vec<Range<Offset>>,
+    is_running: bool,
+    not_before: Mono,
+    pause: Duration,
+    next_reread: Mono,
+    /// The log end after the last salvage.
+    salvaged_to: Option<Offset>,
+}
+
+/// The result of asking the other copies for the missing offsets of a segment.
+#[derive(Debug)]
+pub(crate) struct Fetchings {
+    pub(crate) segment: DamagedSegment,
+    /// In offset order.
+    pub(crate) patches: Vec<Patch>,
+    /// The copies that have contributed.
+    pub(crate) sources: BTreeSet<String>,
+    pub(crate) has_any_answer: bool,
+    pub(crate) has_all_answers: bool,
+}
+
+impl Fetchings {
+    /// The parts of `ranges` without a patch.
+    pub(crate) fn missing(&self, ranges: &[Range<Offset>]) -> Vec<Range<Offset>> {
+        without(
+            ranges,
+            &Vec::from_iter(self.patches.iter().map(|it| it.offsets.clone())),
+        )
+    }
+
+    pub(crate) fn bytes(&self) -> u64 {
+        self.patches
+            .iter()
+            .map(|it| it.records.len())
+            .sum::<usize>()
+            .saturate()
+    }
+}
+
+/// The parts of `ranges` outside of `removed`, which is in offset order.
+pub(super) fn without(ranges: &[Range<Offset>], removed: &[Range<Offset>]) -> Vec<Range<Offset>> {
+    let mut rest = Vec::new();
+    for range in ranges {
+        let mut start = range.start;
+        for other in removed
+            .iter()
+            .filter(|it| it.start < range.end && range.start < it.end)
+        {
+            rest.push(start..other.start);
+            start = other.end;
+        }
+        rest.push(start..range.end);
+    }
+    rest.retain(|it| !it.is_empty());
+    rest
+}
+
+fn describe(ranges: &[Range<Offset>]) -> Summary {
+    ranges
+        .iter()
+        .map(|it| format!("{} to {}", it.start, it.end.plus(-1)))
+        .collect()
+}
+
+impl HostedPartitions {
+    /// Brings the repairs of a replica up to date with the damage that its log knows.
+    pub(super) fn note_damage(&self, now: Mono, partition: &Partition, out: &mut Vec<Output>) {
+        let (id, mut state) = (partition.id(), self.scrubber.state.lock());
+        let segments = partition.log().damaged_segments();
+        let own = (id, Offset(0))..=(id, Offset(i64::MAX));
+        let is_over = |(_, base): &RepairId, it: &mut Repair| {
+            !it.is_running && segments.iter().all(|it| it.base() != *base)
+        };
+        let mut has_changed = state.repairs.extract_if(own, is_over).count() > 0;
+        for segment in &segments {
+            let repair = state.repairs.entry((id, segment.base())).or_default();
+            let new = without(&segment.holes, &repair.holes);
+            if !new.is_empty() {
+                error!(
+                    "Offsets {} of {} are {} in {}/{:020}.log. They are fetched again if another copy has them. Check the disk.",
+                    describe(&new),
+                    partition.name(),
+                    if segment.is_unreadable() {
+                        "unreadable"
+                    } else {
+                        "damaged"
+                    },
+                    partition.log().dir().display(),
+                    segment.base().0
+                );
+                (has_changed, repair.not_before) = (true, now);
+            }
+            repair.holes.clone_from(&segment.holes);
+            if !repair.is_running && now >= repair.not_before {
+                self.scrubber.wake_fetchers(out);
+            }
+        }
+        let lost = state
+            .repairs
+            .range((id, Offset(0))..=(id, Offset(i64::MAX)));
+        partition.set_lost(lost.flat_map(|(_, it)| it.lost.iter().cloned()).collect());
+        drop(state);
+        if has_changed {
+            self.scrub_soon(partition);
+            self.report_logs(now, out);
+            self.review_directory(partition, out);
+        }
+    }
+
+    /// Drops the repairs that are no longer needed, adds those of short logs, and starts those that are due.
+    pub(super) fn review_repairs(&self, now: Mono, out: &mut Vec<Output>) {
+        let mut short = self.leaderless();
+        short.retain(|id| {
+            self.in_service(*id)
+                .is_some_and(|it| it.salvage_epoch().is_some())
+        });
+        let mut state = self.scrubber.state.lock();
+        state.repairs.retain(|(id, base), it| {
+            it.is_running
+                || self.in_service(*id).is_some() && (*base != Offset::NONE || short.contains(id))
+        });
+        for id in &short {
+            state.repairs.entry((*id, Offset::NONE)).or_default();
+        }
+        let replicas: BTreeSet<_> = state.repairs.keys().map(|(id, _)| *id).collect();
+        drop(state);
+        for partition in replicas.into_iter().filter_map(|id| self.in_service(id)) {
+            self.note_damage(now, &partition, out);
+        }
+        if !short.is_empty() {
+            self.scrubber.wake_fetchers(out);
+        }
+    }
+
+    /// Begins the attempt that has waited longest. The caller ends it with [`Self::repair_fetched`].
+    pub(crate) fn take_repair(&self, now: Mono) -> Option<(RepairId, Arc<Partition>)> {
+        let mut state = self.scrubber.state.lock();
+        if state.repairs.values().filter(|it| it.is_running).count() >= MAX_RUNNING {
+            return None;
+        }
+        let due = state
+            .repairs
+            .iter_mut()
+            .filter(|(_, it)| !it.is_running && now >= it.not_before);
+        let (key, repair) = due.min_by_key(|(_, it)| it.not_before)?;
+        let partition = self.in_service(key.0)?;
+        repair.is_running = true;
+        Some((*key, partition))
+    }
+
+    /// Orders the part of an attempt that waits for the disk.
+    pub(crate) fn repair_fetched(
+        key: RepairId,
+        partition: &Arc<Partition>,
+        fetched: Option<Fetchings>,
+        out: &mut Vec<Output>,
+    ) {
+        out.push(DiskTask::background(
+            partition,
+            move |hosted, partition, now, out| {
+                let is_urgent = match fetched {
+                    Some(fetched) => hosted.repair_segment(now, partition, &fetched, out),
+                    None => {
+                        hosted.salvage(now, key, partition, out);
+                        true
+                    }
+                };
+                hosted.with_repair(key, |it| {
+                    it.pause = if is_urgent {
+                        FIRST_PAUSE
+                    } else {
+                        (it.pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE)
+                    };
+                    (it.is_running, it.not_before) = (false, now.mono + it.pause);
+                });
+                hosted.note_damage(now.mono, partition, out);
+                hosted.scrubber.wake_fetchers(out);
+            },
+        ));
+    }
+
+    fn with_repair<T>(&self, key: RepairId, change: impl FnOnce(&mut Repair) -> T) -> T {
+        change(self.scrubber.state.lock().repairs.entry(key).or_default())
+    }
+
+    fn salvage(&self, now: Now, key: RepairId, partition: &Arc<Partition>, out: &mut Vec<Output>) {
+        let end = || Some(partition.log().log_end_offset());
+        if self.with_repair(key, |it| it.salvaged_to) != end() {
+            match partition.salvage(now, out) {
+                Ok(()) => self.with_repair(key, |it| it.salvaged_to = end()),
+                Err(error) => warn!(
+                    "Cannot restore the quarantined records of {}: {}",
+                    partition.name(),
+                    with_causes(&error)
+                ),
+            }
+            partition.report_log_failure(out);
+        }
+    }
+
+    /// Returns whether the segment was rewritten.
+    fn repair_segment(
+        &self,
+        now: Now,
+        partition: &Arc<Partition>,
+        fetched: &Fetchings,
+        out: &mut Vec<Output>,
+    ) -> bool {
+        let (segment, name, log) = (&fetched.segment, partition.name(), partition.log());
+        let (base, missing) = (segment.base(), fetched.missing(&segment.holes));
+        let key = (partition.id(), base);
+        if fetched.has_all_answers {
+            let before =
+                self.with_repair(key, |it| std::mem::replace(&mut it.lost, missing.clone()));
+            if !without(&missing, &before).is_empty() {
+                error!(
+                    "No replica has offsets {} of {name}, so reads there fail. See 'Damaged records' in operate/disks.md.",
+                    describe(&missing)
+                );
+                self.review_directory(partition, out);
+            }
+        }
+        if fetched.patches.is_empty() && !segment.needs_only_rewrite() {
+            if fetched.has_any_answer || fetched.has_all_answers {
+                segment.dismiss_doubts();
+            }
+            if segment.is_unreadable() && self.with_repair(key, |it| now.mono >= it.next_reread) {
+                self.with_repair(key, |it| it.next_reread = now.mono + REREAD_INTERVAL);
+                segment.check_again();
+            }
+            return false;
+        }
+        let outcome = self.rewrite_segment(partition, base, || {
+            log.patch_segment(now, segment, &fetched.patches)
+        });
+        match &outcome {
+            Ok(is_whole) => {
+                let mut state = self.scrubber.state.lock();
+                state.repaired_segments += u64::from(*is_whole);
+                state.repaired_bytes += fetched.bytes();
+                let all = [&segment.holes[..], &segment.doubts].concat();
+                let repaired: Vec<_> = all
+                    .chunks(1)
+                    .flat_map(|it| without(it, &fetched.missing(it)))
+                    .collect();
+                if repaired.is_empty() {
+                    warn!(
+                        "Rewrote segment {base} of {name}, whose indexes or unused bytes were damaged. Check the disk."
+                    );
+                } else {
+                    let sources: Summary = fetched.sources.iter().collect();
+                    info!(
+                        "Repaired offsets {} of {name} from {sources}.",
+                        describe(&repaired)
+                    );
+                }
+                if !segment.doubts.is_empty() {
+                    log.suspect(base);
+                }
+            }
+            Err(CleaningFault::Log(CleanError::Interrupted)) => {
+                debug!("The repair of {name} starts again, since its log has changed.")
+            }
+            Err(error) => warn!(
+                "Cannot repair segment {base} of {name} yet: {}",
+                with_causes(error)
+            ),
+        }
+        partition.report_log_failure(out);
+        outcome.is_ok()
+    }
+}

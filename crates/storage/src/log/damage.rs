@@ -1,0 +1,272 @@
+//! Damage of stored segments: finding it, reading around it, and repairing it with batches of other replicas.
+//!
+//! ```text
+//!          a read fails            check            patch
+//!   intact -----------> suspect ---------> damaged -------> replaced by a new segment
+//!      ^                   |
+//!      +-------------------+ the check finds nothing
+//! ```
+//!
+//! Not responsible for the time of a check, nor for fetching batches.
+//!
+//! H1  no read returns bytes of a known hole, or skips its offsets
+//! H2  a hole is filled only with intact batches of this log's history
+//! H3  damaged bytes are deleted only when all their offsets have been replaced
+
+mod check;
+mod incomplete;
+mod indexes;
+mod patch;
+mod set_aside;
+mod tolerant;
+mod walk;
+
+use std::{
+    ops::Range,
+    sync::{
+        Arc,
+        atomic::{AtomicU8, AtomicU64, Ordering},
+    },
+};
+
+pub use check::SegmentCheck;
+pub use incomplete::ReplicaState;
+pub(super) use incomplete::UncheckedFields;
+use ottla_records::BatchError;
+use ottla_types::Offset;
+use parking_lot::Mutex;
+pub use patch::Patch;
+pub use set_aside::SetAside;
+
+use super::{Log, Segment, scan::ScanError};
+
+const SUSPECT: u8 = 1;
+const HAS_FINDINGS: u8 = 2;
+/// A gap at the end of the segment is no damage, as far as the other replicas know.
+const GAP_ACCEPTED: u8 = 4;
+
+static SUSPICIONS: AtomicU64 = AtomicU64::new(0);
+
+/// The number of times that a segment of this process has become suspect. Logs need to be searched for
+/// [suspect segments](Log::suspect_segment) only after it has changed.
+pub fn suspicions() -> u64 {
+    SUSPICIONS.load(Ordering::Acquire)
+}
+
+/// A part of a segment without intact batches.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Hole {
+    bytes: Range<u64>,
+    offsets: Range<Offset>,
+}
+
+/// The result of a check that has found something.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct Findings {
+    holes: Vec<Hole>,
+    /// Offsets that are damaged only if another replica disagrees: a gap, or a batch with an unexpected epoch.
+    doubts: Vec<Range<Offset>>,
+    has_bad_index: bool,
+    is_unreadable: bool,
+}
+
+/// The known damage of one segment.
+#[derive(Debug, Default)]
+pub(super) struct Health {
+    flags: AtomicU8,
+    findings: Mutex<Option<Arc<Findings>>>,
+}
+
+impl Health {
+    fn has(&self, flag: u8) -> bool {
+        self.flags.load(Ordering::Acquire) & flag != 0
+    }
+
+    fn findings(&self) -> Option<Arc<Findings>> {
+        self.has(HAS_FINDINGS)
+            .then(|| self.findings.lock().clone())
+            .flatten()
+    }
+
+    fn set(&self, findings: Findings) {
+        let mut current = self.findings.lock();
+        *current = (findings != Findings::default()).then(|| Arc::new(findings));
+        match *current {
+            Some(_) => self.flags.fetch_or(HAS_FINDINGS, Ordering::AcqRel),
+            None => self.flags.fetch_and(!HAS_FINDINGS, Ordering::AcqRel),
+        };
+    }
+
+    fn order_check(&self) {
+        if self.flags.fetch_or(SUSPECT, Ordering::AcqRel) & SUSPECT == 0 {
+            SUSPICIONS.fetch_add(1, Ordering::AcqRel);
+        }
+    }
+
+    /// Orders a check, unless known damage can explain a failed read.
+    pub(super) fn suspect(&self) {
+        if !self.has(HAS_FINDINGS) {
+            self.order_check();
+        }
+    }
+
+    /// Orders a check if the error may come from damage.
+    pub(super) fn note(&self, error: &ScanError) {
+        match error {
+            ScanError::Io(error) if crate::fs::is_no_descriptor(error) => {}
+            ScanError::Bad {
+                error: BatchError::Compression(_),
+                ..
+            } => {}
+            _ => self.suspect(),
+        }
+    }
+
+    /// Forgets the damage from `position` on, after a truncation.
+    pub(super) fn truncate(&self, position: u64) {
+        if let Some(mut findings) = self.findings().map(Arc::unwrap_or_clone) {
+            findings.holes.retain(|it| it.bytes.start < position);
+            findings.doubts.clear();
+            self.set(findings);
+        }
+    }
+
+    pub(super) fn is_gap_accepted(&self) -> bool {
+        self.has(GAP_ACCEPTED)
+    }
+
+    /// The position after the last hole before `offset`, and whether the index may be used. `None` without damage.
+    pub(super) fn floor(&self, offset: i64) -> Option<(u64, bool)> {
+        let findings = self.findings()?;
+        let before = findings.holes.iter().rfind(|it| it.offsets.end.0 <= offset);
+        Some((before.map_or(0, |it| it.bytes.end), !findings.has_bad_index))
+    }
+
+    /// The position and first offset of the first hole that ends after `offset`.
+    pub(super) fn next_hole(&self, offset: Offset) -> Option<(u64, Offset)> {
+        let findings = self.findings()?;
+        let hole = findings.holes.iter().find(|it| it.offsets.end > offset)?;
+        Some((hole.bytes.start, hole.offsets.start))
+    }
+}
+
+/// The error for a read that meets missing batches at `position`.
+pub(super) const fn missing_at(position: u64) -> ScanError {
+    ScanError::Bad {
+        position,
+        error: BatchError::Truncated {
+            needed: walk::HEADER_BYTES,
+            available: 0,
+        },
+    }
+}
+
+/// A segment that needs a repair.
+#[derive(Clone, Debug)]
+pub struct DamagedSegment {
+    segment: Arc<Segment>,
+    findings: Arc<Findings>,
+    truncations: u64,
+    /// The offsets that cannot be read, without deleted ones.
+    pub holes: Vec<Range<Offset>>,
+    /// The offsets that are damaged only if another replica has different batches there.
+    pub doubts: Vec<Range<Offset>>,
+}
+
+impl DamagedSegment {
+    /// The base offset of the segment.
+    #[must_use]
+    pub fn base(&self) -> Offset {
+        Offset(self.segment.base())
+    }
+
+    /// Whether the disk has refused reads, which may be temporary.
+    #[must_use]
+    pub fn is_unreadable(&self) -> bool {
+        self.findings.is_unreadable
+    }
+
+    /// Whether a rewrite needs no other replica: only an index or bytes without live records are damaged.
+    #[must_use]
+    pub fn needs_only_rewrite(&self) -> bool {
+        let Findings {
+            holes,
+            has_bad_index,
+            is_unreadable,
+            ..
+        } = &*self.findings;
+        self.holes.is_empty() && (*has_bad_index || *is_unreadable || !holes.is_empty())
+    }
+
+    /// Orders another check.
+    pub fn check_again(&self) {
+        self.segment.health.order_check();
+    }
+
+    /// Drops the doubts until the next check, since no other replica has confirmed them.
+    pub fn dismiss_doubts(&self) {
+        let health = &self.segment.health;
+        health.flags.fetch_or(GAP_ACCEPTED, Ordering::AcqRel);
+        if let Some(findings) = health.findings() {
+            health.set(Findings {
+                doubts: Vec::new(),
+                ..Findings::clone(&findings)
+            });
+        }
+    }
+}
+
+#[doc(hidden)]
+impl Log {
+    /// Sets whether other replicas exist. Reads then fail at an unexpected gap until they have been asked about it.
+    pub fn set_replicated(&self, is_replicated: bool) {
+        self.is_replicated.store(is_replicated, Ordering::Relaxed);
+    }
+
+    /// Whether other replicas exist.
+    pub fn is_replicated(&self) -> bool {
+        self.is_replicated.load(Ordering::Relaxed)
+    }
+
+    /// Orders a check of the segment with this offset.
+    pub fn suspect(&self, offset: Offset) {
+        let view = self.view();
+        if let Some(segment) = view.segments.get(view.floor(offset)) {
+            segment.health.suspect();
+        }
+    }
+
+    /// The base offset of a segment that needs a check.
+    pub fn suspect_segment(&self) -> Option<Offset> {
+        let view = self.view();
+        let suspect = view.segments.iter().find(|it| it.health.has(SUSPECT))?;
+        Some(Offset(suspect.base()))
+    }
+
+    /// The segments in which a check has found something.
+    pub fn damaged_segments(&self) -> Vec<DamagedSegment> {
+        let truncations = self.published.truncation_count();
+        let (view, start) = (self.view(), self.local_start_offset());
+        let live =
+            |it: &Range<Offset>| Some(it.start.max(start)..it.end).filter(|it| !it.is_empty());
+        let describe = |segment: &Arc<Segment>| {
+            let findings = segment.health.findings()?;
+            Some(DamagedSegment {
+                segment: Arc::clone(segment),
+                truncations,
+                holes: findings
+                    .holes
+                    .iter()
+                    .filter_map(|it| live(&it.offsets))
+                    .collect(),
+                doubts: findings.doubts.iter().filter_map(live).collect(),
+                findings,
+            })
+        };
+        view.segments
+            .iter()
+            .skip(view.floor(start))
+            .filter_map(describe)
+            .collect()
+    }
+}

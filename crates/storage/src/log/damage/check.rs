@@ -1,0 +1,187 @@
+//! [`SegmentCheck`]: the check of one segment and its indexes, in steps.
+
+use std::{
+    io,
+    sync::{Arc, atomic::Ordering},
+};
+
+use ottla_types::Offset;
+
+use super::{
+    Findings, GAP_ACCEPTED, Hole, SUSPECT,
+    indexes::{Aborts, Positions, Unread},
+    tolerant::TolerantFile,
+    walk::{Item, Walk, epoch_of, offsets_of},
+};
+use crate::{Fault, Log, StorageError, file_names::Kind, log::Segment};
+
+/// A check that has begun. It covers the batches that the segment had then.
+#[derive(Debug)]
+pub struct SegmentCheck {
+    pub(super) segment: Arc<Segment>,
+    pub(super) walk: Walk,
+    pub(super) aborts: Aborts,
+    positions: Positions,
+    findings: Findings,
+    truncations: u64,
+    is_closed: bool,
+    is_sealed: bool,
+}
+
+impl SegmentCheck {
+    /// The base offset of the next segment; `None` if this is the last one.
+    #[must_use]
+    pub fn next_base(&self) -> Option<Offset> {
+        self.is_closed.then_some(self.walk.offsets.end)
+    }
+
+    /// Whether all batches were read.
+    #[must_use]
+    pub fn is_done(&self) -> bool {
+        self.walk.bytes.is_empty()
+    }
+
+    /// Reads about `bytes` more, and returns how many. The last step notes the result in `log`.
+    pub fn step(&mut self, log: &Log, bytes: u64) -> u64 {
+        let from = self.walk.bytes.start;
+        while self.walk.bytes.start - from < bytes
+            && let Some(item) = self.walk.next()
+        {
+            match item {
+                Item::Batch(position, batch) => {
+                    let header = batch.header();
+                    self.positions.meet(position, &header);
+                    self.aborts.meet(&batch);
+                    let offsets = offsets_of(&header);
+                    if epoch_of(&header)
+                        .zip(log.epoch_at(offsets.start))
+                        .is_some_and(|(a, b)| a != b)
+                    {
+                        match self.findings.doubts.last_mut() {
+                            Some(last) if last.end == offsets.start => last.end = offsets.end,
+                            _ => self.findings.doubts.push(offsets),
+                        }
+                    }
+                }
+                Item::Hole(hole) => self.add(hole),
+            }
+        }
+        if self.is_done() {
+            self.finish(log);
+        }
+        self.walk.bytes.start - from
+    }
+
+    fn add(&mut self, hole: Hole) {
+        self.positions.skip_to(hole.bytes.end);
+        self.aborts.skip(&hole.offsets);
+        self.findings.holes.push(hole);
+    }
+
+    fn finish(&mut self, log: &Log) {
+        let gap = self.walk.offsets.clone();
+        if self.positions.has_entry_in(&gap) {
+            self.add(Hole {
+                bytes: self.walk.bytes.clone(),
+                offsets: gap.clone(),
+            });
+        } else if !gap.is_empty() && !log.config().compact {
+            self.findings.doubts.push(gap.clone());
+        }
+        let mut findings = std::mem::take(&mut self.findings);
+        let is_wrong = self.positions.is_wrong(gap.end, self.is_sealed) || self.aborts.is_wrong();
+        findings.has_bad_index |= is_wrong && self.walk.bytes.end > 0;
+        findings.is_unreadable = self.walk.file.has_failed();
+        if !log.is_replicated() {
+            findings.doubts.clear();
+        }
+        let (health, _view) = (&self.segment.health, log.published.lock());
+        if log.published.truncation_count() != self.truncations {
+            return health.order_check();
+        }
+        if self.is_closed && findings.doubts.is_empty() {
+            health.flags.fetch_or(GAP_ACCEPTED, Ordering::AcqRel);
+        }
+        health.set(findings);
+        health.flags.fetch_and(!SUSPECT, Ordering::AcqRel);
+    }
+}
+
+#[doc(hidden)]
+impl Log {
+    /// Begins to check the segment with this offset, or else the first one. Its reads bypass the page cache.
+    ///
+    /// # Errors
+    /// When a file cannot be opened, or has an unknown version.
+    pub fn check_segment(&self, offset: Offset) -> Result<SegmentCheck, StorageError> {
+        self.begin_check(offset, false)
+    }
+
+    /// Checks a whole segment through the page cache, before its upload.
+    ///
+    /// # Errors
+    /// When the segment is damaged, and the errors of [`Self::check_segment`].
+    pub fn verify_segment(&self, base: Offset) -> Result<(), StorageError> {
+        let mut check = self.begin_check(base, true)?;
+        let segment = Arc::clone(&check.segment);
+        let was_compared = segment.health.is_gap_accepted();
+        if segment.health.findings().is_none() {
+            check.step(self, u64::MAX);
+            if segment.health.findings().is_some() {
+                // The caller of the next check starts the repair.
+                segment.health.order_check();
+            }
+        }
+        let is_damage =
+            |it: &Arc<Findings>| !was_compared || it.has_bad_index || !it.holes.is_empty();
+        if segment.health.findings().is_some_and(|it| is_damage(&it)) {
+            let cause = io::Error::new(
+                io::ErrorKind::InvalidData,
+                "it is damaged, and waits for its repair",
+            );
+            return Err(Fault::new("use", &segment.path(Kind::Log), cause).into());
+        }
+        Ok(())
+    }
+
+    fn begin_check(&self, offset: Offset, is_cached: bool) -> Result<SegmentCheck, StorageError> {
+        // Under this lock, the files have their final names, and the indexes are not written.
+        let flushing = self.flushing.lock();
+        self.status.check_open()?;
+        let (view, truncations) = (self.view(), self.published.truncation_count());
+        let index = view.floor(offset);
+        let segment = view.segments.get(index).unwrap_or_else(|| view.active());
+        let next = view.segments.get(index + 1).map(|it| Offset(it.base()));
+        let (end, is_sealed) = (next.unwrap_or(view.end), segment.is_sealed());
+        segment.health.flags.fetch_and(!SUSPECT, Ordering::AcqRel);
+        let begin = || {
+            let limit = segment.relative(end.0);
+            let offsets = Unread::of(&segment.offsets.lock(), |it| it.relative < limit);
+            let times = Unread::of(&segment.times.lock().index, |it| it.relative < limit);
+            let aborts = Unread::of(&segment.aborted.lock(), |it| it.last_offset < end.0);
+            let offsets = offsets.open(self, segment, Kind::OffsetIndex)?;
+            let times = times.open(self, segment, Kind::TimeIndex)?;
+            let aborts = aborts.open(self, segment, Kind::TxnIndex)?;
+            let file = TolerantFile::new(match is_cached {
+                true => segment.log(),
+                false => self.fs.open_uncached(&segment.path(Kind::Log)),
+            })?;
+            drop(flushing);
+            let (offsets, times, aborts) = (offsets.read()?, times.read()?, aborts.read()?);
+            io::Result::Ok(SegmentCheck {
+                segment: Arc::clone(segment),
+                walk: Walk::new(file, 0..view.size_of(index), Offset(segment.base())..end),
+                aborts: Aborts::new(self, segment, &aborts.0),
+                findings: Findings {
+                    has_bad_index: !(offsets.1 && times.1 && aborts.1),
+                    ..Findings::default()
+                },
+                positions: Positions::new(segment.base(), offsets.0, times.0),
+                truncations,
+                is_closed: next.is_some(),
+                is_sealed,
+            })
+        };
+        Ok(begin().map_err(|error| Fault::new("check", &segment.path(Kind::Log), error))?)
+    }
+}

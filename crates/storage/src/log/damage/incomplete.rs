@@ -1,0 +1,328 @@
+//! A replica's knowledge that its log has lost its end, and the salvage of the records that recovery has quarantined.
+//!
+//! K1  the knowledge is in the file [`Incomplete`] before recovery removes the evidence
+//! K2  the file stays until the caller removes it, or the log has all its former records again
+
+use std::{
+    io,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use ottla_records::{AnyHeader, BatchError};
+use ottla_types::{LeaderEpoch, Offset, Saturate};
+
+use super::{
+    tolerant::TolerantFile,
+    walk::{Item, Walk, epoch_of, offsets_of},
+};
+use crate::{
+    Fault, Log, LogConfig, OpenState, Recovered, StorageError,
+    directory::incomplete::Incomplete,
+    file_names::{self, Kind, SegmentFileName},
+    fs::{Access, File, FileSystem},
+    log::{open::Opening, recovery::quarantine, scan::FULL_SCAN_BYTES},
+};
+
+/// The most attempts to open a log, each after a further unreadable file was replaced.
+const MAX_ATTEMPTS: usize = 16;
+
+/// The facts about a log that has other replicas.
+#[derive(Clone, Copy, Debug)]
+pub struct ReplicaState {
+    /// Whether its first records may be only in a remote store.
+    pub is_tiered: bool,
+    /// The stored high watermark.
+    pub committed: Offset,
+    /// Whether records are synced before they are committed.
+    pub syncs: bool,
+    /// Whether new batches may leave gaps between their offsets.
+    pub has_gaps: bool,
+}
+
+/// The check of the two fields of a batch that no checksum covers, by comparing it with its neighbours.
+#[derive(Debug, Default)]
+pub(crate) struct UncheckedFields {
+    /// For each run of batches with one epoch: the epoch, the first position, and the number of batches.
+    runs: Vec<(LeaderEpoch, u64, u64)>,
+    /// The position of the last batch, if offsets are missing before it.
+    after_gap: Option<u64>,
+    gaps: u64,
+    overlaps_next: bool,
+}
+
+impl UncheckedFields {
+    /// Takes the next batch. `expected` is the offset after its predecessor, if that is known.
+    pub(crate) fn meet(&mut self, position: u64, header: &AnyHeader, expected: Option<Offset>) {
+        let Some(epoch) = epoch_of(header) else {
+            return;
+        };
+        self.after_gap = expected
+            .filter(|it| offsets_of(header).start > *it)
+            .map(|_| position);
+        self.gaps += u64::from(self.after_gap.is_some());
+        match self.runs.last_mut().filter(|it| it.0 == epoch) {
+            Some((.., count)) => *count += 1,
+            None => self.runs.push((epoch, position, 1)),
+        }
+    }
+
+    /// Notes that the offsets after the last batch do not follow it.
+    pub(crate) const fn note_overlap(&mut self) {
+        self.overlaps_next = true;
+    }
+
+    /// The position of the first batch with a damaged field. `is_dense` says that a last batch cannot follow a gap.
+    pub(crate) fn first_damaged(&self, is_dense: bool) -> Option<u64> {
+        let falling = self.runs.windows(2).filter(|it| it[0].0 > it[1].0);
+        let outlier = falling.flatten().find(|it| it.2 == 1).map(|it| it.1);
+        outlier.or_else(|| {
+            self.after_gap
+                .filter(|_| self.overlaps_next || is_dense && self.gaps == 1)
+        })
+    }
+}
+
+impl Opening {
+    /// To be called before records are quarantined (K1).
+    pub(in crate::log) fn note_loss(&mut self) -> Result<(), Fault> {
+        self.has_quarantined = true;
+        match self.replica {
+            Some(_) => Incomplete::short().write(&*self.fs, &self.dir),
+            None => Ok(()),
+        }
+    }
+
+    /// Stores what the recovery has found out about the end of the log.
+    pub(in crate::log) fn judge_end(&mut self) -> Result<(), Fault> {
+        let Some(replica) = self.replica else {
+            return Ok(());
+        };
+        let mut found = Incomplete {
+            files: std::mem::take(&mut self.quarantined),
+            ..Incomplete::default()
+        };
+        found.files.sort();
+        for file in &found.files {
+            let mut walk = walk_quarantined(&*self.fs, &self.dir, file)?;
+            while let Some(item) = walk.next() {
+                if let Item::Batch(_, batch) = item {
+                    found.epoch = found.epoch.or_else(|| epoch_of(&batch.header()));
+                    found.end = Some(offsets_of(&batch.header()).end);
+                }
+            }
+        }
+        // A power cut leaves a file short, but rarely a batch of full length with a wrong checksum.
+        let error = self.recovered.cut.as_ref().and_then(|it| it.error.as_ref());
+        let is_flipped = matches!(error, Some(BatchError::Crc { .. }));
+        let committed = if replica.syncs {
+            replica.committed
+        } else {
+            Offset(0)
+        };
+        let durable = self.start.recovery_point.max(committed);
+        found.is_unsynced = !replica.syncs && !self.start.clean;
+        found.is_short = self.end < durable || found.end.is_some() && (replica.syncs || is_flipped);
+        if !(found.is_short || found.is_unsynced || is_flipped || self.has_quarantined) {
+            return Ok(());
+        }
+        found.end = found
+            .end
+            .or_else(|| self.start.clean.then_some(durable))
+            .map(|it| it.max(durable));
+        if let Some(earlier) = self.incomplete.take() {
+            found.merge(*earlier);
+        }
+        found.write(&*self.fs, &self.dir)?;
+        self.names_dirty = true;
+        self.incomplete = Some(Box::new(found));
+        Ok(())
+    }
+}
+
+fn walk_quarantined(
+    fs: &dyn FileSystem,
+    dir: &Path,
+    (name, is_tail): &(String, bool),
+) -> Result<Walk, Fault> {
+    let path = dir.join(name);
+    let failed = |error| Fault::new("open", &path, error);
+    let file = TolerantFile::new(fs.open(&path, Access::Read)).map_err(failed)?;
+    let len = file.len().map_err(failed)?;
+    let mut walk = Walk::new(file, 0..len, Offset(0)..Offset(i64::MAX));
+    if *is_tail {
+        // It begins with the damaged batch, whose checksum may be right.
+        walk.skip_hole();
+    }
+    Ok(walk)
+}
+
+/// Replaces a file with unreadable parts by a readable copy, and quarantines it. Returns whether it had such parts.
+fn replace_unreadable(fs: &dyn FileSystem, dir: &Path, path: &Path) -> Result<bool, Fault> {
+    let failed = |error| Fault::new("replace", path, error);
+    let file = TolerantFile::new(fs.open(path, Access::Read)).map_err(failed)?;
+    let len = file.len().map_err(failed)?;
+    for at in (0..len).step_by(FULL_SCAN_BYTES.saturate()) {
+        file.read_at(
+            &mut Vec::new(),
+            FULL_SCAN_BYTES.min(len - at).saturate(),
+            at,
+        )
+        .map_err(failed)?;
+    }
+    if !file.has_failed() {
+        return Ok(false);
+    }
+    tracing::error!(
+        "{} has unreadable parts, which count as damaged. Check the disk",
+        path.display()
+    );
+    let copy = quarantine::suffixed(path, ".part");
+    quarantine::copy(fs, &file, 0, len, &copy).map_err(failed)?;
+    // The file is missing between the two renames.
+    let earlier = Incomplete::read(fs, dir)?;
+    Incomplete::short().write(fs, dir)?;
+    fs.rename(path, &quarantine::free_name(fs, path, quarantine::SUFFIX)?)
+        .map_err(failed)?;
+    fs.rename(&copy, path)
+        .and_then(|()| fs.sync_dir(dir))
+        .map_err(failed)?;
+    earlier.map_or_else(|| Incomplete::remove(fs, dir), |it| it.write(fs, dir))?;
+    Ok(true)
+}
+
+fn base_of(path: &Path) -> Option<Offset> {
+    Some(Offset(
+        SegmentFileName::parse(path.file_name()?.to_str()?)?.offset,
+    ))
+}
+
+#[doc(hidden)]
+impl Log {
+    /// Like [`Self::open`], for a log that has other replicas. It checks the end of the log more strictly, notes a loss in
+    /// [`Self::incomplete`], and takes unreadable bytes for damaged ones.
+    ///
+    /// # Errors
+    /// The errors of [`Self::open`].
+    pub fn open_replica(
+        fs: &Arc<dyn FileSystem>,
+        dir: &Path,
+        config: &Arc<LogConfig>,
+        mut start: OpenState,
+        mut replica: ReplicaState,
+    ) -> Result<(Self, Recovered), StorageError> {
+        let mut suspects = Vec::new();
+        loop {
+            let kind = (replica.is_tiered, Some(replica));
+            let error = match Self::open_as(
+                Arc::clone(fs),
+                dir.to_owned(),
+                Arc::clone(config),
+                start,
+                kind,
+            ) {
+                Ok((log, recovered)) => {
+                    suspects
+                        .into_iter()
+                        .flatten()
+                        .for_each(|base| log.suspect(base));
+                    return Ok((log, recovered));
+                }
+                Err(error) => error,
+            };
+            let mut may_succeed = false;
+            match &error {
+                StorageError::Corrupt { path, .. } => {
+                    // The state of the producers depends on a damaged batch, so the log has to end before it.
+                    tracing::error!(
+                        "{} is damaged. Recovering the log from there",
+                        path.display()
+                    );
+                    replica.committed = replica.committed.max(start.recovery_point);
+                    start.recovery_point =
+                        base_of(path).unwrap_or(Offset(0)).min(start.recovery_point);
+                    (start.clean, may_succeed) = (false, true);
+                    suspects.push(None);
+                }
+                StorageError::Io(fault)
+                    if fault.operation() == "read"
+                        && fault.kind() != io::ErrorKind::Unsupported =>
+                {
+                    let base = base_of(fault.path());
+                    let paths: Vec<PathBuf> = match base {
+                        Some(base) => Kind::ALL
+                            .map(|kind| file_names::path(dir, base.0, kind))
+                            .into(),
+                        None => vec![fault.path().to_owned()],
+                    };
+                    for path in paths {
+                        may_succeed |= replace_unreadable(&**fs, dir, &path)?;
+                    }
+                    suspects.push(base);
+                }
+                _ => {}
+            }
+            if !may_succeed || suspects.len() == MAX_ATTEMPTS {
+                return Err(error);
+            }
+        }
+    }
+
+    /// The knowledge that the log may lack records at its end.
+    pub fn incomplete(&self) -> Option<Incomplete> {
+        self.incomplete.lock().as_deref().cloned()
+    }
+
+    /// Replaces that knowledge, in its file too.
+    ///
+    /// # Errors
+    /// [`StorageError`].
+    pub fn set_incomplete(&self, incomplete: Option<Incomplete>) -> Result<(), StorageError> {
+        let _flushing = self.flushing.lock();
+        self.status.check_open()?;
+        match &incomplete {
+            Some(incomplete) => incomplete.write(&*self.fs, &self.dir)?,
+            None => Incomplete::remove(&*self.fs, &self.dir)?,
+        }
+        *self.incomplete.lock() = incomplete.map(Box::new);
+        self.syncs.note_new_name();
+        Ok(())
+    }
+
+    /// Passes the quarantined batches that continue the log to `append`, until one is not appended.
+    ///
+    /// # Errors
+    /// When a file cannot be opened, and the errors of `append`.
+    pub fn salvage<E: From<StorageError>>(
+        &self,
+        mut append: impl FnMut(&[u8]) -> Result<(), E>,
+    ) -> Result<(), E> {
+        for file in self.incomplete().iter().flat_map(|it| &it.files) {
+            let mut walk =
+                walk_quarantined(&*self.fs, &self.dir, file).map_err(StorageError::from)?;
+            // The end of the previous batch. Offsets between two adjacent batches were removed by compaction.
+            let mut adjacent = None;
+            while let Some(item) = walk.next() {
+                let Item::Batch(_, batch) = item else {
+                    adjacent = None;
+                    continue;
+                };
+                let (offsets, epoch, end) = (
+                    offsets_of(&batch.header()),
+                    epoch_of(&batch.header()),
+                    self.log_end_offset(),
+                );
+                let continues = offsets.start == end || adjacent == Some(end);
+                adjacent = Some(offsets.end);
+                if continues && epoch >= self.epoch_at(end.plus(-1)) {
+                    append(batch.bytes())?;
+                }
+                let ours = self.epoch_at(offsets.start);
+                if self.log_end_offset() < offsets.end || ours.is_some() && ours != epoch {
+                    return Ok(());
+                }
+            }
+        }
+        Ok(())
+    }
+}

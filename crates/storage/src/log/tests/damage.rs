@@ -1,0 +1,248 @@
+//! Checks and repairs of damaged segments, and the knowledge of a lost end.
+
+use std::{io::IoSlice, ops::Range};
+
+use super::*;
+use crate::{AbortedTransaction, ReplicaState, SetAside, StorageError, fs::Access};
+
+const FIRST: &str = "00000000000000000000.log";
+const END: Offset = Offset(16);
+
+/// A closed log of three segments, with two epochs, and aborted transactions within and across segments.
+fn stored() -> MemoryFileSystem {
+    let fs = disk();
+    let log = open_small(&fs);
+    for round in 0..2 {
+        let add =
+            |bytes: Vec<u8>| drop(try_append(&log, &bytes, LeaderEpoch(2 + round * 2)).unwrap());
+        add(batch(&["a", "b"], 1000 + i64::from(round)));
+        add(transactional(1, 0, round, &["c"]));
+        add(transactional(2, 0, round, &["d"]));
+        end_transaction(&log, 1, 0, false).unwrap();
+        add(batch(&["e", "f"], 2000 + i64::from(round)));
+        end_transaction(&log, 2, 0, round == 1).unwrap();
+    }
+    assert_eq!((log.segment_count(), log.log_end_offset()), (3, END));
+    log.close_clean().unwrap();
+    fs
+}
+
+fn changed(
+    fs: &MemoryFileSystem,
+    name: &str,
+    change: impl FnOnce(&mut Vec<u8>),
+) -> MemoryFileSystem {
+    let (fs, mut bytes) = (fs.fork(), file(fs, name));
+    change(&mut bytes);
+    let file = fs
+        .open(&PathBuf::from(DIR).join(name), Access::Write)
+        .unwrap();
+    file.set_len(0).unwrap();
+    file.write_at(&[IoSlice::new(&bytes)], 0).unwrap();
+    fs
+}
+
+fn replica(fs: &MemoryFileSystem, clean: bool) -> Log {
+    let fs: Arc<dyn FileSystem> = Arc::new(fs.clone());
+    let start = OpenState {
+        clean,
+        recovery_point: if clean { END } else { Offset(0) },
+        ..OpenState::default()
+    };
+    let state = ReplicaState {
+        is_tiered: false,
+        committed: Offset(0),
+        syncs: true,
+        has_gaps: false,
+    };
+    Log::open_replica(&fs, DIR.as_ref(), &Arc::new(small()), start, state)
+        .unwrap()
+        .0
+}
+
+/// Checks all segments, and returns the holes.
+fn scan(log: &Log) -> Vec<Range<i64>> {
+    for (base, _) in log.segments() {
+        let mut check = log.check_segment(base).unwrap();
+        while check.step(log, 100) > 0 && !check.is_done() {}
+    }
+    let holes = log.damaged_segments().into_iter().flat_map(|it| it.holes);
+    holes.map(|it| it.start.0..it.end.0).collect()
+}
+
+fn repair(log: &Log, from: &Log) {
+    scan(log);
+    for segment in log.damaged_segments() {
+        let patch = |it: &Range<Offset>| {
+            log.accept_patch(it, &from.read_intact(it.start, 1000).unwrap(), &[])
+                .unwrap()
+        };
+        let patches: Vec<_> = segment
+            .holes
+            .iter()
+            .chain(&segment.doubts)
+            .filter_map(patch)
+            .collect();
+        log.patch_segment(at(0), &segment, &patches).unwrap();
+    }
+}
+
+/// Appends the next batch of `from`.
+fn copy_batch(log: &Log, from: &Log) {
+    let patch = from.read_intact(log.log_end_offset(), 1).unwrap();
+    log.append_as_follower(at(0), &patch.records, LeaderEpoch(9))
+        .unwrap();
+}
+
+type Answers = (Vec<(Vec<u8>, Vec<AbortedTransaction>)>, Vec<Option<Offset>>);
+
+/// The batch and the aborted transaction of each offset, and some offsets by timestamp.
+fn answers(log: &Log) -> Answers {
+    let of_offset = |offset: Offset| {
+        let bytes = log.read(offset, 1, END, true).unwrap().data.to_vec();
+        let mut aborted = log.aborted_transactions(offset, offset.next()).unwrap();
+        let header = *BatchView::parse(&bytes).unwrap().0.header();
+        aborted.retain(|it| it.producer_id == header.producer_id() && !header.is_control());
+        aborted.iter_mut().for_each(|it| it.first_offset = offset);
+        (bytes, aborted)
+    };
+    let times = [0, 1000, 1001, 2000, 2001, 2002]
+        .map(|ms| log.offset_for_timestamp(ms).unwrap().map(|it| it.offset));
+    (
+        (0..END.0).map(Offset).map(of_offset).collect(),
+        times.into(),
+    )
+}
+
+#[test]
+fn any_flipped_byte_or_lost_end_of_a_segment_or_index_is_repaired() {
+    let fs = stored();
+    let intact = replica(&fs.fork(), true);
+    scan(&intact);
+    assert!(intact.damaged_segments().is_empty());
+    for name in names(&fs)
+        .iter()
+        .filter(|it| it.ends_with("index") || it.ends_with(".log"))
+    {
+        for at in 0..file(&fs, name).len() {
+            let mut damaged = vec![changed(&fs, name, |it| it.truncate(at))];
+            // That byte is the version, and an unknown one is refused.
+            if !(name.ends_with("txnindex") && at % 34 == 1) {
+                damaged.push(changed(&fs, name, |it| it[at] ^= 1 << (at % 7)));
+            }
+            for (kind, fs) in damaged.iter().enumerate() {
+                let log = replica(fs, true);
+                let is_short = log.incomplete().is_some_and(|it| it.is_short);
+                assert_eq!(is_short, log.log_end_offset() != END, "{name} {at} {kind}");
+                while log.log_end_offset() < END {
+                    copy_batch(&log, &intact);
+                }
+                repair(&log, &intact);
+                scan(&log);
+                assert!(log.damaged_segments().is_empty(), "{name} {at} {kind}");
+                assert!(answers(&log) == answers(&intact), "{name} {at} {kind}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_log_that_recovery_cuts_knows_it_until_it_has_salvaged_its_records() {
+    let fs = stored();
+    let intact = replica(&fs.fork(), true);
+    for byte in 0..file(&fs, FIRST).len() {
+        let fs = changed(&fs, FIRST, |it| it[byte] ^= 8);
+        drop(replica(&fs, false));
+        let log = replica(&fs, false);
+        let known = log.incomplete().map(|it| (it.is_short, it.end));
+        assert_eq!(known, Some((true, Some(END))), "{byte}");
+        copy_batch(&log, &intact);
+        let append = |records: &[u8]| {
+            log.append_as_follower(at(0), records, LeaderEpoch(9))
+                .map(drop)
+        };
+        log.salvage(append).unwrap();
+        assert_eq!(log.log_end_offset(), END, "{byte}");
+        assert!(answers(&log) == answers(&intact), "{byte}");
+    }
+}
+
+#[test]
+fn only_the_offsets_that_no_copy_has_stay_unreadable() {
+    let fs = stored();
+    let damaged = changed(&fs, FIRST, |it| it[80..200].fill(0));
+    let (log, other) = (
+        replica(&damaged, true),
+        replica(&changed(&fs, FIRST, |it| it[100] ^= 1), true),
+    );
+    assert_eq!(scan(&log).pop(), Some(2..4));
+    repair(&log, &other);
+    assert_eq!(scan(&log).pop(), Some(2..3));
+    for offset in 0..END.0 {
+        let read = log.read(Offset(offset), 1000, END, true);
+        let is_intact = read
+            .is_ok_and(|it| any_batches(&it.data).all(|batch| batch.unwrap().check_crc().is_ok()));
+        assert_eq!(is_intact, offset != 2, "{offset}");
+    }
+    assert!(names(&damaged).contains(&format!("{FIRST}.quarantined")));
+    assert!(log.verify_segment(Offset(0)).is_err());
+    log.delete_records_before(Offset(3)).unwrap();
+    repair(&log, &other);
+    log.verify_segment(Offset(0)).unwrap();
+}
+
+#[test]
+fn batches_of_another_history_fill_no_hole() {
+    let log = replica(&changed(&stored(), FIRST, |it| it[70] ^= 1), true);
+    let other = open_small(&disk());
+    append(&other, &["x", "y"]);
+    repair(&log, &other);
+    assert_eq!(scan(&log).pop(), Some(0..2));
+}
+
+#[test]
+fn a_damaged_time_index_expires_no_record() {
+    let name = "00000000000000000000.timeindex";
+    let log = replica(
+        &changed(&stored(), name, |it| {
+            it.chunks_mut(12).for_each(|entry| entry[6] = 0)
+        }),
+        true,
+    );
+    log.update_config(LogConfig {
+        retention_ms: 1000,
+        ..small()
+    });
+    assert_eq!(log.apply_retention(at(2500), END).unwrap(), []);
+    assert_eq!(log.suspect_segment(), Some(Offset(0)));
+}
+
+#[test]
+fn a_truncation_keeps_committed_records_for_good_and_others_for_a_week() {
+    for (kind, kept) in [(SetAside::Committed, 3), (SetAside::Diverged, 0)] {
+        let fs = stored();
+        let bytes = |suffix: &str| -> Vec<u8> {
+            names(&fs)
+                .iter()
+                .filter(|it| it.ends_with(suffix))
+                .flat_map(|it| file(&fs, it))
+                .collect()
+        };
+        let (before, log) = (bytes(".log"), replica(&fs, true));
+        log.truncate_keeping(at(0), Offset(2), kind).unwrap();
+        assert_eq!([bytes(".log"), bytes(kind.suffix())].concat(), before);
+        assert_eq!(log.review_set_aside(at(8 * 86_400_000)).unwrap(), kept);
+        assert_eq!(bytes(kind.suffix()).is_empty(), kept == 0);
+    }
+}
+
+#[test]
+fn a_truncation_waits_for_the_repair_of_the_batches_that_it_replays() {
+    let log = replica(&changed(&stored(), FIRST, |it| it[70] ^= 1), true);
+    let refused = log.truncate_keeping(at(0), Offset(4), SetAside::Diverged);
+    assert!(matches!(refused, Err(StorageError::Corrupt { .. })));
+    assert_eq!(
+        (log.log_end_offset(), log.suspect_segment()),
+        (END, Some(Offset(0)))
+    );
+}
