@@ -5,6 +5,7 @@ import sys
 import time
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka_offsets import TIMEOUT_S, send_offsets
 
 PAUSE_S = 0.002
 # Every so many transactions of a copy are aborted.
@@ -93,13 +94,35 @@ def committed(consumer):
         time.sleep(0.1)
 
 
+def transactional_producer(bootstrap, name):
+    """A new producer, which ends the open transaction of its predecessor."""
+    producer = Producer({"bootstrap.servers": bootstrap, "transactional.id": name, "transaction.timeout.ms": 20_000})
+    while True:
+        try:
+            producer.init_transactions(TIMEOUT_S)
+            return producer
+        except KafkaException as error:
+            if not error.args[0].retriable():
+                raise
+
+
+def try_abort(producer):
+    """Whether the producer has aborted its transaction. It cannot while a call that has timed out is still pending."""
+    try:
+        producer.abort_transaction(TIMEOUT_S)
+    except KafkaException as error:
+        if error.args[0].fatal():
+            raise
+        print("replacing the producer:", error, file=sys.stderr)
+        return False
+    return True
+
+
 def copy(bootstrap, topic, to, name):
     reading = {"group.id": name, "isolation.level": "read_committed", "session.timeout.ms": 6000}
     reading |= {"auto.offset.reset": "earliest", "enable.auto.commit": False}
     consumer = Consumer({"bootstrap.servers": bootstrap, **reading})
-    writing = {"transactional.id": name, "transaction.timeout.ms": 20_000}
-    producer = Producer({"bootstrap.servers": bootstrap, **writing})
-    producer.init_transactions()
+    producer = transactional_producer(bootstrap, name)
     consumer.subscribe([topic])
     transactions = 0
     while not is_over():
@@ -112,13 +135,14 @@ def copy(bootstrap, topic, to, name):
             for message in messages:
                 producer.produce(to, message.value(), partition=message.partition())
             ends = consumer.position(consumer.assignment())
-            producer.send_offsets_to_transaction(ends, consumer.consumer_group_metadata())
+            send_offsets(producer, ends, consumer.consumer_group_metadata())
             if transactions % ABORTED == 0:
                 raise KafkaException("as planned")
-            producer.commit_transaction()
+            producer.commit_transaction(TIMEOUT_S)
             note("committed", name, len(messages))
         except KafkaException as error:
-            producer.abort_transaction()
+            if not try_abort(producer):
+                producer = transactional_producer(bootstrap, name)
             # back to where the last committed transaction has ended
             for place in committed(consumer):
                 place.offset = place.offset if place.offset >= 0 else OFFSET_BEGINNING
