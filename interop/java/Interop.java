@@ -35,6 +35,7 @@ public final class Interop {
             case "mirrored" -> Mirrored.run();
             case "parity-workload" -> ParityWorkload.run();
             case "parity-operator" -> ParityOperator.run(rest.get(0));
+            case "soak-agent" -> new SoakAgent().run();
             default -> throw new IllegalArgumentException(args[0]);
         }
         // no client thread may hold the program back

@@ -84,11 +84,11 @@ def jaas(mechanism: str, **options: str) -> str:
 class CertificateAuthority:
     """A CA in a folder. All CAs have the same name, so that clients also offer a foreign certificate."""
 
-    def __init__(self, home: Path) -> None:
+    def __init__(self, home: Path, days: int = 2) -> None:
         home.mkdir(parents=True)
-        self._home = home
+        self._home, self._days = home, str(days)
         self.certificate = str(home / "ca.pem")
-        _openssl(home, "req", "-x509", *NEW_KEY, "-keyout", "ca.key", "-out", "ca.pem", "-subj", "/CN=ca", "-days", "2",
+        _openssl(home, "req", "-x509", *NEW_KEY, "-keyout", "ca.key", "-out", "ca.pem", "-subj", "/CN=ca", "-days", self._days,
                  "-addext", "keyUsage=keyCertSign")
 
     def issue(self, name: str) -> str:
@@ -97,7 +97,7 @@ class CertificateAuthority:
         (home / "extensions").write_text("subjectAltName=DNS:localhost,IP:127.0.0.1\nauthorityKeyIdentifier=keyid\n")
         _openssl(home, "req", *NEW_KEY, "-keyout", f"{name}.key", "-out", f"{name}.csr", "-subj", f"/CN={name}")
         certificate = _openssl(home, "x509", "-req", "-in", f"{name}.csr", "-CA", "ca.pem", "-CAkey", "ca.key",
-                               "-CAcreateserial", "-days", "2", "-extfile", "extensions")
+                               "-CAcreateserial", "-days", self._days, "-extfile", "extensions")
         path = home / f"{name}.pem"
         path.write_text((home / f"{name}.key").read_text() + certificate)
         return str(path)

@@ -52,6 +52,11 @@ pub fn cost(root: &Path, args: &[String]) -> Result<(), InteropError> {
     run_script(root, "interop/bench/request_cost.py", args, "release")
 }
 
+/// Runs the soak with an optimized build that keeps the debug assertions, like [`run`].
+pub fn soak(root: &Path, args: &[String]) -> Result<(), InteropError> {
+    run_script(root, "interop/soak.py", args, "crash")
+}
+
 fn run_script(
     root: &Path,
     script: &str,
@@ -97,7 +102,7 @@ fn starts_ottla(args: &[String]) -> bool {
     let apache = args
         .iter()
         .any(|arg| arg == "apache" || arg == "--server-kind=apache");
-    !(["--server", "--ottla", "--list", "--help", "-h"]
+    !(["--server", "--ottla", "--binary", "--list", "--help", "-h"]
         .into_iter()
         .any(named)
         || apache)

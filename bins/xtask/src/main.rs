@@ -16,6 +16,7 @@ usage: cargo xtask codegen           write crates/protocol/src/generated and doc
        cargo xtask dist [--binary PATH] [--no-deb] [--test [--help]]
                                      builds the archive and the Debian package in target/dist, and tests them
        cargo xtask interop [--help]  real Kafka clients and data directories against a live broker
+       cargo xtask soak [--help]     four nodes with all features and real clients, under pairs of faults
        cargo xtask console [PYTEST OPTIONS]
                                      tests the web console in a browser
        cargo xtask crash [--long] [--no-mistakes] [--plant-bug NAME|all] [--scenario NAME [--state STATE]] [--seed N]
@@ -44,6 +45,7 @@ fn main() -> ExitCode {
         Some(("platforms", rest)) => exit(xtask::platforms::run(&root, rest)),
         Some(("dist", rest)) => exit(xtask::dist::run(&root, rest)),
         Some(("interop", rest)) => exit(xtask::interop::run(&root, rest)),
+        Some(("soak", rest)) => exit(xtask::interop::soak(&root, rest)),
         Some(("console", rest)) => exit(xtask::interop::console(&root, rest)),
         Some(("crash", rest)) => exit(xtask::crash::run(&root, rest)),
         Some(("simulate", rest)) => exit(xtask::crash::simulate(&root, rest)),

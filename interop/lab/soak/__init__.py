@@ -1,0 +1,1 @@
+"""The soak: four nodes with all features, under pairs of faults."""
