@@ -59,6 +59,8 @@ use crate::{
 
 /// With two threads, a slow page does not delay a health check.
 const WORKER_THREADS: usize = 2;
+/// The most threads for logins, host names and long computations. Further work waits for one.
+const BLOCKING_THREADS: usize = 64;
 /// How long a stop waits for scrapes and name lookups that are still running.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -294,6 +296,7 @@ fn spawn(
     let run = move || {
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(WORKER_THREADS)
+            .max_blocking_threads(BLOCKING_THREADS)
             .thread_name("admin")
             .enable_all()
             .build()?;

@@ -109,6 +109,7 @@ impl StoreRuntime {
         };
         let runtime = Builder::new_multi_thread()
             .worker_threads(threads)
+            .max_blocking_threads(ottla_objects::BLOCKING_THREADS)
             .thread_name("remote-store")
             .enable_all()
             .build()

@@ -14,12 +14,15 @@ mod segments;
 mod settings;
 #[cfg(test)]
 mod tests;
+mod threads;
 
 pub use bucket::{Bucket, ObjectInfo};
 pub use error::SettingsError;
 pub use layout::name::{ObjectKind, ObjectName};
 pub use segments::{CacheStatistics, Segments};
 pub use settings::StoreSettings;
+#[doc(hidden)]
+pub use threads::BLOCKING_THREADS;
 
 // For the fuzz target, and not part of the public API.
 #[doc(hidden)]

@@ -213,6 +213,7 @@ fn serve(
     };
     let signals = Signals::catch().map_err(|error| cannot("signals cannot be caught", error))?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
+        .max_blocking_threads(super::BLOCKING_THREADS)
         .thread_name("mirror")
         .enable_all()
         .build();

@@ -80,6 +80,7 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<(), String> {
 
     let signals = Signals::catch().map_err(|error| format!("signals cannot be caught: {error}"))?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
+        .max_blocking_threads(super::BLOCKING_THREADS)
         .worker_threads(2)
         .enable_all()
         .build();

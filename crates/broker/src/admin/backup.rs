@@ -74,6 +74,7 @@ impl Thread {
         // The runtime lives on this thread, since it may not be dropped in the caller's async code.
         let run = move || {
             let mut builder = tokio::runtime::Builder::new_current_thread();
+            builder.max_blocking_threads(ottla_objects::BLOCKING_THREADS);
             let runtime = match builder.enable_all().build() {
                 Ok(runtime) => runtime,
                 Err(error) => return report.send(error).unwrap_or_default(),

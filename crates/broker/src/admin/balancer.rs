@@ -69,6 +69,7 @@ fn run(shared: &Arc<Shared>, stopping: &Receiver<()>) {
             continue;
         }
         let runtime = tokio::runtime::Builder::new_current_thread()
+            .max_blocking_threads(super::BLOCKING_THREADS)
             .enable_all()
             .build();
         let result = runtime

@@ -17,19 +17,17 @@ use bytes::Bytes;
 use futures_util::TryStreamExt;
 use ottla_tiering::{StoreError, StoreErrorKind};
 use ottla_types::{Saturate, Uuid, WallMs, text::Escaped};
-use tokio::sync::Semaphore;
 
 use super::{Backend, Pieces, Reply, add_listed, parent, timed_out, too_large, too_short};
 use crate::{
     ObjectInfo,
-    error::{StoreResult, blocking, unavailable},
+    error::{StoreResult, unavailable},
     keys::random,
+    threads::{DIRECTORY_THREADS, ThreadLimit},
 };
 
 /// The end of the name of a file that is being written. Listings omit such files.
 pub(super) const TEMPORARY_SUFFIX: &str = ".ottla-part";
-/// The most threads that a network file system can block.
-const MAX_THREADS: usize = 32;
 const TIMEOUT: Duration = Duration::from_secs(60);
 const LIST_TIMEOUT: Duration = Duration::from_secs(600);
 /// The bytes after which an upload is synced and dropped from the page cache.
@@ -38,14 +36,14 @@ const SYNC_INTERVAL: usize = 16 << 20;
 #[derive(Debug)]
 pub(super) struct Directory {
     root: Arc<Root>,
-    threads: Arc<Semaphore>,
+    threads: ThreadLimit,
 }
 
 impl Directory {
     pub(super) fn new(root: &Path) -> Self {
         Self {
             root: Arc::new(Root(root.to_owned())),
-            threads: Arc::new(Semaphore::new(MAX_THREADS)),
+            threads: ThreadLimit::new(DIRECTORY_THREADS),
         }
     }
 
@@ -57,17 +55,7 @@ impl Directory {
         work: impl FnOnce(&Root, &str) -> StoreResult<T> + Send + 'static,
     ) -> StoreResult<T> {
         let (root, key) = (Arc::clone(&self.root), key.to_owned());
-        let task = async {
-            let permit = Arc::clone(&self.threads)
-                .acquire_owned()
-                .await
-                .map_err(unavailable)?;
-            blocking(move || {
-                let _permit = permit;
-                work(&root, &key)
-            })
-            .await
-        };
+        let task = self.threads.clone().run(move || work(&root, &key));
         tokio::time::timeout(limit, task)
             .await
             .map_err(|_| timed_out(limit))?

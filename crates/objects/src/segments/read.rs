@@ -11,12 +11,13 @@ use tokio::time::Instant;
 use super::{
     cache::{Ahead, Cache, Download, Part, SegmentKey},
     readers::{Readers, Window},
-    stored::{Decoders, StoredSegment},
+    stored::StoredSegment,
 };
 use crate::{
     Bucket, ObjectKind, ObjectName,
     error::{StoreResult, corrupt},
     settings::MIB,
+    threads::{DECODER_THREADS, ThreadLimit},
 };
 
 /// The blocks that one read downloads at once.
@@ -28,7 +29,7 @@ const MANIFEST_BYTES: u64 = 16 << 10;
 
 pub(super) struct ColdReads {
     bucket: Bucket,
-    pub(super) decoders: Decoders,
+    pub(super) decoders: ThreadLimit,
     pub(super) cache: Arc<Cache>,
     readers: Mutex<Readers>,
     /// The size of a request, unless a compressed or encrypted chunk is larger.
@@ -39,7 +40,7 @@ impl ColdReads {
     pub(super) fn new(bucket: Bucket, cache_bytes: u64) -> Self {
         Self {
             bucket,
-            decoders: Decoders::new(),
+            decoders: ThreadLimit::new(DECODER_THREADS),
             cache: Arc::new(Cache::new(cache_bytes)),
             readers: Mutex::default(),
             block_target: (cache_bytes / 16).clamp(64 << 10, MIB),

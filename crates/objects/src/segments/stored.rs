@@ -4,11 +4,10 @@ use std::{ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use ottla_tiering::{RemoteSegment, SegmentIndexes};
-use tokio::sync::Semaphore;
 
 use crate::{
     Bucket, ObjectKind, ObjectName,
-    error::{StoreResult, blocking, corrupt, unavailable},
+    error::{StoreResult, corrupt},
     keys::{DataKey, KeyRing},
     layout::{
         chunks::ChunkIndex,
@@ -16,30 +15,13 @@ use crate::{
         indexes::IndexRanges,
         manifest::{Document, MAX_MANIFEST_BYTES},
     },
+    threads::ThreadLimit,
 };
-
-/// Limits the threads that decode downloads. Each holds its data in both forms, of which the cache counts one.
-#[derive(Clone)]
-pub(super) struct Decoders(Arc<Semaphore>);
-
-impl Decoders {
-    pub(super) fn new() -> Self {
-        Self(Arc::new(Semaphore::new(4)))
-    }
-
-    async fn run<T: Send + 'static>(
-        self,
-        work: impl FnOnce() -> StoreResult<T> + Send + 'static,
-    ) -> StoreResult<T> {
-        let _permit = self.0.acquire().await.map_err(unavailable)?;
-        blocking(work).await
-    }
-}
 
 /// A segment whose manifest has been read.
 pub(super) struct StoredSegment {
     bucket: Bucket,
-    decoders: Decoders,
+    decoders: ThreadLimit,
     log_key: String,
     indexes_key: String,
     pub(super) chunks: ChunkIndex,
@@ -51,7 +33,7 @@ impl StoredSegment {
     /// Downloads the manifest. As in the plugin, custom metadata redirects the reads of the other two objects only.
     pub(super) async fn open(
         bucket: Bucket,
-        decoders: Decoders,
+        decoders: ThreadLimit,
         segment: &RemoteSegment,
     ) -> StoreResult<Self> {
         let name = ObjectName::of(segment, ObjectKind::Manifest);
@@ -108,7 +90,7 @@ impl StoredSegment {
         }
     }
 
-    /// The memory that [`Self::read_block`] needs, apart from that of the [`Decoders`].
+    /// The memory that [`Self::read_block`] needs, apart from that of the decoders.
     pub(super) fn download_memory(&self, block: &Range<u64>) -> u64 {
         let stored = self.chunks.stored_range(block);
         (stored.end - stored.start).max(block.end - block.start)

@@ -20,6 +20,7 @@ use crate::{
         manifest::Manifest,
     },
     settings::{Compression, MIB},
+    threads::{ThreadLimit, UPLOAD_THREADS},
 };
 
 /// The bytes of the file that are read at once, unless a compressed or encrypted chunk is larger.
@@ -33,6 +34,7 @@ pub(super) struct Uploads {
     compression: Compression,
     custom_fields: CustomFields,
     rate_limit: Option<RateLimit>,
+    threads: ThreadLimit,
 }
 
 /// The local file, and the transformation of its chunks.
@@ -52,6 +54,7 @@ impl Uploads {
             compression: settings.compression,
             custom_fields: settings.custom_fields,
             rate_limit: settings.upload_bytes_per_second.map(RateLimit::new),
+            threads: ThreadLimit::new(UPLOAD_THREADS),
         }
     }
 
@@ -86,7 +89,7 @@ impl Uploads {
             ))
         };
         let (source, encryption, (stored_indexes, indexes)) =
-            local(prepare).await.map_err(failed)?;
+            local(&self.threads, prepare).await.map_err(failed)?;
 
         let sizes = self.write_log(&log_key, &source).await?;
         let sizes = source.is_compressed.then_some(sizes.as_slice());
@@ -136,7 +139,7 @@ impl Uploads {
                 )
             };
             async move {
-                let (stored, sizes) = local(encode).await?;
+                let (stored, sizes) = local(&self.threads, encode).await?;
                 all_sizes.lock().extend(sizes);
                 self.throttle(stored.len()).await;
                 Ok(stored)
@@ -156,10 +159,11 @@ impl Uploads {
 
 /// Runs work that reads the local disk.
 async fn local<T: Send + 'static>(
+    threads: &ThreadLimit,
     work: impl FnOnce() -> StoreResult<T> + Send + 'static,
 ) -> StoreResult<T> {
     let late = |_| unavailable("reading the local segment has taken more than two minutes");
-    tokio::time::timeout(PIECE_TIMEOUT, blocking(work))
+    tokio::time::timeout(PIECE_TIMEOUT, threads.clone().run(work))
         .await
         .map_err(late)?
 }

@@ -25,6 +25,8 @@ pub(super) struct Reloaded<T> {
     parse: Parse<T>,
     /// The last valid credentials, and the time of the last attempt to read them.
     current: Mutex<(Arc<T>, Instant)>,
+    /// Held while the file is read, so that a file system that hangs blocks one thread.
+    reading: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl<T> fmt::Debug for Reloaded<T> {
@@ -39,6 +41,7 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
             path: path.to_owned(),
             parse,
             current: Mutex::new((Arc::new(load(path, parse)?), Instant::now())),
+            reading: Arc::default(),
         })
     }
 
@@ -50,8 +53,15 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
             }
             current.1 = now;
         }
+        let Ok(reading) = Arc::clone(&self.reading).try_lock_owned() else {
+            return Arc::clone(&self.current.lock().0);
+        };
         let (path, parse) = (self.path.clone(), self.parse);
-        let loaded = tokio::task::spawn_blocking(move || load(&path, parse)).await;
+        let loaded = tokio::task::spawn_blocking(move || {
+            let _reading = reading;
+            load(&path, parse)
+        })
+        .await;
         match loaded.unwrap_or_else(|error| Err(error.to_string())) {
             Ok(credentials) => self.current.lock().0 = Arc::new(credentials),
             Err(error) => {
