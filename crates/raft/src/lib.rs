@@ -13,6 +13,8 @@
 //! Q4  only records of the leader's own epoch move the high watermark
 //! Q5  a leader never leads the same epoch again after a restart
 //! Q6  committed records are never truncated: the state machine halts instead
+//! Q7  a voter that has lost its election state votes only in epochs above those of the other voters
+//! Q8  a node that has lost records does not stand for election, and votes for no log that may lack committed ones
 //!
 //! The caller reports each event to [`Raft::handle`], and carries out what [`Raft::poll_output`] returns.
 //! The crate's README has this loop for one voter, and the example `three_nodes` for three.
@@ -35,7 +37,7 @@ pub use message::{
     BeginQuorumEpochRequest, EndQuorumEpochRequest, FetchRequest, FetchResponse,
     FetchSnapshotRequest, FetchSnapshotResponse, Outcome, Request, Response, VoteRequest,
 };
-pub use raft::{Detection, Raft, RaftStart, ReplicaStatus};
+pub use raft::{Detection, LostRecords, Raft, RaftStart, ReplicaStatus};
 pub use replica::{ElectionState, ReplicaKey};
 pub use timing::Timing;
 

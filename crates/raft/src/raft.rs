@@ -17,6 +17,8 @@ use crate::{
 mod detection;
 mod following;
 mod leading;
+mod lost_records;
+mod lost_vote;
 mod sending;
 mod status;
 mod transitions;
@@ -24,6 +26,7 @@ mod voting;
 
 pub use detection::Detection;
 pub use leading::ReplicaStatus;
+pub use lost_records::LostRecords;
 
 /// The initial state of a [`Raft`] machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -80,6 +83,10 @@ pub struct Raft {
     halted: bool,
     /// Whether the quorum is known to have a log, although the local one may be empty.
     expects_log: bool,
+    /// The records that the log has lost, until they are fetched again.
+    lost: Option<LostRecords>,
+    /// The search for a safe epoch, after the loss of the election state.
+    survey: Option<lost_vote::EpochSurvey>,
     detection: Detection,
     /// The epoch whose leader the caller has found silent, or that this node has ended by removing itself from the
     /// voters, until a leader is known again.
@@ -97,6 +104,13 @@ impl Raft {
     /// have lost records of that epoch. It can lead in a later epoch only (Q5).
     #[must_use]
     pub fn new(start: RaftStart) -> Self {
+        Self::with_lost_records(start, None)
+    }
+
+    /// Like [`Self::new`], for a log that may have lost records. Until they are back, the node does not stand for
+    /// election, and votes as if it still had them (Q8). The caller must remember the loss across restarts.
+    #[must_use]
+    pub fn with_lost_records(start: RaftStart, lost: Option<LostRecords>) -> Self {
         let mut voters = VoterHistory::new(start.voters);
         for (offset, set) in start.voter_changes {
             voters.appended(offset, set);
@@ -121,6 +135,8 @@ impl Raft {
             outputs: VecDeque::new(),
             halted: false,
             expects_log: false,
+            lost,
+            survey: None,
             detection: Detection::default(),
             suspected_epoch: None,
             ended_epoch: None,
@@ -165,7 +181,7 @@ impl Raft {
             return;
         }
         self.now = self.now.max(now);
-        match input {
+        match self.intercept_for_survey(input) {
             Input::Tick => {}
             Input::ElectionPersisted => self.on_election_persisted(),
             Input::Appended { end, epoch } => self.on_appended(end, epoch),
@@ -241,7 +257,9 @@ impl Raft {
         if self.halted {
             return None;
         }
-        let role = self.role_deadline().filter(|_| self.persisting.is_none());
+        let role = self
+            .role_deadline()
+            .filter(|_| self.persisting.is_none() && self.survey.is_none());
         [role, self.peers.next_deadline()]
             .into_iter()
             .flatten()
@@ -409,6 +427,10 @@ impl Raft {
             return;
         }
         self.peers.expire(self.now);
+        if self.continue_survey() {
+            return;
+        }
+        self.check_lost_records();
         self.expire_parked();
         // An election does not time out while this node's own vote is still being written.
         while self.persisting.is_none() && self.fire_role_timer() {}
@@ -462,7 +484,8 @@ impl Raft {
     }
 
     fn is_sole_voter(&self) -> bool {
-        self.voters.current().len() == 1 && self.is_voter()
+        // Lost records may have added voters.
+        self.voters.current().len() == 1 && self.is_voter() && !self.lacks_records()
     }
 
     fn other_voters(&self) -> Vec<ReplicaKey> {

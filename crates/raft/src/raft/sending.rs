@@ -51,7 +51,7 @@ impl Raft {
         }
     }
 
-    fn send(&mut self, to: Destination, request: Request) -> bool {
+    pub(super) fn send(&mut self, to: Destination, request: Request) -> bool {
         let Some(id) = self.peers.begin(self.now, to, &self.timing) else {
             return false;
         };

@@ -18,6 +18,7 @@ use crate::{
 mod detection;
 mod following;
 mod leading;
+mod losses;
 mod voting;
 
 /// Node 1 with a disk that is always quick: persists and syncs at once, and keeps the other orders.

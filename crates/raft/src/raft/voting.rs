@@ -43,7 +43,9 @@ impl Raft {
             self.become_unattached(request.epoch);
         }
         self.check_voter_key(request.voter.as_ref())?;
-        if self.awaits_existing_log() && request.last_offset == Offset(0) {
+        if (self.awaits_existing_log() && request.last_offset == Offset(0))
+            || self.may_lack_lost_records(request)
+        {
             return Ok(false);
         }
         Ok(if request.pre_vote {

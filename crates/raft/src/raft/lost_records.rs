@@ -1,0 +1,98 @@
+//! A node whose log has lost records that it may have acknowledged (Q8).
+
+use ottla_types::Offset;
+
+use super::Raft;
+use crate::{
+    io::Output,
+    log::{EpochEnd, LogState, LogView},
+    message::{Response, VoteRequest},
+    replica::{ReplicaKey, VoterHistory},
+    role::Role,
+};
+
+/// The records that a log has lost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LostRecords {
+    /// The last epoch and the end of the log before the loss, or an upper bound of them.
+    pub former_end: EpochEnd,
+    /// Whether each other voter has all committed records, as in a quorum of two.
+    pub are_others_complete: bool,
+}
+
+impl LostRecords {
+    /// The loss of records before `former_end`.
+    #[must_use]
+    pub const fn before(former_end: EpochEnd) -> Self {
+        Self {
+            former_end,
+            are_others_complete: false,
+        }
+    }
+}
+
+impl Raft {
+    /// Whether this node still lacks records that it has lost.
+    #[must_use]
+    pub const fn lacks_records(&self) -> bool {
+        self.lost.is_some()
+    }
+
+    /// Continues with a log that the caller has rebuilt, which must be synced. A leader resigns. `voters` and
+    /// `voter_changes` are as in [`RaftStart`](super::RaftStart).
+    pub fn replace_log(
+        &mut self,
+        log: LogState,
+        voters: Vec<ReplicaKey>,
+        voter_changes: Vec<(Offset, Vec<ReplicaKey>)>,
+        lost: Option<LostRecords>,
+    ) {
+        self.outputs
+            .retain(|it| !matches!(it, Output::HighWatermark(_)));
+        for output in &mut self.outputs {
+            if let Output::Respond {
+                response: Response::Fetch(fetch),
+                ..
+            } = output
+            {
+                fetch.records_from = None;
+            }
+        }
+        match &self.role {
+            Role::Leader(_) => self.resign(),
+            Role::Follower(follower) => self.follow(follower.leader),
+            Role::Prospective(_) | Role::Candidate(_) => self.wait_for_election(),
+            Role::Unattached(_) | Role::Resigned(_) => {}
+        }
+        self.log = LogView::new(log);
+        self.high_watermark = self.log.latest_snapshot().map(|it| it.end_offset);
+        self.voters = VoterHistory::new(voters);
+        for (offset, set) in voter_changes {
+            self.voters.appended(offset, set);
+        }
+        self.lost = lost;
+        self.proceed();
+    }
+
+    /// Whether a candidate may lack committed records that this node has lost.
+    pub(super) fn may_lack_lost_records(&self, candidate: &VoteRequest) -> bool {
+        self.lost.is_some_and(|lost| {
+            let EpochEnd { epoch, end } = lost.former_end;
+            let is_complete = lost.are_others_complete && candidate.last_offset > Offset(0);
+            !is_complete && (candidate.last_epoch, candidate.last_offset) < (epoch, end)
+        })
+    }
+
+    /// Ends the loss once the log is as up to date as before, or has all that a leader has committed.
+    pub(super) fn check_lost_records(&mut self) {
+        let Some(lost) = self.lost.filter(|_| self.log.is_synced()) else {
+            return;
+        };
+        let EpochEnd { epoch, end } = lost.former_end;
+        if (self.log.last_epoch(), self.log.end()) >= (epoch, end) || self.is_caught_up() {
+            self.lost = None;
+            self.on_voters_changed();
+        }
+    }
+}
