@@ -544,6 +544,7 @@ pub(crate) fn open_node(
         clock.now(),
     )
     .inspect_err(|_| abandon_start(&directories, BrokerEpoch::NONE))?;
+    directories.use_removals(quorum.removals());
     if directories.had_partitions() {
         quorum.expect_existing_log();
     }

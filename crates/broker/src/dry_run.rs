@@ -60,6 +60,8 @@ pub struct DryRun {
     pub in_use: Vec<StartError>,
     /// The id of the cluster. `None` if the directories are not formatted or cannot be used.
     pub cluster_id: Option<String>,
+    /// Whether the node is the only voter. `None` if the metadata log was not read.
+    pub is_sole_voter: Option<bool>,
     /// Whether the start would format all directories.
     pub formats: bool,
     /// The content of the metadata log, if that can be opened.
@@ -135,6 +137,7 @@ impl DryRun {
         self.cluster_id = is_known.then(|| opened.identity.cluster_id.clone());
         let bootstrap = opened.bootstrap.clone();
         let (node, quorum) = open_node(options, opened, fs, clock, &[])?;
+        self.is_sole_voter = Some(quorum.is_sole_voter());
         let image = quorum.stored_image().unwrap_or_else(|| quorum.image());
         // The first controller writes the bootstrap records to an empty log.
         if image.features().iter().next().is_none() && options.config.identity.roles.controller {

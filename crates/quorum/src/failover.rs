@@ -94,6 +94,7 @@ impl Quorum {
     /// requests to that node are given up, so that they go to the new one without waiting for their time limits.
     pub(crate) fn leader_found(&mut self, leader: BrokerId) {
         let own = self.controller_config.node_id();
+        self.heartbeat_arrivals.clear();
         let replaces_silent = if leader == own {
             self.replaced_leader = self.liveness.lead();
             self.replaced_leader.is_some()
@@ -183,6 +184,7 @@ impl Quorum {
     ) -> Result<(), MetadataLogError> {
         let registration = (heartbeat.broker, heartbeat.broker_epoch);
         let is_timed = self.timed_epoch(heartbeat.broker) == Some(heartbeat.broker_epoch);
+        self.note_heartbeat(now.mono, registration);
         heartbeat.want_fence |= is_timed && self.keeps_out(&heartbeat);
         if let Some(leading) = &mut self.leading {
             leading.suspicions.remove(&heartbeat.broker);

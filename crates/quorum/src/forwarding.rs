@@ -63,7 +63,7 @@ const MAX_PENDING_COMMANDS: usize = 10_000;
 /// Pause before the waiting commands are sent again.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 /// Time limit of the response to a heartbeat or registration.
-const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(4);
+pub(crate) const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(4);
 /// Interval of a controller's registrations until the metadata has it.
 const REGISTRATION_INTERVAL: Duration = Duration::from_secs(1);
 

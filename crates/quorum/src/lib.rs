@@ -8,7 +8,7 @@
 //! Q1  a vote or a new epoch is on the disk before any message or record that depends on it leaves this node
 //! Q2  the active controller applies records as soon as they are appended; the published image and the replies
 //!     have them only when the high watermark has passed them
-//! Q3  after an error of the metadata log, no further command is decided
+//! Q3  after an error of the metadata log that cannot be repaired, no further command is decided
 //! Q4  no image is published before it has all records that the leader had committed when this node joined
 
 mod active_controller;
@@ -18,6 +18,7 @@ pub mod alter_partition;
 mod command;
 mod compat;
 mod decisions;
+mod end_mark;
 mod envelope;
 mod failover;
 mod features;
@@ -40,11 +41,15 @@ pub mod quorum_state;
 mod raft_orders;
 #[doc(hidden)]
 pub mod raft_wire;
+mod recovery;
 mod remote;
+mod removals;
+mod repair;
 mod reserve;
 mod settings;
 mod shutdown;
 mod status;
+mod stored_vote;
 mod summary;
 mod turn;
 mod voters;
@@ -52,6 +57,8 @@ mod voters;
 pub use command::{MetadataCommand, MetadataReply, MetadataRequest};
 #[expect(deprecated, reason = "a name from an earlier release")]
 pub use compat::RaftCall;
+#[doc(hidden)]
+pub use end_mark::had_metadata_records;
 pub use envelope::{Envelope, ForwardedClient, ForwardedResponse};
 pub use features::check_level as check_feature_level;
 pub use log::{METADATA_DIRECTORY, MetadataLogError};
@@ -60,6 +67,8 @@ pub use metrics::{ControllerCounts, QuorumMetrics};
 pub use opaque::OpaqueCommand;
 pub use open::QuorumStart;
 pub use quorum::{Quorum, QuorumOutput};
+#[doc(hidden)]
+pub use removals::{Removal, Removals};
 pub use settings::{is_sole_voter, metadata_directory};
 pub use status::{QuorumReplica, QuorumStatus};
 #[doc(hidden)]

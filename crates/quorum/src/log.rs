@@ -37,8 +37,9 @@ use ottla_types::{LeaderEpoch, Now, Offset, Saturate, WallMs, text::Escaped};
 use ottla_wire::{EncodeError, Reader};
 use tracing::warn;
 
-use super::LogCut;
-use super::{features, problems::DIVERGED};
+use super::{LogCut, Removals, features, problems::DIVERGED};
+
+pub(crate) mod damage;
 
 /// Name of the directory of the metadata log's partition.
 pub const METADATA_DIRECTORY: &str = "__cluster_metadata-0";
@@ -75,12 +76,17 @@ pub enum MetadataLogError {
     Build(#[from] BuildError),
     #[error(transparent)]
     Snapshot(#[from] SnapshotError),
-    #[error(
-        "{} is missing beside a metadata log that has records. This node may have voted and would vote again. If \
-         the other voters have the log, remove the directory: the log is fetched from them",
-        .0.display()
-    )]
+    /// Never returned: a voter recovers from the loss of `quorum-state`.
+    #[error("{} is missing beside a metadata log that has records", .0.display())]
     NoQuorumState(PathBuf),
+    #[error("the metadata log is damaged: {0}")]
+    Damaged(String),
+    #[error(
+        "the metadata log in {} is damaged, and no other voter is known to have a copy: {reason}. See 'A damaged \
+         metadata log' in operate/disks.md",
+        path.display()
+    )]
+    OnlyCopyDamaged { path: PathBuf, reason: String },
     #[error("committed records of the metadata quorum would be truncated: {0}. {DIVERGED}")]
     Quorum(ottla_raft::Fault),
     #[error("Shutting down because couldn't communicate offline log dir {0} with controllers")]
@@ -160,6 +166,8 @@ pub(crate) struct MetadataLog {
     allocated: (Offset, u64),
     /// The end that was truncated when the log was opened, until it is reported.
     cut: Option<Cut>,
+    /// The removals that a replay finds, while the start of the broker needs them.
+    pub(crate) removals: Option<Removals>,
 }
 
 /// A batch that was appended.
@@ -207,10 +215,21 @@ impl MetadataLog {
             log_start_offset: Offset(0),
             now,
         };
-        let (log, recovered) = Log::open(Arc::clone(&fs), directory.to_owned(), config, start)?;
+        let (log, recovered) = Log::open(Arc::clone(&fs), directory.to_owned(), config, start)
+            .map_err(MetadataLogError::of_storage)?;
         if let Some(newest) = snapshots.last()
             && !continues(&log, newest)
         {
+            if log.log_end_offset() > newest.end_offset {
+                // The cause may be a damaged epoch, and then the records are committed ones.
+                warn!(
+                    "The log in {} does not continue its snapshot, and is set aside.",
+                    directory.display()
+                );
+                drop(log);
+                damage::set_aside(&*fs, directory, damage::is_log_file)?;
+                return Self::open(fs, directory, limits, now);
+            }
             log.truncate_fully_and_start_at(now, newest.end_offset)?;
         }
         // `Raft` takes all records for durable, but those of a killed process may still be in the page cache.
@@ -230,6 +249,7 @@ impl MetadataLog {
             voters: Vec::new(),
             allocated: (Offset::NONE, 0),
             cut: recovered.cut,
+            removals: None,
         })
     }
 
@@ -250,14 +270,17 @@ impl MetadataLog {
             epoch: id.epoch,
         };
         let epochs = self.log.epochs();
+        let start = self.log.log_start_offset();
+        // A log that a snapshot has replaced does not continue the earlier ones.
+        let oldest = self.snapshots.iter().find(|it| it.end_offset >= start);
         LogState {
-            start: self.log.log_start_offset(),
+            start,
             end: self.log.log_end_offset(),
             epochs: epochs
                 .into_iter()
                 .map(|(epoch, start)| EpochStart { epoch, start })
                 .collect(),
-            oldest_snapshot: self.snapshots.first().map(snapshot),
+            oldest_snapshot: oldest.map(snapshot),
             latest_snapshot: self.snapshots.last().map(snapshot),
         }
     }
@@ -268,8 +291,7 @@ impl MetadataLog {
         let Some(id) = self.snapshots.last() else {
             return Ok(image);
         };
-        let bytes = self.fs.read(&self.directory.join(id.file_name()))?;
-        let content = snapshot::decode(&bytes)?;
+        let content = damage::decode_snapshot(&*self.fs, &self.directory.join(id.file_name()))?;
         for (kind, value) in &content.controls {
             note_control(&mut self.voters, *kind, value, Offset::NONE)?;
         }
@@ -282,7 +304,7 @@ impl MetadataLog {
             timestamp: content.last_contained_timestamp,
         };
         for record in &content.records {
-            apply(&mut image, at, record)?;
+            apply(&mut image, at, record, None)?;
         }
         image.skip(at);
         Ok(image)
@@ -346,7 +368,11 @@ impl MetadataLog {
 
     /// Truncates the log to `to`, since the leader's log has other records from there on. Returns the new end.
     pub(crate) fn truncate(&mut self, now: Now, to: Offset) -> Result<Offset, MetadataLogError> {
-        let end = self.log.truncate_to(now, to)?;
+        let end = self
+            .log
+            .truncate_to(now, to)
+            .map_err(MetadataLogError::of_storage)?;
+        self.forget_removals_from(end);
         self.voters.retain(|voters| voters.offset < end);
         self.allocated = (Offset::NONE, 0);
         Ok(end)
@@ -362,13 +388,17 @@ impl MetadataLog {
         if !self.snapshots.contains(&id) {
             return Ok(None);
         }
-        let file = self
-            .fs
-            .open(&self.directory.join(id.file_name()), Access::Read)?;
-        let size = file.len()?;
+        let path = self.directory.join(id.file_name());
+        if position == 0 {
+            damage::decode_snapshot(&*self.fs, &path)?;
+        }
+        let failed = |error| MetadataLogError::of_file(&path, error);
+        let file = self.fs.open(&path, Access::Read).map_err(failed)?;
+        let size = file.len().map_err(failed)?;
         let mut bytes = Vec::new();
         if position < size {
-            file.read_at(&mut bytes, max_bytes, position)?;
+            file.read_at(&mut bytes, max_bytes, position)
+                .map_err(failed)?;
         }
         Ok(Some((bytes, size)))
     }
@@ -414,11 +444,11 @@ impl MetadataLog {
             return Err(MetadataLogError::Gap { next, start });
         }
         while next < end {
-            let slice = self.log.read(next, REPLAY_BYTES, end, true)?;
-            if slice.data.is_empty() {
+            let bytes = self.read(next, REPLAY_BYTES, end)?;
+            if bytes.is_empty() {
                 return Ok(());
             }
-            for batch in batches(&slice.data) {
+            for batch in batches(&bytes) {
                 let batch = batch?;
                 let header = batch.header();
                 let last = header.last_offset();
@@ -447,7 +477,12 @@ impl MetadataLog {
                             epoch,
                             timestamp,
                         };
-                        if apply(image, at, record.value.unwrap_or_default())? {
+                        if apply(
+                            image,
+                            at,
+                            record.value.unwrap_or_default(),
+                            self.removals.as_ref(),
+                        )? {
                             self.downgraded_at = self.downgraded_at.max(Some(at.offset));
                         }
                     }
@@ -561,16 +596,19 @@ impl MetadataLog {
     }
 
     fn snapshot(&mut self, now: Now, image: &Image) -> Result<(), MetadataLogError> {
-        let position = image.position();
-        let id = SnapshotId {
-            end_offset: position.offset.plus(1),
-            epoch: position.epoch,
-        };
+        let id = id_of(image);
         self.bytes_since_snapshot = 0;
         self.snapshot_due_from = now.wall;
         if self.snapshots.last() == Some(&id) {
             return Ok(());
         }
+        self.write_snapshot(now, image)?;
+        self.snapshots.push(id);
+        self.drop_old_snapshots(now)
+    }
+
+    fn write_snapshot(&self, now: Now, image: &Image) -> Result<(), MetadataLogError> {
+        let (id, position) = (id_of(image), image.position());
         let mut records = Vec::new();
         for written in image.snapshot_records() {
             records.push(written.encode()?);
@@ -586,9 +624,7 @@ impl MetadataLog {
             records,
         };
         let bytes = snapshot::encode(id, now.wall, &content)?;
-        snapshot::write(&*self.fs, &self.directory, id, &bytes)?;
-        self.snapshots.push(id);
-        self.drop_old_snapshots(now)
+        Ok(snapshot::write(&*self.fs, &self.directory, id, &bytes)?)
     }
 
     /// Deletes the oldest snapshots, but never the last one, until log and snapshots are within
@@ -647,6 +683,14 @@ warn!("Cannot read {path}: {error}. It is kept until metadata.max.retention.byte
     }
 }
 
+fn id_of(image: &Image) -> SnapshotId {
+    let position = image.position();
+    SnapshotId {
+        end_offset: position.offset.plus(1),
+        epoch: position.epoch,
+    }
+}
+
 /// Whether the records in the log after a snapshot belong to the same history. Offsets alone do not tell: a node
 /// that was isolated can have a longer log than the cluster has committed.
 fn continues(log: &Log, snapshot: &SnapshotId) -> bool {
@@ -686,7 +730,12 @@ fn note_control(
 }
 
 /// Returns whether the record lowers the level of a feature.
-fn apply(image: &mut Image, at: Position, bytes: &[u8]) -> Result<bool, MetadataLogError> {
+fn apply(
+    image: &mut Image,
+    at: Position,
+    bytes: &[u8],
+    removals: Option<&Removals>,
+) -> Result<bool, MetadataLogError> {
     let offset = at.offset.0;
     let (record, _) = MetadataRecord::decode_any(bytes)
         .map_err(|source| MetadataLogError::Record { offset, source })?;
@@ -699,6 +748,9 @@ fn apply(image: &mut Image, at: Position, bytes: &[u8]) -> Result<bool, Metadata
     }
     let is_downgrade = matches!(&record, MetadataRecord::FeatureLevelRecord(it)
         if it.feature_level < image.features().level(&it.name));
+    if let Some(removals) = removals {
+        removals.note(image, at, &record);
+    }
     image
         .apply(at, &record)
         .map_err(|source| MetadataLogError::Replay { offset, source })?;

@@ -9,22 +9,24 @@ use std::{
 
 use ottla_config::{BrokerConfig, FastFailover};
 use ottla_links::{Address, Links};
-use ottla_metadata::{Bootstrap, Consent, ControllerConfig, RegisterBroker, RegisterController};
-use ottla_raft::{Raft, RaftStart, ReplicaKey};
+use ottla_metadata::{
+    Bootstrap, Consent, ControllerConfig, Image, RegisterBroker, RegisterController,
+};
+use ottla_raft::{ElectionState, LostRecords, Raft, RaftStart, ReplicaKey};
 use ottla_storage::fs::FileSystem;
-use ottla_types::{LeaderEpoch, Mono, Now, Offset, Saturate, Uuid};
-use tracing::info;
+use ottla_types::{BrokerId, LeaderEpoch, Mono, Now, Offset, Saturate, Uuid};
+use tracing::{info, warn};
 
 use super::{
     lifecycle::Lifecycle,
     liveness::Liveness,
-    log::{METADATA_DIRECTORY, MetadataLog, MetadataLogError},
+    log::{MetadataLog, MetadataLogError},
     members::Members,
     metrics::ControllerCounts,
     problems::Problems,
     quorum::Quorum,
-    quorum_state,
     raft_wire::RequestEncoder,
+    recovery::{Recovery, StoredLog},
     reserve::{ReservedSpace, with_reserve},
     settings::{detection, is_sole_voter, timing},
     voters::voter_keys,
@@ -54,7 +56,7 @@ pub struct QuorumStart {
 }
 
 impl QuorumStart {
-    /// Puts this node's consent to fast failover into its registrations, and logs the parts that are turned off.
+    /// Puts this node's consent to fast failover into its registrations.
     fn register_consent(&mut self, failover: &FastFailover) {
         let consent = Consent::of_config(failover).with_log_comparison();
         let broker = self.broker.iter_mut().map(|it| &mut it.incarnation_id);
@@ -62,12 +64,11 @@ impl QuorumStart {
         for id in broker.chain(controller) {
             *id = consent.stamp(*id);
         }
-        if !failover.explicit_keys.is_empty() && !is_sole_voter(&self.config) {
-            info!(
-                "These timeouts are set explicitly, so fast failover does not shorten them: {}",
-                failover.explicit_keys.join(", ")
-            );
-        }
+    }
+
+    const fn timer_seed(&self) -> u64 {
+        let [a, b, c, d, e, f, g, h, ..] = self.seed;
+        u64::from_be_bytes([a, b, c, d, e, f, g, h])
     }
 }
 
@@ -75,58 +76,32 @@ impl Quorum {
     /// Opens the metadata log and joins the quorum.
     ///
     /// # Errors
-    /// When the metadata log or `quorum-state` cannot be read.
+    /// When the files cannot be used or have an unknown version, or when the log of the only voter is damaged.
     pub fn open(mut start: QuorumStart, now: Now) -> Result<Self, MetadataLogError> {
         let failover = start.config.fast_failover();
         start.register_consent(&failover);
-        let directory = start.directory.join(METADATA_DIRECTORY);
-        let limits = &start.config.metadata_log;
         let mut reserve = ReservedSpace::find(&start.fs, &start.directory);
-        let mut log = with_reserve(&mut reserve, now, || {
-            MetadataLog::open(Arc::clone(&start.fs), &directory, limits, now)
-        })?;
-        let committed = log.load_snapshot()?;
-        let state_file = directory.join(quorum_state::FILE);
-        let election = quorum_state::load(&*start.fs, &state_file)?;
-        let end = log.log().log_end_offset();
-        let mut replayed = committed.clone();
-        log.replay(&mut replayed, end)?;
-        let (local, voters) = initial_voters(&start.config, &log, start.directory_id);
-        let changes = log.voter_sets().iter();
-        let changes = changes.filter(|voters| voters.offset != Offset::NONE);
-        let voter_changes: Vec<_> = changes
-            .map(|voters| (voters.offset, voter_keys(&voters.record)))
-            .collect();
-        let current = voter_changes.last().map_or(&voters, |(_, newest)| newest);
-        let may_have_voted = current.len() > 1 && current.iter().any(|voter| voter.covers(&local));
-        let was_lost = match start.fs.metadata(&state_file) {
-            Ok(_) => false,
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => true,
-            Err(error) => return Err(error.into()),
-        };
-        if was_lost && end > Offset(0) && may_have_voted {
-            return Err(MetadataLogError::NoQuorumState(state_file));
-        }
+        let mut recovery = Recovery::new(&start)?;
+        let stored = with_reserve(&mut reserve, now, || recovery.open_log(now))?;
+        let Recovery { vote, end_mark, .. } = recovery;
+        let lost = end_mark
+            .as_ref()
+            .and_then(|it| it.lost_after(stored.log.end()));
+        let seed = start.timer_seed();
+        let mut raft = start_raft(&start, &stored, vote.state(), lost, now);
+        let StoredLog {
+            log,
+            committed,
+            replayed,
+        } = stored;
         let mut members = Members::new(&start.config);
         if let Some(voters) = log.voters() {
             members.learn_voters(&voters.record);
         }
-        let [a, b, c, d, e, f, g, h, ..] = start.seed;
-        let seed = u64::from_be_bytes([a, b, c, d, e, f, g, h]);
-        let mut raft = Raft::new(RaftStart {
-            now: now.mono,
-            local,
-            voters,
-            voter_changes,
-            election,
-            log: log.state(),
-            timing: timing(&start.config),
-            seed,
-        });
         raft.set_detection(detection(&failover));
         let encoder = encoder(&start);
         let lifecycle = start.broker.map(|it| lifecycle(&start.config, it));
-        Ok(Self {
+        let mut quorum = Self {
             links: Links::new(start.config.identity.node_id.to_string(), 0),
             members,
             encoder,
@@ -151,7 +126,9 @@ impl Quorum {
             unprobed_since: None,
             reported_in_epoch: LeaderEpoch::NONE,
             fs: start.fs,
-            state_file,
+            end_mark,
+            lacked_records: false,
+            heartbeat_arrivals: BTreeMap::new(),
             log,
             is_sync_due: false,
             reserve,
@@ -171,7 +148,19 @@ impl Quorum {
             outputs: Vec::new(),
             unpublished: None,
             published: Offset::NONE,
-        })
+        };
+        // The copy of the vote shows that the mark is current, so it is written second.
+        quorum.mark_end(now)?;
+        if let Some(election) = vote.state().filter(|_| vote.original != vote.copy) {
+            quorum.store_election(now, &election)?;
+        }
+        if !quorum.failover.explicit_keys.is_empty() && !quorum.is_sole_voter() {
+            info!(
+                "These timeouts are set explicitly, so fast failover does not shorten them: {}",
+                quorum.failover.explicit_keys.join(", ")
+            );
+        }
+        Ok(quorum)
     }
 }
 
@@ -200,26 +189,75 @@ fn encoder(start: &QuorumStart) -> RequestEncoder {
     }
 }
 
-/// This node's replica key, and the voters before the first record of the log: those of the newest snapshot, else
-/// the configured ones, else this node alone if its configuration lets it create a cluster.
-fn initial_voters(
-    config: &BrokerConfig,
-    log: &MetadataLog,
-    directory: Uuid,
-) -> (ReplicaKey, Vec<ReplicaKey>) {
-    let local = ReplicaKey {
-        id: config.identity.node_id,
-        directory,
-    };
-    let first = log.voter_sets().first();
-    if let Some(first) = first.filter(|first| first.offset == Offset::NONE) {
-        return (local, voter_keys(&first.record));
+fn start_raft(
+    start: &QuorumStart,
+    stored: &StoredLog,
+    election: Option<ElectionState>,
+    lost: Option<LostRecords>,
+    now: Now,
+) -> Raft {
+    let (config, id) = (&start.config, start.config.identity.node_id);
+    let (mut voters, voter_changes) = voter_history(config, &stored.log);
+    if voters.is_empty() && voter_changes.is_empty() && is_sole_voter(config) {
+        if has_led_alone(id, &stored.replayed, election) {
+            voters.push(ReplicaKey::without_directory(id));
+        } else {
+            warn!(
+                "This controller was formatted to join a quorum, but controller.quorum.bootstrap.servers names no other \
+                 node. It waits until a leader contacts it. List the other controllers there; or, to start a new \
+                 cluster, format empty directories with --standalone."
+            );
+        }
     }
-    let configured = config.quorum.voters.iter();
-    let configured: Vec<_> = configured
-        .map(|voter| ReplicaKey::without_directory(voter.id))
-        .collect();
-    let founds_cluster = configured.is_empty() && first.is_none() && is_sole_voter(config);
-    let founder = founds_cluster.then(|| ReplicaKey::without_directory(local.id));
-    (local, configured.into_iter().chain(founder).collect())
+    let initial = RaftStart {
+        now: now.mono,
+        local: ReplicaKey {
+            id,
+            directory: start.directory_id,
+        },
+        voters,
+        voter_changes,
+        election: election.unwrap_or_default(),
+        log: stored.log.state(),
+        timing: timing(config),
+        seed: start.timer_seed(),
+    };
+    let mut raft = Raft::with_lost_records(initial, lost);
+    let has_run = lost.is_some() || raft.log_end() > Offset(0);
+    if election.is_none() && has_run && raft.is_voter() && raft.voters().len() > 1 {
+        info!(
+            "The vote in quorum-state is lost. This voter asks the others for their epochs before it takes part."
+        );
+        raft.recover_lost_vote();
+    }
+    raft
+}
+
+/// Whether a log without a voter set is that of a cluster whose only controller is this node. Such a log was begun with
+/// `controller.quorum.voters`, or by an earlier release.
+fn has_led_alone(id: BrokerId, image: &Image, election: Option<ElectionState>) -> bool {
+    image.position().offset >= Offset(0)
+        && image.cluster().controllers().all(|it| it.id == id)
+        && election.and_then(|it| it.leader).is_none_or(|it| it == id)
+}
+
+/// A voter set, and its later changes with their offsets.
+type VoterHistory = (Vec<ReplicaKey>, Vec<(Offset, Vec<ReplicaKey>)>);
+
+/// The voters of the newest snapshot, or else the configured ones, and their changes in the log.
+pub(crate) fn voter_history(config: &BrokerConfig, log: &MetadataLog) -> VoterHistory {
+    let sets = log.voter_sets().iter();
+    let mut sets = sets
+        .map(|it| (it.offset, voter_keys(&it.record)))
+        .peekable();
+    let configured = config
+        .quorum
+        .voters
+        .iter()
+        .map(|it| ReplicaKey::without_directory(it.id));
+    let first = sets.next_if(|(offset, _)| *offset == Offset::NONE);
+    (
+        first.map_or_else(|| configured.collect(), |(_, voters)| voters),
+        sets.collect(),
+    )
 }

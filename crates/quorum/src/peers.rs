@@ -55,12 +55,27 @@ impl Quorum {
                 None => None,
             },
         };
+        let outcome = self.add_stored_bytes(&mut answer, max_bytes);
+        if outcome.is_err()
+            && let Response::FetchSnapshot(part) = &mut answer.response
+        {
+            part.outcome.error = ErrorCode::SNAPSHOT_NOT_FOUND;
+        }
+        let reply = OpaqueAnswer::Member(answer).into();
+        self.outputs.push(QuorumOutput::Replied(Some(token), reply));
+        outcome
+    }
+
+    fn add_stored_bytes(
+        &self,
+        answer: &mut MemberAnswer,
+        max_bytes: usize,
+    ) -> Result<(), MetadataLogError> {
         match &mut answer.response {
             Response::Fetch(fetch) => {
                 if let Some(from) = fetch.records_from {
                     let end = self.log.log().log_end_offset();
-                    let slice = self.log.log().read(from, max_bytes, end, true)?;
-                    answer.records = slice.data.to_vec();
+                    answer.records = self.log.read(from, max_bytes, end)?;
                 }
             }
             Response::FetchSnapshot(part) if part.outcome.error.is_none() => {
@@ -81,8 +96,6 @@ impl Quorum {
             | Response::BeginQuorumEpoch(_)
             | Response::EndQuorumEpoch(_) => {}
         }
-        let reply = OpaqueAnswer::Member(answer).into();
-        self.outputs.push(QuorumOutput::Replied(Some(token), reply));
         Ok(())
     }
 
@@ -218,6 +231,22 @@ self.log.log().log_end_offset()));
         now: Now,
         snapshot: RaftSnapshotId,
     ) -> Result<(), MetadataLogError> {
+        match self.log.check_fetched_snapshot(stored(snapshot)) {
+            // `Raft` fetches again after its timeout.
+            Err(MetadataLogError::Damaged(reason)) => {
+                self.problems.report(now.mono, Subject::FetchedRecords, || {
+                    format!(
+                        "A fetched metadata snapshot is damaged, and is fetched again: {reason}. If this lasts, check \
+                         the disks of this node and of the active controller."
+                    )
+                });
+                return Ok(());
+            }
+            checked => checked?,
+        }
+        self.lower_end_mark(now, (snapshot.epoch, snapshot.end_offset))?;
+        self.log
+            .forget_removals_from(self.committed.position().offset.plus(1));
         let image = self.log.install_snapshot(now, stored(snapshot))?;
         self.replayed = None;
         self.committed = image.clone();

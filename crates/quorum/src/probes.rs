@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use ottla_config::SecurityProtocol;
 use ottla_links::{Address, OutgoingRequest, RequestResult};
-use ottla_metadata::{Broker, LostContact};
-use ottla_types::{BrokerEpoch, BrokerId, Mono, Now};
+use ottla_metadata::{Broker, Consent, LostContact};
+use ottla_types::{BrokerEpoch, BrokerId, Mono, Now, Saturate};
 
 use super::{
     MetadataLogError, Quorum,
     decisions::Suspicion,
-    forwarding::{RequestContext, Requester},
+    forwarding::{HEARTBEAT_TIMEOUT, RequestContext, Requester},
     lifecycle::heartbeats_promptly,
     quorum::Purpose,
 };
@@ -37,10 +37,62 @@ pub(crate) struct Probe {
     pub(crate) timeout_at: Mono,
 }
 
+/// The arrivals of a broker's heartbeats, which show whether it may have closed a connection itself.
+///
+/// A broker does that when a heartbeat has had no response for [`HEARTBEAT_TIMEOUT`]. It sends one at a time, so at most
+/// that one arrives meanwhile, wherever the delay is.
+#[derive(Debug)]
+pub(crate) struct HeartbeatArrivals {
+    epoch: BrokerEpoch,
+    last: Mono,
+    before_last: Mono,
+    /// The age of `before_last` from which a heartbeat may have timed out.
+    limit: Duration,
+    /// The end of the time in which the closing of an earlier connection may still be reported.
+    excused_until: Mono,
+}
+
+impl HeartbeatArrivals {
+    fn is_late(&self, now: Mono) -> bool {
+        now.since(self.before_last) >= self.limit
+    }
+}
+
 impl Quorum {
+    pub(crate) fn note_heartbeat(&mut self, now: Mono, (broker, epoch): (BrokerId, BrokerEpoch)) {
+        let known = self.heartbeat_arrivals.get_mut(&broker);
+        if let Some(arrivals) = known.filter(|it| it.epoch == epoch) {
+            if arrivals.is_late(now) {
+                arrivals.excused_until = now + HEARTBEAT_TIMEOUT;
+            }
+            arrivals.before_last = std::mem::replace(&mut arrivals.last, now);
+        } else if let Some(registered) = self
+            .committed
+            .cluster()
+            .broker(broker)
+            .filter(|it| it.epoch == epoch)
+        {
+            let mut limit = HEARTBEAT_TIMEOUT;
+            if !(self.failover.is_enabled && Consent::of(registered.incarnation_id).may_be_fenced())
+            {
+                // Two of Kafka's default intervals are as long as the timeout, and are no delay.
+                let interval_ms = self.controller_config.broker.identity.heartbeat_interval_ms;
+                limit += Duration::from_millis(interval_ms.saturate()) / 2;
+            }
+            let arrivals = HeartbeatArrivals {
+                epoch,
+                last: now,
+                before_last: now,
+                limit,
+                excused_until: now,
+            };
+            self.heartbeat_arrivals.insert(broker, arrivals);
+        }
+    }
+
     /// Shortens the session of a broker whose connection was closed, to `ottla.broker.disconnect.grace.ms`, unless
     /// it sends a heartbeat. Probes it too: if its process has ended, there is no reason to wait that long. Apache Kafka's
-    /// brokers keep their whole session.
+    /// brokers keep their whole session. If the broker may have closed the connection itself, only the probe counts.
     pub(crate) fn lost_connection(
         &mut self,
         now: Now,
@@ -55,6 +107,13 @@ impl Quorum {
         }
         let since = now.mono;
         self.probe(now, |it| (it.id, it.epoch) == (broker, epoch), since);
+        let arrivals = self
+            .heartbeat_arrivals
+            .get(&broker)
+            .filter(|it| it.epoch == epoch);
+        if arrivals.is_some_and(|it| it.is_late(since) || since < it.excused_until) {
+            return Ok(());
+        }
         self.expire_session_soon(now, (broker, epoch), since, 1)
     }
 

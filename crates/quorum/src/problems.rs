@@ -93,7 +93,10 @@ impl Quorum {
         {
             self.note_leader(BrokerId::NONE);
             self.is_leader_lost = true;
-            let lacks_log = if self.raft.is_voter() && self.raft.awaits_existing_log() {
+            let lacks_log = if self.raft.lacks_records() {
+                " This node has lost metadata records, so it votes only for a voter that has them. Start all voters, or \
+                 see 'A damaged metadata log' in operate/disks.md."
+            } else if self.raft.is_voter() && self.raft.awaits_existing_log() {
                 " This voter has partitions but an empty metadata log, so it votes only for a voter that has a log. \
                  If a disk is not mounted, stop this node and mount it; otherwise see 'Lost metadata' in operate/disks.md."
             } else {

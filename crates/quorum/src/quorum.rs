@@ -2,7 +2,6 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    path::PathBuf,
     sync::Arc,
 };
 
@@ -16,6 +15,7 @@ use ottla_types::{BrokerEpoch, BrokerId, LeaderEpoch, Mono, Now, Offset, Request
 
 use super::{
     command::MetadataReply,
+    end_mark::EndMark,
     forwarding::{PendingCommand, RequestContext, Requester},
     lifecycle::Lifecycle,
     liveness::Liveness,
@@ -23,6 +23,7 @@ use super::{
     log_cut::LogCut,
     members::Members,
     metrics::ControllerCounts,
+    probes::HeartbeatArrivals,
     problems::Problems,
     raft_wire::RequestEncoder,
     reserve::ReservedSpace,
@@ -49,7 +50,10 @@ pub enum QuorumOutput {
 #[derive(Debug)]
 pub struct Quorum {
     pub(crate) fs: Arc<dyn FileSystem>,
-    pub(crate) state_file: PathBuf,
+    /// `None` on a node that is only a broker.
+    pub(crate) end_mark: Option<EndMark>,
+    /// Whether the log lacked lost records after the previous turn.
+    pub(crate) lacked_records: bool,
     pub(crate) log: MetadataLog,
     /// Whether `raft` has asked for a sync of the log.
     pub(crate) is_sync_due: bool,
@@ -105,6 +109,8 @@ pub struct Quorum {
     pub(crate) is_leader_lost: bool,
     pub(crate) failover: FastFailover,
     pub(crate) liveness: Liveness,
+    /// The recent heartbeats that this node has received as the active controller.
+    pub(crate) heartbeat_arrivals: BTreeMap<BrokerId, HeartbeatArrivals>,
     /// Address of the last known leader, if that is another node.
     pub(crate) leader_address: Option<Address>,
     /// The silent leader that this node has replaced, until its controller is active.

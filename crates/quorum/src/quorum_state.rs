@@ -22,7 +22,7 @@ use crate::log::MetadataLogError;
 /// Name of the file, in the directory of the metadata log.
 pub const FILE: &str = "quorum-state";
 
-/// Reads the election state. Without a file, this node has never voted.
+/// Reads the election state. Without a file, it is the default.
 ///
 /// # Errors
 /// When the file cannot be read, or has another format than that of [`store`] and Apache Kafka.
@@ -34,8 +34,11 @@ pub fn load(fs: &dyn FileSystem, path: &Path) -> Result<ElectionState, MetadataL
         }
         Err(error) => return Err(error.into()),
     };
-    let text = String::from_utf8_lossy(&bytes);
-    let (state, _) = quorum_state::parse(&text)?;
+    Ok(parse(&String::from_utf8_lossy(&bytes))?)
+}
+
+pub(crate) fn parse(text: &str) -> Result<ElectionState, quorum_state::QuorumStateError> {
+    let (state, _) = quorum_state::parse(text)?;
     let named = |id: i32| (id >= 0).then_some(BrokerId(id));
     Ok(ElectionState {
         epoch: LeaderEpoch(state.leader_epoch),
@@ -66,6 +69,10 @@ pub fn store(
     state: &ElectionState,
     form: &FileVersion,
 ) -> Result<(), MetadataLogError> {
+    Ok(fs.replace(path, to_text(state, form).as_bytes())?)
+}
+
+pub(crate) fn to_text(state: &ElectionState, form: &FileVersion) -> String {
     let id = |id: Option<BrokerId>| id.map_or(-1, |id| id.0);
     let mut data = QuorumStateData {
         leader_id: id(state.leader),
@@ -85,8 +92,7 @@ pub fn store(
             0
         }
     };
-    fs.replace(path, quorum_state::to_text(&data, version).as_bytes())?;
-    Ok(())
+    quorum_state::to_text(&data, version)
 }
 
 /// The LeaderChange batch that begins an epoch. With `formatted`, it also has the voter set of a new cluster.

@@ -1,6 +1,6 @@
 //! Carries out the orders of [`ottla_raft::Raft`].
 
-use ottla_raft::{Fault as RaftFault, Input, Output as RaftOutput};
+use ottla_raft::{ElectionState, Fault as RaftFault, Input, Output as RaftOutput};
 use ottla_types::{BrokerId, LeaderEpoch, Now, Offset};
 
 use super::{
@@ -8,6 +8,7 @@ use super::{
     quorum::{Quorum, QuorumOutput},
     quorum_state::{self, FileVersion},
     reserve::with_reserve,
+    stored_vote,
     voters::voter_keys,
 };
 
@@ -19,15 +20,7 @@ impl Quorum {
     ) -> Result<(), MetadataLogError> {
         match order {
             RaftOutput::PersistElection(election) => {
-                let form = match self.log.voters() {
-                    Some(_) => FileVersion::WithDirectories,
-                    None => FileVersion::WithVoters(
-                        self.raft.voters().iter().map(|voter| voter.id).collect(),
-                    ),
-                };
-                with_reserve(&mut self.reserve, now, || {
-                    quorum_state::store(&*self.fs, &self.state_file, &election, &form)
-                })?;
+                self.store_election(now, &election)?;
                 self.raft.handle(now.mono, Input::ElectionPersisted);
             }
             RaftOutput::AppendLeaderChange {
@@ -59,6 +52,7 @@ impl Quorum {
             }
             RaftOutput::Truncate { to } => {
                 self.replayed = None;
+                self.lower_end_mark(now, self.log.end_at(to))?;
                 let end = with_reserve(&mut self.reserve, now, || self.log.truncate(now, to))?;
                 self.raft.handle(now.mono, Input::Truncated { end });
             }
@@ -79,6 +73,22 @@ impl Quorum {
             }
         }
         Ok(())
+    }
+
+    pub(crate) fn store_election(
+        &mut self,
+        now: Now,
+        election: &ElectionState,
+    ) -> Result<(), MetadataLogError> {
+        let form = match self.log.voters() {
+            Some(_) => FileVersion::WithDirectories,
+            None => {
+                FileVersion::WithVoters(self.raft.voters().iter().map(|voter| voter.id).collect())
+            }
+        };
+        with_reserve(&mut self.reserve, now, || {
+            stored_vote::store(&*self.fs, self.log.directory(), election, &form)
+        })
     }
 
     /// Appends the LeaderChange batch that begins an epoch. In an empty log the batch has the formatted voter set

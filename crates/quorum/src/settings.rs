@@ -7,7 +7,8 @@ use ottla_links::silence::PULSE;
 use ottla_raft::{Detection, Timing};
 use ottla_types::Saturate;
 
-/// Whether this node is a controller and the only voter of the quorum.
+/// Whether this node is a controller whose configuration names no other one. Its metadata log may: see
+/// [`Quorum::is_sole_voter`](crate::Quorum::is_sole_voter).
 #[must_use]
 pub fn is_sole_voter(config: &BrokerConfig) -> bool {
     if !config.identity.roles.controller {

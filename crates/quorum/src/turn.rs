@@ -26,16 +26,15 @@ impl Quorum {
         if self.raft.next_deadline().is_some_and(is_due) {
             self.raft.handle(now.mono, Input::Tick);
         }
-        loop {
-            while let Some(order) = self.raft.poll_output() {
-                self.carry_out(now, order)?;
-            }
-            if let Some((context, result)) = self.links.take_completed() {
-                self.on_completed(now, context, result)?;
-            } else if !self.start_due_task(now)? && !self.sync_log(now)? {
-                break;
+        while let Err(error) = self.do_due_work(now) {
+            match error {
+                MetadataLogError::Damaged(reason) => self.repair_log(now, reason)?,
+                error => return Err(error),
             }
         }
+        // No acknowledgement leaves this node before the turn ends.
+        self.mark_end(now)?;
+        self.commit_removals();
         if let Some(id) = self
             .lifecycle
             .as_ref()
@@ -65,6 +64,19 @@ impl Quorum {
         let orders = self.links.take_orders().into_iter();
         outputs.extend(orders.map(QuorumOutput::Link));
         Ok(outputs)
+    }
+
+    fn do_due_work(&mut self, now: Now) -> Result<(), MetadataLogError> {
+        loop {
+            while let Some(order) = self.raft.poll_output() {
+                self.carry_out(now, order)?;
+            }
+            if let Some((context, result)) = self.links.take_completed() {
+                self.on_completed(now, context, result)?;
+            } else if !self.start_due_task(now)? && !self.sync_log(now)? {
+                return Ok(());
+            }
+        }
     }
 
     /// When [`Self::turn`] must be called at the latest.

@@ -569,7 +569,9 @@ impl TestNode {
     }
 
     /// The member of the metadata quorum.
-    pub(crate) const fn quorum(&self) -> &Quorum {
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn quorum(&self) -> &Quorum {
         &self.quorum
     }
 

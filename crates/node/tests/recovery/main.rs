@@ -8,9 +8,12 @@ mod first_start;
 mod followers;
 mod lines;
 mod log_lines;
+mod metadata_damage;
 mod missing_data;
 mod outages;
 mod silence;
+mod strays;
+mod voter_start;
 
 use lines::Lines;
 use ottla_types::ErrorCode;

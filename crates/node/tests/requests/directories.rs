@@ -331,7 +331,7 @@ fn a_failed_creation_of_a_partition_takes_the_directory_offline() {
         let name = entry.name.to_string_lossy();
         name.starts_with("t-") && name.ends_with("-stray")
     });
-    assert_eq!(strays.count(), 3);
+    assert_eq!(strays.count(), 0);
 }
 
 #[test]

@@ -21,7 +21,6 @@ mod leader_epochs;
 #[expect(dead_code, reason = "only the tests of recovery use all of it")]
 mod lines;
 mod log_settings;
-mod lost_vote;
 mod moving;
 mod odd_requests;
 mod produce;

@@ -57,15 +57,7 @@ impl Scene {
         let Some(MetadataReply::RegisteredBroker(Ok(epoch))) = reply else {
             panic!("{reply:?}");
         };
-        controller.decide(MetadataCommand::Heartbeat(BrokerHeartbeat {
-            broker: BROKER,
-            broker_epoch: epoch,
-            metadata_offset: controller.quorum.image().position().offset,
-            want_fence: false,
-            want_shut_down: false,
-            offline_log_dirs: Vec::new(),
-            cordoned_log_dirs: None,
-        }));
+        heartbeat(&mut controller, epoch);
         Self {
             controller,
             uses_tls: own.uses_tls(),
@@ -130,6 +122,18 @@ impl Scene {
     }
 }
 
+fn heartbeat(controller: &mut Member, epoch: BrokerEpoch) {
+    controller.decide(MetadataCommand::Heartbeat(BrokerHeartbeat {
+        broker: BROKER,
+        broker_epoch: epoch,
+        metadata_offset: controller.quorum.image().position().offset,
+        want_fence: false,
+        want_shut_down: false,
+        offline_log_dirs: Vec::new(),
+        cordoned_log_dirs: None,
+    }));
+}
+
 fn versions(version: i16, correlation_id: i32) -> Vec<u8> {
     let response = ApiVersionsResponse {
         api_keys: vec![ApiVersion {
@@ -167,5 +171,26 @@ fn a_dead_broker_is_fenced_early_if_it_can_be_probed_without_tls() {
     ] {
         let found = Scene::new(own, listeners).grace_ms(false);
         assert_eq!(found, grace_ms, "{own:?} to {listeners:?}");
+    }
+}
+
+#[test]
+fn a_broker_whose_heartbeat_has_timed_out_is_fenced_early_only_if_it_is_dead() {
+    // The heartbeats that arrive after the delay, and before the closing is reported.
+    for late in 0..4 {
+        for (listener, is_alive) in [(Plaintext, true), (Ssl, true), (Plaintext, false)] {
+            let mut scene = Scene::new(Plaintext, &[listener]);
+            scene.controller.now.mono = scene.controller.now.mono + Duration::from_secs(6);
+            (0..late).for_each(|_| heartbeat(&mut scene.controller, scene.epoch));
+            let grace_ms = scene.grace_ms(is_alive);
+            assert!(
+                if is_alive {
+                    grace_ms > 2900
+                } else {
+                    grace_ms == 50
+                },
+                "{late}, {listener:?}: {grace_ms}"
+            );
+        }
     }
 }

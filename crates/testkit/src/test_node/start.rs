@@ -162,6 +162,7 @@ impl TestNode {
             },
             now,
         )?;
+        directories.use_removals(quorum.removals());
         if directories.had_partitions() {
             quorum.expect_existing_log();
         }

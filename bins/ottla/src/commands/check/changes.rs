@@ -17,6 +17,10 @@ pub(super) fn list(node: &Node, stored: Option<&Stored>, report: &mut Report) {
     let syncs = is_broker && config.value("ottla.acks.all.sync") == Some(&Value::Boolean(true));
     let mut listeners = config.listeners.listeners.iter();
     let failover = config.fast_failover();
+    let is_sole_voter = node
+        .run
+        .is_sole_voter
+        .unwrap_or_else(|| ottla_quorum::is_sole_voter(config));
     let version = stored.and_then(Stored::metadata_version);
     for (applies, change) in [
         (
@@ -29,7 +33,7 @@ pub(super) fn list(node: &Node, stored: Option<&Stored>, report: &mut Report) {
             "After an unclean stop, run ottla storage recover before Apache Kafka gets the log directories back.",
         ),
         (
-            failover.is_enabled && !ottla_quorum::is_sole_voter(config),
+            failover.is_enabled && !is_sole_voter,
             "Silent nodes and stalled followers are replaced before Kafka's timeouts end; see operate/failover.md.",
         ),
         (

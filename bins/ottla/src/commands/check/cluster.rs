@@ -245,7 +245,16 @@ fn dynamic(entries: Vec<ConfigEntry>) -> ConfigMap {
 /// Connects to each other controller that the configuration names, with this node's own key and login.
 async fn check_controllers(node: &Node, client: ClientConfig, report: &mut Report) {
     let (config, quorum) = (&node.config, &node.config.quorum);
-    if node.scope.skips_listeners || ottla_quorum::is_sole_voter(config) {
+    if node.scope.skips_listeners {
+        return;
+    }
+    if ottla_quorum::is_sole_voter(config) {
+        if node.run.is_sole_voter == Some(false) {
+            report.add(
+                Kind::NotChecked,
+                "The connections to the other controllers, since the configuration names none of them.",
+            );
+        }
         return;
     }
     let Some(connector) = as_node(config, client) else {

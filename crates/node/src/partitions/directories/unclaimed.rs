@@ -5,16 +5,23 @@
 //! have a current replica. The one in the directory that the metadata names is kept, since the controller learns
 //! of a move before the renames. The other one becomes a stray. It is not deleted, because it may also be
 //! the only full copy, in a log directory that was missing for a while.
+//!
+//! A directory with records is deleted only if a committed record has removed that very replica.
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::{collections::BTreeMap, error::Error, path::PathBuf};
 
 use ottla_metadata::{Image, Topic};
-use ottla_storage::directory::{PARTITION_METADATA, PartitionDirectory, Role, partition_metadata};
+use ottla_quorum::Removals;
+use ottla_storage::{
+    LogSummary,
+    directory::{PARTITION_METADATA, PartitionDirectory, Role, partition_metadata},
+};
 use ottla_types::{BrokerId, TopicId, TopicPartition, Uuid};
 use parking_lot::Mutex;
-use tracing::warn;
+use tracing::{info, warn};
 
 use super::{Directories, Directory, DirectoryError, unclaimed_index::UnclaimedIndex};
+use crate::support::with_causes;
 
 /// Partition directories, each with the index of its log directory.
 pub(super) type Candidates = Vec<(usize, PartitionDirectory)>;
@@ -25,6 +32,8 @@ pub(super) struct UnclaimedReplicas {
     current: Mutex<UnclaimedIndex>,
     /// The `-future` directories of moves that were not finished. There are few.
     future: Mutex<BTreeMap<TopicPartition, Candidates>>,
+    /// The replicas that metadata records have removed, until the end of the start.
+    removals: Mutex<Option<Removals>>,
 }
 
 impl UnclaimedReplicas {
@@ -77,6 +86,49 @@ impl UnclaimedReplicas {
 }
 
 impl Directories {
+    /// Lets the start delete the replicas that were moved or deleted while this node was down.
+    #[doc(hidden)]
+    pub fn use_removals(&self, removals: Option<Removals>) {
+        *self.unclaimed.removals.lock() = removals;
+    }
+
+    /// Deletes a directory if a record has removed its replica. Returns whether it did.
+    fn delete_if_removed(
+        &self,
+        dir_index: usize,
+        directory: &PartitionDirectory,
+    ) -> Result<bool, DirectoryError> {
+        let path = directory.path.display();
+        let is_removed = self.is_removed(directory).unwrap_or_else(|error| {
+            warn!(
+                "{path} is kept, since it cannot be examined: {}",
+                with_causes(&*error)
+            );
+            false
+        });
+        if is_removed {
+            info!("Deleting {path}: the replica was moved, or its topic was deleted.");
+            self.mark_deleted(dir_index, directory)?;
+        }
+        Ok(is_removed)
+    }
+
+    fn is_removed(&self, directory: &PartitionDirectory) -> Result<bool, Box<dyn Error>> {
+        let (fs, path) = (&*self.fs, &directory.path);
+        let removals = self.unclaimed.removals.lock().clone();
+        let known = removals.zip(partition_metadata::read(fs, path)?);
+        let Some(removal) =
+            known.and_then(|(all, topic)| all.of(topic, directory.partition.partition))
+        else {
+            return Ok(false);
+        };
+        // Restored metadata may end with a removal after which the replica came back. The directory is newer then.
+        Ok(
+            fs.metadata(&path.join(PARTITION_METADATA))?.modified_ms <= removal.time.0
+                && LogSummary::read(fs, path)?.leader_epoch <= Some(removal.leader_epoch),
+        )
+    }
+
     /// Claims the existing directory of a partition, if there is one: the current replica, or else the unfinished
     /// copy of a move, if the metadata assigns the partition to its log directory.
     pub(super) fn claim(
@@ -189,7 +241,7 @@ impl Directories {
     }
 
     /// Keeps the directories with the id of this topic, and empty ones without an id. Directories of another topic with
-    /// the same name are marked as strays.
+    /// the same name are deleted, or marked as strays.
     fn owned(&self, found: Candidates, topic: &Topic) -> Result<Candidates, DirectoryError> {
         let mut owned = Candidates::new();
         for (dir_index, directory) in found {
@@ -206,7 +258,7 @@ impl Directories {
             {
                 self.report_error(log_dir, log_dir.write_topic_id(&directory, topic.id))?;
                 owned.push((dir_index, directory));
-            } else {
+            } else if !self.delete_if_removed(dir_index, &directory)? {
                 let stray = self.mark_stray(log_dir, &directory)?;
                 let (path, stray) = (directory.path.display(), stray.path.display());
                 match owner {
@@ -266,7 +318,8 @@ impl Directories {
     }
 
     /// Marks the directories as strays that were found at the start and are no replicas of this node, and returns
-    /// their paths. Called once, when this node has caught up with the metadata.
+    /// their paths. Those that a metadata record has removed are deleted instead. Called once,
+    /// when this node has caught up with the metadata.
     ///
     /// # Errors
     /// When a directory has invalid contents. Disk errors take the log directory offline instead.
@@ -298,16 +351,29 @@ impl Directories {
                     {
                         self.mark_deleted(dir_index, &directory)?;
                     }
-                    Ok(false) => match self.mark_stray(log_dir, &directory) {
+                    Ok(false) => match self.delete_or_mark_stray(dir_index, &directory) {
                         Err(_) if !log_dir.is_online() => {}
-                        marked => strays.push(marked?.path),
+                        marked => strays.extend(marked?),
                     },
                     Err(_) if !log_dir.is_online() => {}
                     Err(error) => return Err(error),
                 }
             }
         }
+        self.use_removals(None);
         Ok(strays)
+    }
+
+    /// Returns the new path of a stray.
+    fn delete_or_mark_stray(
+        &self,
+        dir_index: usize,
+        directory: &PartitionDirectory,
+    ) -> Result<Option<PathBuf>, DirectoryError> {
+        if self.delete_if_removed(dir_index, directory)? {
+            return Ok(None);
+        }
+        Ok(Some(self.mark_stray(self.at(dir_index)?, directory)?.path))
     }
 
     fn is_replica(

@@ -12,7 +12,9 @@ use ottla_protocol::messages::VotersRecord;
 use ottla_records::control::ControlType;
 use ottla_storage::{
     LogSummary,
-    directory::{LogDirectory, METADATA_LOG, PartitionDirectory, Role, partition_metadata},
+    directory::{
+        DirectoryError, LogDirectory, METADATA_LOG, PartitionDirectory, Role, partition_metadata,
+    },
     fs::FileSystem,
     snapshot::{self, SnapshotError, SnapshotId},
 };
@@ -33,6 +35,14 @@ pub(super) fn check(
     let metadata_path = Path::new(&config.metadata_log.dir);
     let metadata = directories.iter().find(|dir| dir.path() == metadata_path);
     let had_start = metadata.map_or(Ok(false), LogDirectory::has_metadata_records)?;
+    let had_start = had_start
+        || ottla_quorum::had_metadata_records(fs, metadata_path).map_err(|source| {
+            DirectoryError::Io {
+                operation: "read",
+                path: metadata_path.join(METADATA_LOG),
+                source,
+            }
+        })?;
     if had_start || !(names_only_itself(config) || is_only_first_voter(fs, metadata_path)?) {
         return Ok(());
     }
