@@ -233,7 +233,18 @@ pub fn open_storage(
             Err(error) => unusable.push((handle.path().to_owned(), error)),
         }
     }
-    let bootstrap = read_bootstrap(&**fs, metadata_path)?;
+    let bootstrap = read_bootstrap(&**fs, metadata_path).or_else(|error| {
+        let is_damaged = matches!(error, FormatError::Bootstrap { .. });
+        if !is_damaged
+            || !ottla_quorum::had_metadata_records(&**fs, metadata_path).is_ok_and(|it| it)
+        {
+            return Err(error);
+        }
+        warn!(
+            "{error}. The bootstrap records are skipped, since the cluster exists. Check the disk."
+        );
+        Ok(Bootstrap::for_version(MetadataVersion::DEFAULT))
+    })?;
     let is_data = |handle: &LogDirectory| layout.is_data(handle.path());
     let (handles, mut separate_metadata): (Vec<_>, Vec<_>) = usable.into_iter().partition(is_data);
     let (mut directories, journals) = write_journals_back(fs, config, handles, &mut unusable)?;

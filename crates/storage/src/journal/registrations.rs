@@ -13,7 +13,7 @@ use super::Leftover;
 use crate::{
     directory::DirectoryError,
     file_names::segment_paths,
-    fs::FileSystem,
+    fs::{Access, FileSystem},
     snapshot::{self, SnapshotId},
 };
 
@@ -65,7 +65,7 @@ impl Registrations {
         let mut from = Offset(0);
         let snapshots = snapshot::list(fs, directory).map_err(failed())?;
         if let Some(id) = snapshots.last().filter(|id| **id != SnapshotId::BOOTSTRAP) {
-            let bytes = fs.read(&directory.join(id.file_name())).map_err(failed())?;
+            let bytes = found.read_file(fs, &directory.join(id.file_name()))?;
             // The node reports a damaged snapshot when it starts.
             if let Ok(content) = snapshot::decode(&bytes) {
                 content.records.iter().for_each(|it| found.add(it, node));
@@ -75,9 +75,21 @@ impl Registrations {
             }
         }
         for path in segment_paths(fs, directory).map_err(failed())? {
-            found.add_segment(&fs.read(&path).map_err(failed())?, from, node);
+            let bytes = found.read_file(fs, &path)?;
+            found.add_segment(&bytes, from, node);
         }
         Ok(found)
+    }
+
+    /// The content of a file. One that opens but cannot be read counts as damaged, since the quorum can fetch it again.
+    fn read_file(&mut self, fs: &dyn FileSystem, path: &Path) -> Result<Vec<u8>, DirectoryError> {
+        fs.open(path, Access::Read)
+            .map_err(DirectoryError::io("read", path))?;
+        Ok(fs.read(path).unwrap_or_else(|error| {
+            tracing::error!("Cannot read {}: {error}", path.display());
+            self.is_intact = false;
+            Vec::new()
+        }))
     }
 
     fn add_segment(&mut self, bytes: &[u8], from: Offset, node: BrokerId) {
