@@ -1,6 +1,7 @@
 //! Tiered storage, with a directory as the bucket.
 
 #[cfg(feature = "cloud")]
+mod damage;
 mod hanging_store;
 mod losses;
 mod support;
