@@ -13,6 +13,7 @@ mod state;
 
 use std::{
     io::{self, IoSlice},
+    ops::Range,
     path::Path,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
@@ -171,6 +172,20 @@ impl MemoryFileSystem {
     /// Fails every read of a file's bytes, until this is called with `false`.
     pub fn fail_reads(&self, fail: bool) {
         self.state().faults.fail_reads = fail;
+    }
+
+    /// Fails each read that includes these bytes of a file with EIO, as a bad sector does. The fault stays with the
+    /// file through renames and power cuts, until the bytes are overwritten or cut off.
+    ///
+    /// # Errors
+    /// When there is no such file.
+    pub fn make_unreadable(&self, path: &Path, bytes: Range<usize>) -> io::Result<()> {
+        self.state().make_unreadable(path, bytes)
+    }
+
+    /// Fails each sync of this directory for lack of file descriptors; `None` ends the fault.
+    pub fn fail_directory_syncs(&self, path: Option<&Path>) {
+        self.state().faults.unsyncable = path.map(Path::to_owned);
     }
 
     /// Limits the bytes of all files together; `None` lifts the limit. A write beyond it writes what

@@ -9,7 +9,8 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     ffi::{OsStr, OsString},
     io,
-    path::{Component, Path},
+    ops::Range,
+    path::{Component, Path, PathBuf},
     sync::Arc,
 };
 
@@ -44,6 +45,8 @@ pub(super) struct Faults {
     pub(super) fail_at: Option<(u64, io::ErrorKind)>,
     pub(super) fail_sync: bool,
     pub(super) fail_reads: bool,
+    /// The directory that cannot be opened for a sync.
+    pub(super) unsyncable: Option<PathBuf>,
     pub(super) space: Option<u64>,
     pub(super) open_files: Option<usize>,
 }
@@ -67,6 +70,8 @@ pub(super) struct FileNode {
     pub(super) synced: Arc<Vec<u8>>,
     /// The unsynced changes, with their numbers.
     pub(super) pending: Vec<(u64, Change)>,
+    /// The bytes whose reads fail. No range is empty.
+    unreadable: Vec<Range<usize>>,
     allocated: u64,
     modified_ms: i64,
 }
@@ -263,6 +268,9 @@ impl State {
         self.check_power()?;
         let id = self.resolve(path)?;
         self.directory(id)?;
+        if self.faults.unsyncable.as_deref() == Some(path) {
+            return Err(io::Error::from_raw_os_error(Errno::MFILE.raw_os_error()));
+        }
         self.step()?;
         if std::mem::take(&mut self.faults.fail_sync) {
             return Err(failed_sync());
@@ -329,6 +337,10 @@ impl State {
         let live = &self.file(id).live;
         let start = usize::try_from(offset).map_or(live.len(), |offset| offset.min(live.len()));
         let bytes = &live[start..live.len().min(start.saturating_add(max))];
+        let is_read = |it: &Range<usize>| it.start.max(start) < it.end.min(start + bytes.len());
+        if self.file(id).unreadable.iter().any(is_read) {
+            return Err(io::Error::from_raw_os_error(Errno::IO.raw_os_error()));
+        }
         to.extend_from_slice(bytes);
         Ok(bytes.len())
     }
@@ -357,6 +369,7 @@ impl State {
         if let Change::SetLen(len) = change {
             file.allocated = file.allocated.min(len as u64);
         }
+        file.make_readable(&change);
         file.pending.push((number, change));
         file.modified_ms = now_ms;
     }
@@ -398,6 +411,18 @@ impl State {
             Some((at, kind)) if at == step => Err(kind.into()),
             _ => Ok(()),
         }
+    }
+
+    pub(super) fn make_unreadable(&mut self, path: &Path, bytes: Range<usize>) -> io::Result<()> {
+        let id = self.resolve(path)?;
+        let Some(Node::File(file)) = self.nodes.get_mut(&id) else {
+            return Err(io::ErrorKind::IsADirectory.into());
+        };
+        let bytes = bytes.start..bytes.end.min(file.live.len());
+        if !bytes.is_empty() {
+            file.unreadable.push(bytes);
+        }
+        Ok(())
     }
 
     /// The length up to which a file may grow.
@@ -500,7 +525,7 @@ impl State {
     fn resolve_parent(&self, path: &Path) -> io::Result<(Id, OsString)> {
         let mut names = names(path)?;
         let name = names.pop().ok_or(io::ErrorKind::InvalidInput)?;
-        let parent: std::path::PathBuf = names.into_iter().collect();
+        let parent: PathBuf = names.into_iter().collect();
         let directory = self.resolve(&parent)?;
         self.directory(directory)?;
         Ok((directory, name.to_owned()))
@@ -592,6 +617,19 @@ impl Node {
 }
 
 impl FileNode {
+    /// Ends the read errors of the bytes that a change replaces or removes.
+    fn make_readable(&mut self, change: &Change) {
+        let (start, end) = match change {
+            Change::Write { offset, bytes } => (*offset, offset + bytes.len()),
+            Change::SetLen(len) => (*len, usize::MAX),
+        };
+        for it in std::mem::take(&mut self.unreadable) {
+            let rest = [it.start..it.end.min(start), it.start.max(end)..it.end];
+            self.unreadable
+                .extend(rest.into_iter().filter(|it| !it.is_empty()));
+        }
+    }
+
     fn sync(&mut self) {
         for (_, change) in self.pending.drain(..) {
             change.apply(Arc::make_mut(&mut self.synced));

@@ -370,3 +370,23 @@ fn moves_between_directories_survive_in_each_directory_that_was_synced() {
     fs.sync_dir(Path::new("/from")).unwrap();
     assert!(names(&fs.crash(Crash::LoseUnsynced), "/from").is_empty());
 }
+
+#[test]
+fn unreadable_bytes_stay_with_their_file_until_they_are_replaced() {
+    let fs = MemoryFileSystem::new();
+    write(&create(&fs, "/a"), b"012345", 0);
+    fs.make_unreadable(Path::new("/a"), 2..4).unwrap();
+    fs.rename(Path::new("/a"), Path::new("/b")).unwrap();
+    write(&create(&fs, "/a"), b"012345", 0);
+    let fs = fs.crash(Crash::KeepAll);
+    assert!(read(&fs, "/a").is_some());
+
+    let file = create(&fs, "/b");
+    let is_readable = |offset| file.read_at(&mut Vec::new(), 2, offset).is_ok();
+    assert_eq!([0, 1, 3, 4].map(is_readable), [true, false, false, true]);
+    write(&file, b"x", 2);
+    assert_eq!([1, 3].map(is_readable), [true, false]);
+    file.set_len(3).unwrap();
+    file.set_len(4).unwrap();
+    assert_eq!(read(&fs, "/b").unwrap(), b"01x\0");
+}
