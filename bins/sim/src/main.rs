@@ -1,7 +1,8 @@
 //! `ottla-sim`: simulates clusters with faults of processes, networks and disks.
 //!
-//! Each seed has a run with random faults, a short failover run, and on request a run with tiered storage. A run that
-//! violates an invariant panics in a thread that is named after the seed, and the program prints the options that repeat it.
+//! Each seed has a run with random faults, a short failover run, and on request a run with tiered storage or with
+//! damaged files. A run that violates an invariant panics in a thread that is named after the seed, and the program
+//! prints the options that repeat it.
 #![expect(
     clippy::print_stdout,
     clippy::print_stderr,
@@ -22,7 +23,7 @@ use std::{
 
 use ottla_testkit::{
     history::History,
-    world::{BUGS, DEFECTS, Report, failover, run_with, tiered, with_log},
+    world::{BUGS, DEFECTS, Report, damage, failover, run_with, tiered, with_log},
 };
 
 use self::options::{Options, Run};
@@ -187,6 +188,7 @@ fn run_named(seed: u64, run: Run, options: &Options) -> Option<Report> {
     let simulate = || match run {
         Run::Random => run_with(seed, &options.scenario, options.defect),
         Run::Failover(kind) => failover::run(seed, kind, options.fault),
+        Run::Damage => damage::run(seed),
         Run::Tiered => tiered::run(seed),
     };
     thread::scope(|scope| {

@@ -13,7 +13,7 @@ usage: ottla-sim [--seeds COUNT] [--from SEED] [--seed SEED] [--kind KIND] [--ke
                  [--nodes COUNT] [--plant-bug NAME|all]   for runs with random faults
                  [--fault FAULT]                          for failover runs
        ottla-sim --history FILE...   checks the history that real clients have written
-KIND:  random, tiered, failover (a mix of the following), {}
+KIND:  random, tiered, damage, failover (a mix of the following), {}
 FAULT: {}",
         names(KINDS),
         names(FAULTS)
@@ -36,6 +36,7 @@ pub(crate) enum Run {
     Random,
     Failover(Kind),
     Tiered,
+    Damage,
 }
 
 /// The runs of each seed.
@@ -121,6 +122,7 @@ impl Options {
                 self.selection = match value {
                     "random" => Selection::Only(Run::Random),
                     "tiered" => Selection::Only(Run::Tiered),
+                    "damage" => Selection::Only(Run::Damage),
                     "failover" => Selection::Failover,
                     _ => Selection::Only(Run::Failover(find(KINDS, value)?)),
                 };
@@ -151,6 +153,7 @@ impl Options {
         let kind = match run {
             Run::Random => "random",
             Run::Tiered => "tiered",
+            Run::Damage => "damage",
             Run::Failover(kind) => kind.name(),
         };
         format!("--seed {seed} --kind {kind}{}", self.shape)
@@ -174,6 +177,7 @@ mod tests {
             ("--fault paused", &[single]),
             ("--nodes 5", &[Run::Random]),
             ("--kind tiered", &[Run::Tiered]),
+            ("--kind damage", &[Run::Damage]),
             ("--kind slow", &[Run::Failover(Kind::Slow)]),
         ] {
             assert_eq!(parse(line).unwrap().runs(1), runs, "{line}");

@@ -21,10 +21,12 @@
 //! ```
 //!
 //! [`history`](crate::history) defines the anomalies. [`failover`] has short runs with one fault, which check the
-//! time until writes resume. [`tiered`] has runs with an object store. [`Cluster`] has the same nodes for scripted tests.
+//! time until writes resume. [`tiered`] has runs with an object store, and [`damage`] runs with damaged files.
+//! [`Cluster`] has the same nodes for scripted tests.
 
 mod clients;
 mod cluster;
+pub mod damage;
 mod defects;
 pub mod failover;
 mod housekeeping;

@@ -23,6 +23,8 @@ pub(super) struct Machine {
     pub(super) is_leaving: bool,
     /// Whether the node is not restarted when its process ends.
     pub(super) stays_down: bool,
+    /// Whether a file is so damaged that the node may refuse to start.
+    pub(super) may_refuse_start: bool,
     /// Whether this process has completed its start.
     pub(super) has_started: bool,
     /// Until when the process is paused.
@@ -57,6 +59,7 @@ impl Machine {
             life: 0,
             is_leaving: false,
             stays_down: false,
+            may_refuse_start: false,
             has_started: false,
             paused_until: Mono(0),
             is_unplugged: false,

@@ -131,6 +131,27 @@ pub(super) fn elect_preferred_leaders() -> Change<impl Request> {
     }
 }
 
+pub(super) fn elect_unclean_leader(topic: &str, index: i32) -> Change<impl Request + use<>> {
+    Change {
+        version: 2,
+        request: m::ElectLeadersRequest {
+            election_type: 1,
+            topic_partitions: Some(vec![m::elect_leaders_request::TopicPartitions {
+                topic: topic.to_owned().into(),
+                partitions: vec![index],
+                ..Default::default()
+            }]),
+            timeout_ms: TIMEOUT_MS,
+            ..Default::default()
+        },
+        outcome: |response| {
+            let response = response.read(m::ElectLeadersResponse::decode);
+            let topic = response.replica_election_results.first();
+            topic.map_or(response.error_code, |it| it.partition_result[0].error_code)
+        },
+    }
+}
+
 /// The owner of a dynamic configuration.
 #[derive(Clone, Copy)]
 pub(super) enum Resource<'a> {

@@ -14,6 +14,8 @@ const MAX_SHOWN: usize = 40;
 pub(super) enum Change {
     Began(Outage),
     Ended(Outage),
+    /// A step of a damage run.
+    Step(String),
     /// The node with this index has become the active controller, in this epoch.
     Elected(usize, i32),
     Fenced(BrokerId),
@@ -33,7 +35,7 @@ impl Change {
     pub(super) const fn is_decision(&self) -> bool {
         !matches!(
             self,
-            Self::Began(_) | Self::Ended(_) | Self::Acknowledged(..)
+            Self::Began(_) | Self::Ended(_) | Self::Step(_) | Self::Acknowledged(..)
         )
     }
 }
@@ -43,6 +45,7 @@ impl fmt::Display for Change {
         match self {
             Self::Began(outage) => write!(f, "{outage} begins"),
             Self::Ended(outage) => write!(f, "{outage} ends"),
+            Self::Step(text) => f.write_str(text),
             Self::Elected(place, epoch) => {
                 write!(f, "node {} is the controller of epoch {epoch}", place + 1)
             }

@@ -44,6 +44,9 @@ impl World {
         let disk = planted(disk, disk_bug);
         log::enter(now, place);
         let node = TestNode::open(disk, machine.config.clone(), clocks);
+        if node.is_err() && machine.may_refuse_start {
+            return;
+        }
         let mut node = node.unwrap_or_else(|error| panic!("node {} starts: {error}", place + 1));
         if let Some(tiering) = self.tiering.as_mut().filter(|_| machine.is_broker()) {
             tiering.connect(place, &node);
