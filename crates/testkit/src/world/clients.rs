@@ -16,7 +16,7 @@ use ottla_types::{BrokerId, ErrorCode, PartitionIndex, TopicId, TopicPartition};
 use super::tasks::{Client, Executor, TaskId};
 use crate::Response;
 
-pub(super) use consumer::visible_records;
+pub(super) use consumer::{OFFSET_FETCH, fetched_offset, offset_fetch_request, visible_records};
 pub(super) use producer::{FIRST_ID, PRODUCE};
 pub(super) use share_group::Deliveries;
 

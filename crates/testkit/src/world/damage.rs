@@ -16,6 +16,7 @@ mod checks;
 mod expected;
 mod files;
 mod harm;
+mod offsets;
 mod plots;
 mod stage;
 #[cfg(test)]

@@ -27,7 +27,7 @@ use crate::{
 
 /// The last version of Fetch with topic names instead of ids.
 const FETCH: i16 = 12;
-pub(super) const OFFSET_FETCH: i16 = 9;
+pub(in crate::world) const OFFSET_FETCH: i16 = 9;
 const EARLIEST_TIMESTAMP: i64 = -2;
 pub(super) const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -322,7 +322,10 @@ impl<'a> Member<'a> {
 }
 
 /// Asks for the stable offset of one partition, as Apache Kafka's consumer does.
-pub(super) fn offset_fetch_request(group_id: String, index: i32) -> OffsetFetchRequest<'static> {
+pub(in crate::world) fn offset_fetch_request(
+    group_id: String,
+    index: i32,
+) -> OffsetFetchRequest<'static> {
     OffsetFetchRequest {
         groups: vec![OffsetFetchRequestGroup {
             group_id: group_id.into(),
@@ -339,7 +342,7 @@ pub(super) fn offset_fetch_request(group_id: String, index: i32) -> OffsetFetchR
 }
 
 /// Reads the response to an [`offset_fetch_request`].
-pub(super) fn fetched_offset(response: &Response) -> Result<i64, ErrorCode> {
+pub(in crate::world) fn fetched_offset(response: &Response) -> Result<i64, ErrorCode> {
     let group = &response.read(OffsetFetchResponse::decode).groups[0];
     check(group.error_code)?;
     let partition = &group.topics[0].partitions[0];

@@ -1,6 +1,6 @@
 //! The checks of the replicas and of what consumers get. The invariants are listed in the parent module.
 
-use ottla_protocol::{Records, messages::FetchResponse};
+use ottla_protocol::{Records, Request, messages::FetchResponse};
 use ottla_storage::fs::FileSystem as _;
 use ottla_types::{BrokerId, ErrorCode, Saturate as _};
 
@@ -11,7 +11,7 @@ use super::{
     writer::Write,
 };
 use crate::{
-    Answer, fetch_request,
+    Answer, Response, fetch_request,
     world::{
         Phase,
         clients::{TOPIC, visible_records},
@@ -29,13 +29,7 @@ impl Stage {
         }
         self.end_transactions();
         self.write_one(Write::Plain);
-        let deadline = self.now() + PATIENCE;
-        while let Err(failure) = self.examine() {
-            if self.now() >= deadline {
-                self.fail(&failure);
-            }
-            self.run_for(700);
-        }
+        self.retry(Self::examine);
         self.has_torn_end = false;
         for partition in &mut self.partitions {
             partition.damaged.clear();
@@ -44,6 +38,32 @@ impl Stage {
         self.cluster.world.phase = Phase::Rest;
         self.run_for(600);
         self.cluster.world.phase = Phase::Peace;
+    }
+
+    /// Lets time pass until `check` passes. Fails with its last error if it does not in time.
+    pub(super) fn retry(&mut self, check: impl Fn(&mut Self) -> Result<(), String>) {
+        let deadline = self.now() + PATIENCE;
+        while let Err(failure) = check(self) {
+            if self.now() >= deadline {
+                self.fail(&failure);
+            }
+            self.run_for(700);
+        }
+    }
+
+    /// The response of a broker, if it gives one without time passing.
+    pub(super) fn ask_now(
+        &mut self,
+        id: i32,
+        version: i16,
+        request: &impl Request,
+    ) -> Option<Response> {
+        let (world, place) = (&mut self.cluster.world, place_of(id));
+        let token = world.put(place, version, request)?;
+        match world.machines[place].node.as_mut()?.answer(token)? {
+            Answer::Response(response) => Some(response),
+            _ => None,
+        }
     }
 
     fn examine(&mut self) -> Result<(), String> {
@@ -152,10 +172,7 @@ impl Stage {
         let mut request = fetch_request(TOPIC, index.saturate(), offset);
         (request.isolation_level, request.max_bytes) = (1, max_bytes);
         request.topics[0].partitions[0].current_leader_epoch = self.state(index).leader_epoch.0;
-        let (world, place) = (&mut self.cluster.world, place_of(id));
-        let token = world.put(place, 12, &request);
-        let answer = token.and_then(|it| world.machines[place].node.as_mut()?.answer(it));
-        let Some(Answer::Response(response)) = answer else {
+        let Some(response) = self.ask_now(id, 12, &request) else {
             return Ok(false);
         };
         let mut data = response
@@ -174,7 +191,7 @@ impl Stage {
             } else {
                 Err(format!("D4: {name} fails with {code}"))
             };
-        } else if data.log_start_offset < expected.start {
+        } else if data.log_start_offset < expected.start && !expected.may_start_earlier {
             return Err(format!(
                 "D5: {name} shows the log start {}",
                 data.log_start_offset
@@ -201,9 +218,11 @@ impl Stage {
     pub(super) fn give_up(&mut self, index: usize, end: i64) -> Vec<(i64, Record)> {
         let partition = &mut self.partitions[index];
         partition.writer.restart();
-        let lost = partition.expected.records.split_off(&end).into_iter();
-        lost.filter(|(offset, _)| *offset >= partition.expected.start)
-            .collect()
+        let expected = &mut partition.expected;
+        let lost = expected.records.split_off(&end).split_off(&expected.start);
+        expected.may_start_earlier = end < expected.start;
+        expected.start = expected.start.min(end);
+        lost.into_iter().collect()
     }
 
     /// Checks that a broker has kept records that it has truncated (D6).

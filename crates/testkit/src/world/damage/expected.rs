@@ -17,6 +17,9 @@ pub(super) struct Expected {
     pub(super) records: BTreeMap<i64, Record>,
     /// The offset of the last acknowledged DeleteRecords request.
     pub(super) start: i64,
+    /// Whether an unclean election has undone that request for some replicas. `start` is then the end of the records
+    /// that have survived it.
+    pub(super) may_start_earlier: bool,
     pub(super) is_compacted: bool,
 }
 

@@ -47,7 +47,7 @@ impl Harm {
     }
 
     /// The offsets that this damage to `batch` destroys, among the batches of its log.
-    fn offsets(self, batch: &Stored, log: &[Stored]) -> Range<i64> {
+    pub(super) fn offsets(self, batch: &Stored, log: &[Stored]) -> Range<i64> {
         let hit = log
             .iter()
             .filter(|it| it.path == batch.path && overlap(&it.bytes, &self.bytes()));
@@ -96,7 +96,7 @@ impl Stage {
         }
     }
 
-    fn choose_batch_harm(&mut self, batch: &Stored) -> Harm {
+    pub(super) fn choose_batch_harm(&mut self, batch: &Stored) -> Harm {
         match self.below(10) {
             0 => Harm::Shortened(batch.bytes.start),
             1..4 => {

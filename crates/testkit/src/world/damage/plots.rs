@@ -22,6 +22,7 @@ pub(super) enum Plot {
     LostHost,
     Journal,
     Metadata,
+    Coordinator,
     TornEnd,
     SyncSwitch,
     Deletion,
@@ -33,7 +34,8 @@ pub(super) enum Plot {
 impl Plot {
     pub(super) fn of_seed(seed: u64) -> Self {
         match seed % 20 {
-            0..3 => Self::WhileRunning,
+            0 => Self::Coordinator,
+            1 | 2 => Self::WhileRunning,
             3..7 => Self::WhileDown,
             7..10 => Self::LostHost,
             10 | 11 => Self::Journal,
@@ -103,6 +105,7 @@ impl Stage {
             Plot::LostHost => self.lose_a_host(),
             Plot::Journal => self.damage_a_journal(),
             Plot::Metadata => self.damage_metadata(),
+            Plot::Coordinator => self.damage_a_coordinator(),
             Plot::TornEnd => self.tear_an_end(),
             Plot::SyncSwitch => self.switch_sync(),
             Plot::Deletion => self.delete_and_crash(),
@@ -284,6 +287,25 @@ impl Stage {
         self.interrupt();
     }
 
+    fn damage_a_coordinator(&mut self) {
+        self.commit_offsets();
+        let [first, second, intact] = self.shuffled(BROKERS);
+        let ids = if self.one_in(2) {
+            self.end_all(&EXITS)
+        } else {
+            Vec::new()
+        };
+        self.harm_offsets(first);
+        self.harm_offsets(second);
+        if ids.is_empty() {
+            // If this broker is the coordinator, a damaged one takes over.
+            self.end(&[intact], Exit::Kill);
+            self.start_in_any_order(&[intact]);
+        }
+        self.start_in_any_order(&ids);
+        self.check_offsets();
+    }
+
     /// A replica loses its last batch in a crash, and the others return too late to prevent its election.
     pub(super) fn tear_an_end(&mut self) {
         let [torn, others @ ..] = self.shuffled(BROKERS);
@@ -375,7 +397,6 @@ impl Stage {
             .change(best, &requests::elect_unclean_leader(TOPIC, 0));
         self.count("unclean elections");
         let lost = self.give_up(0, common_end);
-        self.partitions[0].expected.start = 0;
         let count = 1 + self.below(25);
         self.write(count);
         self.start(&[former]);

@@ -438,6 +438,7 @@ fn new_world(setup: &Setup, random: &mut SplitMix64) -> World {
             "metadata.log.max.record.bytes.between.snapshots",
             snapshot_bytes,
         ),
+        ("offsets.topic.num.partitions", "1"),
         ("leader.imbalance.check.interval.seconds", "5"),
         ("transaction.partition.verification.enable", "false"),
     ]);

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use ottla_storage::fs::FileSystem as _;
+
 use super::{
     files::{self, JOURNAL, Stored},
     harm::Harm,
@@ -69,8 +71,6 @@ fn a_replica_that_ends_at_an_earlier_batch_does_not_erase_the_others() {
 
 #[test]
 fn a_replica_with_a_damaged_journal_does_not_erase_the_others() {
-    use ottla_storage::fs::FileSystem as _;
-
     let mut stage = filled(Setup {
         has_journal: true,
         ..COMBINED
@@ -113,7 +113,6 @@ fn a_former_leader_copies_the_records_before_its_old_log_start() {
         .cluster
         .change(2, &requests::elect_unclean_leader(TOPIC, 0));
     let lost = stage.give_up(0, common_end);
-    stage.partitions[0].expected.start = 0;
     stage.write(12);
     stage.start(&[1, 3]);
     stage.check_recovery();
