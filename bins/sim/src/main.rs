@@ -156,7 +156,8 @@ fn check_history(files: &[String]) -> ExitCode {
 fn test_all_bugs(seeds: u64) -> ExitCode {
     let mut missed = 0;
     let names = BUGS.iter().map(|(name, _)| name);
-    for name in names.chain(DEFECTS.iter().map(|(name, _)| name)) {
+    let defects = DEFECTS.iter().chain(damage::DEFECTS);
+    for name in names.chain(defects.map(|(name, _)| name)) {
         let program = std::env::current_exe().expect("this program has a path");
         let mut command = Command::new(program);
         command.args(["--plant-bug", name, "--seeds", &seeds.to_string()]);
@@ -188,7 +189,7 @@ fn run_named(seed: u64, run: Run, options: &Options) -> Option<Report> {
     let simulate = || match run {
         Run::Random => run_with(seed, &options.scenario, options.defect),
         Run::Failover(kind) => failover::run(seed, kind, options.fault),
-        Run::Damage => damage::run(seed),
+        Run::Damage => damage::run(seed, options.defect),
         Run::Tiered => tiered::run(seed),
     };
     thread::scope(|scope| {

@@ -1,7 +1,7 @@
 //! The command line, and the runs that it selects.
 
 use ottla_testkit::world::{
-    BUGS, DEFECTS, Defect, FAULTS, Fault, Scenario,
+    BUGS, DEFECTS, Defect, FAULTS, Fault, Scenario, damage,
     failover::{KINDS, Kind},
 };
 use tracing::Level;
@@ -10,7 +10,7 @@ pub(crate) fn usage() -> String {
     format!(
         "\
 usage: ottla-sim [--seeds COUNT] [--from SEED] [--seed SEED] [--kind KIND] [--keep-going] [--log info|debug|trace]
-                 [--nodes COUNT] [--plant-bug NAME|all]   for runs with random faults
+                 [--nodes COUNT] [--plant-bug NAME|all]   for runs with random faults; some bugs select damage runs
                  [--fault FAULT]                          for failover runs
        ottla-sim --history FILE...   checks the history that real clients have written
 KIND:  random, tiered, damage, failover (a mix of the following), {}
@@ -80,7 +80,8 @@ impl Options {
             tests_all_bugs: false,
             shape: String::new(),
         };
-        let mut needs_random = false;
+        // The only run to which the options apply.
+        let mut needed = None;
         while let Some(name) = arguments.next() {
             if name == "--keep-going" {
                 options.keeps_going = true;
@@ -88,19 +89,21 @@ impl Options {
             }
             let value = arguments.next()?;
             options.set(&name, &value)?;
-            let is_for_random = matches!(&*name, "--nodes" | "--plant-bug");
-            if is_for_random || name == "--fault" {
+            let selects_run = matches!(&*name, "--nodes" | "--plant-bug");
+            if selects_run || name == "--fault" {
                 options.shape += &format!(" {name} {value}");
             }
-            needs_random |= is_for_random;
-        }
-        options.selection = match (options.selection, needs_random, options.fault) {
-            (selection, false, None) => selection,
-            (Selection::All | Selection::Only(Run::Random), true, None) => {
-                Selection::Only(Run::Random)
+            let run = find(damage::DEFECTS, &value).map_or(Run::Random, |_| Run::Damage);
+            if selects_run && *needed.get_or_insert(run) != run {
+                return None;
             }
-            (Selection::All, false, Some(_)) => Selection::Only(Run::Failover(Kind::SingleFault)),
-            (only @ Selection::Only(Run::Failover(kind)), false, Some(fault))
+        }
+        options.selection = match (options.selection, needed, options.fault) {
+            (selection, None, None) => selection,
+            (Selection::All, Some(run), None) => Selection::Only(run),
+            (only, Some(run), None) if only == Selection::Only(run) => only,
+            (Selection::All, None, Some(_)) => Selection::Only(Run::Failover(Kind::SingleFault)),
+            (only @ Selection::Only(Run::Failover(kind)), None, Some(fault))
                 if kind.allows(fault) =>
             {
                 only
@@ -129,7 +132,7 @@ impl Options {
             }
             "--plant-bug" => {
                 self.scenario.bug = find(BUGS, value);
-                self.defect = find(DEFECTS, value);
+                self.defect = find(DEFECTS, value).or_else(|| find(damage::DEFECTS, value));
                 self.tests_all_bugs = value == "all";
                 let is_known = self.scenario.bug.is_some() || self.defect.is_some();
                 return (is_known || self.tests_all_bugs).then_some(());
@@ -178,6 +181,7 @@ mod tests {
             ("--nodes 5", &[Run::Random]),
             ("--kind tiered", &[Run::Tiered]),
             ("--kind damage", &[Run::Damage]),
+            ("--plant-bug short-replica-leads", &[Run::Damage]),
             ("--kind slow", &[Run::Failover(Kind::Slow)]),
         ] {
             assert_eq!(parse(line).unwrap().runs(1), runs, "{line}");
@@ -195,6 +199,7 @@ mod tests {
             "--kind tiered --nodes 5",
             "--kind tiered --fault killed",
             "--fault paused --plant-bug all",
+            "--kind damage --plant-bug many-votes",
             "--fault unknown",
             "--kind",
         ] {

@@ -454,6 +454,11 @@ impl TestNode {
         }
     }
 
+    /// Drops the outputs of this kind that were held back, and no longer holds them back.
+    pub(crate) fn discard(&mut self, kind: Hold) {
+        self.held.remove(&kind);
+    }
+
     /// Carries out the oldest output of this kind that is held back. Returns whether there was one.
     pub fn release_one(&mut self, kind: Hold) -> bool {
         let Some(order) = self.held.get_mut(&kind).and_then(VecDeque::pop_front) else {

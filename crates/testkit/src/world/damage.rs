@@ -26,17 +26,31 @@ mod writer;
 use ottla_types::SplitMix64;
 
 use self::{plots::Plot, stage::Stage};
-use super::Report;
+use super::{Defect, Report};
 
-/// Runs one seed.
+/// The defects that only these runs find, by their names.
+pub const DEFECTS: &[(&str, Defect)] = &[
+    ("short-replica-leads", Defect::ShortReplicaLeads),
+    (
+        "crashed-replica-is-ineligible",
+        Defect::CrashedReplicaIsIneligible,
+    ),
+    ("sync-is-not-ordered", Defect::SyncIsNotOrdered),
+    (
+        "truncation-stops-at-log-start",
+        Defect::TruncationStopsAtLogStart,
+    ),
+];
+
+/// Runs one seed, optionally with one of [`DEFECTS`].
 ///
 /// # Panics
 /// If an invariant is violated.
 #[must_use]
-pub fn run(seed: u64) -> Report {
+pub fn run(seed: u64, defect: Option<Defect>) -> Report {
     let plot = Plot::of_seed(seed);
     let setup = plot.setup(&mut SplitMix64::new(!seed));
-    let mut stage = Stage::new(seed, setup);
+    let mut stage = Stage::new(seed, setup, defect);
     stage.play(plot);
     stage.into_report()
 }

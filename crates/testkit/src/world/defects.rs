@@ -1,27 +1,29 @@
-//! Injected bugs in recovery, transactions and share groups. The simulation must find each of them.
+//! Injected bugs in recovery, elections, transactions and share groups. The simulation must find each of them.
 //!
 //! Like a [`Bug`](super::Bug), a defect changes messages, disks or settings, and never the code of the nodes.
 
 use std::path::Path;
 
+use ottla_metadata::{LogCondition, LogReport, ReportLogs};
 use ottla_protocol::{
     ApiKey, encode_request, encode_response,
     messages::{
-        AddPartitionsToTxnResponse, FetchResponse, WriteShareGroupStateRequest,
-        WriteTxnMarkersRequest, WriteTxnMarkersResponse,
+        AddPartitionsToTxnResponse, AssignReplicasToDirsRequest, FetchRequest, FetchResponse,
+        WriteShareGroupStateRequest, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
     },
     parse_request, parse_response,
 };
 use ottla_records::batches;
 use ottla_storage::fs::{FileSystem as _, MemoryFileSystem};
-use ottla_types::ErrorCode;
+use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Offset};
 
 use super::plant::{CLEAN_SHUTDOWN, METADATA, bytes};
 
 const LOG_DIR: &str = "/data";
 const META_PROPERTIES: &str = "/data/meta.properties";
 
-/// A bug that [`run_with`](super::run_with) can inject, in addition to those of [`Bug`](super::Bug).
+/// A bug that [`run_with`](super::run_with) or [`damage::run`](super::damage::run) can inject, in addition to those of
+/// [`Bug`](super::Bug).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Defect {
@@ -41,9 +43,17 @@ pub enum Defect {
     SkipsVerification,
     /// The share coordinator stores no acknowledgements.
     ForgetsAcknowledgements,
+    /// A replica that knows that it is short is elected before the complete ones.
+    ShortReplicaLeads,
+    /// A replica is not trusted after a crash, although it has synced its records.
+    CrashedReplicaIsIneligible,
+    /// When `ottla.acks.all.sync` is switched on, a follower waits for a sync that never runs.
+    SyncIsNotOrdered,
+    /// A follower does not truncate below its own log start.
+    TruncationStopsAtLogStart,
 }
 
-/// Every defect, by its name.
+/// The defects that runs with random faults find, by their names.
 pub const DEFECTS: &[(&str, Defect)] = &[
     ("replaced-disk-stays-empty", Defect::ReplacedDiskStaysEmpty),
     (
@@ -86,6 +96,29 @@ impl Defect {
         let (header, mut body) = parse_request(frame).ok()?;
         let version = header.request_api_version;
         let changed = match (self, ApiKey(header.request_api_key)) {
+            (
+                Self::ShortReplicaLeads | Self::CrashedReplicaIsIneligible,
+                ApiKey::ASSIGN_REPLICAS_TO_DIRS,
+            ) => {
+                let sent = AssignReplicasToDirsRequest::decode(&mut body, version).ok()?;
+                let (broker_id, broker_epoch) = (sent.broker_id, sent.broker_epoch);
+                let (_, field) = sent
+                    .unknown_tags
+                    .iter()
+                    .find(|it| it.0 == ReportLogs::TAG)?;
+                let mut report =
+                    ReportLogs::decode(BrokerId(broker_id), BrokerEpoch(broker_epoch), field)?;
+                for log in &mut report.logs {
+                    self.spoil_report(log);
+                }
+                let mut request = AssignReplicasToDirsRequest {
+                    broker_id,
+                    broker_epoch,
+                    ..Default::default()
+                };
+                request.unknown_tags.push(ReportLogs::TAG, &report.encode());
+                encode_request(version, &header, &request)
+            }
             (Self::MarkerAbortsCommit, ApiKey::WRITE_TXN_MARKERS) => {
                 let mut request = WriteTxnMarkersRequest::decode(&mut body, version).ok()?;
                 for marker in &mut request.markers {
@@ -117,14 +150,57 @@ impl Defect {
         bytes(&changed.ok()?)
     }
 
+    const fn spoil_report(self, log: &mut LogReport) {
+        match (self, log.condition) {
+            (Self::ShortReplicaLeads, LogCondition::Short) => {
+                (log.condition, log.end) = (LogCondition::Intact, Offset(i64::MAX))
+            }
+            (Self::CrashedReplicaIsIneligible, LogCondition::Recovered) => {
+                log.condition = LogCondition::Unproven
+            }
+            _ => {}
+        }
+    }
+
+    /// The log start in a follower's fetch, if the defect needs it for the response.
+    pub(super) fn log_start_in(self, frame: &[u8]) -> Option<i64> {
+        let (header, mut body) = parse_request(frame).ok()?;
+        if (self, ApiKey(header.request_api_key))
+            != (Self::TruncationStopsAtLogStart, ApiKey::FETCH)
+        {
+            return None;
+        }
+        let request = FetchRequest::decode(&mut body, header.request_api_version).ok()?;
+        let topics = request.topics.iter().filter(|it| it.topic_id != METADATA);
+        topics
+            .flat_map(|it| &it.partitions)
+            .map(|it| it.log_start_offset)
+            .min()
+    }
+
     /// The response that replaces one between nodes. `None` if the defect does not change it.
     pub(super) fn spoil_response(
         self,
         (api, version): (ApiKey, i16),
+        log_start: Option<i64>,
         frame: &[u8],
     ) -> Option<Vec<u8>> {
         let (header, mut body) = parse_response(api, version, frame).ok()?;
         let changed = match (self, api) {
+            (Self::TruncationStopsAtLogStart, ApiKey::FETCH) => {
+                let mut response = FetchResponse::decode(&mut body, version).ok()?;
+                for partition in response
+                    .responses
+                    .iter_mut()
+                    .flat_map(|it| &mut it.partitions)
+                {
+                    let diverging = &mut partition.diverging_epoch;
+                    if (0..log_start?).contains(&diverging.end_offset) {
+                        diverging.end_offset = log_start?;
+                    }
+                }
+                encode_response(version, header.correlation_id, &response)
+            }
             (Self::RefusesBatchAtLogStart, ApiKey::FETCH) => {
                 let mut response = FetchResponse::decode(&mut body, version).ok()?;
                 let topics = response

@@ -92,6 +92,8 @@ struct Connection {
     is_of_broker: bool,
     /// The broker that sends its heartbeats on this connection.
     broker: Option<(BrokerId, BrokerEpoch)>,
+    /// The client's log start in its last fetch, if the injected defect needs it.
+    log_start: Option<i64>,
     /// Requests without a response, in order, each with its API and version.
     pending: VecDeque<(RequestToken, (ApiKey, i16))>,
     /// Whether the server has closed the connection without the client knowing. The response to its next request is a
@@ -245,6 +247,7 @@ impl Network {
                     let connection = Connection {
                         server,
                         broker: None,
+                        log_start: None,
                         is_of_broker: address.port == BROKER_PORT,
                         pending: VecDeque::new(),
                         is_closed_by_server: false,
@@ -315,7 +318,10 @@ impl Network {
                         continue;
                     }
                     let changed = self.bug.and_then(|bug| bug.spoil_response(asked, &frame));
-                    let changed = changed.or_else(|| self.defect?.spoil_response(asked, &frame));
+                    let changed = changed.or_else(|| {
+                        let log_start = self.connections.get(&connection_id)?.log_start;
+                        self.defect?.spoil_response(asked, log_start, &frame)
+                    });
                     let frame = changed.unwrap_or(frame);
                     let is_late = self.behind == Some(connection_id.0)
                         && asked.0 == ApiKey::FETCH
@@ -402,6 +408,7 @@ impl Network {
                         node.put_of_peer(&frame)
                     };
                     connection.broker = node.take_heard().or(connection.broker);
+                    connection.log_start = self.defect.and_then(|it| it.log_start_in(&frame));
                     connection.pending.push_back((token, asked));
                 }
             }

@@ -10,7 +10,10 @@ use super::{
     stage::{BROKERS, Exit, Setup, Stage},
     writer::Write,
 };
-use crate::world::{clients::TOPIC, layout::place_of, replicas, requests};
+use crate::{
+    Hold, TestNode,
+    world::{Defect, clients::TOPIC, layout::place_of, replicas, requests},
+};
 
 const EXITS: [Exit; 3] = [Exit::Stop, Exit::Kill, Exit::PowerCut];
 const CRASHES: [Exit; 2] = [Exit::Kill, Exit::PowerCut];
@@ -341,17 +344,30 @@ impl Stage {
         self.run_for(100);
         self.write(5);
         self.run_up_to(2_000);
+        self.spoil_followers(|it| it.hold(Hold::Syncs));
         self.cluster
             .configure(topic, &[("ottla.acks.all.sync", "true")]);
         self.note("ottla.acks.all.sync is on again".to_owned());
         self.count("switches of ottla.acks.all.sync");
         self.run_up_to(2_000);
+        self.spoil_followers(|it| it.discard(Hold::Syncs));
         // This restarts the fetch sessions.
         self.create_topic("other");
         self.run_for(1_500);
         self.check_recovery();
         if self.one_in(2) {
             self.damage_while_down();
+        }
+    }
+
+    /// Injects [`Defect::SyncIsNotOrdered`] into the followers of the first partition, if the run has it.
+    fn spoil_followers(&mut self, spoil: fn(&mut TestNode)) {
+        let (leader, world) = (self.state(0).leader, &mut self.cluster.world);
+        if world.defect == Some(Defect::SyncIsNotOrdered) {
+            let nodes = world.machines.iter_mut().flat_map(|it| &mut it.node);
+            nodes
+                .filter(|it| Some(it.node().node_id()) != leader)
+                .for_each(spoil);
         }
     }
 

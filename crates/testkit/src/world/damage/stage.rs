@@ -13,7 +13,7 @@ use super::{
 use crate::{
     test_node::number_starts_from,
     world::{
-        Cluster, Machine, Report, World,
+        Cluster, Defect, Machine, Report, World,
         clients::TOPIC,
         layout::{Layout, place_of},
         requests,
@@ -81,10 +81,10 @@ pub(super) struct Stage {
 
 impl Stage {
     /// Starts a cluster with an empty topic. Broker 1 leads its first partition, broker 2 the second, and so on.
-    pub(super) fn new(seed: u64, setup: Setup) -> Self {
+    pub(super) fn new(seed: u64, setup: Setup, defect: Option<Defect>) -> Self {
         number_starts_from(seed << 16);
         let mut random = SplitMix64::new(seed);
-        let world = new_world(&setup, &mut random);
+        let world = new_world(&setup, defect, &mut random);
         let track = |index: usize| Tracked {
             expected: Expected {
                 is_compacted: setup.is_compacted,
@@ -414,7 +414,7 @@ impl Stage {
     }
 }
 
-fn new_world(setup: &Setup, random: &mut SplitMix64) -> World {
+fn new_world(setup: &Setup, defect: Option<Defect>, random: &mut SplitMix64) -> World {
     let layout = match setup.controllers {
         0 => Layout::combined(BROKERS.len()),
         count => Layout::separate(BROKERS.len(), count),
@@ -442,7 +442,7 @@ fn new_world(setup: &Setup, random: &mut SplitMix64) -> World {
         ("leader.imbalance.check.interval.seconds", "5"),
         ("transaction.partition.verification.enable", "false"),
     ]);
-    let mut world = World::idle(random.next(), configs, None, None);
+    let mut world = World::idle(random.next(), configs, None, defect);
     world.network.set_latency((50, 1_000));
     world.turns = Some(SplitMix64::new(random.next()));
     for machine in &mut world.machines {

@@ -30,7 +30,7 @@ const SEPARATE: Setup = Setup {
 
 /// A cluster with twelve batches in each partition.
 fn filled(setup: Setup) -> Stage {
-    let mut stage = Stage::new(1, setup);
+    let mut stage = Stage::new(1, setup, None);
     stage.write(12);
     stage
 }

@@ -1,0 +1,51 @@
+//! Runs with damaged files, as with `ottla-sim --kind damage`, but for few seeds.
+
+use std::panic::catch_unwind;
+
+use ottla_testkit::world::{Report, damage};
+
+const SEEDS: u64 = 100;
+
+#[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
+fn no_invariant_is_violated_by_any_kind_of_damage() {
+    let mut total = Report::default();
+    for seed in 1..=SEEDS {
+        total.add(&damage::run(seed, None));
+    }
+    for fault in [
+        "acks=1 writes to a replaced leader",
+        "compactions",
+        "damage: flipped bits",
+        "damage: shortened files",
+        "damage: unreadable sectors",
+        "damage: zeroed sectors",
+        "damaged journals",
+        "damaged logs of coordinators",
+        "damaged metadata logs",
+        "damaged offset indexes",
+        "damaged producer snapshots",
+        "damaged segments",
+        "damaged time indexes",
+        "damaged transaction indexes",
+        "hosts that never return",
+        "records that were set aside",
+        "restarts during the healing",
+    ] {
+        assert!(total.counts.contains_key(fault), "no {fault}: {total:?}");
+    }
+}
+
+#[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
+fn injected_defects_are_found() {
+    for (name, defect) in damage::DEFECTS {
+        let is_found = |seed| catch_unwind(|| damage::run(seed, Some(*defect))).is_err();
+        assert!((1..=SEEDS).any(is_found), "{name} was not found");
+    }
+}
+
+#[test]
+fn a_run_is_determined_by_its_seed() {
+    assert_eq!(damage::run(3, None), damage::run(3, None));
+}
