@@ -11,6 +11,8 @@ use super::{
 use crate::world::layout::place_of;
 
 const SECTOR: usize = 512;
+/// A file system cannot read any part of a page with a bad sector.
+const PAGE: usize = 4096;
 /// The fields of a batch that its checksum does not cover.
 const BASE_OFFSET: Range<usize> = 0..8;
 const LENGTH: Range<usize> = 8..12;
@@ -30,9 +32,8 @@ impl Harm {
     const fn bytes(self) -> Range<usize> {
         match self {
             Self::FlippedBit(at) => at..at + 1,
-            Self::ZeroedSector(at) | Self::UnreadableSector(at) => {
-                at - at % SECTOR..at - at % SECTOR + SECTOR
-            }
+            Self::ZeroedSector(at) => at - at % SECTOR..at - at % SECTOR + SECTOR,
+            Self::UnreadableSector(at) => at - at % PAGE..at - at % PAGE + PAGE,
             Self::Shortened(at) => at..usize::MAX,
         }
     }

@@ -199,6 +199,10 @@ impl Stage {
 
     fn step(&mut self) {
         self.steps += 1;
+        // Files with truncated records expire by their modification times.
+        for machine in &self.cluster.world.machines {
+            machine.disk.set_now_ms(self.cluster.world.wall_time().0);
+        }
         let begins_round = self.steps.is_multiple_of(STEPS_PER_ROUND);
         for index in 0..self.partitions.len() {
             let leader = self.leader(index).map(place_of);
