@@ -10,7 +10,7 @@ use super::{
     error::AppendError,
     index::{Entry, OffsetEntry, TimeEntry},
     producers::snapshot,
-    segment::Segment,
+    segment::{NO_TIMESTAMP, Segment},
 };
 use crate::{
     fault::Fault,
@@ -167,11 +167,19 @@ impl Log {
         now: Now,
         timestamp: Option<i64>,
     ) -> Result<bool, StorageError> {
-        let first = segment
+        let first = match segment
             .first_timestamp()
-            .map_err(|error| scan_failed(segment, error))?
-            .filter(|first| *first >= 0);
-        let waited = match first {
+            .map_err(|error| scan_failed(segment, error))
+        {
+            Err(StorageError::Io(fault)) if fault.is_shortage() => return Err(fault.into()),
+            // Appends go on while the first batch waits for its repair.
+            Err(_) if self.is_replicated() => {
+                segment.set_first_timestamp(Some(NO_TIMESTAMP));
+                None
+            }
+            first => first?,
+        };
+        let waited = match first.filter(|first| *first >= 0) {
             Some(first) => timestamp.unwrap_or(now.wall.0).saturating_sub(first),
             None => now.wall.0.saturating_sub(segment.created_ms()),
         };
