@@ -52,8 +52,13 @@ impl Opening {
         }
         for (index, &base) in bases.iter().enumerate() {
             let is_last = base == last;
-            if base > suspect && self.has_gap_before(base) {
-                if !self.doubtful_snapshots.contains(&base) {
+            let is_lost = self.has_lost_end_before(base);
+            if base > suspect && (is_lost || self.has_gap_before(base)) {
+                let was_synced = self.doubtful_snapshots.contains(&base);
+                if is_lost || !was_synced {
+                    if let Some(replica) = self.replica.as_mut().filter(|_| was_synced) {
+                        replica.committed = replica.committed.max(Offset(base));
+                    }
                     self.note_cut(None);
                     self.remove_or_quarantine(bases.get(index..).unwrap_or_default())?;
                     break;
@@ -311,6 +316,14 @@ impl Opening {
         self.end >= self.start.recovery_point && base > self.end.max(self.start.log_start_offset).0
     }
 
+    /// Whether a replica takes a gap before the segment for the lost end of the previous one, whatever the snapshots say.
+    /// Compaction leaves no such gap (C6), and an append only if an index entry cannot span it. The epochs and producers
+    /// must not be rebuilt without those batches, and the other replicas have them.
+    fn has_lost_end_before(&self, base: i64) -> bool {
+        let gap = base.saturating_sub(self.end.max(self.start.log_start_offset).0);
+        self.replica.is_some() && (1..FAR_GAP).contains(&gap)
+    }
+
     fn note_cut(&mut self, error: Option<BatchError>) {
         self.recovered.cut = Some(Cut {
             end: self.end,
@@ -413,6 +426,9 @@ fn end_of(segment: &Segment, recovery_point: Offset) -> Result<Offset, Box<dyn s
     }
     Ok(end)
 }
+
+/// A gap of so many offsets may have made an append begin a segment.
+const FAR_GAP: i64 = 1 << 30;
 
 /// How many bytes are compared with zero at once.
 const BLANK_CHUNK: usize = 256 * 1024;
