@@ -168,12 +168,12 @@ impl Log {
                 if let Some(taken) = taken.map_err(|error| scan_failed(segment, error))? {
                     return Ok(Some(taken));
                 }
-                // Without compaction, the gap may be the lost end of the file.
+                // The gap may be the lost end of the file. With compaction, only the index can tell.
                 let is_closed = index + 1 < view.segments.len();
                 if is_closed
                     && self.is_replicated()
                     && !segment.health.is_gap_accepted()
-                    && !self.config().compact
+                    && (!self.config().compact || segment.has_indexed_from(offset))
                 {
                     return Err(scan_failed(segment, missing_at(segment.size())).into());
                 }

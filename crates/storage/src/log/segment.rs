@@ -478,6 +478,11 @@ impl Segment {
         }))
     }
 
+    /// Whether the time index shows a batch at or after `offset`. If there is none, the file has lost its end.
+    pub(super) fn has_indexed_from(&self, offset: Offset) -> bool {
+        matches!(self.largest_timestamp(), Ok(Some((_, last))) if last >= offset)
+    }
+
     /// Gives up on the largest timestamp if its index entry cannot be read. The segment must be rewritten then.
     pub(super) fn forget_unread_timestamp(&self) {
         if self.largest_timestamp().is_err() {

@@ -72,6 +72,7 @@ impl Log {
                     Some(Item::Hole(hole)) => hole.offsets.end,
                     None if patch.offsets.end == end => break,
                     None if self.config().compact
+                        && !segment.has_indexed_from(patch.offsets.end)
                         && segment.health.next_hole(patch.offsets.end).is_none() =>
                     {
                         patch.offsets.end = end;

@@ -144,6 +144,18 @@ impl Opening {
         if outcome.bytes_read == len {
             self.recovered.segments_indexed += 1;
         }
+        if self.replica.is_some()
+            && outcome.end.0 < next
+            && let Some(parts) = self.parts_of_files(base)
+        {
+            // Rebuilt indexes would no longer show that the gap had batches.
+            let segment = self.push(base, parts);
+            if next <= self.trusted_before.0 && segment.has_indexed_from(outcome.end) {
+                segment.health.suspect();
+                return Ok(());
+            }
+            self.segments.pop();
+        }
         let has_bad_field = self.replica.is_some() && outcome.fields.first_damaged(false).is_some();
         if !has_bad_field {
             self.correct_epochs(&outcome);
