@@ -182,6 +182,11 @@ impl Log {
         }
         let cuts = self.published.truncation_count();
         self.flush_closed_segments()?;
+        if self.is_replicated()
+            && !self.is_fit_for_cleaning(dirty.first_uncleanable, tools.throttle)?
+        {
+            return Err(CleanError::Interrupted);
+        }
         let mut cleaned = Cleaned::from(dirty.first_dirty);
         let outcome = self.survey(dirty, tools, &mut cleaned).and_then(|()| {
             if cleaned.end <= dirty.first_dirty {

@@ -13,7 +13,11 @@ use super::{
     tolerant::TolerantFile,
     walk::{Item, Walk, epoch_of, offsets_of},
 };
-use crate::{Fault, Log, StorageError, file_names::Kind, log::Segment};
+use crate::{
+    Fault, Log, StorageError,
+    file_names::Kind,
+    log::{Segment, clean::Throttle, scan::FULL_SCAN_BYTES},
+};
 
 /// A check that has begun. It covers the batches that the segment had then.
 #[derive(Debug)]
@@ -72,6 +76,26 @@ impl SegmentCheck {
         self.walk.bytes.start - from
     }
 
+    /// Runs the whole check. Returns false if the segment needs a repair, or `throttle` has stopped the check.
+    fn passes(mut self, log: &Log, throttle: &mut Throttle<'_>) -> bool {
+        let segment = Arc::clone(&self.segment);
+        let was_compared = segment.health.is_gap_accepted();
+        if segment.health.findings().is_none() {
+            while throttle(self.step(log, FULL_SCAN_BYTES)) && !self.is_done() {}
+            if !self.is_done() {
+                return false;
+            }
+            if segment.health.findings().is_some() {
+                // The caller of the next check starts the repair.
+                segment.health.order_check();
+            }
+        }
+        segment
+            .health
+            .findings()
+            .is_none_or(|it| was_compared && !it.has_bad_index && it.holes.is_empty())
+    }
+
     fn add(&mut self, hole: Hole) {
         self.positions.skip_to(hole.bytes.end);
         self.aborts.skip(&hole.offsets);
@@ -122,19 +146,9 @@ impl Log {
     /// # Errors
     /// When the segment is damaged, and the errors of [`Self::check_segment`].
     pub fn verify_segment(&self, base: Offset) -> Result<(), StorageError> {
-        let mut check = self.begin_check(base, true)?;
+        let check = self.begin_check(base, true)?;
         let segment = Arc::clone(&check.segment);
-        let was_compared = segment.health.is_gap_accepted();
-        if segment.health.findings().is_none() {
-            check.step(self, u64::MAX);
-            if segment.health.findings().is_some() {
-                // The caller of the next check starts the repair.
-                segment.health.order_check();
-            }
-        }
-        let is_damage =
-            |it: &Arc<Findings>| !was_compared || it.has_bad_index || !it.holes.is_empty();
-        if segment.health.findings().is_some_and(|it| is_damage(&it)) {
+        if !check.passes(self, &mut |_| true) {
             let cause = io::Error::new(
                 io::ErrorKind::InvalidData,
                 "it is damaged, and waits for its repair",
@@ -142,6 +156,28 @@ impl Log {
             return Err(Fault::new("use", &segment.path(Kind::Log), cause).into());
         }
         Ok(())
+    }
+
+    /// Checks what a compaction up to `end` relies on. It would make damage without a checksum permanent: a lost end of a
+    /// segment, a wrong base offset, or a missing entry of a transaction index.
+    pub(in crate::log) fn is_fit_for_cleaning(
+        &self,
+        end: Offset,
+        throttle: &mut Throttle<'_>,
+    ) -> Result<bool, StorageError> {
+        let view = self.view();
+        for segment in view
+            .segments
+            .iter()
+            .skip(view.floor(self.local_start_offset()))
+        {
+            let base = Offset(segment.base());
+            let is_needed = base < end || !segment.aborted.lock().is_blank();
+            if is_needed && !self.begin_check(base, true)?.passes(self, throttle) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     fn begin_check(&self, offset: Offset, is_cached: bool) -> Result<SegmentCheck, StorageError> {
