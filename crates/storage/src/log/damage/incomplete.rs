@@ -9,10 +9,11 @@ use std::{
     sync::Arc,
 };
 
-use ottla_records::{AnyHeader, BatchError};
+use ottla_records::{AnyBatch, AnyHeader, BatchError};
 use ottla_types::{LeaderEpoch, Offset, Saturate};
 
 use super::{
+    Patch,
     tolerant::TolerantFile,
     walk::{Item, Walk, epoch_of, offsets_of},
 };
@@ -287,6 +288,61 @@ impl Log {
         *self.incomplete.lock() = incomplete.map(Box::new);
         self.syncs.note_new_name();
         Ok(())
+    }
+
+    /// The first consecutive batches from `offset` on that recovery has quarantined. They may be the only intact copy of
+    /// a damaged part of the leader's log, without which this replica cannot catch up.
+    pub(super) fn read_quarantined(
+        &self,
+        offset: Offset,
+        max_bytes: usize,
+    ) -> Result<Patch, Fault> {
+        let mut patch = Patch {
+            offsets: offset..offset,
+            records: Vec::new(),
+        };
+        let is_compacted = self.config().compact;
+        // No index says whether a transaction was aborted, and compaction may have removed the other replica's entry.
+        let is_usable = |batch: &AnyBatch<'_>| !matches!(batch, AnyBatch::V2(it) if is_compacted && it.is_transactional() && !it.is_control());
+        let files = self.incomplete().map(|it| it.files).unwrap_or_default();
+        // A name begins with the base offset of its segment.
+        let begins_before = |name: &str| {
+            name.split('.')
+                .next()
+                .and_then(|it| it.parse().ok())
+                .is_some_and(|it| Offset(it) <= offset)
+        };
+        let first = match files.is_sorted() {
+            true => files
+                .iter()
+                .rposition(|(name, is_tail)| !is_tail && begins_before(name)),
+            false => None,
+        };
+        for file in files.iter().skip(first.unwrap_or(0)) {
+            let mut walk = walk_quarantined(&*self.fs, &self.dir, file)?;
+            while patch.records.len() < max_bytes
+                && let Some(item) = walk.next()
+            {
+                match item {
+                    Item::Batch(_, batch)
+                        if batch.header().last_offset() >= offset && is_usable(&batch) =>
+                    {
+                        let offsets = offsets_of(&batch.header());
+                        if patch.records.is_empty() {
+                            patch.offsets.start = offsets.start.max(offset);
+                        }
+                        patch.offsets.end = offsets.end;
+                        patch.records.extend(batch.bytes());
+                    }
+                    _ if patch.records.is_empty() => {}
+                    _ => break,
+                }
+            }
+            if !patch.records.is_empty() {
+                break;
+            }
+        }
+        Ok(patch)
     }
 
     /// Passes the quarantined batches that continue the log to `append`, until one is not appended.

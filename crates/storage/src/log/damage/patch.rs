@@ -43,7 +43,7 @@ impl Log {
             };
             let index = view.floor(from);
             let Some(segment) = view.segments.get(index).filter(|_| from < view.end) else {
-                return Ok(patch);
+                return Ok(self.read_quarantined(from, max_bytes)?);
             };
             let end = view
                 .segments
