@@ -62,7 +62,8 @@ pub(super) fn intact_batches(bytes: &[u8]) -> impl Iterator<Item = BatchView<'_>
     batches(bytes).map_while(|it| it.ok().filter(|it| it.check_crc().is_ok()))
 }
 
-/// The batches in a directory that end after `start`. Fails if a segment is damaged, or an index is unreadable.
+/// The batches in a directory that end after `start`. Fails if a segment is damaged, or an index of a closed one is
+/// unreadable. The active segment may have its indexes in memory.
 pub(super) fn read_log(
     disk: &MemoryFileSystem,
     directory: &Path,
@@ -72,9 +73,12 @@ pub(super) fn read_log(
         disk.read(path)
             .map_err(|error| format!("{}: {error}", path.display()))
     };
+    let active = list(disk, directory, "log").pop();
     for extension in ["index", "timeindex", "txnindex"] {
         for path in list(disk, directory, extension) {
-            read(&path)?;
+            if Some(path.with_extension("log")) != active {
+                read(&path)?;
+            }
         }
     }
     let mut log = Vec::new();

@@ -8,11 +8,12 @@ use super::{
     files::{self, JOURNAL, METADATA_LOG, Stored},
     stage::{BROKERS, Stage},
 };
-use crate::world::layout::place_of;
+use crate::world::{layout::place_of, plant::CLEAN_SHUTDOWN};
 
 const SECTOR: usize = 512;
 /// A file system cannot read any part of a page with a bad sector.
 const PAGE: usize = 4096;
+const TXN_ENTRY: usize = 34;
 /// The fields of a batch that its checksum does not cover.
 const BASE_OFFSET: Range<usize> = 0..8;
 const LENGTH: Range<usize> = 8..12;
@@ -139,7 +140,16 @@ impl Stage {
             };
             let harm = self.choose_batch_harm(&batch);
             let offsets = harm.offsets(&batch, &log);
-            if !self.has_other_copy(id, index, &offsets) {
+            // A broker that has lost a whole log after a clean stop may have been the last in the ISR. No other replica is
+            // provably complete then.
+            let needs_operator = harm == Harm::Shortened(0)
+                && log[0].path == last.path
+                && self
+                    .cluster
+                    .disk(id)
+                    .metadata(Path::new(CLEAN_SHUTDOWN))
+                    .is_ok();
+            if needs_operator || !self.has_other_copy(id, index, &offsets) {
                 continue;
             }
             self.has_torn_end |= offsets.end == last.offsets.end;
@@ -169,7 +179,7 @@ impl Stage {
         let (extension, entry_bytes, name) = self.choose(&[
             ("index", 8, "damaged offset indexes"),
             ("timeindex", 12, "damaged time indexes"),
-            ("txnindex", 34, "damaged transaction indexes"),
+            ("txnindex", TXN_ENTRY, "damaged transaction indexes"),
             ("snapshot", 1, "damaged producer snapshots"),
         ]);
         let paths = files::list(self.cluster.disk(id), &files::directory(index), extension);
@@ -180,7 +190,7 @@ impl Stage {
         } else {
             self.choose(&paths)
         };
-        self.partitions[index].may_mislead |= extension == "txnindex";
+        self.partitions[index].may_mislead |= matches!(extension, "index" | "txnindex");
         self.harm_file(id, &path, entry_bytes, name);
     }
 
@@ -189,6 +199,10 @@ impl Stage {
             return;
         };
         let harm = match self.choose_harm(&(0..bytes.len())) {
+            // An entry with another version is refused as one of a later release.
+            Harm::FlippedBit(at) if entry_bytes == TXN_ENTRY && at % TXN_ENTRY == 1 => {
+                Harm::FlippedBit(at - 1)
+            }
             Harm::Shortened(at) if self.one_in(2) => Harm::Shortened(at - at % entry_bytes),
             harm => harm,
         };

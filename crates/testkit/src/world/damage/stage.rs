@@ -14,7 +14,7 @@ use crate::{
     test_node::number_starts_from,
     world::{
         Cluster, Defect, Machine, Report, World,
-        clients::TOPIC,
+        clients::{TOPIC, check},
         layout::{Layout, place_of},
         requests,
         timeline::Change,
@@ -321,11 +321,16 @@ impl Stage {
     }
 
     pub(super) fn delete_records(&mut self, index: usize, before: i64) {
-        let leader = self.leader(index).expect("a leader");
-        self.cluster.change(
-            leader,
-            &requests::delete_records(TOPIC, index.saturate(), before),
-        );
+        let change = requests::delete_records(TOPIC, index.saturate(), before);
+        // Until the acknowledgement, a consumer may find either log start.
+        let keeps_reading = std::mem::take(&mut self.keeps_reading);
+        self.retry(|stage| {
+            let leader = stage.leader(index).expect("a leader");
+            let response = stage.cluster.ask(leader, change.version, &change.request);
+            check((change.outcome)(&response))
+                .map_err(|code| format!("D2: DeleteRecords fails with {code}"))
+        });
+        self.keeps_reading = keeps_reading;
         self.partitions[index].expected.start = before;
         self.note(format!(
             "the records of {TOPIC}-{index} before {before} are deleted"
