@@ -28,6 +28,15 @@ pub(super) struct Pauses {
     was_long: AtomicBool,
 }
 
+impl Pauses {
+    /// Notes that regular ticks begin, so that a pause before the first one is noticed.
+    pub(super) fn begin(&self, now: Mono) {
+        if self.awake_at.load(Ordering::Acquire) == 0 {
+            self.awake_at.fetch_max(now.0, Ordering::AcqRel);
+        }
+    }
+}
+
 /// The last pause.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Pause {

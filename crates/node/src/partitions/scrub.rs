@@ -84,6 +84,7 @@ impl HostedPartitions {
     pub(super) fn start_scrub(&self, now: Mono, out: &mut Vec<Output>) {
         self.scrubber.state.lock().suspicions = None;
         self.scrubber.next_round.set(now + ROUND_INTERVAL, out);
+        self.pauses.begin(now);
     }
 
     /// Whether a repair or a question may have become due since the last call.
