@@ -61,7 +61,18 @@ pub(super) fn choose(replicas: &[Replica], allows_unclean: bool) -> Option<Choic
         .filter_map(|it| Some((it, it.log?)))
         .filter(|(_, log)| log.condition != LogCondition::Missing)
         .collect();
-    without_loss(replicas, &candidates).or_else(|| with_loss(replicas, &candidates, allows_unclean))
+    let mut choice = without_loss(replicas, &candidates)
+        .or_else(|| with_loss(replicas, &candidates, allows_unclean))?;
+    let has = |condition| {
+        candidates
+            .iter()
+            .any(|(it, log)| it.is_eligible && log.condition == condition)
+    };
+    if has(LogCondition::Short) && !has(LogCondition::Intact) {
+        // Its quarantined files may have an end that all others have lost unnoticed (B3).
+        choice.wait = choice.wait.map(|it| it.max(SHORT_WAIT));
+    }
+    Some(choice)
 }
 
 /// Whether another replica has seen a commit after the end of `log`. An older history may have been discarded.

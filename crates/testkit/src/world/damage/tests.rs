@@ -45,6 +45,10 @@ fn flip(batch: &Stored) -> Harm {
     Harm::FlippedBit(batch.bytes.end - 2)
 }
 
+fn cut(batch: &Stored) -> Harm {
+    Harm::Shortened(batch.bytes.start)
+}
+
 /// Starts broker 3 last, which by Kafka's rules makes it the last member of the ISR.
 fn restart_and_check(stage: &mut Stage) {
     stage.start(&[1, 2]);
@@ -65,7 +69,7 @@ fn a_damaged_replica_does_not_erase_the_others_after_all_have_crashed() {
 fn a_replica_that_ends_at_an_earlier_batch_does_not_erase_the_others() {
     let mut stage = filled(COMBINED);
     stage.end(&BROKERS, Exit::PowerCut);
-    damage(&mut stage, 3, 4, |it| Harm::Shortened(it.bytes.start));
+    damage(&mut stage, 3, 4, cut);
     restart_and_check(&mut stage);
 }
 
@@ -225,8 +229,18 @@ fn the_loss_of_every_copy_of_a_record_is_found() {
     let mut stage = filled(COMBINED);
     stage.end(&BROKERS, Exit::Kill);
     for id in BROKERS {
-        damage(&mut stage, id, 11, |it| Harm::Shortened(it.bytes.start));
+        damage(&mut stage, id, 11, cut);
     }
     stage.start(&BROKERS);
     stage.write_one(Write::Plain);
+}
+
+#[test]
+fn an_end_that_is_only_in_a_quarantined_file_is_restored_before_the_election() {
+    let mut stage = filled(COMBINED);
+    stage.end(&BROKERS, Exit::Kill);
+    damage(&mut stage, 1, 9, cut);
+    damage(&mut stage, 2, 10, cut);
+    damage(&mut stage, 3, 2, flip);
+    restart_and_check(&mut stage);
 }
