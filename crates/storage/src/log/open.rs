@@ -217,7 +217,7 @@ pub(super) struct Opening {
     has_lost_epochs: bool,
     /// Whether the leader epoch checkpoint was read, and is intact.
     has_epoch_file: bool,
-    /// Whether a damaged producer snapshot was removed.
+    /// Whether a producer snapshot was removed, because it was damaged or after the end.
     pub(super) has_lost_snapshot: bool,
     /// Set if the log has other replicas.
     pub(super) replica: Option<ReplicaState>,

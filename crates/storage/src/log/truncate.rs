@@ -15,8 +15,8 @@ use super::{
     epochs::Epochs,
     index::{OffsetEntry, TimeEntry, TxnEntry},
     producers::{Producers, snapshot},
-    recovery::replay::replay,
-    scan::{FULL_SCAN_BYTES, Scan, ScanError},
+    recovery::replay::{check_batches, replay},
+    scan::{Scan, ScanError},
     segment::{LargestTimestamp, NO_TIMESTAMP, Segment},
 };
 use crate::{
@@ -382,19 +382,7 @@ impl Truncation {
             .enumerate()
             .skip(self.kept.floor(Offset(from)))
         {
-            let check = || {
-                let (file, size) = (segment.log()?, self.kept.size_of(index));
-                let start = segment.locate(from, size)?.map_or(size, |it| it.position);
-                let mut scan = Scan::in_chunks(&*file, start, size, FULL_SCAN_BYTES);
-                while let Some(found) = scan.next()? {
-                    let position = found.position;
-                    scan.whole(&found)?
-                        .check_crc()
-                        .map_err(|error| ScanError::Bad { position, error })?;
-                }
-                Ok(())
-            };
-            check().map_err(|error| scan_failed(segment, error))?;
+            check_batches(segment, from, self.kept.size_of(index))?;
         }
         Ok(())
     }

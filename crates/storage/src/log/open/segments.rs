@@ -9,6 +9,7 @@ use super::{
     super::{
         StorageError,
         append::scan_failed,
+        damage::missing_at,
         index::{OffsetEntry, SparseIndex, TimeEntry, TxnEntry},
         scan::Scan,
         segment::{LargestTimestamp, Segment, SegmentParts},
@@ -150,7 +151,11 @@ impl Opening {
         {
             // Rebuilt indexes would no longer show that the gap had batches.
             let segment = self.push(base, parts);
-            if next <= self.trusted_before.0 && segment.has_indexed_from(outcome.end) {
+            if segment.has_indexed_from(outcome.end) {
+                if next > self.trusted_before.0 {
+                    // The state of the producers depends on the missing batches.
+                    return Err(scan_failed(&segment, missing_at(outcome.parts.size)));
+                }
                 segment.health.suspect();
                 return Ok(());
             }

@@ -30,12 +30,26 @@ impl Opening {
         if self.start.clean && had_none && from.0 == first {
             return Ok(producers);
         }
+        if self.replica.is_some() {
+            self.check_trusted_batches(from)?;
+        }
         let snapshots = replay(&self.segments, from, self.end, &mut producers)?;
         self.new_snapshots = snapshots
             .into_iter()
             .filter(|(offset, _)| !self.listing.snapshots.contains(offset))
             .collect();
         Ok(producers)
+    }
+
+    /// Verifies the batches from `from` up to the recovery point. A repair would not correct the state that a damaged
+    /// header gives its producer.
+    fn check_trusted_batches(&self, from: Offset) -> Result<(), StorageError> {
+        let end = self.start.recovery_point.min(self.end);
+        let first = self.segments.partition_point(|it| it.base() <= from.0);
+        let segments = self.segments.iter().skip(first.saturating_sub(1));
+        segments
+            .take_while(|it| it.base().max(from.0) < end.0)
+            .try_for_each(|it| check_batches(it, from.0, it.size()))
     }
 
     /// Restores the missing entries of synced transaction indexes that end within an entry. Otherwise
@@ -76,6 +90,7 @@ impl Opening {
         let after = limit.0.saturating_add(1);
         let mut dropped = self.listing.snapshots.split_off(&after);
         dropped.extend(self.gap_snapshots.split_off(&after));
+        self.has_lost_snapshot |= !dropped.is_empty();
         self.remove_snapshots(dropped)
     }
 
@@ -182,6 +197,27 @@ pub(in crate::log) fn replay(
         replay_segment(segment, from, producers).map_err(|error| scan_failed(segment, error))?;
     }
     Ok(snapshots)
+}
+
+/// Verifies the checksums of the batches from the offset `from` on, within the first `size` bytes.
+pub(in crate::log) fn check_batches(
+    segment: &Segment,
+    from: i64,
+    size: u64,
+) -> Result<(), StorageError> {
+    let check = || {
+        let file = segment.log()?;
+        let start = segment.locate(from, size)?.map_or(size, |it| it.position);
+        let mut scan = Scan::in_chunks(&*file, start, size, FULL_SCAN_BYTES);
+        while let Some(found) = scan.next()? {
+            let position = found.position;
+            scan.whole(&found)?
+                .check_crc()
+                .map_err(|error| ScanError::Bad { position, error })?;
+        }
+        Ok(())
+    };
+    check().map_err(|error| scan_failed(segment, error))
 }
 
 fn replay_segment(
