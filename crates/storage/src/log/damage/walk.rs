@@ -103,7 +103,10 @@ impl Walk {
             let magic = window.iter().position(|byte| *byte == 2);
             at = at.saturating_add(magic.unwrap_or(window.len()).saturate());
             if magic.is_some() {
-                found = self.intact_at(at).map(|header| (at, header));
+                found = self
+                    .intact_at(at)
+                    .filter(|it| self.can_follow_hole(at, it))
+                    .map(|header| (at, header));
                 at += 1;
             }
         }
@@ -115,6 +118,17 @@ impl Walk {
             bytes: position..self.bytes.start,
             offsets: first..self.offsets.start,
         }
+    }
+
+    /// Whether the batch leaves offsets for the hole before it, or its successor confirms that there are none. Zeros
+    /// that end within a batch's base offset leave its checksum right.
+    fn can_follow_hole(&mut self, position: u64, header: &AnyHeader) -> bool {
+        let offsets = offsets_of(header);
+        offsets.start > self.offsets.start
+            || offsets.end == self.offsets.end
+            || self
+                .header_at(end_of(header, position))
+                .is_some_and(|next| offsets_of(&next).start == offsets.end)
     }
 
     /// The header of the batch at `position`, if the batch is intact and its offsets are possible.
