@@ -512,7 +512,9 @@ impl HostedPartitions {
             is_tiered: creation.image.is_tiered,
             committed: Offset(0),
             syncs: config.acks_all_sync,
-            has_gaps: config.cleanup.compact || config.is_being_restored(),
+            leader_epoch: record.leader_epoch,
+            // Compaction leaves no gap in the active segment.
+            has_gaps: config.is_being_restored(),
         };
         let kind = (log_config, replica);
         let opened = directories.open_log(now, topic, index, kind, creation.plan)?;

@@ -73,6 +73,7 @@ fn check_replica(fs: MemoryFileSystem, start: OpenState) {
     let state = ReplicaState {
         is_tiered: false,
         committed: Offset(0),
+        leader_epoch: ottla_types::LeaderEpoch(9),
         syncs: true,
         has_gaps: false,
     };

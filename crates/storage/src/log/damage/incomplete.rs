@@ -35,6 +35,8 @@ pub struct ReplicaState {
     pub is_tiered: bool,
     /// The stored high watermark.
     pub committed: Offset,
+    /// The current leader epoch of the partition.
+    pub leader_epoch: LeaderEpoch,
     /// Whether records are synced before they are committed.
     pub syncs: bool,
     /// Whether new batches may leave gaps between their offsets.
@@ -71,6 +73,12 @@ impl UncheckedFields {
     /// Notes that the offsets after the last batch do not follow it.
     pub(crate) const fn note_overlap(&mut self) {
         self.overlaps_next = true;
+    }
+
+    /// The position of the last batch, if it alone has an epoch above `highest`.
+    pub(crate) fn last_above(&self, highest: LeaderEpoch) -> Option<u64> {
+        let &(epoch, position, count) = self.runs.last()?;
+        (epoch > highest && count == 1).then_some(position)
     }
 
     /// The position of the first batch with a damaged field. `is_dense` says that a last batch cannot follow a gap.

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use ottla_records::BatchError;
-use ottla_types::Offset;
+use ottla_records::{AnyHeader, BatchError};
+use ottla_types::{LeaderEpoch, Offset};
 
 use super::{
     super::{
@@ -257,7 +257,21 @@ impl Opening {
             self.end = point;
             return Ok(true);
         }
-        match end_of(&segment, point) {
+        let is_stored = |end: Offset, epoch| {
+            (end == point || snapshot != Some(point.0))
+                && self
+                    .epochs_on_disk
+                    .epoch_at(end.plus(-1))
+                    .is_none_or(|it| epoch <= it)
+        };
+        let found = end_of(&segment, point).and_then(|(end, epoch)| {
+            if self.replica.is_none() || is_stored(end, epoch) {
+                Ok(end)
+            } else {
+                Err(format!("its last batch has the unexpected end {end} or epoch {epoch}").into())
+            }
+        });
+        match found {
             Ok(end) => {
                 self.end = end;
                 Ok(true)
@@ -289,7 +303,15 @@ impl Opening {
             }
             let is_new =
                 next.is_none() && outcome.end > replica.committed.max(self.start.recovery_point);
-            if let Some(len) = outcome.fields.first_damaged(is_new && !replica.has_gaps) {
+            // Only a clean stop is sure to have stored the last epoch.
+            let highest_epoch = match self.epochs_on_disk.epoch_at(outcome.end.plus(-1)) {
+                Some(stored) if self.start.clean => stored,
+                stored => replica
+                    .leader_epoch
+                    .max(stored.unwrap_or(LeaderEpoch::NONE)),
+            };
+            let damaged = outcome.fields.first_damaged(is_new && !replica.has_gaps);
+            if let Some(len) = damaged.or_else(|| outcome.fields.last_above(highest_epoch)) {
                 outcome = Recovery {
                     len,
                     ..self.recovery(base, is_thorough)
@@ -425,23 +447,29 @@ impl Opening {
     }
 }
 
-/// The offset after the last batch, found from the last index entry on.
-fn end_of(segment: &Segment, recovery_point: Offset) -> Result<Offset, Box<dyn std::error::Error>> {
-    let mut end = Offset(segment.base());
+/// The offset after the last batch and its leader epoch, found from the last index entry on.
+fn end_of(
+    segment: &Segment,
+    recovery_point: Offset,
+) -> Result<(Offset, LeaderEpoch), Box<dyn std::error::Error>> {
+    let (mut end, mut epoch) = (Offset(segment.base()), LeaderEpoch::NONE);
     if segment.size() == 0 {
-        return Ok(end);
+        return Ok((end, epoch));
     }
     let position = segment.floor_position(i64::MAX)?;
     let file = segment.log()?;
     let mut scan = Scan::new(&*file, position, segment.size());
     while let Some(found) = scan.next().map_err(|error| scan_failed(segment, error))? {
         end = found.header.last_offset().next();
+        if let AnyHeader::V2(header) = found.header {
+            epoch = header.partition_leader_epoch();
+        }
     }
     // No checksum covers the base offset of a batch.
     if end < recovery_point || !segment.can_hold(end.0.saturating_sub(1)) {
         return Err(format!("its last batch ends at the unexpected offset {end}").into());
     }
-    Ok(end)
+    Ok((end, epoch))
 }
 
 /// A gap of so many offsets may have made an append begin a segment.

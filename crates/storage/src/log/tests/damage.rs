@@ -52,6 +52,7 @@ fn replica(fs: &MemoryFileSystem, clean: bool) -> Log {
     let state = ReplicaState {
         is_tiered: false,
         committed: Offset(0),
+        leader_epoch: LeaderEpoch(9),
         syncs: true,
         has_gaps: false,
     };

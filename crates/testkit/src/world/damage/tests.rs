@@ -244,3 +244,22 @@ fn an_end_that_is_only_in_a_quarantined_file_is_restored_before_the_election() {
     damage(&mut stage, 3, 2, flip);
     restart_and_check(&mut stage);
 }
+
+#[test]
+fn a_wrong_offset_length_or_epoch_in_the_last_batch_of_the_last_leader_is_healed() {
+    let harms: [fn(&Stored) -> Harm; 3] = [
+        |it| Harm::FlippedBit(it.bytes.start + 6),
+        |it| Harm::FlippedBit(it.bytes.start + 10),
+        |it| Harm::FlippedBit(it.bytes.start + 14),
+    ];
+    for harm in harms {
+        for exit in [Exit::Stop, Exit::Kill] {
+            let mut stage = filled(SEPARATE);
+            stage.end(&[2, 3], Exit::Stop);
+            stage.end(&[1], exit);
+            damage(&mut stage, 1, 11, harm);
+            stage.start(&BROKERS);
+            stage.check_recovery();
+        }
+    }
+}
