@@ -267,12 +267,16 @@ impl Partition {
         let _request = log.begin_request()?;
         let read = log.read_intact(offset, max_bytes).and_then(|patch| {
             let aborted = match log.config().compact {
-                true => log.aborted_transactions(patch.offsets.start, patch.offsets.end)?,
-                false => Vec::new(),
+                true if patch.offsets.end > log.log_end_offset() => {
+                    log.quarantined_aborts(&patch.offsets)?
+                }
+                true => Some(log.aborted_transactions(patch.offsets.start, patch.offsets.end)?),
+                false => Some(Vec::new()),
             };
-            Ok((patch, aborted))
+            Ok(aborted.map(|it| (patch, it)))
         });
-        read.map_err(|error| self.storage_failed(&error))
+        read.map_err(|error| self.storage_failed(&error))?
+            .ok_or(ErrorCode::CORRUPT_MESSAGE)
     }
 
     /// Sets the offsets that no replica has.

@@ -4,7 +4,9 @@
 //! K2  the file stays until the caller removes it, or the log has all its former records again
 
 use std::{
+    collections::BTreeMap,
     io,
+    ops::Range,
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -18,11 +20,11 @@ use super::{
     walk::{Item, Walk, epoch_of, offsets_of},
 };
 use crate::{
-    Fault, Log, LogConfig, OpenState, Recovered, StorageError,
+    AbortedTransaction, Fault, Log, LogConfig, OpenState, Recovered, StorageError,
     directory::incomplete::Incomplete,
     file_names::{self, Kind, SegmentFileName},
     fs::{Access, File, FileSystem},
-    log::{open::Opening, recovery::quarantine, scan::FULL_SCAN_BYTES},
+    log::{append::marker_of, open::Opening, recovery::quarantine, scan::FULL_SCAN_BYTES},
 };
 
 /// The most attempts to open a log, each after a further unreadable file was replaced.
@@ -309,32 +311,13 @@ impl Log {
             offsets: offset..offset,
             records: Vec::new(),
         };
-        let is_compacted = self.config().compact;
-        // No index says whether a transaction was aborted, and compaction may have removed the other replica's entry.
-        let is_usable = |batch: &AnyBatch<'_>| !matches!(batch, AnyBatch::V2(it) if is_compacted && it.is_transactional() && !it.is_control());
-        let files = self.incomplete().map(|it| it.files).unwrap_or_default();
-        // A name begins with the base offset of its segment.
-        let begins_before = |name: &str| {
-            name.split('.')
-                .next()
-                .and_then(|it| it.parse().ok())
-                .is_some_and(|it| Offset(it) <= offset)
-        };
-        let first = match files.is_sorted() {
-            true => files
-                .iter()
-                .rposition(|(name, is_tail)| !is_tail && begins_before(name)),
-            false => None,
-        };
-        for file in files.iter().skip(first.unwrap_or(0)) {
+        for file in &self.quarantined_from(offset) {
             let mut walk = walk_quarantined(&*self.fs, &self.dir, file)?;
             while patch.records.len() < max_bytes
                 && let Some(item) = walk.next()
             {
                 match item {
-                    Item::Batch(_, batch)
-                        if batch.header().last_offset() >= offset && is_usable(&batch) =>
-                    {
+                    Item::Batch(_, batch) if batch.header().last_offset() >= offset => {
                         let offsets = offsets_of(&batch.header());
                         if patch.records.is_empty() {
                             patch.offsets.start = offsets.start.max(offset);
@@ -351,6 +334,55 @@ impl Log {
             }
         }
         Ok(patch)
+    }
+
+    /// The quarantined files, without those that are known to end before `offset`.
+    fn quarantined_from(&self, offset: Offset) -> Vec<(String, bool)> {
+        let mut files = self.incomplete().map(|it| it.files).unwrap_or_default();
+        // A name begins with the base offset of its segment.
+        let base = |name: &str| name.split('.').next()?.parse().ok().map(Offset);
+        let first = files
+            .iter()
+            .rposition(|(name, is_tail)| !is_tail && base(name).is_some_and(|it| it <= offset));
+        files.split_off(first.filter(|_| files.is_sorted()).unwrap_or(0))
+    }
+
+    /// The aborted transactions among the quarantined batches at `offsets`, which have no index. `None` if a marker may
+    /// be damaged.
+    ///
+    /// # Errors
+    /// When a file cannot be opened.
+    pub fn quarantined_aborts(
+        &self,
+        offsets: &Range<Offset>,
+    ) -> Result<Option<Vec<AbortedTransaction>>, StorageError> {
+        let (mut open, mut aborted) = (BTreeMap::new(), Vec::new());
+        for file in &self.quarantined_from(offsets.start) {
+            let mut walk = walk_quarantined(&*self.fs, &self.dir, file)?;
+            while let Some(item) = walk.next() {
+                let batch = match item {
+                    Item::Batch(_, AnyBatch::V2(it)) if it.last_offset() >= offsets.start => it,
+                    Item::Hole(_) if !open.is_empty() => return Ok(None),
+                    _ => continue,
+                };
+                let (producer_id, is_wanted) =
+                    (batch.producer_id(), batch.base_offset() < offsets.end);
+                if let Some(marker) = marker_of(&batch) {
+                    let first = open.remove(&producer_id).filter(|_| !marker.committed);
+                    aborted.extend(first.map(|first_offset| AbortedTransaction {
+                        producer_id,
+                        first_offset,
+                    }));
+                } else if is_wanted && batch.is_transactional() && batch.records_count() > 0 {
+                    open.entry(producer_id)
+                        .or_insert_with(|| batch.base_offset());
+                }
+                if !is_wanted && open.is_empty() {
+                    return Ok(Some(aborted));
+                }
+            }
+        }
+        Ok(Some(aborted))
     }
 
     /// Passes the quarantined batches that continue the log to `append`, until one is not appended.

@@ -263,3 +263,20 @@ fn a_wrong_offset_length_or_epoch_in_the_last_batch_of_the_last_leader_is_healed
         }
     }
 }
+
+#[test]
+fn a_leader_is_repaired_from_the_quarantined_files_of_its_followers() {
+    for is_compacted in [false, true] {
+        let mut stage = filled(Setup {
+            is_compacted,
+            has_transactions: true,
+            ..SEPARATE
+        });
+        stage.end(&[2, 3], Exit::Kill);
+        damage(&mut stage, 1, 8, |it| Harm::ZeroedSector(it.bytes.start));
+        damage(&mut stage, 2, 0, flip);
+        damage(&mut stage, 3, 0, flip);
+        stage.start(&[2, 3]);
+        stage.check_recovery();
+    }
+}
