@@ -62,28 +62,18 @@ pub(super) fn intact_batches(bytes: &[u8]) -> impl Iterator<Item = BatchView<'_>
     batches(bytes).map_while(|it| it.ok().filter(|it| it.check_crc().is_ok()))
 }
 
-/// The batches in a directory that end after `start`. Fails if a segment is damaged, or an index of a closed one is
-/// unreadable. The active segment may have its indexes in memory.
+/// The batches in a directory that end after `start`. Fails if a segment is damaged.
 pub(super) fn read_log(
     disk: &MemoryFileSystem,
     directory: &Path,
     start: i64,
 ) -> Result<Vec<u8>, String> {
-    let read = |path: &Path| {
-        disk.read(path)
-            .map_err(|error| format!("{}: {error}", path.display()))
-    };
-    let active = list(disk, directory, "log").pop();
-    for extension in ["index", "timeindex", "txnindex"] {
-        for path in list(disk, directory, extension) {
-            if Some(path.with_extension("log")) != active {
-                read(&path)?;
-            }
-        }
-    }
     let mut log = Vec::new();
     for path in list(disk, directory, "log") {
-        let (bytes, mut position) = (read(&path)?, 0);
+        let bytes = disk
+            .read(&path)
+            .map_err(|error| format!("{}: {error}", path.display()))?;
+        let mut position = 0;
         for batch in intact_batches(&bytes) {
             position += batch.bytes().len();
             if offsets_of(&batch).end > start {

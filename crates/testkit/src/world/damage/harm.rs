@@ -48,14 +48,18 @@ impl Harm {
         }
     }
 
-    /// The offsets that this damage to `batch` destroys, among the batches of its log.
+    /// The offsets that this damage to `batch` destroys, among the batches of its log. They include the adjacent gaps,
+    /// since the replica can no longer tell that compaction has left them.
     pub(super) fn offsets(self, batch: &Stored, log: &[Stored]) -> Range<i64> {
         let hit = log
             .iter()
             .filter(|it| it.path == batch.path && overlap(&it.bytes, &self.bytes()));
-        hit.fold(batch.offsets.clone(), |all, it| {
+        let hit = hit.fold(batch.offsets.clone(), |all, it| {
             all.start.min(it.offsets.start)..all.end.max(it.offsets.end)
-        })
+        });
+        let before = log.iter().rfind(|it| it.offsets.end <= hit.start);
+        let after = log.iter().find(|it| it.offsets.start >= hit.end);
+        before.map_or(0, |it| it.offsets.end)..after.map_or(hit.end, |it| it.offsets.start)
     }
 }
 

@@ -280,3 +280,22 @@ fn a_leader_is_repaired_from_the_quarantined_files_of_its_followers() {
         stage.check_recovery();
     }
 }
+
+#[test]
+fn a_closed_segment_that_has_lost_its_last_batches_is_healed() {
+    for is_compacted in [false, true] {
+        for exit in [Exit::Stop, Exit::Kill] {
+            let mut stage = filled(Setup {
+                is_compacted,
+                has_transactions: true,
+                segment_bytes: 1024,
+                ..SEPARATE
+            });
+            stage.end(&[3, 2, 1], exit);
+            damage(&mut stage, 1, 1, cut);
+            stage.keeps_reading = true;
+            stage.start(&BROKERS);
+            stage.check_recovery();
+        }
+    }
+}
