@@ -153,7 +153,7 @@ impl<'a> Recovery<'a> {
 
     /// The mark, unless another server has run since it was written.
     fn current_mark(&self) -> Option<Mark> {
-        self.vote.copy.and(self.mark())
+        self.vote.copy.and_then(|_| self.mark())
     }
 
     /// Makes sure that the mark covers the records that are lost (D1).

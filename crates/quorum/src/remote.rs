@@ -109,6 +109,17 @@ pub(crate) fn encode(command: &MetadataCommand) -> Option<OutgoingRequest> {
     })
 }
 
+fn decode_report_reply(body: &mut Reader<'_>, version: i16) -> Option<MetadataReply> {
+    let reply = match AssignReplicasToDirsResponse::decode(body, version)
+        .ok()?
+        .error_code
+    {
+        ErrorCode::NONE => OpaqueAnswer::Generic(Ok(Arc::new(Ok::<(), ErrorCode>(())))),
+        code => OpaqueAnswer::Generic(Err(code)),
+    };
+    Some(reply.into())
+}
+
 fn encode_assignments(command: &AssignReplicasToDirs) -> OutgoingRequest {
     use assign_replicas_to_dirs_request::{DirectoryData, PartitionData, TopicData};
     let mut directories: BTreeMap<Uuid, BTreeMap<Uuid, Vec<PartitionData<'static>>>> =
@@ -287,14 +298,7 @@ pub(crate) fn decode(
     version: i16,
 ) -> Option<MetadataReply> {
     if command.as_generic::<ReportLogs>().is_some() {
-        let code = AssignReplicasToDirsResponse::decode(body, version)
-            .ok()?
-            .error_code;
-        return Some(if code.is_none() {
-            OpaqueAnswer::Generic(Ok(Arc::new(Ok::<(), ErrorCode>(())))).into()
-        } else {
-            command.refuse(code)
-        });
+        return decode_report_reply(body, version);
     }
     Some(match command {
         MetadataCommand::CreateTopics(_) => {

@@ -56,6 +56,7 @@ pub mod partition_metadata;
 mod partition_name;
 #[doc(hidden)]
 pub mod scrub_state;
+mod start_copy;
 
 use std::{
     ffi::OsString,

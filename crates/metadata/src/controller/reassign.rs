@@ -113,6 +113,18 @@ impl Controller {
             None => revert(partition, original)?,
             Some(target) => {
                 self.check_assignment(target, None)?;
+                let is_damaged = |id: &BrokerId| self.reports.is_damaged((topic.id, index), *id);
+                let may_be_intact =
+                    |id: &&BrokerId| !is_damaged(id) && self.image.cluster().broker(**id).is_some();
+                if target.iter().all(is_damaged)
+                    && let Some(id) = original.iter().find(may_be_intact)
+                {
+                    let message = format!(
+                        "The remaining replicas are damaged, and broker {id} may have the only intact copy. Wait for the \
+                         repair. If that broker is lost, unregister it first."
+                    );
+                    return Err(Refusal::new(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message));
+                }
                 // A replica that stays on a cordoned broker is no new one.
                 self.check_not_cordoned(
                     target.iter().filter(|it| !partition.replicas.contains(it)),

@@ -20,6 +20,8 @@ use crate::{
 
 /// The offset that stands for the high watermark.
 const HIGH_WATERMARK: i64 = -1;
+/// The least wait for the leader's own disk. A request's timeout concerns the followers, and may be 0.
+const LOCAL_WAIT: Duration = Duration::from_secs(5);
 
 pub(crate) fn handle(call: &mut Call<'_>, request: DeleteRecordsRequest<'_>) -> Reply {
     // As in Apache Kafka, the last offset counts if a partition is named several times.
@@ -31,6 +33,8 @@ pub(crate) fn handle(call: &mut Call<'_>, request: DeleteRecordsRequest<'_>) -> 
         }
     }
     let mut deletion = Deletion {
+        deadline: call.now.mono + Duration::from_millis(request.timeout_ms.saturate()),
+        local_deadline: call.now.mono + LOCAL_WAIT,
         topics: Vec::with_capacity(asked.len()),
     };
     for (topic, partitions) in asked {
@@ -38,14 +42,15 @@ pub(crate) fn handle(call: &mut Call<'_>, request: DeleteRecordsRequest<'_>) -> 
         let outcomes = outcomes.map(|(index, offset)| (index, delete(call, topic, index, offset)));
         deletion.topics.push((topic.to_owned(), outcomes.collect()));
     }
-    let timeout_ms: u64 = request.timeout_ms.saturate();
-    let deadline = call.now.mono + Duration::from_millis(timeout_ms);
-    finish_or_park(call, deletion, deadline)
+    finish_or_park(call, deletion)
 }
 
 /// A request whose records this node has deleted, and its followers perhaps not yet.
 #[derive(Debug)]
 struct Deletion {
+    deadline: Mono,
+    /// Until when it waits for this node's checkpoint, even after its timeout.
+    local_deadline: Mono,
     topics: Vec<(String, Vec<(i32, Outcome)>)>,
 }
 
@@ -53,6 +58,14 @@ struct Deletion {
 type Outcome = Result<(Arc<Partition>, Offset), ErrorCode>;
 
 impl Deletion {
+    fn is_stored_locally(&self) -> bool {
+        let mut outcomes = self.topics.iter().flat_map(|(_, partitions)| partitions);
+        !outcomes.any(|(_, it)| {
+            it.as_ref()
+                .is_ok_and(|(partition, start)| partition.stored_start() < *start)
+        })
+    }
+
     fn is_done(&self) -> bool {
         let mut outcomes = self.topics.iter().flat_map(|(_, partitions)| partitions);
         outcomes.all(|(_, outcome)| match outcome {
@@ -63,8 +76,8 @@ impl Deletion {
 }
 
 impl WaitingRequest for Deletion {
-    fn resume(self: Box<Self>, call: &mut Call<'_>, deadline: Mono) -> Reply {
-        finish_or_park(call, *self, deadline)
+    fn resume(self: Box<Self>, call: &mut Call<'_>, _: Mono) -> Reply {
+        finish_or_park(call, *self)
     }
 
     fn cancel(self: Box<Self>, node: &Node, token: RequestToken) {
@@ -73,9 +86,14 @@ impl WaitingRequest for Deletion {
 }
 
 /// Answers the request if all live replicas have deleted the records, or if the deadline has passed.
-fn finish_or_park(call: &Call<'_>, deletion: Deletion, deadline: Mono) -> Reply {
+fn finish_or_park(call: &Call<'_>, deletion: Deletion) -> Reply {
     // This must precede the check of the followers: see `WaitingDeletions::add`.
     call.node.partitions().deletions().add(call.token);
+    let deadline = if deletion.is_stored_locally() {
+        deletion.deadline
+    } else {
+        deletion.deadline.max(deletion.local_deadline)
+    };
     if call.now.mono < deadline && !deletion.is_done() {
         return call.park(Some(deadline), Box::new(deletion));
     }
@@ -114,7 +132,19 @@ fn delete(call: &mut Call<'_>, topic: &str, index: i32, offset: i64) -> Outcome 
     let before = (offset != HIGH_WATERMARK).then_some(Offset(offset));
     let topic = call.access().topic(TopicKey::Name(topic))?;
     let found = call.node.partitions().leader(topic, index);
-    let partition = not_internal(found.map_err(|error| error.error_code)?)?;
+    let partition = found.map_err(|error| error.error_code)?;
+    // The start of such a log cannot be deleted, so this is its only way past records that no replica has.
+    let keeps_start = !partition.config().cleanup.delete || is_internal_topic(partition.topic());
+    if keeps_start
+        && call
+            .node
+            .partitions()
+            .give_up_lost(&partition, Offset(offset), call.out)
+    {
+        let start = partition.stored_start();
+        return Ok((partition, start));
+    }
+    let partition = not_internal(partition)?;
     let deleted = partition.delete_records(before);
     partition.finish_role_change(call.now, call.out);
     partition.report_log_failure(call.out);

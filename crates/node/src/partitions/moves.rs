@@ -502,7 +502,16 @@ impl HostedPartitions {
             return Err(StorageError::Latched(fault.clone()).into());
         }
         let copy = self.copy_of(now, moving)?;
-        let copied = catch_up(now, &current, &copy, partition.leader_epoch())?;
+        let copied = catch_up(now, &current, &copy, partition.leader_epoch());
+        if matches!(copied, Err(MoveFault::Append(AppendError::Corrupt(_)))) {
+            current.suspect(copy.log_end_offset());
+        }
+        let awaits_repair =
+            || current.suspect_segment().is_some() || !current.damaged_segments().is_empty();
+        if copied.is_err() && copy.fault().is_none() && awaits_repair() {
+            return Ok(MoveStep::Waiting);
+        }
+        let copied = copied?;
         copy.release_transactions(partition.high_watermark());
         if copied > 0 {
             return Ok(MoveStep::Copied(copied));

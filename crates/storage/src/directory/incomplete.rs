@@ -20,6 +20,8 @@ pub struct Incomplete {
     pub is_short: bool,
     /// Whether records after `end` may be missing too.
     pub is_unsynced: bool,
+    /// Whether durable records after `end` may be missing too.
+    pub had_more: bool,
     /// The former end of the log, if it is known.
     pub end: Option<Offset>,
     /// The leader epoch of the first intact batch that was quarantined.
@@ -41,10 +43,8 @@ impl Incomplete {
     /// Adds the knowledge of an earlier start.
     pub(crate) fn merge(&mut self, earlier: Self) {
         self.is_unsynced |= earlier.is_unsynced || earlier.end.is_none();
-        self.end = self
-            .end
-            .max(earlier.end)
-            .filter(|_| earlier.end.is_some() || !earlier.is_short);
+        self.had_more = earlier.had_more || earlier.is_short && earlier.end.is_none();
+        self.end = self.end.max(earlier.end);
         self.is_short |= earlier.is_short;
         self.epoch = self.epoch.or(earlier.epoch);
         self.files.extend(earlier.files);
@@ -58,6 +58,7 @@ impl Incomplete {
         let mut found = Self::default();
         let parsed = for_each_entry(path, bytes, |words| match words {
             ["short"] => found.is_short = true,
+            ["more"] => found.had_more = true,
             ["unsynced"] => found.is_unsynced = true,
             ["end", end] => found.end = end.parse().ok().map(Offset),
             ["epoch", epoch] => found.epoch = epoch.parse().ok().map(LeaderEpoch),
@@ -78,6 +79,7 @@ impl Incomplete {
             Some(HEADER.to_owned()),
             self.is_short.then(|| "short\n".to_owned()),
             self.is_unsynced.then(|| "unsynced\n".to_owned()),
+            self.had_more.then(|| "more\n".to_owned()),
             self.end.map(|it| format!("end {}\n", it.0)),
             self.epoch.map(|it| format!("epoch {}\n", it.0)),
         ];

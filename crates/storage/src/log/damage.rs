@@ -66,8 +66,16 @@ struct Findings {
     holes: Vec<Hole>,
     /// Offsets that are damaged only if another replica disagrees: a gap, or a batch with an unexpected epoch.
     doubts: Vec<Range<Offset>>,
+    /// Whether the last doubt is a gap after a segment that shows no sign of compaction.
+    has_unexplained_gap: bool,
     has_bad_index: bool,
     is_unreadable: bool,
+}
+
+impl Findings {
+    fn drop_doubts(&mut self) {
+        (self.doubts, self.has_unexplained_gap) = (Vec::new(), false);
+    }
 }
 
 /// The known damage of one segment.
@@ -126,7 +134,7 @@ impl Health {
     pub(super) fn truncate(&self, position: u64) {
         if let Some(mut findings) = self.findings().map(Arc::unwrap_or_clone) {
             findings.holes.retain(|it| it.bytes.start < position);
-            findings.doubts.clear();
+            findings.drop_doubts();
             self.set(findings);
         }
     }
@@ -198,6 +206,20 @@ impl DamagedSegment {
         self.holes.is_empty() && (*has_bad_index || *is_unreadable || !holes.is_empty())
     }
 
+    /// The doubt that is probably a loss, so that only another replica's log can dismiss it.
+    #[must_use]
+    pub fn unexplained_gap(&self) -> Option<&Range<Offset>> {
+        self.doubts
+            .last()
+            .filter(|_| self.findings.has_unexplained_gap)
+    }
+
+    /// Whether an index contradicts the batches.
+    #[must_use]
+    pub fn has_bad_index(&self) -> bool {
+        self.findings.has_bad_index
+    }
+
     /// Orders another check.
     pub fn check_again(&self) {
         self.segment.health.order_check();
@@ -207,11 +229,9 @@ impl DamagedSegment {
     pub fn dismiss_doubts(&self) {
         let health = &self.segment.health;
         health.flags.fetch_or(GAP_ACCEPTED, Ordering::AcqRel);
-        if let Some(findings) = health.findings() {
-            health.set(Findings {
-                doubts: Vec::new(),
-                ..Findings::clone(&findings)
-            });
+        if let Some(mut findings) = health.findings().map(Arc::unwrap_or_clone) {
+            findings.drop_doubts();
+            health.set(findings);
         }
     }
 }

@@ -7,7 +7,7 @@ use std::{
 };
 
 use ottla_records::{AnyHeader, BatchError};
-use ottla_types::{LeaderEpoch, Now, Offset};
+use ottla_types::{LeaderEpoch, Now, Offset, Saturate};
 use parking_lot::Mutex;
 
 use super::{
@@ -26,7 +26,13 @@ use super::{
     segment::Segment,
     status::Status,
 };
-use crate::{directory::incomplete::Incomplete, fault::Fault, file_names::Kind, fs::FileSystem};
+use crate::{
+    directory::incomplete::Incomplete,
+    fault::Fault,
+    file_names,
+    file_names::Kind,
+    fs::{Access, FileSystem},
+};
 
 mod remote_start;
 mod segments;
@@ -176,6 +182,7 @@ impl Log {
             has_lost_snapshot: false,
         };
         opening.read_epochs()?;
+        opening.restore_vanished_start()?;
         opening.open_segments()?;
         opening.judge_end()?;
         let local_start = opening.settle_start()?;
@@ -251,6 +258,59 @@ impl Opening {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
             Err(error) => Err(Fault::new("read", &path, error)),
         }
+    }
+
+    /// Puts an empty segment in the place of a replica's first ones, if the log has not deleted them itself. They are then
+    /// repaired like any gap. Otherwise the log start would rise, and reach the other replicas once this one leads.
+    fn restore_vanished_start(&mut self) -> Result<(), Fault> {
+        let (Some(_), Some(&first), false) = (
+            self.replica,
+            self.listing.logs.keys().next(),
+            self.is_tiered,
+        ) else {
+            return Ok(());
+        };
+        let stored = self.start.log_start_offset.0;
+        // Only a clean stop is sure to have removed the epochs of deleted records. A stored start may be within a batch.
+        let by_epochs = self
+            .epochs
+            .entries()
+            .first()
+            .filter(|it| self.start.clean && it.1.0 < first);
+        let by_epochs = by_epochs.map(|it| {
+            if stored > 0 {
+                (stored - (1 << 20)).max(0)
+            } else {
+                it.1.0
+            }
+        });
+        let base = self
+            .listing
+            .vanished
+            .first()
+            .copied()
+            .filter(|it| *it < first)
+            .or(by_epochs);
+        let Some(base) = base.filter(|it| stored < first && i32::try_from(first - it).is_ok())
+        else {
+            return Ok(());
+        };
+        let [path, next] = [base, first].map(|it| file_names::path(&self.dir, it, Kind::Log));
+        tracing::error!(
+            "The segments before {} are missing. They are fetched again if another replica has them",
+            next.display()
+        );
+        // In a compacted log, a gap alone is no sign of damage.
+        let content: &[u8] = if self.config.compact { &[0xff] } else { &[] };
+        let create = || {
+            self.fs.replace(&path, content)?;
+            self.fs
+                .open(&path, Access::Write)?
+                .set_modified(self.fs.metadata(&next)?.modified_ms)
+        };
+        create().map_err(|error| Fault::new("create", &path, error))?;
+        self.listing.logs.insert(base, content.len().saturate());
+        Ok(())
     }
 
     /// Decides where the local log starts, and creates its first segment if it has none.

@@ -262,7 +262,7 @@ impl Segment {
                 }
                 let size = extent.parse_first_size(&data)?;
                 if size <= wanted.max_bytes {
-                    self.note_read(extent.position, &data, wanted);
+                    self.note_read(extent.position, &data, wanted)?;
                     return Ok(data);
                 }
                 size
@@ -270,14 +270,14 @@ impl Segment {
         };
         let data = self.bytes(extent, wanted.bytes_with_first(size))?;
         if size <= wanted.max_bytes {
-            self.note_read(extent.position, &data, wanted);
+            self.note_read(extent.position, &data, wanted)?;
         }
         Ok(data)
     }
 
     /// Remembers where the last whole batch of `data` ends. It gives up after [`MOST_STEPS`]
     /// batches: an index lookup costs less then.
-    fn note_read(&self, position: u64, data: &[u8], wanted: &SegmentRead) {
+    fn note_read(&self, position: u64, data: &[u8], wanted: &SegmentRead) -> Result<(), ScanError> {
         let mut end = None;
         let mut rest = data;
         for _ in 0..MOST_STEPS {
@@ -287,6 +287,16 @@ impl Segment {
             let Some(behind) = rest.get(header.size_in_bytes()..) else {
                 break;
             };
+            if matches!(header, AnyHeader::V2(it) if end.is_some_and(|end| it.base_offset() < end))
+            {
+                // A client would skip records without an error, since no checksum covers a base offset.
+                return Err(ScanError::Bad {
+                    position,
+                    error: BatchError::Size {
+                        size: header.size_in_bytes().saturate(),
+                    },
+                });
+            }
             end = Some(header.last_offset().next());
             rest = behind;
         }
@@ -299,6 +309,7 @@ impl Segment {
             };
             self.read_ends.lock().note(end, wanted.offset);
         }
+        Ok(())
     }
 
     /// The requested part of the extent as a range of the file; `None` if reading it is possible only

@@ -2,9 +2,10 @@
 
 use std::{fs, os::unix::fs::FileExt, path::PathBuf};
 
-use ottla_client::{AlterConfig, admin::OffsetQuery};
+use ottla_broker::Topic;
+use ottla_client::{AlterConfig, ConfigResource, admin::OffsetQuery};
 
-use super::support::{TOPIC, Tiered, eventually};
+use super::support::{TOPIC, Tiered, eventually, partition};
 
 /// A cluster that scans all the time, with seven records of which it deletes none.
 fn scanned(nodes: u8, uploads: bool) -> Tiered {
@@ -96,4 +97,30 @@ fn an_offset_that_no_copy_has_is_named_also_after_a_restart() {
         assert_eq!(tiered.remote_segments(), 0);
         tiered.cluster.restart().unwrap();
     }
+}
+
+#[test]
+fn lost_offsets_of_a_compacted_topic_can_be_given_up_on_all_replicas() {
+    let topic = Topic::new(TOPIC, 1)
+        .replication_factor(2)
+        .set("cleanup.policy", "compact");
+    let mut tiered = Tiered::with_topic(topic, |it| it.nodes(2).set("ottla.scrub.interval.ms", -1));
+    tiered.produce(3);
+    (1..=2).for_each(|node| damage(&tiered, node, 1));
+    let (all, scan) = (
+        ConfigResource::new(ConfigResource::broker(1).kind, ""),
+        [AlterConfig::set("ottla.scrub.interval.ms", "1")],
+    );
+    tiered
+        .admin(async |it| it.alter_configs(&all, &scan).await)
+        .unwrap();
+    eventually("the removal", || {
+        let deleted = tiered.admin(async |it| it.delete_records(&[(partition(), 2)]).await);
+        deleted.values().all(Result::is_ok)
+    });
+    eventually("both rewrites", || {
+        (1..=2)
+            .all(|node| fs::read(first_segment(&tiered, node)).is_ok_and(|it| it.len() / 1000 == 2))
+    });
+    assert_eq!(tiered.first_record(), Some(0));
 }

@@ -71,14 +71,18 @@ pub(super) struct Tiered {
 impl Tiered {
     /// Starts a cluster whose topic keeps only the active segment locally.
     pub(super) fn start(replicas: i16, change: impl FnOnce(Builder) -> Builder) -> Self {
-        let directory = TempDir::new().unwrap();
-        let bucket = directory.path().join("bucket");
-        fs::create_dir(&bucket).unwrap();
         let topic = Topic::new(TOPIC, 1)
             .replication_factor(replicas)
             .set("remote.storage.enable", true)
             .set("internal.segment.bytes", SEGMENT_BYTES)
             .set("local.retention.bytes", 1);
+        Self::with_topic(topic, change)
+    }
+
+    pub(super) fn with_topic(topic: Topic, change: impl FnOnce(Builder) -> Builder) -> Self {
+        let directory = TempDir::new().unwrap();
+        let bucket = directory.path().join("bucket");
+        fs::create_dir(&bucket).unwrap();
         let builder = change(builder(&bucket)).topic_with(topic);
         Self {
             cluster: builder.start().unwrap(),

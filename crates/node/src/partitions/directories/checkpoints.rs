@@ -24,11 +24,13 @@ pub(super) struct Checkpoints {
 impl Checkpoints {
     pub(super) fn read(handle: &LogDirectory) -> Result<Self, StorageDirectoryError> {
         let read = |which| handle.checkpoint_or_none(which);
+        let mut log_starts = read(OffsetCheckpoint::LogStart)?;
+        let is_stale = handle.check_log_starts(&mut log_starts)?;
         Ok(Self {
             recovery_points: read(OffsetCheckpoint::RecoveryPoint)?,
-            log_starts: read(OffsetCheckpoint::LogStart)?,
+            log_starts,
             high_watermarks: read(OffsetCheckpoint::HighWatermark)?,
-            is_stale: false,
+            is_stale,
         })
     }
 
@@ -60,6 +62,9 @@ impl Checkpoints {
         for (file, offsets, old_offsets) in files {
             if writes_all || offsets != old_offsets {
                 handle.write_checkpoint(file, offsets)?;
+                if file == OffsetCheckpoint::LogStart {
+                    handle.protect_log_starts(offsets);
+                }
             }
         }
         Ok(())

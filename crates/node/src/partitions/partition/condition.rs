@@ -25,21 +25,27 @@ impl Partition {
     }
 
     /// Notes that the replica is in the ISR of a leader, and so has every committed record.
-    pub(crate) fn note_in_sync(self: &Arc<Self>, out: &mut Vec<Output>) {
+    pub(crate) fn note_in_sync(self: &Arc<Self>, is_leader: bool, out: &mut Vec<Output>) {
         let mut progress = self.progress.lock();
         progress.may_lack_deletions = false;
         if std::mem::replace(&mut progress.condition, LogCondition::Intact)
             > LogCondition::Recovered
         {
+            let elected_at = is_leader.then(|| progress.role.log_end());
             out.push(DiskTask::background(
                 self,
-                |_, partition, _, _| match partition.log().set_incomplete(None) {
-                    Ok(()) | Err(StorageError::Closed | StorageError::Latched(_)) => {}
-                    Err(error) => warn!(
-                        "The next start will take {} for incomplete: {}",
-                        partition.name(),
-                        with_causes(&error)
-                    ),
+                move |hosted, partition, _, _| {
+                    let log = partition.log();
+                    let given_up = elected_at.map_or(Ok(()), |end| log.give_up_quarantined(end));
+                    hosted.scrub_soon(partition);
+                    match given_up.and_then(|()| log.set_incomplete(None)) {
+                        Ok(()) | Err(StorageError::Closed | StorageError::Latched(_)) => {}
+                        Err(error) => warn!(
+                            "The next start will take {} for incomplete: {}",
+                            partition.name(),
+                            with_causes(&error)
+                        ),
+                    }
                 },
             ));
         }
@@ -134,13 +140,15 @@ impl Partition {
         let Some(former) = reached.filter(|_| self.salvage_epoch() == Some(epoch)) else {
             return Ok(());
         };
-        log.set_incomplete(former.is_unsynced.then(Incomplete::default))?;
-        let mut progress = self.progress.lock();
-        let condition = if former.is_unsynced {
-            LogCondition::Unproven
+        let (rest, condition) = if former.had_more {
+            (Some(Incomplete::short()), LogCondition::Short)
+        } else if former.is_unsynced {
+            (Some(Incomplete::default()), LogCondition::Unproven)
         } else {
-            LogCondition::Recovered
+            (None, LogCondition::Recovered)
         };
+        log.set_incomplete(rest)?;
+        let mut progress = self.progress.lock();
         progress.condition = progress.condition.min(condition);
         info!(
             "Restored {} up to offset {end}, from other replicas and its quarantined files.",

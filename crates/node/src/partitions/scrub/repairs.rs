@@ -7,7 +7,9 @@ use ottla_types::{Mono, Now, Offset, Saturate};
 use tracing::{debug, error, info, warn};
 
 use crate::{
-    partitions::{CleaningFault, HostedPartitions, Output, Partition, output::DiskTask},
+    partitions::{
+        CleaningFault, DirectoryError, HostedPartitions, Output, Partition, output::DiskTask,
+    },
     support::{Summary, with_causes},
 };
 
@@ -26,7 +28,11 @@ pub(super) struct Repair {
     pub(super) holes: Vec<Range<Offset>>,
     /// The offsets that no copy had in the last attempt that reached all (S3).
     pub(super) lost: Vec<Range<Offset>>,
+    /// The lost offsets that the operator has given up.
+    given_up: Vec<Range<Offset>>,
     is_running: bool,
+    /// Whether the stored recovery point is past the segment.
+    is_closed: bool,
     not_before: Mono,
     pause: Duration,
     next_reread: Mono,
@@ -42,7 +48,10 @@ pub(crate) struct Fetchings {
     pub(crate) patches: Vec<Patch>,
     /// The copies that have contributed.
     pub(crate) sources: BTreeSet<String>,
-    pub(crate) has_any_answer: bool,
+    /// Whether a replica with committed records on both sides of an unexplained gap has that gap too.
+    pub(crate) is_gap_shared: bool,
+    /// Whether a replica has the same batch where the local leader epochs expect another one.
+    pub(crate) are_epochs_wrong: bool,
     pub(crate) has_all_answers: bool,
 }
 
@@ -101,7 +110,12 @@ impl HostedPartitions {
         let mut has_changed = state.repairs.extract_if(own, is_over).count() > 0;
         for segment in &segments {
             let repair = state.repairs.entry((id, segment.base())).or_default();
-            let new = without(&segment.holes, &repair.holes);
+            // A gap counts as damage once an attempt has not explained it.
+            let gap = segment
+                .unexplained_gap()
+                .filter(|_| repair.pause > Duration::ZERO);
+            let holes: Vec<_> = segment.holes.iter().chain(gap).cloned().collect();
+            let new = without(&holes, &repair.holes);
             if !new.is_empty() {
                 error!(
                     "Offsets {} of {} are {} in {}/{:020}.log. They are fetched again if another copy has them. Check the disk.",
@@ -117,7 +131,7 @@ impl HostedPartitions {
                 );
                 (has_changed, repair.not_before) = (true, now);
             }
-            repair.holes.clone_from(&segment.holes);
+            repair.holes = holes;
             if !repair.is_running && now >= repair.not_before {
                 self.scrubber.wake_fetchers(out);
             }
@@ -186,7 +200,18 @@ impl HostedPartitions {
             partition,
             move |hosted, partition, now, out| {
                 let is_urgent = match fetched {
-                    Some(fetched) => hosted.repair_segment(now, partition, &fetched, out),
+                    Some(mut fetched) => {
+                        let holes = &fetched.segment.holes;
+                        let given_up = hosted
+                            .with_repair(key, |it| without(holes, &without(holes, &it.given_up)));
+                        let gaps = fetched.missing(&given_up).into_iter();
+                        fetched.patches.extend(gaps.map(|offsets| Patch {
+                            offsets,
+                            records: Vec::new(),
+                        }));
+                        fetched.patches.sort_by_key(|it| it.offsets.start);
+                        hosted.repair_segment(now, partition, &fetched, out)
+                    }
                     None => {
                         hosted.salvage(now, key, partition, out);
                         true
@@ -204,6 +229,36 @@ impl HostedPartitions {
                 hosted.scrubber.wake_fetchers(out);
             },
         ));
+    }
+
+    /// Gives up the lost offsets that end at `end`: they become a gap, which the other replicas copy. Returns whether
+    /// there are such offsets.
+    pub(crate) fn give_up_lost(
+        &self,
+        partition: &Partition,
+        end: Offset,
+        out: &mut Vec<Output>,
+    ) -> bool {
+        let (id, mut state) = (partition.id(), self.scrubber.state.lock());
+        for (_, repair) in state
+            .repairs
+            .range_mut((id, Offset(0))..=(id, Offset(i64::MAX)))
+        {
+            if repair.lost.iter().any(|it| it.end == end) {
+                let is_given_up =
+                    |it: &&Range<Offset>| it.end == end || repair.given_up.contains(it);
+                repair.given_up = repair.lost.iter().filter(is_given_up).cloned().collect();
+                repair.not_before = Mono(0);
+                warn!(
+                    "Giving up the lost offsets {} of {}, as requested.",
+                    describe(&repair.given_up),
+                    partition.name()
+                );
+                self.scrubber.wake_fetchers(out);
+                return true;
+            }
+        }
+        false
     }
 
     fn with_repair<T>(&self, key: RepairId, change: impl FnOnce(&mut Repair) -> T) -> T {
@@ -225,7 +280,24 @@ impl HostedPartitions {
         }
     }
 
-    /// Returns whether the segment was rewritten.
+    /// Moves the recovery point past a segment that stays damaged, since recovery ends a log at its first damaged batch.
+    fn close_segment(
+        &self,
+        now: Now,
+        partition: &Arc<Partition>,
+        base: Offset,
+        out: &mut Vec<Output>,
+    ) -> Result<(), DirectoryError> {
+        let log = partition.log();
+        if log.segments().last().is_some_and(|(last, _)| *last == base) {
+            log.roll(now)
+                .inspect_err(|_| partition.report_log_failure(out))?;
+        }
+        self.checkpoint_log(now, partition, out)?;
+        self.checkpoint(now, partition.directory(), u64::MAX, out)
+    }
+
+    /// Returns whether there was progress.
     fn repair_segment(
         &self,
         now: Now,
@@ -236,6 +308,31 @@ impl HostedPartitions {
         let (segment, name, log) = (&fetched.segment, partition.name(), partition.log());
         let (base, missing) = (segment.base(), fetched.missing(&segment.holes));
         let key = (partition.id(), base);
+        if fetched.are_epochs_wrong {
+            match log.correct_epochs(base) {
+                Ok(false) => {}
+                Ok(true) => {
+                    warn!(
+                        "Corrected the leader-epoch-checkpoint of {name}, which contradicted its batches. Check the disk."
+                    );
+                    segment.check_again();
+                    return true;
+                }
+                Err(error) => warn!(
+                    "Cannot correct the leader epochs of {name}: {}",
+                    with_causes(&error)
+                ),
+            }
+        }
+        if !missing.is_empty() && !self.with_repair(key, |it| it.is_closed) {
+            match self.close_segment(now, partition, base, out) {
+                Ok(()) => self.with_repair(key, |it| it.is_closed = true),
+                Err(error) => warn!(
+                    "A crash would cut {name} at its damage: {}",
+                    with_causes(&error)
+                ),
+            }
+        }
         if fetched.has_all_answers {
             let before =
                 self.with_repair(key, |it| std::mem::replace(&mut it.lost, missing.clone()));
@@ -248,7 +345,10 @@ impl HostedPartitions {
             }
         }
         if fetched.patches.is_empty() && !segment.needs_only_rewrite() {
-            if fetched.has_any_answer || fetched.has_all_answers {
+            if segment.unexplained_gap().is_none()
+                || fetched.is_gap_shared
+                || fetched.has_all_answers
+            {
                 segment.dismiss_doubts();
             }
             if segment.is_unreadable() && self.with_repair(key, |it| now.mono >= it.next_reread) {
@@ -261,6 +361,14 @@ impl HostedPartitions {
             log.patch_segment(now, segment, &fetched.patches)
         });
         match &outcome {
+            Ok(_)
+                if fetched.bytes() == 0 && !segment.has_bad_index()
+                    || !fetched.patches.is_empty() && fetched.sources.is_empty() =>
+            {
+                info!(
+                    "Removed the damaged bytes of deleted records from segment {base} of {name}."
+                );
+            }
             Ok(is_whole) => {
                 let mut state = self.scrubber.state.lock();
                 state.repaired_segments += u64::from(*is_whole);
@@ -272,7 +380,7 @@ impl HostedPartitions {
                     .collect();
                 if repaired.is_empty() {
                     warn!(
-                        "Rewrote segment {base} of {name}, whose indexes or unused bytes were damaged. Check the disk."
+                        "Rewrote segment {base} of {name}, whose indexes were damaged. Check the disk."
                     );
                 } else {
                     let sources: Summary = fetched.sources.iter().collect();

@@ -275,6 +275,7 @@ impl Attempt {
         let mut sources = Vec::new();
         if let Some(record) = node.image().topics().partition(id.0, id.1) {
             sources.extend(record.replicas.iter().filter(|it| **it != node.node_id()));
+            sources.retain(|it| node.image().cluster().broker(*it).is_some());
             sources.sort_by_key(|it| {
                 record.isr.contains(it) || record.eligible_leader_replicas.contains(it)
             });
@@ -291,7 +292,8 @@ impl Attempt {
             segment,
             patches: Vec::new(),
             sources: BTreeSet::new(),
-            has_any_answer: false,
+            is_gap_shared: false,
+            are_epochs_wrong: false,
             has_all_answers: true,
         });
         Self {
@@ -358,7 +360,6 @@ impl Attempt {
             .filter(|it| *it > wanted.start)
             .unwrap_or(Offset(i64::MAX));
         if let Some(fetched) = &mut self.fetched {
-            fetched.has_any_answer |= reached.is_ok() && source != BrokerId::NONE;
             fetched.has_all_answers &= reached.is_ok();
         }
         if let Err(code) = reached {
@@ -428,7 +429,24 @@ fn add_patch(
         matches!(AnyBatch::parse(&patch.records), Ok((AnyBatch::V2(it), _))
             if log.epoch_at(it.last_offset()) == Some(it.partition_leader_epoch()))
     };
+    let is_refused = accepted.is_none()
+        && offer.patch.offsets.start < wanted.end
+        && !offer.patch.records.is_empty();
     let Some(patch) = accepted.filter(|it| is_hole || confirms_doubt(it)) else {
+        if fetched.segment.unexplained_gap() == Some(wanted) {
+            let spans =
+                offer.patch.offsets.start == wanted.start && offer.patch.offsets.end > wanted.end;
+            fetched.is_gap_shared |= !is_refused && spans && offer.committed > wanted.end;
+        } else if is_refused && is_hole {
+            // That copy has records there, so they are not known to be lost.
+            fetched.has_all_answers = false;
+        } else if is_refused {
+            let own = log
+                .read_intact(wanted.start, 1)
+                .map_err(|it| it.code())?
+                .records;
+            fetched.are_epochs_wrong |= !own.is_empty() && offer.patch.records.starts_with(&own);
+        }
         return Ok(offer.patch.offsets.end.min(wanted.end));
     };
     let end = patch.offsets.end;

@@ -5,6 +5,7 @@ use std::{
     sync::{Arc, atomic::Ordering},
 };
 
+use ottla_records::AnyBatch;
 use ottla_types::Offset;
 
 use super::{
@@ -16,7 +17,7 @@ use super::{
 use crate::{
     Fault, Log, StorageError,
     file_names::Kind,
-    log::{Segment, clean::Throttle, scan::FULL_SCAN_BYTES},
+    log::{Segment, clean::Throttle, epochs::EpochRun, scan::FULL_SCAN_BYTES},
 };
 
 /// A check that has begun. It covers the batches that the segment had then.
@@ -30,6 +31,8 @@ pub struct SegmentCheck {
     truncations: u64,
     is_closed: bool,
     is_sealed: bool,
+    /// The number of offsets that no batch or hole has had so far.
+    unseen: i64,
 }
 
 impl SegmentCheck {
@@ -57,6 +60,7 @@ impl SegmentCheck {
                     self.positions.meet(position, &header);
                     self.aborts.meet(&batch);
                     let offsets = offsets_of(&header);
+                    self.unseen -= offsets.end.0 - offsets.start.0;
                     if epoch_of(&header)
                         .zip(log.epoch_at(offsets.start))
                         .is_some_and(|(a, b)| a != b)
@@ -99,6 +103,7 @@ impl SegmentCheck {
     fn add(&mut self, hole: Hole) {
         self.positions.skip_to(hole.bytes.end);
         self.aborts.skip(&hole.offsets);
+        self.unseen -= hole.offsets.end.0 - hole.offsets.start.0;
         self.findings.holes.push(hole);
     }
 
@@ -111,13 +116,15 @@ impl SegmentCheck {
             });
         } else if !gap.is_empty() && !log.config().compact {
             self.findings.doubts.push(gap.clone());
+            let is_dense = self.unseen == gap.end.0 - gap.start.0 && !self.aborts.is_compacted();
+            self.findings.has_unexplained_gap = is_dense && self.is_closed;
         }
         let mut findings = std::mem::take(&mut self.findings);
         let is_wrong = self.positions.is_wrong(gap.end, self.is_sealed) || self.aborts.is_wrong();
         findings.has_bad_index |= is_wrong && self.walk.bytes.end > 0;
         findings.is_unreadable = self.walk.file.has_failed();
         if !log.is_replicated() {
-            findings.doubts.clear();
+            findings.drop_doubts();
         }
         let (health, _view) = (&self.segment.health, log.published.lock());
         if log.published.truncation_count() != self.truncations {
@@ -156,6 +163,46 @@ impl Log {
             return Err(Fault::new("use", &segment.path(Kind::Log), cause).into());
         }
         Ok(())
+    }
+
+    /// Takes the leader epochs of a segment from its batches, which another replica has confirmed. Returns false if they
+    /// contradict each other.
+    ///
+    /// # Errors
+    /// [`StorageError`].
+    pub fn correct_epochs(&self, base: Offset) -> Result<bool, StorageError> {
+        let (mut check, mut runs) = (self.check_segment(base)?, Vec::<EpochRun>::new());
+        while let Some(item) = check.walk.next() {
+            if let Item::Batch(_, AnyBatch::V2(batch)) = item
+                && batch.last_offset() >= self.log_start_offset()
+            {
+                let (epoch, first) = (
+                    batch.partition_leader_epoch(),
+                    batch.base_offset().max(self.log_start_offset()),
+                );
+                match runs.last_mut().filter(|it| it.epoch == epoch) {
+                    Some(run) => run.last = batch.last_offset(),
+                    None => runs.push(EpochRun {
+                        epoch,
+                        first,
+                        last: batch.last_offset(),
+                    }),
+                }
+            }
+        }
+        let mut flushing = self.flushing.lock();
+        self.status.check_open()?;
+        let before = self.epochs();
+        if self.published.truncation_count() == check.truncations
+            && runs.is_sorted_by_key(|it| it.epoch)
+        {
+            self.change_epochs(Offset(0), |epochs| {
+                runs.iter().for_each(|run| epochs.correct(*run));
+                true
+            });
+            self.write_epochs(&mut flushing)?;
+        }
+        Ok(self.epochs() != before)
     }
 
     /// Checks what a compaction up to `end` relies on. It would make damage without a checksum permanent: a lost end of a
@@ -215,6 +262,7 @@ impl Log {
                 positions: Positions::new(segment.base(), offsets.0, times.0),
                 truncations,
                 is_closed: next.is_some(),
+                unseen: end.0 - segment.base(),
                 is_sealed,
             })
         };

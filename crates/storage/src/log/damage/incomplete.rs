@@ -24,7 +24,12 @@ use crate::{
     directory::incomplete::Incomplete,
     file_names::{self, Kind, SegmentFileName},
     fs::{Access, File, FileSystem},
-    log::{append::marker_of, open::Opening, recovery::quarantine, scan::FULL_SCAN_BYTES},
+    log::{
+        append::marker_of,
+        open::Opening,
+        recovery::quarantine,
+        scan::{FULL_SCAN_BYTES, Scan},
+    },
 };
 
 /// The most attempts to open a log, each after a further unreadable file was replaced.
@@ -41,7 +46,7 @@ pub struct ReplicaState {
     pub leader_epoch: LeaderEpoch,
     /// Whether records are synced before they are committed.
     pub syncs: bool,
-    /// Whether new batches may leave gaps between their offsets.
+    /// Whether a leader appends batches with gaps between their offsets.
     pub has_gaps: bool,
 }
 
@@ -70,6 +75,17 @@ impl UncheckedFields {
             Some((.., count)) => *count += 1,
             None => self.runs.push((epoch, position, 1)),
         }
+    }
+
+    /// Adds the epochs of the batches before and after the segment.
+    pub(crate) fn note_neighbours(
+        &mut self,
+        before: Option<LeaderEpoch>,
+        after: Option<LeaderEpoch>,
+    ) {
+        self.runs
+            .insert(0, (before.unwrap_or(LeaderEpoch::NONE), 0, 0));
+        self.runs.extend(after.map(|epoch| (epoch, 0, 0)));
     }
 
     /// Notes that the offsets after the last batch do not follow it.
@@ -102,6 +118,17 @@ impl Opening {
             Some(_) => Incomplete::short().write(&*self.fs, &self.dir),
             None => Ok(()),
         }
+    }
+
+    /// The epoch of a segment's first batch, if its header is intact.
+    pub(in crate::log) fn first_epoch(&self, base: i64) -> Result<Option<LeaderEpoch>, Fault> {
+        let path = file_names::path(&self.dir, base, Kind::Log);
+        let file = self.fs.open(&path, Access::Read);
+        let first =
+            file.and_then(|it| Scan::in_chunks(&*it, 0, self.len_of(base), 0).next_intact());
+        Ok(first
+            .map_err(|error| Fault::new("read", &path, error))?
+            .and_then(|it| epoch_of(&it.header)))
     }
 
     /// Stores what the recovery has found out about the end of the log.

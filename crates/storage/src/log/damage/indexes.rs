@@ -8,7 +8,7 @@ use std::{
     ops::Range,
 };
 
-use ottla_records::{AnyBatch, AnyHeader};
+use ottla_records::{AnyBatch, AnyHeader, BatchView};
 use ottla_types::Offset;
 
 use super::{tolerant::TolerantFile, walk::offsets_of};
@@ -194,12 +194,18 @@ impl Aborts {
         }
     }
 
+    /// Whether the topic is compacted, or a batch has shown that it was.
+    pub(super) const fn is_compacted(&self) -> bool {
+        self.is_compacted
+    }
+
     /// Takes the next batch. Returns the index entry for an abort marker.
     pub(super) fn meet(&mut self, batch: &AnyBatch<'_>) -> Option<TxnEntry> {
         let AnyBatch::V2(batch) = batch else {
             return None;
         };
         let (producer_id, offset) = (batch.producer_id().0, batch.base_offset().0);
+        self.is_compacted |= shows_compaction(batch);
         if !batch.is_control() {
             if batch.is_transactional() && batch.records_count() > 0 {
                 self.open.entry(producer_id).or_insert(offset);
@@ -254,4 +260,9 @@ impl Aborts {
     pub(super) fn is_wrong(&self) -> bool {
         self.is_wrong || !self.stored.is_empty()
     }
+}
+
+fn shows_compaction(batch: &BatchView<'_>) -> bool {
+    batch.has_delete_horizon()
+        || i64::from(batch.records_count()) <= batch.last_offset().0 - batch.base_offset().0
 }

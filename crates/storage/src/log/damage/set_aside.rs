@@ -5,7 +5,7 @@
 
 use std::cmp::Reverse;
 
-use ottla_types::{Now, Saturate};
+use ottla_types::{Now, Offset, Saturate};
 
 use super::tolerant::TolerantFile;
 use crate::{
@@ -87,6 +87,31 @@ impl Log {
         self.fs
             .rename(&path, &target)
             .map_err(|error| Fault::new("rename", &path, error))
+    }
+
+    /// Marks the quarantined files of a short log as truncated, if it was elected at an `end` before their records.
+    ///
+    /// # Errors
+    /// [`StorageError`].
+    #[doc(hidden)]
+    pub fn give_up_quarantined(&self, end: Offset) -> Result<(), StorageError> {
+        self.status.check_open()?;
+        let short = self
+            .incomplete()
+            .filter(|it| it.is_short && it.end > Some(end));
+        for (name, _) in short.iter().flat_map(|it| &it.files) {
+            let path = self.dir.join(name);
+            let target = quarantine::free_name(
+                &*self.fs,
+                &path.with_extension(""),
+                SetAside::Committed.suffix(),
+            )?;
+            match self.fs.rename(&path, &target) {
+                Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
+                renamed => renamed.map_err(|error| Fault::new("rename", &path, error))?,
+            }
+        }
+        Ok(())
     }
 
     /// Removes old files with diverged records. Returns the number of files with committed ones.

@@ -86,15 +86,22 @@ impl Walk {
     pub(super) fn skip_hole(&mut self) -> Hole {
         let (position, first) = (self.bytes.start, self.offsets.start);
         // The declared end comes first, since the value of a record may look like a batch.
-        let declared = self
-            .header_at(position)
-            .map(|it| (end_of(&it, position), offsets_of(&it).end));
-        let mut found = declared.and_then(|(at, expected)| {
-            let header = self.intact_at(at)?;
-            let follows = epoch_of(&header).is_none() || offsets_of(&header).start == expected;
-            follows.then_some((at, header))
-        });
-        let mut at = position + 1;
+        let (mut at, mut found) = (position + 1, None);
+        if let Some(header) = self.header_at(position) {
+            let end = end_of(&header, position);
+            match self.intact_at(end) {
+                // Of two batches that overlap, the second is right only if its successor follows it.
+                Some(next)
+                    if offsets_of(&next).start < offsets_of(&header).end
+                        && !self.is_followed(&next, end) =>
+                {
+                    at = end_of(&next, end)
+                }
+                Some(next) => found = Some((end, next)),
+                None if end == self.bytes.end => at = end,
+                None => {}
+            }
+        }
         while found.is_none() && at + MAGIC_AT < self.bytes.end {
             let window = self
                 .read(at..at + 4096)
@@ -125,7 +132,7 @@ impl Walk {
     fn can_follow_hole(&mut self, position: u64, header: &AnyHeader) -> bool {
         let offsets = offsets_of(header);
         offsets.start > self.offsets.start
-            || offsets.end == self.offsets.end
+            || (end_of(header, position), offsets.end) == (self.bytes.end, self.offsets.end)
             || self
                 .header_at(end_of(header, position))
                 .is_some_and(|next| offsets_of(&next).start == offsets.end)
@@ -150,6 +157,16 @@ impl Walk {
         let least_end = expected.plus(offsets.end.0 - offsets.start.0);
         let overlaps = next.is_some_and(|next| (least_end..offsets.end).contains(&next));
         (!overlaps && batch.check_crc().is_ok()).then_some(header)
+    }
+
+    /// Whether no offset is missing after the batch at `position`.
+    fn is_followed(&mut self, header: &AnyHeader, position: u64) -> bool {
+        let next = self
+            .header_at(end_of(header, position))
+            .map(|it| offsets_of(&it).start);
+        let next = next.unwrap_or(self.offsets.end);
+        // The end of a quarantined file is unknown.
+        next == offsets_of(header).end || next == Offset(i64::MAX)
     }
 
     fn header_at(&mut self, position: u64) -> Option<AnyHeader> {

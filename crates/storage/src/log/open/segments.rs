@@ -21,6 +21,7 @@ use crate::{
     file_names::{self, Kind},
     fs::Access,
     log::{
+        index::Entry,
         producers::snapshot,
         recovery::rescan::{RecoveredSegment, Recovery},
     },
@@ -53,7 +54,7 @@ impl Opening {
         }
         for (index, &base) in bases.iter().enumerate() {
             let is_last = base == last;
-            let is_lost = self.has_lost_end_before(base);
+            let is_lost = base > suspect && self.has_lost_end_before(base)?;
             if base > suspect && (is_lost || self.has_gap_before(base)) {
                 let was_synced = self.doubtful_snapshots.contains(&base);
                 if is_lost || !was_synced {
@@ -181,7 +182,9 @@ impl Opening {
                 outcome.parts.size
             );
         }
-        let is_suspect = has_bad_field || outcome.parts.size < len;
+        let is_suspect = has_bad_field
+            || outcome.parts.size < len
+            || self.replica.is_some() && outcome.end.0 < next && !self.config.compact;
         let parts = SegmentParts {
             size,
             synced: true,
@@ -301,6 +304,10 @@ impl Opening {
             if next.is_some_and(|next| *next < outcome.end.0) {
                 outcome.fields.note_overlap();
             }
+            let after = next.map(|it| self.first_epoch(*it)).transpose()?.flatten();
+            outcome
+                .fields
+                .note_neighbours(self.epochs.epoch_at(Offset(base - 1)), after);
             let is_new =
                 next.is_none() && outcome.end > replica.committed.max(self.start.recovery_point);
             // Only a clean stop is sure to have stored the last epoch.
@@ -358,9 +365,27 @@ impl Opening {
     /// Whether a replica takes a gap before the segment for the lost end of the previous one, whatever the snapshots say.
     /// Compaction leaves no such gap (C6), and an append only if an index entry cannot span it. The epochs and producers
     /// must not be rebuilt without those batches, and the other replicas have them.
-    fn has_lost_end_before(&self, base: i64) -> bool {
+    fn has_lost_end_before(&self, base: i64) -> Result<bool, Fault> {
         let gap = base.saturating_sub(self.end.max(self.start.log_start_offset).0);
-        self.replica.is_some() && (1..FAR_GAP).contains(&gap)
+        let is_gap = self.replica.is_some() && (1..FAR_GAP).contains(&gap);
+        let indexed = self.segments.last().filter(|it| {
+            self.listing
+                .indexes
+                .contains_key(&(it.base(), Kind::TimeIndex))
+        });
+        let Some(last) = indexed.filter(|_| is_gap && self.config.compact) else {
+            return Ok(is_gap);
+        };
+        // Apache Kafka's compaction does leave gaps, but no index entry in them.
+        let path = last.path(Kind::TimeIndex);
+        let bytes = self
+            .fs
+            .read(&path)
+            .map_err(|error| Fault::new("read", &path, error))?;
+        let mut entries = bytes
+            .chunks_exact(TimeEntry::SIZE)
+            .filter_map(TimeEntry::decode);
+        Ok(entries.any(|it| it.timestamp > 0 && it.relative >= last.relative(self.end.0)))
     }
 
     fn note_cut(&mut self, error: Option<BatchError>) {

@@ -34,16 +34,9 @@ pub(crate) fn encode(producers: &Producers) -> Vec<u8> {
     bytes
 }
 
-/// Fails if the file is of a later version. A version above 255 is taken for damage, and so is one with a single
-/// flipped bit before a valid snapshot: the checksum does not cover the version.
+/// Fails if the file is of a later version. A version above 255 is taken for damage.
 pub(in crate::log) fn check_version(bytes: &[u8]) -> std::io::Result<()> {
     match bytes {
-        [0, version, rest @ ..]
-            if (i16::from(*version) ^ VERSION).count_ones() == 1
-                && decode(&[&VERSION.to_be_bytes(), rest].concat(), 0, i64::MAX).is_some() =>
-        {
-            Ok(())
-        }
         [0, version, ..] if i16::from(*version) > VERSION => {
             Err(unknown_version("producer snapshot", (*version).into()))
         }

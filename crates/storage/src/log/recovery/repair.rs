@@ -36,6 +36,8 @@ pub(crate) struct Listing {
     pub(crate) has_lost_epochs: bool,
     /// Whether it has the marker [`file_names::INCOMPLETE`].
     pub(crate) is_incomplete: bool,
+    /// The base offsets of segments whose file of batches has vanished without a deletion by the log.
+    pub(crate) vanished: BTreeSet<i64>,
 }
 
 /// Finishes interrupted changes, and lists the directory.
@@ -50,7 +52,14 @@ pub(crate) fn repair(fs: &dyn FileSystem, dir: &Path) -> Result<Listing, Fault> 
         quarantined: 0,
     };
     let mut entries = repair.list()?;
-    if entries.iter().any(|(name, _)| name.suffix.is_some()) {
+    let is_renamed = |name: &&SegmentFileName| name.suffix.is_some();
+    let renamed: BTreeSet<i64> = entries
+        .iter()
+        .map(|(name, _)| name)
+        .filter(is_renamed)
+        .map(|it| it.offset)
+        .collect();
+    if !renamed.is_empty() {
         repair.remove_unfinished(&entries)?;
         repair.finish_swap()?;
         entries = repair.list()?;
@@ -72,6 +81,12 @@ pub(crate) fn repair(fs: &dyn FileSystem, dir: &Path) -> Result<Listing, Fault> 
     for (offset, kind) in orphans {
         repair.remove(&file_names::path(dir, offset, kind))?;
         listing.indexes.remove(&(offset, kind));
+        listing.vanished.extend(
+            renamed
+                .last()
+                .is_none_or(|last| offset > *last)
+                .then_some(offset),
+        );
     }
     listing.is_dirty = repair.is_dirty;
     listing.is_unsynced = repair.is_unsynced;

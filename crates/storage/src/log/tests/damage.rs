@@ -13,8 +13,7 @@ fn stored() -> MemoryFileSystem {
     let fs = disk();
     let log = open_small(&fs);
     for round in 0..2 {
-        let add =
-            |bytes: Vec<u8>| drop(try_append(&log, &bytes, LeaderEpoch(2 + round * 2)).unwrap());
+        let add = |bytes: Vec<u8>| try_append(&log, &bytes, LeaderEpoch(2 + round * 2)).unwrap();
         add(batch(&["a", "b"], 1000 + i64::from(round)));
         add(transactional(1, 0, round, &["c"]));
         add(transactional(2, 0, round, &["d"]));
@@ -246,4 +245,76 @@ fn a_truncation_waits_for_the_repair_of_the_batches_that_it_replays() {
         (log.log_end_offset(), log.suspect_segment()),
         (END, Some(Offset(0)))
     );
+}
+
+#[test]
+fn two_batches_that_overlap_in_a_compacted_log_are_both_replaced() {
+    let (fs, mut size) = (disk(), 0);
+    let log = open_small(&fs);
+    for offset in [0, 5, 6, 7] {
+        let bytes = fill(
+            BatchBuilder::new()
+                .base_offset(Offset(offset))
+                .leader_epoch(EPOCH),
+            &["v"],
+            0,
+        );
+        log.append_as_follower(at(0), &bytes, EPOCH).unwrap();
+        size = bytes.len();
+    }
+    let file = fs
+        .open(&PathBuf::from(DIR).join(FIRST), Access::Write)
+        .unwrap();
+    file.write_at(&[IoSlice::new(&[4])], 2 * size as u64 + 7)
+        .unwrap();
+    assert_eq!(scan(&log).pop(), Some(1..7));
+}
+
+#[test]
+fn a_batch_in_the_value_of_a_damaged_one_is_no_record() {
+    let fs = disk();
+    let (log, inner) = (open_small(&fs), batch(&["forged"], 0));
+    let mut outer = BatchBuilder::new();
+    outer.append(&RecordDraft {
+        value: Some(&inner),
+        ..RecordDraft::default()
+    });
+    try_append(&log, &outer.build().unwrap(), EPOCH).unwrap();
+    let file = fs
+        .open(&PathBuf::from(DIR).join(FIRST), Access::Write)
+        .unwrap();
+    // The checksum, and then the size.
+    for position in [18, 8] {
+        file.write_at(&[IoSlice::new(&[7, 7])], position).unwrap();
+        assert_eq!(scan(&log).first(), Some(&(0..1)));
+        assert_eq!(log.read_intact(Offset(0), 1000).unwrap().records, [0_u8; 0]);
+    }
+}
+
+#[test]
+fn a_deleted_first_segment_is_fetched_again_and_an_expired_one_is_not() {
+    let fs = stored();
+    let (intact, damaged) = (replica(&fs.fork(), true), fs.fork());
+    for name in names(&fs).iter().filter(|it| it.starts_with(&FIRST[..20])) {
+        damaged.remove_file(&PathBuf::from(DIR).join(name)).unwrap();
+    }
+    let log = replica(&damaged, true);
+    assert!(log.read(Offset(0), 1000, END, true).is_err());
+    repair(&log, &intact);
+    assert!(answers(&log) == answers(&intact));
+
+    let log = replica(&fs, true);
+    log.update_config(LogConfig {
+        retention_ms: 1000,
+        ..small()
+    });
+    assert_eq!(
+        log.apply_retention(at(3001), END).unwrap().first(),
+        Some(&Offset(0))
+    );
+    let crashed = fs.fork();
+    log.close_clean().unwrap();
+    for reopened in [replica(&fs, true), replica(&crashed, false)] {
+        assert_eq!(reopened.log_start_offset(), log.log_start_offset());
+    }
 }

@@ -207,6 +207,9 @@ impl Stage {
             Harm::FlippedBit(at) if entry_bytes == TXN_ENTRY && at % TXN_ENTRY == 1 => {
                 Harm::FlippedBit(at - 1)
             }
+            Harm::FlippedBit(1) if path.extension().is_some_and(|it| it == "snapshot") => {
+                Harm::FlippedBit(0)
+            }
             Harm::Shortened(at) if self.one_in(2) => Harm::Shortened(at - at % entry_bytes),
             harm => harm,
         };
