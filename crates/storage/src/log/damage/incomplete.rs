@@ -58,6 +58,7 @@ pub(crate) struct UncheckedFields {
     /// The position of the last batch, if offsets are missing before it.
     after_gap: Option<u64>,
     gaps: u64,
+    last_position: u64,
     overlaps_next: bool,
 }
 
@@ -70,6 +71,7 @@ impl UncheckedFields {
         self.after_gap = expected
             .filter(|it| offsets_of(header).start > *it)
             .map(|_| position);
+        self.last_position = position;
         self.gaps += u64::from(self.after_gap.is_some());
         match self.runs.last_mut().filter(|it| it.0 == epoch) {
             Some((.., count)) => *count += 1,
@@ -93,10 +95,10 @@ impl UncheckedFields {
         self.overlaps_next = true;
     }
 
-    /// The position of the last batch, if it alone has an epoch above `highest`.
-    pub(crate) fn last_above(&self, highest: LeaderEpoch) -> Option<u64> {
-        let &(epoch, position, count) = self.runs.last()?;
-        (epoch > highest && count == 1).then_some(position)
+    /// The position and the epoch of the last batch, and whether it alone has that epoch.
+    pub(crate) fn last(&self) -> Option<(u64, LeaderEpoch, bool)> {
+        let &(epoch, _, count) = self.runs.last()?;
+        Some((self.last_position, epoch, count == 1))
     }
 
     /// The position of the first batch with a damaged field. `is_dense` says that a last batch cannot follow a gap.

@@ -162,7 +162,8 @@ impl Opening {
             }
             self.segments.pop();
         }
-        let has_bad_field = self.replica.is_some() && outcome.fields.first_damaged(false).is_some();
+        let has_bad_field = self.replica.is_some() && outcome.fields.first_damaged(false).is_some()
+            || self.wrong_last_epoch(&outcome).is_some();
         if !has_bad_field {
             self.correct_epochs(&outcome);
         }
@@ -265,7 +266,7 @@ impl Opening {
                 && self
                     .epochs_on_disk
                     .epoch_at(end.plus(-1))
-                    .is_none_or(|it| epoch <= it)
+                    .is_none_or(|it| epoch == it || epoch == LeaderEpoch::NONE)
         };
         let found = end_of(&segment, point).and_then(|(end, epoch)| {
             if self.replica.is_none() || is_stored(end, epoch) {
@@ -310,15 +311,8 @@ impl Opening {
                 .note_neighbours(self.epochs.epoch_at(Offset(base - 1)), after);
             let is_new =
                 next.is_none() && outcome.end > replica.committed.max(self.start.recovery_point);
-            // Only a clean stop is sure to have stored the last epoch.
-            let highest_epoch = match self.epochs_on_disk.epoch_at(outcome.end.plus(-1)) {
-                Some(stored) if self.start.clean => stored,
-                stored => replica
-                    .leader_epoch
-                    .max(stored.unwrap_or(LeaderEpoch::NONE)),
-            };
             let damaged = outcome.fields.first_damaged(is_new && !replica.has_gaps);
-            if let Some(len) = damaged.or_else(|| outcome.fields.last_above(highest_epoch)) {
+            if let Some(len) = damaged.or_else(|| self.wrong_last_epoch(&outcome)) {
                 outcome = Recovery {
                     len,
                     ..self.recovery(base, is_thorough)
@@ -332,6 +326,18 @@ impl Opening {
         let (len, size) = (self.len_of(base), outcome.parts.size);
         self.push(base, outcome.parts);
         Ok((size < len).then_some(outcome.fault))
+    }
+
+    /// The position of the last batch in a replica's segment, if it cannot have its leader epoch.
+    fn wrong_last_epoch(&self, outcome: &RecoveredSegment) -> Option<u64> {
+        let current = self.replica?.leader_epoch;
+        let (position, epoch, is_alone) = outcome.fields.last()?;
+        let is_wrong = match self.epochs_on_disk.epoch_at(outcome.end.plus(-1)) {
+            // Only a clean stop is sure to have stored the last epoch.
+            Some(stored) if self.start.clean => epoch != stored,
+            stored => is_alone && epoch > current && Some(epoch) > stored,
+        };
+        is_wrong.then_some(position)
     }
 
     fn correct_epochs(&mut self, outcome: &RecoveredSegment) {
