@@ -226,7 +226,9 @@ impl Aborts {
             |firsts: &BTreeMap<i64, i64>| firsts.values().fold(offset + 1, |a, b| a.min(*b));
         let last_stable_offset = lowest(&self.open).min(lowest(&self.inherited));
         let (first, stable) = match self.is_compacted {
-            true => (seen, lowest(&self.open)),
+            // A marker gets its delete horizon when compaction has removed its batches and its entry.
+            true if batch.has_delete_horizon() => (seen, lowest(&self.open)),
+            true => (inherited.or(seen), lowest(&self.open)),
             false => (inherited.or(seen), last_stable_offset),
         };
         let stored = self.stored.remove(&offset);
