@@ -97,7 +97,7 @@ impl UncheckedFields {
 
     /// The position and the epoch of the last batch, and whether it alone has that epoch.
     pub(crate) fn last(&self) -> Option<(u64, LeaderEpoch, bool)> {
-        let &(epoch, _, count) = self.runs.last()?;
+        let &(epoch, _, count) = self.runs.iter().rfind(|it| it.2 > 0)?;
         Some((self.last_position, epoch, count == 1))
     }
 
