@@ -8,7 +8,7 @@ use ottla_types::{LeaderEpoch, Offset};
 
 use super::inventory::{HEADER, for_each_entry};
 use crate::{
-    Fault,
+    fault::Fault,
     file_names::INCOMPLETE,
     fs::{Access, FileSystem},
 };

@@ -36,6 +36,8 @@ struct SegmentRead {
     max_bytes: u64,
     /// Only records before this offset are read.
     upper_bound: Option<Offset>,
+    /// The offset at which the segment ends.
+    next: Offset,
     at_least_one: bool,
     /// How often the log was truncated before this read began.
     truncations: u64,
@@ -150,6 +152,7 @@ impl Log {
                     offset,
                     max_bytes: max_bytes.saturate(),
                     upper_bound: (limit < next).then_some(limit),
+                    next,
                     at_least_one,
                     truncations,
                 };
@@ -287,7 +290,7 @@ impl Segment {
             let Some(behind) = rest.get(header.size_in_bytes()..) else {
                 break;
             };
-            if matches!(header, AnyHeader::V2(it) if end.is_some_and(|end| it.base_offset() < end))
+            if matches!(header, AnyHeader::V2(it) if it.last_offset() >= wanted.next || end.is_some_and(|end| it.base_offset() < end))
             {
                 // A client would skip records without an error, since no checksum covers a base offset.
                 return Err(ScanError::Bad {

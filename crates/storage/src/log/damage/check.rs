@@ -15,9 +15,12 @@ use super::{
     walk::{Item, Walk, epoch_of, offsets_of},
 };
 use crate::{
-    Fault, Log, StorageError,
+    fault::Fault,
     file_names::Kind,
-    log::{Segment, clean::Throttle, epochs::EpochRun, scan::FULL_SCAN_BYTES},
+    log::{
+        Log, Segment, StorageError, clean::Throttle, epochs::EpochRun, scan::FULL_SCAN_BYTES,
+        segment::LargestTimestamp,
+    },
 };
 
 /// A check that has begun. It covers the batches that the segment had then.
@@ -30,7 +33,7 @@ pub struct SegmentCheck {
     findings: Findings,
     truncations: u64,
     is_closed: bool,
-    is_sealed: bool,
+
     /// The number of offsets that no batch or hole has had so far.
     unseen: i64,
 }
@@ -120,7 +123,7 @@ impl SegmentCheck {
             self.findings.has_unexplained_gap = is_dense && self.is_closed;
         }
         let mut findings = std::mem::take(&mut self.findings);
-        let is_wrong = self.positions.is_wrong(gap.end, self.is_sealed) || self.aborts.is_wrong();
+        let is_wrong = self.positions.is_wrong(gap.end) || self.aborts.is_wrong();
         findings.has_bad_index |= is_wrong && self.walk.bytes.end > 0;
         findings.is_unreadable = self.walk.file.has_failed();
         if !log.is_replicated() {
@@ -235,7 +238,13 @@ impl Log {
         let index = view.floor(offset);
         let segment = view.segments.get(index).unwrap_or_else(|| view.active());
         let next = view.segments.get(index + 1).map(|it| Offset(it.base()));
-        let (end, is_sealed) = (next.unwrap_or(view.end), segment.is_sealed());
+        let end = next.unwrap_or(view.end);
+        let unindexed = match segment.times.lock().largest {
+            LargestTimestamp::Known {
+                largest: Some(it), ..
+            } if !segment.is_sealed() => it.timestamp,
+            _ => -1,
+        };
         segment.health.flags.fetch_and(!SUSPECT, Ordering::AcqRel);
         let begin = || {
             let limit = segment.relative(end.0);
@@ -259,11 +268,10 @@ impl Log {
                     has_bad_index: !(offsets.1 && times.1 && aborts.1),
                     ..Findings::default()
                 },
-                positions: Positions::new(segment.base(), offsets.0, times.0),
+                positions: Positions::new(segment.base(), offsets.0, times.0, unindexed),
                 truncations,
                 is_closed: next.is_some(),
                 unseen: end.0 - segment.base(),
-                is_sealed,
             })
         };
         Ok(begin().map_err(|error| Fault::new("check", &segment.path(Kind::Log), error))?)

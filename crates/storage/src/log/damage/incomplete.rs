@@ -20,11 +20,12 @@ use super::{
     walk::{Item, Walk, epoch_of, offsets_of},
 };
 use crate::{
-    AbortedTransaction, Fault, Log, LogConfig, OpenState, Recovered, StorageError,
     directory::incomplete::Incomplete,
+    fault::Fault,
     file_names::{self, Kind, SegmentFileName},
     fs::{Access, File, FileSystem},
     log::{
+        AbortedTransaction, Log, LogConfig, OpenState, Recovered, StorageError,
         append::marker_of,
         open::Opening,
         recovery::quarantine,

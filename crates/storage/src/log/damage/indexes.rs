@@ -84,12 +84,14 @@ pub(super) struct Positions {
 }
 
 impl Positions {
+    /// `unindexed` is a timestamp that the time index gets later, or -1.
     pub(super) fn new(
         base: i64,
         offsets: VecDeque<OffsetEntry>,
         times: VecDeque<TimeEntry>,
+        unindexed: i64,
     ) -> Self {
-        let indexed = times.back().map_or(-1, |it| it.timestamp);
+        let indexed = times.back().map_or(-1, |it| it.timestamp).max(unindexed);
         Self {
             base,
             offsets,
@@ -138,9 +140,9 @@ impl Positions {
     }
 
     /// The result after the last batch.
-    pub(super) fn is_wrong(&self, end: Offset, is_sealed: bool) -> bool {
+    pub(super) fn is_wrong(&self, end: Offset) -> bool {
         let has_more = !self.offsets.is_empty() || !self.times.is_empty() || self.reached >= end.0;
-        self.is_wrong || has_more || is_sealed && self.indexed < self.largest
+        self.is_wrong || has_more || self.indexed < self.largest
     }
 }
 

@@ -12,10 +12,13 @@ use super::{
     walk::{HEADER_BYTES, Item, Walk, epoch_of, offsets_of},
 };
 use crate::{
-    AbortedTransaction, CleanError, Fault, Log, StorageError,
+    fault::Fault,
     file_names::{self, Kind, Suffix},
     fs::Access,
-    log::{Segment, clean::output::Output, recovery::quarantine},
+    log::{
+        AbortedTransaction, CleanError, Log, Segment, StorageError, clean::output::Output,
+        recovery::quarantine,
+    },
 };
 
 /// All batches that a replica has for a range of offsets. Compaction may have left none.

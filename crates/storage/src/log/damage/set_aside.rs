@@ -9,10 +9,10 @@ use ottla_types::{Now, Offset, Saturate};
 
 use super::tolerant::TolerantFile;
 use crate::{
-    Fault, Log, StorageError,
+    fault::Fault,
     file_names::Kind,
     fs::remove_leftover,
-    log::{Segment, recovery::quarantine},
+    log::{Log, Segment, StorageError, recovery::quarantine},
 };
 
 /// The limits of the files with [`SetAside::Diverged`] records, for each log.

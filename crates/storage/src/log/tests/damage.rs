@@ -318,3 +318,14 @@ fn a_deleted_first_segment_is_fetched_again_and_an_expired_one_is_not() {
         assert_eq!(reopened.log_start_offset(), log.log_start_offset());
     }
 }
+
+#[test]
+fn a_read_that_meets_a_raised_base_offset_fails() {
+    let (fs, mut position) = (stored(), 0);
+    for batch in any_batches(&file(&fs, FIRST)) {
+        let log = replica(&changed(&fs, FIRST, |it| it[position + 7] ^= 64), true);
+        assert!(log.read(Offset(0), 1000, END, true).is_err());
+        assert_eq!(log.suspect_segment(), Some(Offset(0)));
+        position += batch.unwrap().bytes().len();
+    }
+}
