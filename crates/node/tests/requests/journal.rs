@@ -247,3 +247,18 @@ fn a_recreated_topic_has_no_records_of_the_old_one() {
         assert_eq!(node.read_all("t", partition).1.len(), 2);
     }
 }
+
+#[test]
+fn the_recovery_of_the_journal_keeps_the_age_of_a_replica() {
+    let fs = MemoryFileSystem::new();
+    let mut node = start(&fs);
+    node.create_topic("t", 1, &[]);
+    (0..3).for_each(|_| produce(&mut node, 0, "value"));
+    let left = fs.crash(Crash::LoseUnsynced);
+    assert!(has_journal(&left));
+    let later = node.now().wall.0 + 3_600_000;
+    left.set_now_ms(later);
+    start(&left);
+    let file = left.metadata(Path::new("/data/t-0/partition.metadata"));
+    assert!(file.expect("a topic id").modified_ms < later);
+}

@@ -338,11 +338,26 @@ impl Leftover {
             return Ok(());
         }
         let metadata = path.join(partition_metadata::PARTITION_METADATA);
+        // The time of the file says whether the replica is older than a record that removes it.
+        let dated = if topic_id.is_some() {
+            &metadata
+        } else {
+            &self.path
+        };
+        let modified_ms = self
+            .fs
+            .metadata(dated)
+            .map_err(DirectoryError::io("look at", dated))?
+            .modified_ms;
         if topic_id.is_some() {
             // After a failed sync, the disk may lack what can be read from the file.
             rewrite(&*self.fs, &metadata).map_err(DirectoryError::io("write", &metadata))?;
         } else {
             partition_metadata::write(&*self.fs, &path, pieces.topic_id)?;
+        }
+        let file = self.fs.open(&metadata, Access::Write);
+        if let Err(error) = file.and_then(|it| it.set_modified(modified_ms)) {
+            tracing::warn!("Cannot keep the time of {}: {error}", metadata.display());
         }
         written.push(metadata);
         for adjacent in safe.chunk_by(Piece::adjoins) {
