@@ -2,10 +2,10 @@
 
 use ottla_metadata::{
     AlterPartitions, ConfigChange, ConfigOperation, ConfigResource, CreateTopics,
-    IncrementalAlterConfigs, IsrMember, IsrProposal, MetadataVersion, NewTopic, Partition,
-    ReassignPartitions,
+    IncrementalAlterConfigs, IsrMember, IsrProposal, LogCondition, LogReport, MetadataVersion,
+    NewTopic, Partition, ReassignPartitions, ReportLogs,
 };
-use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, PartitionIndex};
+use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Offset, PartitionIndex};
 
 use crate::support::{World, registration};
 
@@ -174,4 +174,46 @@ fn a_cordoned_broker_keeps_its_replicas_and_gets_no_new_one() {
     let refused = Err(ErrorCode::INVALID_REPLICA_ASSIGNMENT);
     assert_eq!(reassign(&mut world, Some(&[1, 3])), refused);
     assert_eq!(reassign(&mut world, Some(&[2, 1])), Ok(()));
+}
+
+#[test]
+fn a_damaged_replica_hands_over_and_does_not_become_the_only_one() {
+    let mut world = world();
+    sync(&mut world, &[1, 2]);
+    let (broker, leader_epoch) = (
+        partition(&world).leader.unwrap(),
+        partition(&world).leader_epoch,
+    );
+    let log = LogReport {
+        id: (
+            world.image().topics().id_of("t").unwrap(),
+            PartitionIndex(0),
+        ),
+        leader_epoch,
+        last_epoch: leader_epoch,
+        start: Offset(0),
+        end: Offset(9),
+        committed: Offset(9),
+        condition: LogCondition::Intact,
+        is_damaged: true,
+    };
+    let broker_epoch = world.broker(broker.0).epoch;
+    world
+        .decide(ReportLogs {
+            broker,
+            broker_epoch,
+            logs: vec![log],
+        })
+        .reply
+        .unwrap();
+    let other = 3 - broker.0;
+    assert_eq!(
+        (partition(&world).leader, partition(&world).isr.len()),
+        (Some(BrokerId(other)), 2)
+    );
+    assert_eq!(
+        reassign(&mut world, Some(&[broker.0])),
+        Err(ErrorCode::INVALID_REPLICA_ASSIGNMENT)
+    );
+    assert_eq!(reassign(&mut world, Some(&[other])), Ok(()));
 }

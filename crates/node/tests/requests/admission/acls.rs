@@ -380,3 +380,25 @@ fn acls_that_exceed_one_batch_are_all_refused() {
     assert_eq!(codes(&created), [44; 250]);
     assert_eq!(node.node().image().acls().iter().count(), 0);
 }
+
+#[test]
+fn the_fetch_for_a_repair_needs_cluster_action() {
+    let mut node = start(&[]);
+    let mut request = with!(FetchRequest {
+        topics: vec![with!(fetch_request::FetchTopic {
+            topic_id: id_of(&node, "t"),
+            partitions: vec![Default::default()]
+        })]
+    });
+    request.unknown_tags.push(0x4f52, &[]);
+    for (acl, code) in [
+        ("ALLOW READ TOPIC t", 29),
+        ("ALLOW CLUSTER_ACTION CLUSTER kafka-cluster", 0),
+    ] {
+        alice_with(&mut node, &[acl]);
+        assert_eq!(
+            codes(&node.ask(17, &request).read(m::FetchResponse::decode)),
+            [0, code]
+        );
+    }
+}
