@@ -248,7 +248,16 @@ impl Segment {
             let tail = offsets.tail();
             tail.get(tail.partition_point(is_before)).copied()
         });
-        Ok(found.map(|entry| Offset(self.base() + i64::from(entry.relative)).next()))
+        let Some(entry) = found.filter(|it| !is_before(it)) else {
+            return Ok(None);
+        };
+        // A damaged entry would hide aborted transactions, so its batch has to confirm it.
+        let last = Offset(self.base() + i64::from(entry.relative));
+        let batch =
+            Scan::in_chunks(&*self.log()?, entry.position.into(), self.size(), 0).next_intact()?;
+        Ok(batch
+            .filter(|it| it.header.last_offset() == last)
+            .map(|_| last.next()))
     }
 
     /// A position before which no record from `start` on has `timestamp` or a later one.

@@ -329,3 +329,19 @@ fn a_read_that_meets_a_raised_base_offset_fails() {
         position += batch.unwrap().bytes().len();
     }
 }
+
+#[test]
+fn a_damaged_offset_index_hides_no_aborted_transaction() {
+    let (fs, name) = (stored(), "00000000000000000000.index");
+    for bit in 0..file(&fs, name).len() * 8 {
+        let log = replica(
+            &changed(&fs, name, |it| it[bit / 8] ^= 1 << (bit % 8)),
+            true,
+        );
+        assert_eq!(
+            log.aborted_transactions_read(Offset(0), 220).unwrap().len(),
+            2,
+            "{bit}"
+        );
+    }
+}
