@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use ottla_records::batches;
 use ottla_replication::{EpochEnd, FetchPosition, OutOfRange, Reaction};
 use ottla_storage::{AppendError, RestartError, SetAside, StorageError};
 use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset, Saturate};
@@ -86,6 +87,17 @@ impl Partition {
         let mut progress = self.progress.lock();
         let follower = progress.role.follower();
         follower.is_some_and(|follower| follower.is_behind())
+    }
+
+    /// Whether older records from the leader's disk have a damaged leader epoch, which no checksum covers.
+    pub(crate) fn has_falling_epoch(&self, fetched: &Fetched<'_>) -> bool {
+        let epochs = batches(fetched.records)
+            .map_while(Result::ok)
+            .map(|it| it.partition_leader_epoch());
+        fetched.offset < fetched.high_watermark
+            && !std::iter::once(last_epoch(&self.log()))
+                .chain(epochs)
+                .is_sorted()
     }
 
     /// Appends fetched records, unless the leader epoch has changed since the fetch. Waits for the disk.

@@ -42,6 +42,9 @@ const SYNC_PATIENCE: Duration = Duration::from_secs(2);
 /// The `max_wait_ms` while a new log start offset is being stored. DeleteRecords waits for its report.
 const WAIT_DURING_CHECKPOINT_MS: i32 = 50;
 
+/// The time that a leader gets to repair falling epochs. They are copied after it, since very old logs can have them.
+const REPAIR_PATIENCE: Duration = Duration::from_secs(30);
+
 /// Pause after the first error of a partition. It doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
 
@@ -66,6 +69,8 @@ struct SessionPartition {
     pause: Duration,
     /// The time of the first request that skipped this partition because of its running sync.
     skipped_since: Option<Mono>,
+    /// The time at which the leader first sent batches whose epochs fall.
+    doubted_since: Option<Mono>,
 }
 
 impl SessionPartition {
@@ -138,6 +143,7 @@ impl Fetcher {
             not_before: Mono(0),
             pause: Duration::ZERO,
             skipped_since: None,
+            doubted_since: None,
         };
         self.members.insert(id, member);
         self.to_include.insert(id);
@@ -523,7 +529,7 @@ impl Fetcher {
         (id, data): (Id, &PartitionData<'_>),
         out: &mut Vec<Output>,
     ) -> Option<Reaction> {
-        let member = self.members.get(&id)?;
+        let member = self.members.get_mut(&id)?;
         let leader_epoch = member.requested_epoch?;
         let partition = &member.partition;
         if data.error_code == ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE
@@ -565,6 +571,17 @@ impl Fetcher {
             high_watermark: Offset(data.high_watermark),
             log_start: Offset(data.log_start_offset),
         };
+        if partition.has_falling_epoch(&fetched)
+            && now
+                .mono
+                .since(*member.doubted_since.get_or_insert(now.mono))
+                < REPAIR_PATIENCE
+        {
+            self.damaged.push((id, fetched.offset));
+            let cause = Cause::Log("the leader epochs of the fetched batches fall".to_owned());
+            self.stalls.failed(now.mono, partition, &cause);
+            return Some(Reaction::RetryLater);
+        }
         if partition.is_throttled_follower() {
             let bytes: u64 = records.len().saturate();
             self.throttled_bytes += bytes;

@@ -67,6 +67,13 @@ impl Log {
                 let missing_to = match walk.next() {
                     Some(Item::Batch(_, batch)) => {
                         if batch.header().last_offset() >= from {
+                            let expected = self.epoch_at(batch.header().last_offset());
+                            if epoch_of(&batch.header())
+                                .zip(expected)
+                                .is_some_and(|(a, b)| a != b)
+                            {
+                                segment.health.suspect();
+                            }
                             patch.records.extend(batch.bytes());
                             patch.offsets.end = offsets_of(&batch.header()).end;
                         }
