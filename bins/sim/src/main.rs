@@ -23,7 +23,7 @@ use std::{
 
 use ottla_testkit::{
     history::History,
-    world::{BUGS, DEFECTS, Report, damage, failover, run_with, tiered, with_log},
+    world::{BUGS, DEFECTS, HARMLESS_BUGS, Report, damage, failover, run_with, tiered, with_log},
 };
 
 use self::options::{Options, Run};
@@ -155,7 +155,10 @@ fn check_history(files: &[String]) -> ExitCode {
 /// Tests whether the simulation finds each of the injected bugs, each in a separate process.
 fn test_all_bugs(seeds: u64) -> ExitCode {
     let mut missed = 0;
-    let names = BUGS.iter().map(|(name, _)| name);
+    let names = BUGS
+        .iter()
+        .map(|(name, _)| name)
+        .filter(|it| !HARMLESS_BUGS.contains(it));
     let defects = DEFECTS.iter().chain(damage::DEFECTS);
     for name in names.chain(defects.map(|(name, _)| name)) {
         let program = std::env::current_exe().expect("this program has a path");

@@ -57,11 +57,17 @@ use std::{
     time::Duration,
 };
 
+pub use cluster::Cluster;
+pub use defects::{DEFECTS, Defect};
+pub use log::with_log;
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
 use ottla_protocol::Request;
 use ottla_tiering::StoreReply;
 use ottla_types::{BrokerId, Mono, RequestToken, Saturate as _, SplitMix64, WallMs};
+pub use outage::{FAULTS, Fault};
+pub use plant::{BUGS, Bug, HARMLESS_BUGS};
+pub use run::{Report, Scenario, Seen, run, run_with};
 
 use self::{
     clients::Deliveries,
@@ -77,13 +83,6 @@ use self::{
     workload::Workload,
 };
 use crate::history::History;
-
-pub use cluster::Cluster;
-pub use defects::{DEFECTS, Defect};
-pub use log::with_log;
-pub use outage::{FAULTS, Fault};
-pub use plant::{BUGS, Bug};
-pub use run::{Report, Scenario, Seen, run, run_with};
 
 /// The phases of a run, in their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -126,6 +126,10 @@ pub const BUGS: &[(&str, Bug)] = &[
     ),
 ];
 
+/// The names in [`BUGS`] that a node survives, since it has a second copy of its vote.
+#[doc(hidden)]
+pub const HARMLESS_BUGS: &[&str] = &["forgets-vote", "vote-sync-skipped"];
+
 /// A frame without its length prefix.
 pub(super) fn bytes(frame: &Frame) -> Option<Vec<u8>> {
     let bytes = frame.to_vec().ok()?;

@@ -2,7 +2,9 @@
 
 use std::panic::catch_unwind;
 
-use ottla_testkit::world::{BUGS, Cluster, DEFECTS, Defect, Report, Scenario, run, run_with};
+use ottla_testkit::world::{
+    BUGS, Cluster, DEFECTS, Defect, HARMLESS_BUGS, Report, Scenario, run, run_with,
+};
 
 #[test]
 fn no_invariant_is_violated() {
@@ -63,7 +65,11 @@ fn injected_bugs_are_found() {
             bug: Some(*bug),
             ..Scenario::default()
         };
-        check_is_found(name, &scenario, None);
+        if HARMLESS_BUGS.contains(name) {
+            assert!(run_with(2, &scenario, None).seen.elections > 0, "{name}");
+        } else {
+            check_is_found(name, &scenario, None);
+        }
     }
 }
 
@@ -92,7 +98,6 @@ const MOST_SEEDS: u64 = 200;
 const RARE: &[(&str, u64)] = &[
     ("empty-replica-stays-eligible", 36),
     ("failed-sync-not-reported", 76),
-    ("forgets-vote", 2),
     ("log-sync-skipped", 3),
     ("many-votes", 2),
     ("never-lets-stop", 2),
@@ -104,7 +109,6 @@ const RARE: &[(&str, u64)] = &[
     ("swapped-disk", 2),
     ("trusts-every-log", 3),
     ("unclean-elections", 2),
-    ("vote-sync-skipped", 5),
 ];
 
 #[test]
