@@ -6,11 +6,6 @@ use std::{
     time::Duration,
 };
 
-use crate::{
-    clock::Clock,
-    metrics::{self, ConnectionMetrics},
-    threads::dispatch::Dispatch,
-};
 use ottla_net::{
     Activity, ConnectionContext, ListenerRole, Pace, Peer, Reply as NetReply, RequestTimes,
     ResponseMemory, Resume, Service, let_others_run,
@@ -18,6 +13,12 @@ use ottla_net::{
 use ottla_node::{ConnectionFacts, Early, LoginReply, Node, Parked, Reply, SLOW_REQUEST, Session};
 use ottla_protocol::{ApiKey, Frame};
 use ottla_types::{Mono, RequestToken};
+
+use crate::{
+    clock::Clock,
+    metrics::{self, ConnectionMetrics},
+    threads::dispatch::Dispatch,
+};
 
 /// How long a client has to read the answer to a failed login before the connection is closed. Without this pause,
 /// kafka-python reports a disconnect instead of the error.
@@ -277,6 +278,14 @@ impl Service for NodeService {
         }
         self.throttle(connection, now.mono);
         self.dispatch.carry_out_waiting(out);
+        if self
+            .node
+            .is_ack_outdated(first, now.mono, self.clock.mono())
+            && decided.iter().all(|it| matches!(it, Reply::Ready(_)))
+        {
+            // The outcome of the writes is unknown, which a closed connection tells the producer.
+            decided = vec![Reply::Close];
+        }
         replies.extend(
             decided
                 .into_iter()

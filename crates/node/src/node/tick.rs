@@ -1,5 +1,6 @@
 //! The timers of a node.
 
+use ottla_protocol::{ApiKey, messages::ProduceRequest, parse_request};
 use ottla_types::{Mono, Now};
 
 use crate::{node::Node, partitions::Output};
@@ -11,6 +12,19 @@ impl Node {
         self.coordinators().tick(now.mono, out);
         self.share_partitions().tick(now.mono, out);
         self.partitions.tick(now, out);
+    }
+
+    /// Whether the response to `frame` must not be sent: it is an `acks=1` write, and the process has paused since its
+    /// handling `began`, so that another broker may lead by now.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_ack_outdated(&self, frame: &[u8], began: Mono, now: Mono) -> bool {
+        self.partitions.has_paused_since(began, now)
+            && parse_request(frame).is_ok_and(|(header, mut body)| {
+                ApiKey(header.request_api_key) == ApiKey::PRODUCE
+                    && ProduceRequest::decode(&mut body, header.request_api_version)
+                        .is_ok_and(|it| it.acks == 1)
+            })
     }
 
     /// When [`Self::tick`] is due.

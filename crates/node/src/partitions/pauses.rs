@@ -74,6 +74,16 @@ impl HostedPartitions {
         }
     }
 
+    /// Whether the process has paused since `began`, in a cluster with a broker that could replace this one.
+    pub(crate) fn has_paused_since(&self, began: Mono, now: Mono) -> bool {
+        if now.since(began) <= FAST_LIMIT {
+            return false;
+        }
+        self.detect_pause(now);
+        self.pauses.ended_at.load(Ordering::Acquire) > began.0
+            && self.context.image().cluster().brokers().nth(1).is_some()
+    }
+
     /// The terms on which a write with `acks` is answered now.
     pub(crate) fn effective_acks(&self, now: Mono, partition: &Partition, acks: Acks) -> Acks {
         if acks != Acks::Leader {

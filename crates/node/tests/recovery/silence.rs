@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use ottla_protocol::{encode_request, messages::RequestHeader};
 use ottla_testkit::{batch, produce_request, world::Cluster};
 
 use crate::{OK, capture};
@@ -61,4 +62,26 @@ fn a_stalled_follower_stays_if_the_isr_would_be_too_small() {
     assert_eq!(cluster.isr("strict"), [1, 2, 3]);
     assert_eq!(cluster.isr("pair"), [1, 2]);
     lines.check(&["(spare-0) make no progress on broker 2"]);
+}
+
+#[test]
+fn a_pause_during_an_acks_1_write_outdates_its_response() {
+    let _capture = capture();
+    let mut cluster = Cluster::separate(2, 1, &[]);
+    cluster.create_topic("t", &[1, 2], &[]);
+    let began = cluster.node(1).now().mono;
+    cluster.run_for(Duration::from_secs(3));
+    let (node, now) = (cluster.node(1).node(), cluster.node(1).now().mono);
+    let is_outdated = |acks, now| {
+        let header = RequestHeader {
+            request_api_version: 9,
+            ..RequestHeader::default()
+        };
+        let frame =
+            encode_request(9, &header, &produce_request(acks, "t", &[])).expect("a request");
+        node.is_ack_outdated(&frame.to_vec().expect("bytes")[4..], began, now)
+    };
+    assert!(!is_outdated(1, now), "a slow request is no pause");
+    assert!(is_outdated(1, now + Duration::from_secs(3)));
+    assert!(!is_outdated(-1, now + Duration::from_secs(3)));
 }
