@@ -196,7 +196,7 @@ impl Controller {
             && voters.all(|it| it.is_some_and(|it| compares(it.incarnation_id)))
     }
 
-    /// The change of the leader that the reports call for now.
+    /// The leader change that the current log reports require, if any.
     fn review_leader(
         &mut self,
         now: Mono,

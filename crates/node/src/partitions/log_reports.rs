@@ -27,7 +27,7 @@ pub(super) struct LogReports {
 #[derive(Debug, Default)]
 struct State {
     leaderless: BTreeSet<ReplicaId>,
-    /// Those whose short logs were logged.
+    /// The replicas whose short logs the server log has already mentioned.
     logged: BTreeSet<ReplicaId>,
     awaited_until: Mono,
     /// Whether the next report follows the reply at once.

@@ -1,6 +1,6 @@
 //! The file `ottla.incomplete` in a partition directory: the log may lack records at its end.
 //!
-//! It has the format of the files in [`inventory`](super::inventory). An empty file says that a loss is possible.
+//! The file has the format described in [`inventory`](super::inventory). An empty file says that a loss is possible.
 
 use std::{io, path::Path};
 

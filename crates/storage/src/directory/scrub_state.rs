@@ -1,6 +1,6 @@
 //! The file `ottla.scrub` in a log directory: the progress of the background scan, and its open findings.
 //!
-//! It has the format of the files in [`inventory`](super::inventory), and only decides what is checked when.
+//! The file has the format described in [`inventory`](super::inventory), and only decides what is checked when.
 
 use std::{collections::BTreeSet, path::Path};
 

@@ -2,7 +2,7 @@
 //!
 //! The file has none, and a leader's log start reaches every replica, so one flipped bit could delete all copies of a
 //! record. The copy has the name of the temporary file with which Apache Kafka and every release replace the checkpoint.
-//! So it is gone or invalid as soon as it would be outdated, and needs no sync.
+//! So the copy is gone or invalid as soon as it would be outdated, and needs no sync.
 
 use std::{io, path::PathBuf};
 

@@ -438,7 +438,7 @@ fn add_patch(
                 offer.patch.offsets.start == wanted.start && offer.patch.offsets.end > wanted.end;
             fetched.is_gap_shared |= !is_refused && spans && offer.committed > wanted.end;
         } else if is_refused && is_hole {
-            // That copy has records there, so they are not known to be lost.
+            // The other copy has records in the range, so they are not known to be lost.
             fetched.has_all_answers = false;
         } else if is_refused {
             let own = log

@@ -192,7 +192,7 @@ fn walk_quarantined(
     let len = file.len().map_err(failed)?;
     let mut walk = Walk::new(file, 0..len, Offset(0)..Offset(i64::MAX));
     if *is_tail {
-        // It begins with the damaged batch, whose checksum may be right.
+        // The tail begins with the damaged batch, whose checksum may be right.
         walk.skip_hole();
     }
     Ok(walk)

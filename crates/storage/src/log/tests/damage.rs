@@ -126,7 +126,7 @@ fn any_flipped_byte_or_lost_end_of_a_segment_or_index_is_repaired() {
     {
         for at in 0..file(&fs, name).len() {
             let mut damaged = vec![changed(&fs, name, |it| it.truncate(at))];
-            // That byte is the version, and an unknown one is refused.
+            // Byte 1 of a `.txnindex` entry holds the version, and an unknown version is refused.
             if !(name.ends_with("txnindex") && at % 34 == 1) {
                 damaged.push(changed(&fs, name, |it| it[at] ^= 1 << (at % 7)));
             }
