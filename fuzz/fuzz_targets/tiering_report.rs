@@ -1,11 +1,14 @@
 #![no_main]
 
-use ottla_protocol::scrub_report::ScrubReport;
+use ottla_protocol::{health_report::HealthReport, scrub_report::ScrubReport};
 use ottla_tiering::TieringReport;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     if let Ok(report) = TieringReport::decode(data) {
         assert_eq!(TieringReport::decode(&report.encode()).unwrap(), report);
+    }
+    if let Ok(report) = HealthReport::decode(data) {
+        assert_eq!(HealthReport::decode(&report.encode()).unwrap(), report);
     }
     if let Ok(report) = ScrubReport::decode(data) {
         assert_eq!(ScrubReport::decode(&report.encode()).unwrap(), report);

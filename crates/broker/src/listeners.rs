@@ -7,8 +7,12 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use ottla_config::{BrokerConfig, Endpoint};
 use ottla_metadata::Endpoint as AdvertisedEndpoint;
-use ottla_net::{Listener, ResponseMemory, Server};
-use ottla_node::Node;
+use ottla_net::{LimitWatch, Listener, ResponseMemory, Server};
+use ottla_node::{
+    Node,
+    health::{HealthSource, Problem, Severity},
+};
+use ottla_types::Mono;
 use tokio::{runtime::Runtime, sync::watch, task::JoinSet};
 use tracing::warn;
 
@@ -37,6 +41,23 @@ pub(crate) struct Servers {
     dispatch: Dispatch,
     /// The tasks of the broker's listeners, then those of the controller's, each with the signal that stops them.
     running: [(JoinSet<()>, watch::Sender<bool>); 2],
+}
+
+/// The limits of connections and memory on the broker's listeners.
+#[derive(Debug)]
+struct Limits(LimitWatch);
+
+impl HealthSource for Limits {
+    fn report(&self, _: Mono, problems: &mut Vec<Problem>) {
+        let problem = |text| {
+            Problem::new(
+                Severity::Degraded,
+                "clients wait at a limit of the broker",
+                text,
+            )
+        };
+        problems.extend(self.0.warnings().map(problem));
+    }
 }
 
 impl Servers {
@@ -71,8 +92,10 @@ impl Servers {
         let limits = listener_limits(config);
         dispatch.connections.set_listener_limits(limits);
         let none = || (JoinSet::new(), watch::channel(false).0);
+        let broker = server();
+        node.add_health_source(Arc::new(Limits(broker.limit_watch())));
         Self {
-            broker: server(),
+            broker,
             controller: server(),
             responses,
             dispatch: dispatch.clone(),

@@ -106,6 +106,8 @@ mod workers;
 pub use handshake::TlsOptions;
 pub use limits::Limits;
 pub use listener::{BindOptions, Listener, ListenerRole, prepare_connection};
+#[doc(hidden)]
+pub use outages::LimitWatch;
 pub use pacing::Pace;
 pub use pool::BufferPool;
 pub use quota::{ConnectionQuota, DescriptorBudget, QuotaLimits};

@@ -17,6 +17,10 @@ pub(crate) struct Outages(Arc<Mutex<BTreeMap<String, Outage>>>);
 struct Outage {
     occurrences: u64,
     ongoing: Arc<()>,
+    /// The line that reported its start.
+    warning: String,
+    /// Whether it has outlasted a quiet period.
+    is_lasting: bool,
 }
 
 /// Prevents the end of an outage until it is dropped.
@@ -45,14 +49,36 @@ impl Outages {
         Ongoing { _count }
     }
 
+    /// Like [`Self::report`], for an outage that `ottla health` shows too. `log` gets the `warning`.
+    pub(crate) fn warn(&self, end: String, warning: String, log: impl FnOnce(&str)) -> Ongoing {
+        self.report(end.clone(), || {
+            log(&warning);
+            if let Some(outage) = self.0.lock().get_mut(&end) {
+                outage.warning = warning;
+            }
+        })
+    }
+
+    /// The warnings of the outages that have lasted.
+    pub(crate) fn lasting(&self) -> Vec<String> {
+        let outages = self.0.lock();
+        outages
+            .values()
+            .filter(|it| it.is_lasting)
+            .map(|it| it.warning.clone())
+            .collect()
+    }
+
     async fn log_end(self, end: String) {
         let mut seen = 1;
         loop {
             tokio::time::sleep(QUIET).await;
             let mut outages = self.0.lock();
-            match outages.get(&end) {
+            match outages.get_mut(&end) {
                 Some(it) if it.occurrences > seen || Arc::strong_count(&it.ongoing) > 1 => {
-                    seen = it.occurrences
+                    // Occurrences in the first period may all be from one burst.
+                    it.is_lasting = seen > 1 || Arc::strong_count(&it.ongoing) > 1;
+                    seen = it.occurrences;
                 }
                 _ => {
                     outages.remove(&end);
@@ -64,11 +90,34 @@ impl Outages {
     }
 }
 
+/// The limits of a server that have kept its clients waiting for a while.
+#[derive(Debug)]
+pub struct LimitWatch(pub(crate) [Outages; 3]);
+
+impl LimitWatch {
+    /// A sentence for each limit.
+    pub fn warnings(&self) -> impl Iterator<Item = String> {
+        self.0.iter().flat_map(Outages::lasting)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::cell::Cell;
 
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn an_outage_is_lasting_while_a_connection_waits() {
+        let outages = Outages::default();
+        let ongoing = outages.warn("Over.".to_owned(), "Full.".to_owned(), |_| {});
+        assert!(outages.lasting().is_empty());
+        tokio::time::sleep(QUIET * 2).await;
+        assert_eq!(outages.lasting(), ["Full."]);
+        drop(ongoing);
+        tokio::time::sleep(QUIET * 2).await;
+        assert!(outages.lasting().is_empty());
+    }
 
     #[tokio::test(start_paused = true)]
     async fn an_outage_is_logged_once_until_it_has_ended() {

@@ -157,6 +157,10 @@ impl ConnectionQuota {
         }
     }
 
+    pub(crate) fn waits(&self) -> &Outages {
+        &self.shared.waits
+    }
+
     fn report_rejected(&self, address: IpAddr, limit: usize) {
         let end = format!("Connections from {address} are no longer being rejected.");
         self.shared.rejections.report(end, || {
@@ -179,12 +183,11 @@ impl ConnectionQuota {
             ListenerRole::Client | ListenerRole::InterBroker => "broker",
         };
         let end = format!("Connections to the {server} no longer wait because of {setting}.");
-        self.shared.waits.report(end, || {
-            warn!(
-                "A connection from {address} waits: the {server} has its maximum of {limit} connections. Close \
+        let warning = format!(
+            "A connection from {address} waits: the {server} has its maximum of {limit} connections. Close \
                  unused ones, or raise {setting}."
-            );
-        })
+        );
+        self.shared.waits.warn(end, warning, |it| warn!("{it}"))
     }
 
     fn try_acquire(&self, address: IpAddr, role: ListenerRole) -> Answer {

@@ -99,16 +99,21 @@ impl ResponseMemory {
         }
     }
 
+    pub(crate) fn outages(&self) -> &Outages {
+        &self.shared.outages
+    }
+
     fn report_full(&self) -> Ongoing {
         let end = "Requests no longer wait for response memory.".to_owned();
-        self.shared.outages.report(end, || {
-            tracing::warn!(
-                "Unsent responses use more than the limit of {} bytes: requests with large responses wait, and \
+        let warning = format!(
+            "Unsent responses use more than the limit of {} bytes: requests with large responses wait, and \
                  clients that do not read are disconnected. Look for slow clients, or raise \
                  ottla.queued.max.response.bytes.",
-                self.shared.bound
-            );
-        })
+            self.shared.bound
+        );
+        self.shared
+            .outages
+            .warn(end, warning, |it| tracing::warn!("{it}"))
     }
 }
 

@@ -19,7 +19,7 @@ use crate::{
     limits::Limits,
     listener::{Acceptor, Listener, ListenerRole},
     login_memory::LoginMemory,
-    outages::{Ongoing, Outages},
+    outages::{LimitWatch, Ongoing, Outages},
     pacing::Pacing,
     pool::BufferPool,
     quota::{ConnectionQuota, Permit},
@@ -144,6 +144,21 @@ impl<S: Service> Server<S> {
             .await
     }
 
+    /// A view of the limits that keep connections or requests waiting. It does not keep the service alive.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn limit_watch(&self) -> LimitWatch {
+        let shared = &self.shared;
+        LimitWatch(
+            [
+                &shared.outages,
+                shared.quota.waits(),
+                shared.memory.outages(),
+            ]
+            .map(Clone::clone),
+        )
+    }
+
     async fn serve_with(
         &self,
         listener: Listener,
@@ -198,11 +213,11 @@ impl<S: Service> Server<S> {
 
     fn report_full(&self, listener: &str, limit: usize) -> Ongoing {
         let end = format!("Listener {listener} is no longer at its maximum of connections.");
-        self.shared.outages.report(end, || {
-            tracing::warn!(
-                "Listener {listener} has its maximum of {limit} connections: others wait."
-            );
-        })
+        let warning =
+            format!("Listener {listener} has its maximum of {limit} connections: others wait.");
+        self.shared
+            .outages
+            .warn(end, warning, |it| tracing::warn!("{it}"))
     }
 
     fn report(&self, ended: Result<(), JoinError>) {
@@ -324,10 +339,11 @@ async fn next_stream(acceptor: &Acceptor, outages: &Outages) -> TcpStream {
                 _ => {
                     let listener = acceptor.name();
                     let end = format!("Listener {listener} no longer fails to accept connections.");
-                    outages.report(end, || { tracing::warn!(
-                            "Listener {listener} cannot accept connections at present: {error}. Check the limit of \
+                    let warning = format!(
+                        "Listener {listener} cannot accept connections at present: {error}. Check the limit of \
                              open files (ulimit -n) and the free memory."
-); });
+                    );
+                    outages.warn(end, warning, |it| tracing::warn!("{it}"));
                     tokio::time::sleep(ACCEPT_PAUSE).await;
                 }
             },

@@ -17,8 +17,11 @@ use ottla_security::acl::Authorizer;
 use ottla_types::{BrokerEpoch, BrokerId, Offset, Saturate};
 
 pub(crate) use self::agent::Delegation;
-pub use self::agent::{PolicyAgent, PolicyQuery, PolicyVerdict};
-pub use self::schemas::{CatchUp, RecordValidator, SchemaFault, SchemaValidator};
+pub use self::{
+    agent::{PolicyAgent, PolicyQuery, PolicyVerdict},
+    schemas::{CatchUp, RecordValidator, SchemaFault, SchemaValidator},
+};
+use crate::health::ProblemBoard;
 
 /// The state that all parts of a node share. Reading it takes no lock.
 #[derive(Debug)]
@@ -33,6 +36,7 @@ pub(crate) struct NodeContext {
     broker_epoch: AtomicI64,
     active_controller: AtomicI32,
     serves_tiering: AtomicBool,
+    problems: ProblemBoard,
 }
 
 impl NodeContext {
@@ -54,6 +58,7 @@ impl NodeContext {
             active_controller: AtomicI32::new(BrokerId::NONE.0),
             broker_epoch: AtomicI64::new(-1),
             serves_tiering: AtomicBool::new(false),
+            problems: ProblemBoard::default(),
             config: ArcSwap::from_pointee(config.clone()),
             static_config: config,
         }
@@ -61,6 +66,10 @@ impl NodeContext {
 
     pub(crate) const fn node_id(&self) -> BrokerId {
         self.node_id
+    }
+
+    pub(crate) const fn problems(&self) -> &ProblemBoard {
+        &self.problems
     }
 
     /// The published metadata image.

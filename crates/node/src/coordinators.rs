@@ -30,6 +30,7 @@ use std::{
     time::Duration,
 };
 
+pub(crate) use load::{Loaded, Unreadable};
 use ottla_types::{
     ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, RequestToken, Saturate, SplitMix64,
 };
@@ -47,13 +48,12 @@ use self::{
 };
 use crate::{
     context::NodeContext,
+    health::{ProblemBoard, Raised},
     messages::CoordinatorPlace,
     partitions::{
         Alarm, BatchFormat, CommitWait, InternalRecords, Output, Partition, ProducerMarker,
     },
 };
-
-pub(crate) use load::{Loaded, Unreadable};
 
 /// A state machine that keeps its state in one partition of an internal topic.
 pub(crate) trait Machine: fmt::Debug + Send + Sized + 'static {
@@ -152,6 +152,7 @@ pub(crate) struct Coordinators<M: Machine> {
     log_settings: LogSettings,
     /// Each coordinator gets its own seed, since some generate ids, which must differ.
     seeds: Mutex<SplitMix64>,
+    problems: ProblemBoard,
 }
 
 impl<M: Machine> fmt::Debug for Coordinators<M> {
@@ -211,6 +212,8 @@ struct CoordinatorState<M: Machine> {
     load: Load<M>,
     /// The pause after the last failed load; zero if none has failed.
     retry_pause: Duration,
+    /// The report of the last load, if that has failed.
+    load_problem: Option<Raised>,
     /// The reply of the committed view to the request that is being handled.
     view_reply: Option<MachineOutput<M>>,
     /// Set when the leader epoch has ended or the partition was deleted.
@@ -226,16 +229,19 @@ impl AllCoordinators {
         let (config, image) = (context.static_config(), context.image_cell());
         Self {
             groups: Coordinators::new(
+                context,
                 Arc::new(GroupSettings::new(config, Arc::clone(image))),
                 LogSettings::of_groups(config),
                 seed,
             ),
             transactions: Coordinators::new(
+                context,
                 TransactionSettings::new(config, producer_ids),
                 LogSettings::of_transactions(config),
                 seed,
             ),
             shares: Coordinators::new(
+                context,
                 ShareSettings::new(config, Arc::clone(image)),
                 LogSettings::of_shares(config),
                 seed,
@@ -328,7 +334,12 @@ trait Host {
 }
 
 impl<M: Machine> Coordinators<M> {
-    fn new(settings: M::Settings, log_settings: LogSettings, seed: u64) -> Self {
+    fn new(
+        context: &NodeContext,
+        settings: M::Settings,
+        log_settings: LogSettings,
+        seed: u64,
+    ) -> Self {
         Self {
             coordinators: RwLock::new(BTreeMap::new()),
             next_call_id: AtomicU64::new(0),
@@ -336,6 +347,7 @@ impl<M: Machine> Coordinators<M> {
             settings,
             log_settings,
             seeds: Mutex::new(SplitMix64::new(seed)),
+            problems: context.problems().clone(),
         }
     }
 
@@ -425,6 +437,7 @@ impl<M: Machine> Coordinators<M> {
                 machine: M::new(&self.settings, place, seed),
                 load: Load::Due,
                 retry_pause: Duration::ZERO,
+                load_problem: None,
                 view_reply: None,
                 is_stopped: false,
                 events: Vec::new(),

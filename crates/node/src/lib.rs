@@ -23,6 +23,8 @@ mod context;
 mod coordinators;
 mod fetch_session;
 mod handle;
+#[doc(hidden)]
+pub mod health;
 mod loggers;
 mod messages;
 pub mod metrics;

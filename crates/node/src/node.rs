@@ -9,8 +9,11 @@ mod backup;
 mod compat;
 mod config_check;
 mod error_counts;
+mod health;
+mod lasting_errors;
 mod log_tasks;
 mod maintenance_tasks;
+mod missing_topics;
 mod replies;
 mod state_machines;
 mod tick;
@@ -31,8 +34,8 @@ use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
 use ottla_types::{BrokerEpoch, BrokerId, Now, RequestToken, Saturate};
 
 use self::{
-    auto_creations::AutoCreations, error_counts::ErrorCounts, replies::Replies,
-    state_machines::StateMachines,
+    auto_creations::AutoCreations, error_counts::ErrorCounts, lasting_errors::LastingErrors,
+    missing_topics::RefusedCreations, replies::Replies, state_machines::StateMachines,
 };
 pub use self::{
     backup::{BackupReport, BackupStatus},
@@ -43,6 +46,7 @@ use crate::{
     context::{NodeContext, SchemaValidator},
     coordinators::{AllCoordinators, groups::GroupEvent, producer_ids::ProducerIds},
     fetch_session::FetchSessions,
+    health::HealthSource,
     loggers::Loggers,
     messages::{Question, Verdict},
     partitions::{Directories, HostedPartitions, Output},
@@ -77,6 +81,10 @@ pub struct Node {
     admission: OnceLock<Arc<dyn Admission>>,
     quotas: Quotas,
     error_counts: ErrorCounts,
+    lasting_errors: LastingErrors,
+    refused_creations: RefusedCreations,
+    /// The subsystems outside this crate.
+    health_sources: parking_lot::Mutex<Vec<Arc<dyn HealthSource>>>,
     config_check: OnceLock<Arc<dyn ConfigCheck>>,
     schema_validator: OnceLock<Arc<dyn SchemaValidator>>,
     backup: parking_lot::Mutex<Option<BackupReport>>,
@@ -116,6 +124,9 @@ impl Node {
             admission: OnceLock::new(),
             quotas,
             error_counts: ErrorCounts::default(),
+            lasting_errors: LastingErrors::default(),
+            refused_creations: RefusedCreations::default(),
+            health_sources: parking_lot::Mutex::default(),
             config_check: OnceLock::new(),
             schema_validator: OnceLock::new(),
             backup: parking_lot::Mutex::new(None),
@@ -335,6 +346,9 @@ impl Node {
             && token.is_none()
         {
             for topic in outcomes {
+                if let Err(refusal) = &topic.outcome {
+                    self.refused_creations.note(now.mono, &topic.name, refusal);
+                }
                 self.auto_creations
                     .decided(now.mono, &topic.name, topic.outcome.as_ref().err());
             }

@@ -23,6 +23,7 @@ mod deletions;
 mod directories;
 mod disk_space;
 mod fetch_wait;
+mod health;
 mod isr_proposals;
 mod journals;
 mod log_config;

@@ -172,6 +172,8 @@ mod frame;
 #[rustfmt::skip]
 mod generated;
 pub mod hash;
+#[doc(hidden)]
+pub mod health_report;
 #[cfg(feature = "json")]
 pub mod json;
 mod persisted;

@@ -285,7 +285,7 @@ fn put_entries(w: &mut Writer, entries: impl ExactSizeIterator<Item = Vec<u8>>) 
     entries.for_each(|it| put_block(w, &it));
 }
 
-fn put_block(w: &mut Writer, bytes: &[u8]) {
+pub(crate) fn put_block(w: &mut Writer, bytes: &[u8]) {
     w.uvarint(bytes.len().saturate());
     w.put_slice(bytes);
 }

@@ -4,12 +4,14 @@ use std::{borrow::Cow, collections::BTreeMap};
 
 use ottla_protocol::{
     Records,
+    health_report::HealthReport,
     messages::{
         CreateTopicsRequest, CreateTopicsResponse, DeleteRecordsRequest, DeleteRecordsResponse,
-        DeleteTopicsRequest, DeleteTopicsResponse, FetchRequest, FetchResponse,
-        FindCoordinatorRequest, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
-        InitProducerIdRequest, InitProducerIdResponse, OffsetCommitRequest, OffsetCommitResponse,
-        OffsetFetchRequest, OffsetFetchResponse, ProduceRequest, ProduceResponse,
+        DeleteTopicsRequest, DeleteTopicsResponse, DescribeLogDirsRequest, DescribeLogDirsResponse,
+        FetchRequest, FetchResponse, FindCoordinatorRequest, IncrementalAlterConfigsRequest,
+        IncrementalAlterConfigsResponse, InitProducerIdRequest, InitProducerIdResponse,
+        OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse,
+        ProduceRequest, ProduceResponse,
         create_topics_request::{CreatableTopic, CreatableTopicConfig},
         create_topics_response::CreatableTopicResult,
         delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic},
@@ -133,6 +135,25 @@ pub fn records_of(data: &PartitionData<'_>) -> Vec<(i64, String)> {
 }
 
 impl TestNode {
+    /// The problems in the node's health report, each as `Severity: brief. Text`.
+    #[doc(hidden)]
+    pub fn problems(&mut self) -> Vec<String> {
+        let mut request = DescribeLogDirsRequest::default();
+        request
+            .unknown_tags
+            .push(HealthReport::TAG, HealthReport::QUESTION);
+        let response = self.ask(4, &request);
+        let tags = response.read(DescribeLogDirsResponse::decode).unknown_tags;
+        let (_, bytes) = tags.iter().next().expect("a report");
+        let problems = HealthReport::decode(bytes)
+            .expect("a valid report")
+            .problems;
+        problems
+            .iter()
+            .map(|it| format!("{:?}: {}. {}", it.severity, it.brief, it.text))
+            .collect()
+    }
+
     /// Sets a dynamic configuration of a resource, which is given by its type, such as 4 for brokers, and its name.
     ///
     /// # Panics

@@ -145,3 +145,45 @@ fn a_cluster_that_does_not_answer_has_an_unknown_health() {
         assert_eq!(ran.code, Some(2), "{options}");
     }
 }
+
+#[test]
+fn the_probe_follows_the_brokers_and_finds_a_fault_that_no_rule_knows() {
+    let cluster = Cluster::up_with(
+        "--nodes 3",
+        "offsets.topic.num.partitions=3\ntransaction.state.log.num.partitions=3",
+    );
+    let brokers = cluster.bootstrap();
+    let passes = |headline, count: &str| {
+        wait::retry(|| {
+            let probe = verdict(brokers, "--probe", headline).1["checks"][8].take();
+            probe["detail"]
+                .as_str()
+                .unwrap()
+                .ends_with(count)
+                .then_some(())
+                .ok_or_else(|| probe.to_string())
+        })
+    };
+    passes("Healthy.", "3 of 3 brokers");
+    assert_eq!(tool(&cluster, "consumer-groups --list").ok(), "");
+    assert_eq!(verdict(brokers, "--can-stop 3", "Yes").0, 0);
+    cluster.control("kill 3");
+    passes("Degraded: broker 3 is down.", "2 of 2 brokers");
+    cluster.control("restart 3");
+    passes("Healthy.", "3 of 3 brokers");
+
+    tool(
+        &cluster,
+        "configs --alter --topic __ottla_probe --add-config max.message.bytes=1",
+    )
+    .ok();
+    assert_eq!(
+        verdict(
+            brokers,
+            "--probe",
+            "Failing: the probe cannot write to brokers 1, 2 and 3."
+        )
+        .0,
+        4
+    );
+}

@@ -10,6 +10,7 @@ use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
 use ottla_config::{BrokerConfig, Endpoint};
 use ottla_net::{Listener, Server};
+use ottla_node::health::{Problem, Raised, Severity};
 use ottla_types::text::Escaped;
 use tokio::{
     sync::{oneshot, watch},
@@ -35,7 +36,7 @@ pub(super) struct BrokerListeners {
     /// The names of the static listeners.
     fixed: Vec<String>,
     /// The last logged error of each listener whose change has failed.
-    errors: BTreeMap<String, String>,
+    errors: BTreeMap<String, (String, Raised)>,
     has_started: bool,
 }
 
@@ -277,14 +278,27 @@ impl BrokerListeners {
     fn report(&mut self, name: &str, consequence: &str, outcome: Result<(), String>) {
         match outcome {
             Ok(()) => drop(self.errors.remove(name)),
-            Err(reason) if self.errors.get(name) == Some(&reason) => {}
+            Err(reason)
+                if self
+                    .errors
+                    .get(name)
+                    .is_some_and(|(last, _)| *last == reason) => {}
             Err(reason) => {
                 let (text, seconds) = (
                     Escaped(reason.trim_end_matches('.')),
                     RETRY_INTERVAL.as_secs(),
                 );
                 error!("Listener {name} {consequence}: {text}. This is retried every {seconds} s.");
-                self.errors.insert(name.to_owned(), reason);
+                // The reason may quote settings, which DESCRIBE on the cluster does not reveal.
+                let text =
+                    format!("Listener {name} {consequence}. The broker's log has the reason.");
+                let problem = Problem::new(
+                    Severity::Degraded,
+                    format!("listener {name} {consequence}"),
+                    text,
+                );
+                let raised = self.dispatch.node.problems().raise(problem);
+                self.errors.insert(name.to_owned(), (reason, raised));
             }
         }
     }

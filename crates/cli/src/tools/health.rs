@@ -28,9 +28,9 @@ const FAILING: i32 = 4;
 
 pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
 
-/// Check the quorum, brokers, disks, partitions, transactions, certificates and tiered storage
+/// Check the quorum, brokers, disks, partitions, transactions, certificates, tiered storage and services
 ///
-/// The answer names the cause first, and the command to run next. Nothing is changed.
+/// The answer names the cause first, and the command to run next. Nothing is changed, except with --probe.
 #[derive(Debug, Parser)]
 #[command(
     name = "health",
@@ -46,7 +46,10 @@ struct Arguments {
     /// Say whether this node has caught up with the quorum, and is in the ISRs of all its replicas
     #[arg(long, value_name = "NODE", value_parser = value_parser!(i32).range(0..), conflicts_with = "can_stop")]
     in_sync: Option<i32>,
-    /// The time limit of the whole check
+    /// Also write, read, commit an offset and commit a transaction through every broker, in the topic __ottla_probe
+    #[arg(long, conflicts_with_all = ["can_stop", "in_sync"])]
+    probe: bool,
+    /// The time limit of the check. Each step of a probe gets it too, and at least 10 s
     #[arg(long, value_name = "MILLISECONDS", default_value = health::TIME_LIMIT.as_millis().to_string(), value_parser = value_parser!(u64).range(2000..=600_000))]
     timeout_ms: u64,
     /// The format of the answer
@@ -67,7 +70,11 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
         };
         let limit = Duration::from_millis(arguments.timeout_ms);
         examiner.monitor = examiner.monitor.with_time_limit(limit);
-        let health = examiner.health().await;
+        let mut health = match arguments.probe {
+            true => examiner.monitor.probe().await,
+            false => examiner.monitor.check().await,
+        };
+        examiner.complete(&mut health.diagnosis);
         let answer = |node, answer| print_answer(&io, arguments.output, &health, node, &answer);
         match (arguments.can_stop, arguments.in_sync) {
             (Some(node), _) => answer(node, health.can_stop(node)),

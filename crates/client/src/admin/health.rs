@@ -1,5 +1,5 @@
-//! One verdict on the health of a cluster: its quorum, brokers, disks, partitions, transactions, certificates and
-//! tiered storage.
+//! One verdict on the health of a cluster: its quorum, brokers, disks, partitions, transactions, certificates, tiered
+//! storage and services.
 //!
 //! A [`Monitor`] collects observations within a time limit, using only requests that Apache Kafka has too. The verdict
 //! is a function of these observations.
@@ -20,8 +20,8 @@
 //! # Guarantees
 //!
 //! - H1: a check ends within its time limit, whatever the brokers do.
-//! - H2: the status is [`Status::Healthy`] only if every check was made. The exception is the scan for damaged
-//!   records, which Apache Kafka lacks: the detail of [`Check::Disks`] names the brokers without one.
+//! - H2: the status is [`Status::Healthy`] only if every check was made. The exceptions are the reports that
+//!   Apache Kafka lacks: the details of [`Check::Disks`] and [`Check::Services`] name the brokers without one.
 //! - H3: metadata counts as current only if its broker has fetched from the quorum's leader during the check, and a
 //!   majority of the voters has too.
 //! - H4: an answer about a node is [`Answer::Yes`] only if it follows from current metadata.
@@ -32,6 +32,7 @@ mod expiring;
 mod judge;
 mod node;
 mod observations;
+mod probe;
 #[cfg(test)]
 mod tests;
 mod verdict;
@@ -46,4 +47,5 @@ pub use verdict::{BrokerState, Check, CheckResult, Health, Status, Voters};
 const _: fn(&Monitor) = |monitor| {
     fn is_send(_: impl Send) {}
     is_send(monitor.check());
+    is_send(monitor.probe());
 };

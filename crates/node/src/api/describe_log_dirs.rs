@@ -3,8 +3,9 @@
 //! KIPs: 113, 827 (total and usable bytes), 1066 (cordoned).
 //!
 //! Unlike in Kafka, a directory whose disk hangs has the error `REQUEST_TIMED_OUT`, in addition to its replicas.
-//! Ottla's tools also get the state of tiered storage and of the scan for damaged records here.
+//! Ottla's tools also get the reports on tiered storage, damaged records and health here.
 
+mod health;
 mod scrub;
 mod tiering;
 
@@ -123,9 +124,10 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
         })
         .chain(lost)
         .collect();
-    // Tags must ascend, so the order of these two matters.
+    // Tags must ascend, so the order of these three matters.
     let mut unknown_tags = tiering::answer(call, &request.unknown_tags, asked.as_ref());
     scrub::answer(call, &request.unknown_tags, &mut unknown_tags);
+    health::answer(call, &request.unknown_tags, &mut unknown_tags);
     let response = DescribeLogDirsResponse {
         results,
         unknown_tags,

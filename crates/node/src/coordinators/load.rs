@@ -17,6 +17,7 @@ use super::{
     PartitionCoordinator,
 };
 use crate::{
+    health::{Problem, Severity},
     partitions::{Output, Partition},
     support::with_causes,
 };
@@ -120,15 +121,23 @@ impl<M: Machine> Coordinators<M> {
             partition.log().suspect(offset);
             state.retry_pause = (state.retry_pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE);
             coordinator.next_load.set(now.mono + state.retry_pause, out);
-            error!(
+            let text = format!(
                 "The {kind} cannot load {name} at offset {offset}: {}. Its clients get \
                  COORDINATOR_LOAD_IN_PROGRESS; the next attempt is in {} ms. Inspect the segment with `ottla \
                  dump-log`, and move the leadership if another replica is intact.",
                 with_causes(&*cause),
                 state.retry_pause.as_millis()
             );
+            error!("{text}");
+            let problem = Problem::new(
+                Severity::Failing,
+                format!("{kind} cannot load their state"),
+                text,
+            );
+            state.load_problem = Some(self.problems.raise(problem));
             return Err(code);
         }
+        state.load_problem = None;
         if !std::mem::take(&mut state.retry_pause).is_zero() {
             info!("The {kind} have loaded {name} after earlier failures.");
         }

@@ -27,20 +27,24 @@ impl Default for ErrorCounts {
 }
 
 impl ErrorCounts {
-    /// Counts each error code of a response on the connection with this id.
-    pub(crate) fn count<R: Response>(&self, connection: u64, version: i16, response: &R) {
+    /// Counts each error code of a response on the connection with this id. Returns whether any is an error.
+    pub(crate) fn count<R: Response>(&self, connection: u64, version: i16, response: &R) -> bool {
         let api: usize = i32::from(R::API_KEY.0).saturate();
         let shard: usize = (connection % SHARDS as u64).saturate();
         let Some(row) = self.0.get(api * SHARDS + shard) else {
-            return;
+            return false;
         };
         let row = row.get_or_init(|| Box::new(std::array::from_fn(|_| Counter::default())));
-        let mut successes = 0;
+        let (mut successes, mut has_error) = (0, false);
         response.for_each_error_code(version, &mut |code| match code {
             ErrorCode::NONE => successes += 1,
-            code => row[index_of(code)].add(1),
+            code => {
+                row[index_of(code)].add(1);
+                has_error = true;
+            }
         });
         row[index_of(ErrorCode::NONE)].add(successes);
+        has_error
     }
 
     /// The totals that are not zero.

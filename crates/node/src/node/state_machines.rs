@@ -18,7 +18,7 @@ use crate::{
 /// The state machines that are bound to the partitions which this node leads.
 #[derive(Debug)]
 pub(super) struct StateMachines {
-    context: Arc<NodeContext>,
+    pub(super) context: Arc<NodeContext>,
     pub(super) coordinators: AllCoordinators,
     pub(super) shares: SharePartitions,
     pub(super) producer_ids: Arc<ProducerIds>,

@@ -140,6 +140,7 @@ pub struct Partition {
     /// Copies of values in `progress`, for threads without the lock.
     high_watermark: AtomicI64,
     log_end: AtomicI64,
+    commit_watch: stalls::CommitWatch,
     leader_epoch: AtomicI32,
     leader: AtomicI32,
     /// Whether a change of the role waits for the end of an append.
@@ -194,6 +195,7 @@ impl Partition {
             config: ArcSwap::new(config),
             append_lock: Mutex::new(()),
             high_watermark: AtomicI64::new(role.high_watermark().0),
+            commit_watch: stalls::CommitWatch::default(),
             log_end: AtomicI64::new(role.log_end().0),
             leader_epoch: AtomicI32::new(role.leader_epoch().0),
             leader: AtomicI32::new(leader_and_isr.leader.0),

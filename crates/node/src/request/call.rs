@@ -142,9 +142,18 @@ impl Call<'_> {
         let Ok(mut frame) = encode(&response) else {
             return Reply::Close;
         };
-        self.node
+        let has_error = self
+            .node
             .error_counts()
             .count(self.connection.id, version, &response);
+        if has_error && !self.is_controller_listener() {
+            let (errors, times) = (
+                self.node.lasting_errors(),
+                self.context.received_at..self.now.mono,
+            );
+            response
+                .for_each_error_code(version, &mut |code| errors.note(R::API_KEY, code, &times));
+        }
         let throttle_time_ms = self
             .count(frame.len())
             .max(self.close_metering(frame.len(), throttle));

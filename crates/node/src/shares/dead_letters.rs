@@ -21,6 +21,7 @@ use tracing::{error, info, warn};
 use self::route::{LetterSettings, is_supported};
 use super::{SharePartitions, SharedPartition, SharedState};
 use crate::{
+    health::{LASTING, Problem, Raised, Severity, Subject},
     messages::{LetterBatch, LetterFault, Message, ShareHandle},
     partitions::Output,
 };
@@ -28,8 +29,6 @@ use crate::{
 /// The pause after the first failure. It doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
-/// The time for which a transient fault is not logged.
-const PATIENCE: Duration = Duration::from_secs(15);
 /// The shortest time between two warnings of one kind about one group.
 const REMINDER: Duration = Duration::from_secs(60);
 
@@ -45,6 +44,8 @@ pub(super) struct Letters {
     pause: Duration,
     /// The time of the first failed attempt since the last successful one.
     failing_since: Option<Mono>,
+    /// The report of a fault that lasts, or needs an operator.
+    problem: Option<Raised>,
     /// Whether a write to the share coordinator has failed, and has to be repeated.
     must_store: bool,
     /// Whether the share partition is in memory only for its letters (Q4).
@@ -203,10 +204,11 @@ impl SharePartitions {
                     machine.dead_letters_written(&batch.letters);
                 }
                 state.letters.pause = Duration::ZERO;
+                state.letters.problem = None;
                 let had_failed = state.letters.failing_since.take().is_some();
                 self.report_written(now, shared, &batch, had_failed);
             }
-            Err(LetterFault::Obsolete) => {}
+            Err(LetterFault::Obsolete) => state.letters.problem = None,
             // The first attempt only starts the remote read.
             Err(LetterFault::Remote) if state.letters.pause.is_zero() => state.letters.pause(now),
             Err(fault) => {
@@ -251,7 +253,7 @@ impl SharePartitions {
         &self,
         now: Mono,
         shared: &SharedPartition,
-        state: &SharedState,
+        state: &mut SharedState,
         fault: &LetterFault,
     ) {
         let mut groups = self.letter_groups.lock();
@@ -266,10 +268,9 @@ impl SharePartitions {
         let is_lasting = state
             .letters
             .failing_since
-            .is_some_and(|since| now.since(since) >= PATIENCE);
-        if (is_lasting || !fault.is_transient()) && take_turn(&mut totals.next_fault_warning, now) {
-            totals.is_reported = true;
-            warn!(
+            .is_some_and(|since| now.since(since) >= LASTING);
+        if is_lasting || !fault.is_transient() {
+            let text = format!(
                 "Share group {} cannot write dead letters to topic {}. {fault}. {} records of {} wait for their \
                  letters, and the group gets at most {} records from the first of them on.",
                 Quoted(&shared.key.group),
@@ -278,6 +279,21 @@ impl SharePartitions {
                 shared.partition.name(),
                 state.settings.config.max_record_locks
             );
+            if take_turn(&mut totals.next_fault_warning, now) {
+                totals.is_reported = true;
+                warn!("{text}");
+            }
+            let problem = Problem::new(
+                Severity::Failing,
+                "a share group cannot write its dead letters",
+                text,
+            )
+            .naming([
+                Subject::Group(Arc::clone(&shared.key.group)),
+                Subject::Topic(Arc::clone(&settings.topic)),
+                Subject::Topic(shared.partition.topic().into()),
+            ]);
+            state.letters.problem = Some(self.context.problems().raise(problem));
         }
     }
 
@@ -350,6 +366,7 @@ impl SharePartitions {
                 .or_default();
         } else {
             (state.letters.retry_at, state.letters.must_store) = (None, false);
+            state.letters.problem = None;
         }
         state.letters.settings = settings;
     }

@@ -132,10 +132,12 @@ fn a_failed_load_is_repeated() {
     disk.limit_open_files(Some(0));
     node.begin_leader_epoch(OFFSETS_TOPIC, 0);
     assert_eq!(committed(&mut node), Err(LOADING));
+    assert!(node.problems()[0].starts_with("Failing: group coordinators cannot load"));
     disk.limit_open_files(None);
     node.advance(Duration::from_secs(1));
     assert_eq!(committed(&mut node), Ok(7));
     lines.check(&["cannot load", "after earlier failures"]);
+    assert!(node.problems().is_empty());
 }
 
 #[test]

@@ -728,3 +728,16 @@ fn every_response_is_reported_once_and_has_the_throttle_time() {
     let token = node.put(0, &m::DescribeClusterRequest::default());
     assert_eq!(node.answer(token), Some(Answer::Closed));
 }
+
+#[test]
+fn a_health_report_names_only_topics_that_the_client_may_describe() {
+    let (mut node, rules) = node(&[(Operation::Describe, Resource::Cluster)]);
+    node.hold(ottla_testkit::Hold::Syncs);
+    let records = [(0, batch(node.now().wall, &["c"], None))];
+    node.put(12, &produce_request(-1, "orders", &records));
+    node.advance(std::time::Duration::from_secs(20));
+    crate::health::expect(&mut node, &["orders-0"]);
+    rules.is_on.store(true, Ordering::Relaxed);
+    crate::health::expect(&mut node, &["Failing: writes are not committed"]);
+    assert!(!node.problems()[0].contains("orders"));
+}

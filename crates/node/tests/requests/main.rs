@@ -13,6 +13,7 @@ mod faults;
 mod fetch;
 mod groups;
 mod hanging_disk;
+mod health;
 mod inspection;
 mod journal;
 mod late_logs;

@@ -72,7 +72,8 @@ fn what_the_acls_hide_does_not_pass_for_healthy() {
             Check::Disks,
             Check::Partitions,
             Check::Transactions,
-            Check::Tiering
+            Check::Tiering,
+            Check::Services
         ]
     );
 

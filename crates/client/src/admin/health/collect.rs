@@ -26,6 +26,7 @@ use super::{
     Expiring, Health,
     judge::judge,
     observations::{Observations, QuorumView, Transactions},
+    probe,
 };
 use crate::{Admin, ClientError, Connector, Notices, admin::why::bootstrap_servers, clock};
 
@@ -103,6 +104,23 @@ impl Monitor {
         judge(Box::pin(self.observe(started)).await, started)
     }
 
+    /// Like [`Self::check`], and also writes, reads, commits an offset and commits a transaction through each running broker.
+    ///
+    /// The probe creates the topic `__ottla_probe`, and replaces it when a broker leads none of its partitions. Its groups and
+    /// transactional ids begin with the same name. Each step may take the time limit of a check, and at least 10 seconds.
+    pub async fn probe(&self) -> Health {
+        let mut started = Instant::now();
+        let mut seen = Box::pin(self.observe(started)).await;
+        let outcomes = Box::pin(probe::run(self.pool.connector(), &seen, self.limit)).await;
+        if outcomes.iter().any(|it| it.result.is_err()) {
+            // The brokers may know the cause by now.
+            started = Instant::now();
+            seen = Box::pin(self.observe(started)).await;
+        }
+        seen.probe = Some(outcomes);
+        judge(seen, started)
+    }
+
     async fn observe(&self, started: Instant) -> Observations {
         let at_ms = clock::wall_ms();
         let eighths = |count| started + self.limit * count / 8;
@@ -129,6 +147,7 @@ impl Monitor {
             quorum,
             transactions: Transactions::default(),
             expiring: Vec::new(),
+            probe: None,
         };
         let deadline = eighths(8);
         let source = loop {
@@ -148,6 +167,7 @@ impl Monitor {
             }
         };
         seen.brokers = survey.brokers(source.as_ref().map(|it| it.id));
+        seen.discard_foreign_answers();
         expiring.extend(survey.certificates());
         seen.expiring = expiring;
         if let Some(source) = source {

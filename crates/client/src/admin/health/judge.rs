@@ -5,8 +5,10 @@ mod certificates;
 mod disks;
 mod followers;
 mod partitions;
+mod probe;
 mod quorum;
 mod scrub;
+mod services;
 mod tiering;
 mod transactions;
 
@@ -25,7 +27,7 @@ use crate::{
 };
 
 /// The order of findings: causes, then their consequences, then what can wait.
-const ORDER: [Cause; 35] = [
+const ORDER: [Cause; 39] = [
     Cause::NoBroker,
     Cause::QuorumLost,
     Cause::BrokerDown,
@@ -45,6 +47,8 @@ const ORDER: [Cause; 35] = [
     Cause::DeadLeader,
     Cause::UnderMinIsr,
     Cause::WritesFail,
+    Cause::ServiceFault,
+    Cause::ClockSkew,
     Cause::UnderReplicated,
     Cause::StoreFailing,
     Cause::StoreSlow,
@@ -53,6 +57,8 @@ const ORDER: [Cause; 35] = [
     Cause::CatalogueLoading,
     Cause::Restoring,
     Cause::HangingTransaction,
+    Cause::RequestsFail,
+    Cause::ProbeFailed,
     Cause::TieredPartition,
     Cause::UploadOverdue,
     Cause::BackupOverdue,
@@ -101,6 +107,7 @@ impl Report {
                 Some(
                     ErrorCode::CLUSTER_AUTHORIZATION_FAILED
                         | ErrorCode::TOPIC_AUTHORIZATION_FAILED
+                        | ErrorCode::GROUP_AUTHORIZATION_FAILED
                         | ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED
                 )
             );
@@ -125,7 +132,7 @@ pub(super) fn reason(error: &ClientError) -> String {
 pub(super) fn judge(mut seen: Observations, started: Instant) -> Health {
     let behind_link = followers::excuse_silence_on_broken_link(&mut seen);
     let mut states = seen.broker_states();
-    let reports = match (&seen.topology, seen.brokers.is_empty()) {
+    let mut reports = match (&seen.topology, seen.brokers.is_empty()) {
         (Err(error), true) => unanswered(&seen, error),
         _ => vec![
             quorum::check(&seen),
@@ -135,8 +142,10 @@ pub(super) fn judge(mut seen: Observations, started: Instant) -> Health {
             transactions::check(&seen),
             certificates::check(&seen),
             tiering::check(&seen, &states),
+            services::check(&seen),
         ],
     };
+    reports.extend(seen.probe.as_deref().map(probe::check));
     let result = |(check, report): (&Check, &Report)| CheckResult {
         check: *check,
         status: report.status(),
@@ -148,7 +157,13 @@ pub(super) fn judge(mut seen: Observations, started: Instant) -> Health {
         is_forbidden: report.is_forbidden,
         age: report.age,
     };
-    let checks = Vec::from_iter(Check::ALL.iter().zip(&reports).map(result));
+    let checks = Vec::from_iter(
+        Check::ALL
+            .iter()
+            .chain([&Check::Probe])
+            .zip(&reports)
+            .map(result),
+    );
     let status = checks.iter().map(|it| it.status).max();
     let status = status.unwrap_or(Status::Unknown);
     let mut problems = Vec::from_iter(reports.into_iter().flat_map(|it| it.problems));
@@ -210,6 +225,7 @@ fn unanswered(seen: &Observations, error: &ClientError) -> Vec<Report> {
         skipped(),
         skipped(),
         certificates,
+        skipped(),
         skipped(),
     ]
 }

@@ -57,12 +57,13 @@ impl Health {
     ///
     /// The quorum needs a majority of voters that are caught up. A partition needs `min.insync.replicas` in-sync
     /// replicas on running brokers without a full or hanging disk, and at least one. A partition with a single replica
-    /// on `node` makes the answer no.
+    /// on `node` makes the answer no, and so does one whose other in-sync replicas all wait for a repair.
     #[must_use]
     pub fn can_stop(&self, node: i32) -> NodeAnswer {
         let (mut findings, mut gaps) = (Vec::new(), self.gaps(node));
         findings.extend(self.quorum_obstacle(node));
         let (mut last, mut below, mut unread) = (Vec::new(), Vec::new(), None);
+        let mut damaged = Vec::new();
         let peers = self.replicas_of(node).flat_map(|it| &it.metadata.isr);
         let peers = BTreeSet::from_iter(
             peers
@@ -87,6 +88,10 @@ impl Health {
         for partition in self.replicas_of(node) {
             let stays = |id: &&i32| peers.contains(id) && !partition.offline.contains(id);
             let remaining = partition.metadata.isr.iter().filter(stays).count();
+            let is_damaged = |id: &i32| self.observations.awaits_repair(*id, &partition.id);
+            if remaining > 0 && partition.metadata.isr.iter().filter(stays).all(is_damaged) {
+                damaged.push(&partition.id);
+            }
             match partition.required_isr() {
                 _ if remaining == 0 => last.push(&partition.id),
                 Ok(required) if remaining < required => below.push(&partition.id),
@@ -108,6 +113,11 @@ impl Health {
                 Cause::UnderMinIsr,
                 below,
                 "would have fewer in-sync replicas than min.insync.replicas",
+            ),
+            (
+                Cause::RecordsDamaged,
+                damaged,
+                "would have only replicas with damaged records",
             ),
         ];
         for (cause, partitions, fate) in lists.into_iter().filter(|it| !it.1.is_empty()) {

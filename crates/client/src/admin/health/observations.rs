@@ -5,9 +5,10 @@ use std::{
     time::Duration,
 };
 
+use ottla_protocol::health_report::HealthReport;
 use ottla_types::{ErrorCode, TopicPartition};
 
-use super::{BrokerState, Expiring, PartitionState};
+use super::{BrokerState, Expiring, PartitionState, probe::Outcome};
 use crate::{
     BrokerNode, ClientError, PartitionMetadata,
     admin::{
@@ -19,7 +20,7 @@ use crate::{
     },
 };
 
-const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+pub(super) const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
 #[derive(Clone, Debug)]
 pub(super) struct Observations {
@@ -34,6 +35,8 @@ pub(super) struct Observations {
     pub(super) transactions: Transactions,
     /// The certificates that brokers presented, and those that the caller added.
     pub(super) expiring: Vec<Expiring>,
+    /// The outcome of each step of a probe, if one was asked for.
+    pub(super) probe: Option<Vec<Outcome>>,
 }
 
 #[derive(Clone, Debug)]
@@ -47,6 +50,8 @@ pub(super) struct Broker {
     pub(super) tiering: Result<Option<TieringReport>, ClientError>,
     /// The results of the scan for damaged records, if the broker reports them.
     pub(super) scrub: Result<Option<ScrubReport>, ClientError>,
+    /// The problems of its subsystems, if the broker reports them.
+    pub(super) services: Result<Option<HealthReport>, ClientError>,
 }
 
 #[derive(Clone, Debug)]
@@ -175,13 +180,40 @@ impl Observations {
         self.answers(broker) && self.is_unfenced(broker)
     }
 
-    /// Another unfenced broker with the address of the unfenced `broker`. It is unknown which of them answers there.
+    /// Discards the answers that came from another broker at a broker's address, as after the replacement of a machine.
+    pub(super) fn discard_foreign_answers(&mut self) {
+        for id in Vec::from_iter(self.brokers.keys().copied()) {
+            let answering = match (self.shares_address_with(id), self.services(id)) {
+                // Two running brokers with one address have a finding of their own.
+                (Some(_), _) if self.is_unfenced(id) => None,
+                (_, Some(report)) => Some(report.broker.0),
+                (other, None) => other.filter(|_| self.answers(id)),
+            };
+            if let (Some(other), Some(broker)) =
+                (answering.filter(|it| *it != id), self.brokers.get_mut(&id))
+            {
+                let error = ClientError::Config(format!("Broker {other} answers there").into());
+                (broker.silence, broker.directories) = (Some(error.clone()), Err(error));
+            }
+        }
+    }
+
+    pub(super) fn services(&self, broker: i32) -> Option<&HealthReport> {
+        let found = self.brokers.get(&broker).filter(|_| self.answers(broker))?;
+        found.services.as_ref().ok()?.as_ref()
+    }
+
+    /// Whether `broker` reports records of `partition` that wait for their repair.
+    pub(super) fn awaits_repair(&self, broker: i32, partition: &TopicPartition) -> bool {
+        let mut ranges = self.scrub(broker).into_iter().flat_map(|it| &it.damaged);
+        ranges.any(|it| {
+            !it.is_lost && it.partition == partition.partition && it.topic == partition.topic
+        })
+    }
+
+    /// Another unfenced broker with the address of `broker`.
     pub(super) fn shares_address_with(&self, broker: i32) -> Option<i32> {
-        let node = &self
-            .brokers
-            .get(&broker)
-            .filter(|_| self.is_unfenced(broker))?
-            .node;
+        let node = &self.brokers.get(&broker)?.node;
         let mut others = self.brokers.iter().filter(|(id, it)| {
             **id != broker && it.node.port == node.port && it.node.host == node.host
         });

@@ -3,6 +3,7 @@
 mod blind_spots;
 mod properties;
 mod scrub;
+mod services;
 mod tiering;
 
 use std::{collections::BTreeMap, time::Duration};
@@ -60,6 +61,7 @@ fn broker(id: i32) -> Broker {
         directories: Ok(vec![disk(50 * GIB)]),
         tiering: Ok(None),
         scrub: Ok(None),
+        services: Ok(None),
     }
 }
 
@@ -127,6 +129,7 @@ fn cluster() -> Observations {
         }),
         transactions: Transactions::default(),
         expiring: Vec::new(),
+        probe: None,
     }
 }
 

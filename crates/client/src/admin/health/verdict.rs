@@ -30,7 +30,7 @@ pub struct Health {
     pub diagnosis: Diagnosis,
     /// The start of the check, in ms since the Unix epoch.
     pub observed_at_ms: i64,
-    /// The result of each check, in the order of [`Check::ALL`].
+    /// The result of each check, in the order of [`Check::ALL`], and then that of a probe.
     pub checks: Vec<CheckResult>,
     /// The brokers that are registered or have replicas, by node id.
     pub brokers: BTreeMap<i32, BrokerState>,
@@ -56,7 +56,7 @@ pub enum Status {
     Unknown,
     /// Something is wrong, but no partition is known to refuse writes, except for a restore.
     Degraded,
-    /// Partitions refuse writes, records are lost, or the quorum has no leader.
+    /// Partitions refuse writes, records are lost, the quorum has no leader, or a service of the brokers has stopped.
     Failing,
 }
 
@@ -94,10 +94,14 @@ pub enum Check {
     Certificates,
     /// The object store, the catalogue of remote segments, uploads and the backup.
     Tiering,
+    /// The brokers' own reports: coordinators, share groups, the schema registry, login providers, listeners and lasting errors.
+    Services,
+    /// The requests of [`Monitor::probe`](super::Monitor::probe).
+    Probe,
 }
 
 impl Check {
-    /// All checks.
+    /// The checks of every verdict, which are all but [`Self::Probe`].
     pub const ALL: &[Self] = &[
         Self::Quorum,
         Self::Brokers,
@@ -106,6 +110,7 @@ impl Check {
         Self::Transactions,
         Self::Certificates,
         Self::Tiering,
+        Self::Services,
     ];
 
     /// A stable name for scripts, such as `quorum`.
@@ -119,6 +124,8 @@ impl Check {
             Self::Transactions => "transactions",
             Self::Certificates => "certificates",
             Self::Tiering => "tiering",
+            Self::Services => "services",
+            Self::Probe => "probe",
         }
     }
 }

@@ -189,6 +189,14 @@ causes! {
     RecordsDamaged = "records-damaged",
     /// A replica has moved committed records that its leader lacks to `.truncated` files.
     RecordsSetAside = "records-set-aside",
+    /// A subsystem of a broker reports a problem, such as a coordinator, the schema registry or a login provider.
+    ServiceFault = "service-fault",
+    /// A broker sees its clients' requests fail or wait, and does not know why.
+    RequestsFail = "requests-fail",
+    /// The clocks of a broker and of this client are far apart.
+    ClockSkew = "clock-skew",
+    /// A write, read, offset commit or transaction of the probe has failed.
+    ProbeFailed = "probe-failed",
 }
 
 impl Diagnosis {

@@ -359,6 +359,7 @@ impl Partition {
             }
         };
         let was_good = self.log().fault().is_none();
+        self.watch_commit(now.mono);
         let written = write(terms);
         self.count_appends(appends.clone(), &written);
         let (outcomes, wants_sync) = self.record_each(terms, appends, written, out);

@@ -1,7 +1,7 @@
 //! Samples of the work that waits for followers or for the disk, and the removal of stalled followers. No call waits
 //! for the disk.
 
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
 use ottla_replication::IsrProposal;
 use ottla_types::{BrokerId, LeaderEpoch, Mono, Offset};
@@ -29,7 +29,43 @@ pub(crate) struct FollowerSample {
     pub(crate) is_awaited: bool,
 }
 
+/// The high watermark at the last append, and the time since which records have waited above it.
+#[derive(Debug)]
+pub(super) struct CommitWatch {
+    watermark: AtomicI64,
+    since: AtomicU64,
+}
+
+impl Default for CommitWatch {
+    fn default() -> Self {
+        Self {
+            watermark: AtomicI64::new(-1),
+            since: AtomicU64::new(0),
+        }
+    }
+}
+
 impl Partition {
+    /// To be called before each append of the leader, with the append lock held.
+    pub(super) fn watch_commit(&self, now: Mono) {
+        let (watch, watermark) = (&self.commit_watch, self.high_watermark().0);
+        if watch.watermark.load(Ordering::Relaxed) != watermark
+            || watermark >= self.log_end.load(Ordering::Acquire)
+        {
+            watch.since.store(now.0, Ordering::Relaxed);
+            watch.watermark.store(watermark, Ordering::Release);
+        }
+    }
+
+    /// The time since which appended records have waited without any advance of the high watermark.
+    pub(crate) fn uncommitted_since(&self) -> Option<Mono> {
+        let (watch, watermark) = (&self.commit_watch, self.high_watermark().0);
+        let waits = self.is_led()
+            && watermark < self.log_end.load(Ordering::Acquire)
+            && watch.watermark.load(Ordering::Acquire) == watermark;
+        waits.then(|| Mono(watch.since.load(Ordering::Relaxed)))
+    }
+
     /// The state of the leader if writes wait, or with `even_if_idle`. Takes no lock otherwise.
     pub(crate) fn waiting_writes(&self, even_if_idle: bool) -> Option<WaitingWrites> {
         let is_idle = self.high_watermark().0 >= self.log_end.load(Ordering::Acquire);

@@ -19,6 +19,7 @@ use tracing::{info, warn};
 use super::questions::by_topic;
 use crate::{
     coordinators::transactions::MarkersWritten,
+    health::{Problem, Raised, Severity, Subject},
     messages::{CoordinatorPlace, MarkerOrder},
     node::Node,
     partitions::Output,
@@ -53,6 +54,7 @@ struct Ending {
     /// When the missing markers are reported; `None` once they were.
     report_at: Option<Mono>,
     last_error: ErrorCode,
+    problem: Option<Raised>,
 }
 
 /// The transactions that are being ended.
@@ -81,6 +83,7 @@ impl MarkerQueue {
                 missing,
                 report_at: Some(now + PATIENCE),
                 last_error: ErrorCode::REQUEST_TIMED_OUT,
+                problem: None,
             },
         );
     }
@@ -108,7 +111,7 @@ impl MarkerQueue {
             .retain(|_, ending| coordinators.has(ending.order.coordinator));
         let mut producers = BTreeSet::new();
         for (key, ending) in &mut self.0 {
-            ending.report_if_late(now);
+            ending.report_if_late(node, now);
             let mut of_leaders: BTreeMap<BrokerId, Vec<TopicPartition>> = BTreeMap::new();
             let mut deleted = Vec::new();
             for (partition, not_before) in &mut ending.missing {
@@ -220,15 +223,24 @@ impl MarkerQueue {
 }
 
 impl Ending {
-    fn report_if_late(&mut self, now: Mono) {
+    fn report_if_late(&mut self, node: &Node, now: Mono) {
         if self.report_at.take_if(|at| *at <= now).is_some() {
-            warn!(
+            let text = format!(
                 "The transaction of {} cannot end: its markers are not written to {} ({}). read_committed \
                  consumers wait meanwhile. Check that these partitions have leaders and enough in-sync replicas.",
                 Quoted(&self.order.transactional_id),
                 Summary::from_iter(self.missing.keys()),
                 self.last_error
             );
+            warn!("{text}");
+            let topics = BTreeSet::from_iter(self.missing.keys().map(|it| Arc::clone(&it.topic)));
+            let problem = Problem::new(Severity::Failing, "transactions cannot end", text)
+                .symptom()
+                .naming([Subject::TransactionalId(Arc::clone(
+                    &self.order.transactional_id,
+                ))])
+                .naming(topics.into_iter().map(Subject::Topic));
+            self.problem = Some(node.problems().raise(problem));
         }
     }
 

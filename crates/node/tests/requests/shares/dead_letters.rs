@@ -11,7 +11,7 @@ use ottla_types::ErrorCode;
 use tracing::{Dispatch, subscriber::DefaultGuard};
 
 use super::{ACCEPT, Member, OK, RELEASE, acquired, alter_start, node, offsets, produce};
-use crate::lines::Lines;
+use crate::{health, lines::Lines};
 
 const REJECT: i8 = 3;
 const TOPIC: &str = "dlq.orders";
@@ -154,6 +154,7 @@ fn letters_wait_until_the_settings_are_corrected() {
         .into_iter()
         .filter(|it| it.contains("The topic does not exist. Create it"));
     assert_eq!(warnings.count(), 1);
+    health::expect(&mut node, &[TOPIC]);
     let totals = metrics(&node);
     assert_eq!(
         (totals.waiting, totals.requests, offsets(&mut node)),
@@ -177,6 +178,7 @@ fn letters_wait_until_the_settings_are_corrected() {
     assert_eq!(node.configure((2, TOPIC), "cleanup.policy", "delete"), OK);
     assert_eq!(summaries(&mut node), ["0", "1"]);
     lines.check(&["are written again"]);
+    health::expect(&mut node, &[]);
     assert_eq!((metrics(&node).waiting, offsets(&mut node)), (0, (2, 0)));
 }
 

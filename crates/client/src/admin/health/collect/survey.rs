@@ -9,15 +9,17 @@ use futures_util::{
 };
 use ottla_protocol::{
     ApiKey,
+    health_report::HealthReport,
     messages::{
-        DescribeClusterRequest, DescribeClusterResponse, MetadataRequest, MetadataResponse,
+        DescribeClusterRequest, DescribeClusterResponse, DescribeLogDirsResponse, MetadataRequest,
+        MetadataResponse,
     },
 };
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::pool::{Address, Pool, address_of, overdue};
 use crate::{
-    BrokerNode, ClientError, ClusterMetadata, Connection,
+    BrokerNode, ClientError, ClusterMetadata, Connection, ErrorCode, Reply,
     admin::{
         cluster::{Quorum, quorum},
         health::{Expiring, observations::Broker},
@@ -65,6 +67,7 @@ type Storage = (
     Vec<LogDir>,
     Result<Option<TieringReport>, ClientError>,
     Result<Option<ScrubReport>, ClientError>,
+    Result<Option<HealthReport>, ClientError>,
 );
 
 enum Event {
@@ -159,6 +162,7 @@ async fn describe(pool: &Pool, plan: &Plan, id: i32, address: Address) -> Event 
     let directories = async {
         let mut request = tiering::request((!plan.lists_replicas).then(Vec::new));
         scrub::ask(&mut request);
+        (request.unknown_tags).push(HealthReport::TAG, HealthReport::QUESTION);
         let mut reply = pool.call(&address, plan.until, &request).await?;
         let mut found = log_dirs::described(&reply)?;
         if !plan.lists_replicas && found.iter().any(LogDir::hangs) {
@@ -167,11 +171,31 @@ async fn describe(pool: &Pool, plan: &Plan, id: i32, address: Address) -> Event 
             reply = pool.call(&address, plan.until, &request).await?;
             found = log_dirs::described(&reply)?;
         }
-        Ok((found, tiering::reported(&reply), scrub::reported(&reply)))
+        Ok((
+            found,
+            tiering::reported(&reply),
+            scrub::reported(&reply),
+            services(&reply),
+        ))
     };
     let (quorum, directories) =
         join(describe_quorum(pool, &address, plan.until), directories).await;
     Event::Described(id, quorum, Box::new(directories))
+}
+
+/// The health report in a DescribeLogDirs response, if it has one.
+fn services(reply: &Reply) -> Result<Option<HealthReport>, ClientError> {
+    let response = reply.decode(DescribeLogDirsResponse::decode)?;
+    let field = response
+        .unknown_tags
+        .iter()
+        .find(|(tag, _)| *tag == HealthReport::TAG);
+    let report = field
+        .map(|(_, bytes)| HealthReport::decode(bytes))
+        .transpose();
+    report.map_err(|error| {
+        ClientError::api_with(ErrorCode::UNSUPPORTED_VERSION, Some(&error.to_string()))
+    })
 }
 
 /// The state of the quorum. An election that ends before `deadline` is waited for.
@@ -249,9 +273,16 @@ impl Survey {
             if let Some(node) = listed.or(answering) {
                 let storage = self.directories.get(id).cloned();
                 let storage = storage.unwrap_or(Err(ClientError::Disconnected));
-                let (directories, tiering, scrub) = match storage {
-                    Ok((directories, tiering, scrub)) => (Ok(directories), tiering, scrub),
-                    Err(error) => (Err(error.clone()), Err(error.clone()), Err(error)),
+                let (directories, tiering, scrub, services) = match storage {
+                    Ok((directories, tiering, scrub, services)) => {
+                        (Ok(directories), tiering, scrub, services)
+                    }
+                    Err(error) => (
+                        Err(error.clone()),
+                        Err(error.clone()),
+                        Err(error.clone()),
+                        Err(error),
+                    ),
                 };
                 let broker = Broker {
                     node: node.clone(),
@@ -259,6 +290,7 @@ impl Survey {
                     directories,
                     tiering,
                     scrub,
+                    services,
                 };
                 brokers.insert(*id, broker);
             }

@@ -39,7 +39,7 @@ pub(super) fn check(seen: &Observations, states: &BrokerStates) -> Report {
     check_off(&mut report, seen, &off);
     check_store(&mut report, &reports);
     check_catalogue(&mut report, &reports);
-    check_uploads(&mut report, &reports);
+    check_uploads(&mut report, seen, &reports);
     check_partitions(&mut report, &reports);
     if !reports.is_empty() {
         let led = reports.iter().map(|(_, it)| u64::from(it.led_partitions));
@@ -233,7 +233,7 @@ fn name(partition: &PartitionReport) -> String {
     format!("{}-{}", Escaped(&partition.topic), partition.partition.0)
 }
 
-fn check_uploads(report: &mut Report, reports: &Reports<'_>) {
+fn check_uploads(report: &mut Report, seen: &Observations, reports: &Reports<'_>) {
     let Some((ids, count)) = counts(reports, |it| it.overdue_partitions) else {
         return;
     };
@@ -246,7 +246,28 @@ fn check_uploads(report: &mut Report, reports: &Reports<'_>) {
         let names = listed(overdue.iter().take(5).map(|it| name(it)));
         text += &format!(" Records have waited for up to {} in {names}.", time(lag));
     }
-    text += " They are only on the brokers' disks, so a restore would lack them. If the store works, end long \
+    text += " They are only on the brokers' disks, so a restore would lack them.";
+    let mut damaged = ids
+        .iter()
+        .filter_map(|id| seen.scrub(*id))
+        .flat_map(|it| &it.damaged);
+    let blocked = damaged.find_map(|range| {
+        overdue
+            .iter()
+            .find(|it| *it.topic == *range.topic && it.partition == range.partition)
+    });
+    if let Some(partition) = blocked {
+        text += &format!(
+            " {} has damaged records, and a damaged segment is not uploaded. Resolve that first.",
+            name(partition)
+        );
+        return report.add(
+            Status::Degraded,
+            brief,
+            Finding::new(Cause::UploadOverdue, text).about(ids),
+        );
+    }
+    text += " If the store works, end long \
              transactions, or raise remote.log.manager.copy.max.bytes.per.second and \
              remote.log.manager.copier.thread.pool.size.";
     let finding = Finding::new(Cause::UploadOverdue, text).about(ids);

@@ -100,3 +100,15 @@ fn damage_under_repair_and_set_aside_records_are_warnings() {
     let text = seen.expect(headline, &[Cause::RecordsDamaged, Cause::RecordsSetAside]);
     assert_contains(&text, "offsets 10 to 19 of t-0. The repair is under way");
 }
+
+#[test]
+fn the_broker_with_the_last_intact_replica_cannot_stop() {
+    let mut seen = scanned();
+    report(&mut seen, 2).damaged.push(range(5, 9, false));
+    assert_eq!(seen.health().can_stop(1).answer, Answer::Yes);
+    report(&mut seen, 3).damaged.push(range(5, 9, false));
+    assert_eq!(
+        [1, 2].map(|id| seen.health().can_stop(id).answer),
+        [Answer::No, Answer::Yes]
+    );
+}

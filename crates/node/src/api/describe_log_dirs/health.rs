@@ -1,0 +1,61 @@
+//! The health report that Ottla's tools ask for in a tagged field.
+//!
+//! The request needs DESCRIBE on the cluster. The text of a problem also needs DESCRIBE on the resources that it names.
+
+use std::cmp::Reverse;
+
+use ottla_protocol::health_report::{self, HealthReport};
+use ottla_wire::UnknownTags;
+
+use crate::{
+    admission::{Operation, Resource},
+    health::{Problem, Subject},
+    request::Call,
+};
+
+/// The most problems with the same headline, so that one subsystem cannot crowd out the others.
+const MAX_ALIKE: usize = 3;
+
+/// Adds the report to the tagged fields of the response, if those of the request ask for it.
+pub(super) fn answer(call: &Call<'_>, request: &UnknownTags<'_>, response: &mut UnknownTags<'_>) {
+    let is_question = |(tag, bytes)| tag == HealthReport::TAG && HealthReport::answers(bytes);
+    if !request.iter().any(is_question) {
+        return;
+    }
+    let mut all = call.node.current_problems(call.now.mono);
+    all.sort_by(|a, b| {
+        let [a, b] = [&a.content, &b.content].map(|it| (Reverse(it.severity), &it.brief, &it.text));
+        a.cmp(&b)
+    });
+    let mut problems = Vec::new();
+    for alike in all.chunk_by(|a, b| a.content.brief == b.content.brief) {
+        problems.extend(alike.iter().take(MAX_ALIKE).map(|it| visible(call, it)));
+        if let (more @ 1.., Some(last)) =
+            (alike.len().saturating_sub(MAX_ALIKE), problems.last_mut())
+        {
+            last.text += &format!(" The broker has {more} more such problem(s).");
+        }
+    }
+    let report = HealthReport {
+        broker: call.node.node_id(),
+        clock: call.now.wall,
+        problems,
+    };
+    response.push(HealthReport::TAG, &report.encode());
+}
+
+fn visible(call: &Call<'_>, problem: &Problem) -> health_report::Problem {
+    let mut resources = problem.subjects.iter().map(|it| match it {
+        Subject::Topic(name) => Resource::Topic(name),
+        Subject::Group(id) => Resource::Group(id),
+        Subject::TransactionalId(id) => Resource::TransactionalId(id),
+    });
+    let mut content = problem.content.clone();
+    if !resources.all(|it| call.access().probing().allows(Operation::Describe, it)) {
+        content.text = format!(
+            "For resources that this user may not describe, {}.",
+            content.brief
+        );
+    }
+    content
+}

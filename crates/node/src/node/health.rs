@@ -1,0 +1,79 @@
+//! Collects the problems of all subsystems for `ottla health`.
+
+use std::sync::Arc;
+
+use ottla_types::Mono;
+
+use super::{Node, lasting_errors::LastingErrors, state_machines::StateMachines};
+use crate::health::{HealthSource, Problem, ProblemBoard};
+
+impl Node {
+    /// Adds a subsystem outside this crate to the health report. It must not keep the node alive.
+    #[doc(hidden)]
+    pub fn add_health_source(&self, source: Arc<dyn HealthSource>) {
+        self.health_sources.lock().push(source);
+    }
+
+    /// The board on which subsystems raise their problems.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn problems(&self) -> &ProblemBoard {
+        self.context.problems()
+    }
+
+    pub(crate) const fn lasting_errors(&self) -> &LastingErrors {
+        &self.lasting_errors
+    }
+
+    pub(crate) fn current_problems(&self, now: Mono) -> Vec<Problem> {
+        // The patterns have no `..`, so a new part of the node does not compile until its place in the report is chosen.
+        let Self {
+            context,
+            partitions,
+            machines,
+            lasting_errors,
+            health_sources,
+            // `report_missing_topics` covers these.
+            auto_creations: _,
+            refused_creations: _,
+            // The tools compare the `TieringReport` of all brokers.
+            remote: _,
+            backup: _,
+            // The program that sets these adds their sources.
+            admission: _,
+            config_check: _,
+            schema_validator: _,
+            is_response_memory_low: _,
+            // These cannot fail.
+            node_id: _,
+            cluster_id: _,
+            features: _,
+            fetch_sessions: _,
+            controller_replies: _,
+            verdicts: _,
+            random: _,
+            loggers: _,
+            quotas: _,
+            error_counts: _,
+        } = self;
+        let StateMachines {
+            // These raise their problems on the board.
+            coordinators: _,
+            shares: _,
+            context: _,
+            // A lack of ids shows in the errors of InitProducerId.
+            producer_ids: _,
+        } = &**machines;
+        let (mut problems, outside) = (Vec::new(), health_sources.lock().clone());
+        self.report_missing_topics(now, &mut problems);
+        let own: [&dyn HealthSource; _] = [context.problems(), partitions, lasting_errors];
+        for source in own.into_iter().chain(outside.iter().map(|it| &**it)) {
+            source.report(now, &mut problems);
+        }
+        // Every new leadership is unserved for a moment.
+        if lasting_errors.keeps_redirecting(now) {
+            partitions.report_unserved(&mut problems);
+        }
+        problems
+    }
+}
