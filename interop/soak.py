@@ -23,7 +23,7 @@ from lab.soak.waiting import Timeline
 from lab.soak.workloads import WORKLOADS
 
 # The workload that carries out each injection.
-INJECTIONS = {"loss": "java", "duplicate": "java", "aborted-read": "transactions"}
+INJECTIONS = {"loss": "java", "duplicate": "java", "aborted-read": "transactions", "false-health": "java"}
 SIGNALS = (signal.SIGHUP, signal.SIGINT, signal.SIGTERM)
 
 

@@ -38,6 +38,9 @@ class Group(Workload):
         if rows:
             self.commit(rows)
 
+    def consumed(self) -> int | None:
+        return len(self.received) if len(self.received) < self.acknowledged else None
+
     def commit(self, rows: Sequence[Row]) -> None:
         self.consumer.call("commit")
 

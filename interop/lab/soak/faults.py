@@ -13,7 +13,8 @@ from ..process import Failure
 from . import batches, machine
 from .context import Context, Partition
 from .load import PREFIX, Load
-from .nodes import IDS
+from .nodes import IDS, VOTERS
+from .verdicts import STALL_S, Verdicts
 
 # A leak shows only in a process that lives long. So one node is not restarted in the later rounds of each cycle.
 CYCLE_ROUNDS, SPARED_FROM = 50, 20
@@ -35,7 +36,7 @@ class Planned(NamedTuple):
     node: int
 
     def __str__(self) -> str:
-        return self.fault if self.fault in ("blackout", "settings") else f"{self.fault} {self.node}"
+        return self.fault if self.fault in ("blackout", "settings", "outage", "transaction-log") else f"{self.fault} {self.node}"
 
 
 class Round:
@@ -48,22 +49,25 @@ class Round:
         self._impaired: set[int] = set()
         self._full: set[int] = set()
         self._damaged: set[tuple[Partition, int]] = set()
-        self._has_silence = self._is_sync_off = False
+        self._has_silence = self._is_sync_off = self._refuses_transactions = False
 
-    def run(self) -> None:
+    def run(self, verdicts: Verdicts) -> None:
         lead_s, gap_s, hold_s = self._random.uniform(3, 6), self._random.choice((0, 0, 1, 4)), self._random.choice((2, 5, 10, 20))
+        stops_clients = any(FAULTS[it.fault].stops_clients for it in self._pair)
         for planned, delay_s in zip(self._pair, (lead_s, gap_s)):
             self._timeline.sleep(delay_s)
             self._timeline.note(f"  {planned}")
             FAULTS[planned.fault].begin(self, planned.node)
-        for _ in range(hold_s):
+        verdicts.has_faults = True
+        for _ in range(STALL_S + 15 if stops_clients else hold_s):
             self._timeline.sleep(1)
             # Retention and compaction free some space.
             for id in self._full:
                 self._cluster.disks[id].fill()
         # Short faults stay short. The only intact copy of a batch may be on the impaired node.
-        if hold_s >= 10 and len(self._impaired) == 1 and not self._damaged:
+        if hold_s >= 10 and len(self._impaired) == 1 and not self._damaged and not stops_clients:
             self._require_service()
+        verdicts.has_faults = False
         self._end()
 
     def kill(self, id: int) -> None:
@@ -121,6 +125,15 @@ class Round:
         self._timeline.note(f"    {changes}")
         self._context.configure("BROKER", "", changes)
 
+    def outage(self, _: int) -> None:
+        for id in self._random.sample(VOTERS, 2):
+            self.pause(id)
+
+    def transaction_log(self, _: int) -> None:
+        """Stops transactions in a way that leaves all nodes, leaders and ISRs as they are."""
+        self._refuses_transactions = True
+        self._context.configure("TOPIC", "__transaction_state", {"max.message.bytes": "1"})
+
     def _cut_power(self, ids: Sequence[int]) -> None:
         # All stop first, so that no node sees the failure of its disk or of a peer.
         for id in ids:
@@ -161,6 +174,8 @@ class Round:
             machine.end_silence()
         self._cluster.start()
         self._timeline.note("  the faults end")
+        if self._refuses_transactions:
+            self._context.configure("TOPIC", "__transaction_state", {"max.message.bytes": "1048588"})
         if self._is_sync_off:
             self._context.configure("BROKER", "", {"ottla.acks.all.sync": "true"})
 
@@ -174,6 +189,8 @@ class Fault(NamedTuple):
     drops_unsynced: bool = False
     # The lower rank of a pair begins first.
     rank: int = 0
+    # Whether the round lasts until clients count as stalled.
+    stops_clients: bool = False
 
 
 FAULTS = {
@@ -186,6 +203,8 @@ FAULTS = {
     "damage": Fault(Round.damage),
     "full-disk": Fault(Round.full_disk, ("disks",)),
     "settings": Fault(Round.settings),
+    "outage": Fault(Round.outage, rank=2, stops_clients=True),
+    "transaction-log": Fault(Round.transaction_log, stops_clients=True),
 }
 
 

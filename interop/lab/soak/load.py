@@ -51,6 +51,10 @@ class Workload:
     def consume(self) -> None:
         """One step of a second thread, which also runs during the checks."""
 
+    def consumed(self) -> int | None:
+        """The number of records that `consume` has got, or None if it has got all."""
+        return None
+
     def check(self) -> None:
         """Runs after each round, on the recovered cluster, while `write` is paused."""
         self.history.check_log(self.read())
@@ -98,6 +102,12 @@ class Load:
         with self._lock:
             before = self._steps + Counter(self._writing)
         self._wait(what, lambda name: self._steps[name] <= before[name])
+
+    def progress(self) -> dict[str, int]:
+        """The completed work of each client that has more to do."""
+        with self._lock:
+            writers = {it.name: self._steps[it.name] for it in self._workloads if not self._is_paused or it.name in self._writing}
+        return writers | {f"{it.name} (consumer)": count for it in self._workloads if (count := it.consumed()) is not None}
 
     def pause(self) -> None:
         with self._lock:

@@ -148,8 +148,11 @@ class Cluster:
         except Failure as failure:
             raise NotYet(str(failure)) from None
 
+    def health(self, *options: str) -> str:
+        return self.tool("health", *options, codes=(0, 1, 3, 4))
+
     def require_healthy(self) -> None:
-        report = self.tool("health", "--timeout-ms", "15000", codes=(0, 1, 3, 4))
+        report = self.health("--probe", "--timeout-ms", "15000")
         if not report.startswith("Healthy"):
             raise NotYet(report)
 

@@ -11,13 +11,14 @@ from pathlib import Path
 
 from .. import clients
 from ..apache import HERE, Apache, cache_folder
-from ..process import Skipped
+from ..process import Failure, Skipped
 from . import faults, machine, replicas
 from .agents import JAVA, LIBRDKAFKA, Agent
 from .context import Context, Partition
 from .growth import Growth
 from .load import PREFIX, Load
 from .nodes import IDS, Cluster
+from .verdicts import Verdicts
 from .waiting import NotYet, Timeline
 from .workloads import WORKLOADS
 
@@ -64,6 +65,7 @@ def _possible_faults(options: Options, missing: Mapping[str, str]) -> list[str]:
 class Soak:
     def __init__(self, stack: ExitStack, context: Context, without: Collection[str]) -> None:
         self._context, self._timeline, cluster = context, context.timeline, context.cluster
+        self._stack = stack
         chosen = [workload for workload in WORKLOADS if workload.name not in without]
         cluster.format({key: value for workload in chosen for key, value in workload.node_settings.items()})
         cluster.start()
@@ -83,16 +85,21 @@ class Soak:
         staged: Counter[str] = Counter()
         self._load.wait_for_progress("the first writes")
         print(f"before the faults: {self._check()}")
+        verdicts = self._stack.enter_context(closing(Verdicts(self._context, self._load)))
+        self._timeline.guards.append(verdicts.guard)
         for number, pair in enumerate(faults.schedule(self._context.seed, names), 1):
             self._timeline.note(f"round {number}")
-            faults.Round(self._context, self._load, number, pair, self._checked).run()
+            faults.Round(self._context, self._load, number, pair, self._checked).run(verdicts)
             staged.update(it.fault for it in pair)
             figures, elapsed = self._check(), (time.monotonic() - started) / 60
             print(f"{elapsed:5.1f} min, round {number}, {' + '.join(map(str, pair))}: {figures}")
             if elapsed >= minutes and set(staged) == set(names):
                 break
         self._timeline.eventually("evidence of every feature", self._require_evidence)
-        for name, counts in ({it.name: it.evidence() for it in self._workloads} | {"faults": staged}).items():
+        if "outage" in names and not verdicts.confirmed:
+            raise Failure("no verdict was checked during a stall")
+        totals: dict[str, Mapping[str, int]] = {"faults": staged, "health": {"verdicts during stalls": verdicts.confirmed}}
+        for name, counts in {**{it.name: it.evidence() for it in self._workloads}, **totals}.items():
             print(f"{name:>13}: " + ", ".join(f"{count} {what}" for what, count in counts.items()))
 
     def _wait_for_tool(self, *args: str) -> None:

@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 from ..process import Failure
-from . import batches, faults, growth, replicas
+from . import batches, faults, growth, replicas, verdicts
 from .history import History, Outcome, Row, check_compacted
 
 A, B = Row(0, 0, None, "a"), Row(0, 1, None, "b")
@@ -86,6 +86,15 @@ class Replicas(unittest.TestCase):
             for name in ("0.log", "0.snapshot", "1.snapshot", "2.snapshot", "3.snapshot", "0.log.truncated", "1.log.truncated"):
                 (data / "t-0" / name).touch()
             self.assertEqual(growth.disk_usage(data, ["t-0"]), {"files": {"t-0/*.snapshot": 1}, "strays": {"t-1.id-stray": 1}})
+
+
+class Stalls(unittest.TestCase):
+    def test_only_a_client_with_work_and_no_progress_is_stalled(self) -> None:
+        stalls = verdicts.Stalls()
+        stalls.update(0, {"stuck": 1, "slow": 1, "idle": 1})
+        stalls.update(20, {"stuck": 1, "slow": 2})
+        stalls.update(40, {"stuck": 1, "slow": 2, "idle": 1})
+        self.assertEqual(stalls.began_before(10), ["stuck"])
 
 
 class Schedule(unittest.TestCase):
