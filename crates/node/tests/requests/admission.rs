@@ -735,7 +735,7 @@ fn a_health_report_names_only_topics_that_the_client_may_describe() {
     node.hold(ottla_testkit::Hold::Syncs);
     let records = [(0, batch(node.now().wall, &["c"], None))];
     node.put(12, &produce_request(-1, "orders", &records));
-    node.advance(std::time::Duration::from_secs(20));
+    node.advance(Duration::from_secs(20));
     crate::health::expect(&mut node, &["orders-0"]);
     rules.is_on.store(true, Ordering::Relaxed);
     crate::health::expect(&mut node, &["Failing: writes are not committed"]);

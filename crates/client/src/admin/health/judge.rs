@@ -167,7 +167,12 @@ pub(super) fn judge(mut seen: Observations, started: Instant) -> Health {
     let status = checks.iter().map(|it| it.status).max();
     let status = status.unwrap_or(Status::Unknown);
     let mut problems = Vec::from_iter(reports.into_iter().flat_map(|it| it.problems));
-    problems.sort_by_key(|it| ORDER.iter().position(|cause| *cause == it.finding.cause));
+    problems.sort_by_key(|it| {
+        (
+            it.status == Status::Healthy,
+            ORDER.iter().position(|cause| *cause == it.finding.cause),
+        )
+    });
     let mut notes = Vec::from_iter(checks.iter().filter_map(|it| it.skipped.clone()));
     notes.dedup();
     for id in behind_link {

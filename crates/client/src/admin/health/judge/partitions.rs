@@ -65,7 +65,7 @@ pub(super) fn check(seen: &Observations, states: &BrokerStates) -> Report {
             others.unwrap_or_default()
         ));
     }
-    if (states.keys()).any(|id| seen.shares_address_with(*id).is_some()) {
+    if (states.keys()).any(|id| seen.is_unfenced(*id) && seen.shares_address_with(*id).is_some()) {
         let text = "The partitions of brokers that share an address may be unreachable.";
         report.skipped.get_or_insert_with(|| text.to_owned());
     }

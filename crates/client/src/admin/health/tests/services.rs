@@ -47,10 +47,15 @@ fn problems_of_any_subsystem_decide_the_status_with_causes_first() {
     report(&mut seen, 1)
         .problems
         .push(problem(Severity::Degraded, true, "b fails"));
-    let causes = [Cause::ServiceFault, Cause::RequestsFail];
-    seen.expect("Degraded: b fails.", &causes);
+    seen.expect(
+        "Degraded: b fails.",
+        &[Cause::RequestsFail, Cause::ServiceFault],
+    );
     report(&mut seen, 2).problems[0].severity = Severity::Failing;
-    seen.expect("Failing: a is off.", &causes);
+    seen.expect(
+        "Failing: a is off.",
+        &[Cause::ServiceFault, Cause::RequestsFail],
+    );
 }
 
 #[test]
@@ -75,6 +80,7 @@ fn an_address_is_not_an_identity() {
         [2, 3].map(|id| seen.state_of_broker(id)),
         [BrokerState::Running, BrokerState::Down]
     );
+    assert_eq!(seen.health().checks[3].skipped, None);
     report(&mut seen, 1).broker = BrokerId(2);
     seen.discard_foreign_answers();
     assert_contains(
