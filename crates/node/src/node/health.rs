@@ -5,7 +5,10 @@ use std::sync::Arc;
 use ottla_types::Mono;
 
 use super::{Node, lasting_errors::LastingErrors, state_machines::StateMachines};
-use crate::health::{HealthSource, Problem, ProblemBoard};
+use crate::{
+    health::{HealthSource, Problem, ProblemBoard, Severity},
+    support::Summary,
+};
 
 impl Node {
     /// Adds a subsystem outside this crate to the health report. It must not keep the node alive.
@@ -23,6 +26,31 @@ impl Node {
 
     pub(crate) const fn lasting_errors(&self) -> &LastingErrors {
         &self.lasting_errors
+    }
+
+    /// Adds a notice for each listener of this broker that others lack. Clients that it stops get `LISTENER_NOT_FOUND`.
+    fn report_missing_listeners(&self, problems: &mut Vec<Problem>) {
+        let image = self.image();
+        for endpoint in self.config().listeners.broker_listeners() {
+            let name = &endpoint.listener;
+            let lacking = image
+                .cluster()
+                .brokers()
+                .filter(|it| !it.fenced && it.listener(name).is_none());
+            let lacking = Vec::from_iter(lacking.map(|it| it.id));
+            if !lacking.is_empty() {
+                let text = format!(
+                    "Listener {name} is not in the advertised.listeners of broker(s) {}, so its clients cannot reach the partitions \
+                 and coordinators there.",
+                    Summary::from_iter(lacking)
+                );
+                problems.push(Problem::new(
+                    Severity::Notice,
+                    format!("some brokers lack the listener {name}"),
+                    text,
+                ));
+            }
+        }
     }
 
     pub(crate) fn current_problems(&self, now: Mono) -> Vec<Problem> {
@@ -66,6 +94,7 @@ impl Node {
         } = &**machines;
         let (mut problems, outside) = (Vec::new(), health_sources.lock().clone());
         self.report_missing_topics(now, &mut problems);
+        self.report_missing_listeners(&mut problems);
         let own: [&dyn HealthSource; _] = [context.problems(), partitions, lasting_errors];
         for source in own.into_iter().chain(outside.iter().map(|it| &**it)) {
             source.report(now, &mut problems);

@@ -28,7 +28,26 @@ pub(super) fn check(seen: &Observations, states: &BrokerStates) -> Report {
         true => Status::Degraded,
         false => Status::Failing,
     };
-    let down = with(BrokerState::Down);
+    // A broker lists only those brokers that advertise the listener of the request.
+    let is_unlisted = |id: &i32| {
+        !seen.brokers.contains_key(id)
+            && !seen.is_unfenced(*id)
+            && seen.quorum.progress(*id) == Some(Progress::CaughtUp)
+    };
+    let (unlisted, down): (Vec<_>, Vec<_>) =
+        with(BrokerState::Down).into_iter().partition(is_unlisted);
+    for broker in unlisted {
+        let brief = format!("broker {broker} is not listed on this listener");
+        let text = format!(
+            "{}, but follows the quorum. Unless it is starting, check its advertised.listeners, and read its log.",
+            capitalized(&brief)
+        );
+        report.add(
+            status,
+            brief,
+            Finding::new(Cause::BrokerUnreachable, text).about([broker]),
+        );
+    }
     let brief = clause(&down, "is down", "are down");
     for broker in down {
         report.add(status, brief.clone(), is_down(seen, broker, running));

@@ -108,3 +108,14 @@ fn a_probe_without_rights_neither_passes_nor_fails() {
         assert_eq!(seen.health().headline(), headline);
     }
 }
+
+#[test]
+fn a_broker_without_the_clients_listener_is_not_called_down() {
+    let mut seen = cluster();
+    seen.brokers.remove(&2);
+    seen.topology().unfenced.remove(&2);
+    assert_eq!(
+        seen.health().headline(),
+        "Failing: broker 2 is not listed on this listener."
+    );
+}
