@@ -38,9 +38,16 @@ pub(crate) fn send(request: &HttpRequest, settings: &Settings) -> io::Result<Str
             None => begun.elapsed().saturating_add(backoff) > request.retry_for,
         };
         if !may_pass || is_last {
+            let kind = match error {
+                ureq::Error::StatusCode(401 | 403) => io::ErrorKind::PermissionDenied,
+                ureq::Error::StatusCode(400 | 422) => io::ErrorKind::InvalidInput,
+                _ => io::ErrorKind::Other,
+            };
             return Err(match reason {
-                Some(reason) => io::Error::other(format!("{error}; the provider says {reason}")),
-                None => io::Error::other(error),
+                Some(reason) => {
+                    io::Error::new(kind, format!("{error}; the provider says {reason}"))
+                }
+                None => io::Error::new(kind, error),
             });
         }
         #[expect(
@@ -79,7 +86,7 @@ fn attempt(agent: &Agent, request: &HttpRequest) -> Result<Answer, ureq::Error> 
     let status = response.status();
     let body = response.body_mut().with_config().limit(MAX_BYTES);
     // The agent follows no redirect, which could lead to a URL that the operator has not allowed.
-    if status.is_success() {
+    if (200..=request.max_success_status).contains(&status.as_u16()) {
         return body.read_to_string().map(Answer::Accepted);
     }
     // The status is reported even if the body cannot be read.

@@ -25,6 +25,9 @@ pub trait Host: fmt::Debug + Send + Sync {
     fn now(&self) -> WallMs;
 
     /// Sends a request, and returns the body of a successful response.
+    ///
+    /// The kind of the error is `PermissionDenied` if the service refuses the credentials, and `InvalidInput` if it
+    /// refuses the content of the request.
     fn http(&self, request: &HttpRequest) -> io::Result<String>;
 
     /// Fails if [`Self::http`] can never succeed, so that a configuration with an HTTP endpoint is refused at once.
@@ -65,6 +68,8 @@ pub struct HttpRequest {
     pub retries: Option<u32>,
     /// Whether the header `Accept: application/json` is sent.
     pub accepts_json: bool,
+    /// The highest status that counts as a success.
+    pub max_success_status: u16,
 }
 
 /// The most characters of a provider's reason that are shown.
@@ -88,6 +93,7 @@ impl HttpRequest {
             retry_for: Duration::ZERO,
             retries: None,
             accepts_json: true,
+            max_success_status: 299,
         }
     }
 

@@ -9,6 +9,8 @@ pub mod jvm;
 pub mod kerberos;
 mod mapping;
 mod principal;
+#[doc(hidden)]
+pub mod provider;
 pub mod quota;
 pub mod sasl;
 mod secret;

@@ -12,7 +12,7 @@ use super::{
     settings::{PER_MECHANISM, Properties, Scope, class, list, millis, number, text},
     step::{Accounts, Rejection, Step},
 };
-use crate::{Secret, config_error::ConfigError, host::Host, jaas};
+use crate::{Secret, config_error::ConfigError, host::Host, jaas, provider::Provider};
 
 const HANDLER_KEY: &str = "sasl.server.callback.handler.class";
 
@@ -99,6 +99,18 @@ impl Server {
     /// The enabled mechanisms.
     pub fn mechanisms(&self) -> impl Iterator<Item = Mechanism> {
         self.enabled.iter().map(|enabled| enabled.mechanism)
+    }
+
+    /// The endpoints of OAuth providers that the mechanisms use. Unless the caller polls them, logins refresh the keys.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn providers(&self) -> Vec<Arc<dyn Provider>> {
+        let all = self.enabled.iter().flat_map(|it| match &it.verifier {
+            Verifier::OAuth(verifier) => verifier.providers(),
+            Verifier::OAuthOverPlain(verifier) => verifier.providers(),
+            Verifier::Plain(_) | Verifier::Scram(_) | Verifier::Gssapi(_) => Vec::new(),
+        });
+        all.collect()
     }
 
     /// The claim of an OAuth token that has the user name. `None` if OAUTHBEARER is not enabled, and empty if the
@@ -266,10 +278,12 @@ impl ServerExchange {
             (State::Scram(challenged), Verifier::Scram(verifier)) => {
                 return verifier.verify(&challenged, token, now, accounts);
             }
-            (State::New, Verifier::OAuth(verifier)) => match verifier.verify(token, now)? {
-                (step, Some(rejection)) => (State::OAuthRefused(rejection), step),
-                (step, None) => return Ok(step),
-            },
+            (State::New, Verifier::OAuth(verifier)) => {
+                match verifier.verify(token, now, self.max_session().is_some())? {
+                    (step, Some(rejection)) => (State::OAuthRefused(rejection), step),
+                    (step, None) => return Ok(step),
+                }
+            }
             (State::OAuthRefused(rejection), _) => return Err(rejection),
             (State::New, Verifier::Gssapi(acceptor)) => {
                 let mut accepting = acceptor.start()?;

@@ -284,3 +284,40 @@ fn a_token_file_is_read_at_each_login() {
     let message = client.exchange("host").step(&[]).unwrap().unwrap();
     assert_eq!(message, b"n,,\x01auth=Bearer second\x01pool=p\x01\x01");
 }
+
+/// Lets the time pass up to `seconds`, with a node's timer and without logins. Returns whether the first lasting failure
+/// refuses clients.
+pub(crate) fn be_quiet(world: &World, server: &Server, seconds: i64) -> Option<bool> {
+    let providers = server.providers();
+    while world.now().0 < (START + seconds) * 1000 {
+        world.0.lock().unwrap().elapsed_seconds += 1;
+        let due = providers.iter().filter(|it| it.is_due(world.now()));
+        due.for_each(|it| it.poll(world.now()));
+    }
+    providers
+        .iter()
+        .find_map(|it| Some(it.failure(world.now())?.refuses_clients))
+}
+
+#[test]
+fn the_timer_withdraws_keys_and_keeps_the_others_through_an_outage() {
+    let (url, old, new) = ("https://keys?hush", Curve::new("old"), Curve::new("new"));
+    let set = |key: &Curve| json!({"keys": [key.jwk()]}).to_string();
+    let world = World::with(&[(ALLOWED, url), (url, &set(&old))]);
+    let server = server(&world, &[&[(URL, url)], &WAIVERS]).unwrap();
+    let publish = |text| world.0.lock().unwrap().texts.insert(url.to_owned(), text);
+    let works = |key: &Curve| accepts(&world, &server, &key.token(&json!({"exp": START + 9999})));
+    publish(set(&new));
+    assert_eq!(be_quiet(&world, &server, 3600), None);
+    assert_eq!(world.0.lock().unwrap().requests.len(), 2);
+    publish(String::new());
+    assert_eq!(be_quiet(&world, &server, 7260), Some(false));
+    assert!(works(&new) && !works(&old));
+    let failure = server.providers()[0].failure(world.now()).unwrap();
+    assert_eq!(
+        (failure.lasted.as_secs(), &*failure.error),
+        (60, "https://keys is not a JSON Web Key Set")
+    );
+    publish(set(&new));
+    assert_eq!(be_quiet(&world, &server, 7265), None);
+}

@@ -8,7 +8,7 @@ use ottla_security::sasl::{
 use serde_json::{Value, json};
 
 use crate::{
-    oauth::Curve,
+    oauth::{Curve, be_quiet},
     world::{START, World, properties},
 };
 
@@ -130,6 +130,7 @@ fn a_token_must_pass_every_configured_check() {
         ("active", json!("true")),
         ("exp", json!(START - 1)),
         ("exp", json!("inf")),
+        ("exp", json!((START - 1) * 1000)),
         ("nbf", json!(START + 31)),
         ("iss", json!("me/")),
         ("aud", json!(["web kafka"])),
@@ -339,4 +340,76 @@ fn a_client_logs_in_with_the_options_of_strimzis_login_handler() {
         error.reason.starts_with("oauth.client.secret must be set"),
         "{error}"
     );
+}
+
+#[test]
+fn an_outage_after_a_quiet_time_finds_current_keys() {
+    let (world, old, new) = (World::with(&[]), Curve::new("old"), Curve::new("new"));
+    publish_key(&world, &old);
+    let server = server(&world, KEYS).unwrap();
+    let works = |key: &Curve| {
+        bearer_user(&world, &server, &key.token(&json!({"exp": START + 9999}))).is_some()
+    };
+    publish_key(&world, &new);
+    assert_eq!(be_quiet(&world, &server, 1000), None);
+    world.0.lock().unwrap().texts.clear();
+    assert!(works(&new) && !works(&old));
+    assert_eq!(be_quiet(&world, &server, 1259), Some(false));
+    world.0.lock().unwrap().requests.clear();
+    assert!(works(&new) && !works(&old));
+    assert!(
+        world.0.lock().unwrap().requests.is_empty(),
+        "a login has waited for the provider"
+    );
+    assert_eq!(be_quiet(&world, &server, 1260), Some(true));
+    assert!(!works(&new));
+    publish_key(&world, &new);
+    assert_eq!(be_quiet(&world, &server, 1265), None);
+    assert!(works(&new));
+}
+
+#[test]
+fn a_failure_of_introspection_ends_without_logins_and_a_wrong_secret_is_none() {
+    let world = World::with(&[("https://about", "401"), ("https://token", "401")]);
+    let server = server(
+        &world,
+        &format!("{INTROSPECTION} oauth.token.endpoint.uri='https://token'"),
+    )
+    .unwrap();
+    assert_eq!(
+        user(&world, &server, Mechanism::Plain, "\0app\0wrong"),
+        None
+    );
+    assert_eq!(be_quiet(&world, &server, 100), None);
+    assert_eq!(bearer_user(&world, &server, "opaque"), None);
+    assert_eq!(be_quiet(&world, &server, 114), None);
+    assert_eq!(be_quiet(&world, &server, 115), Some(true));
+    publish(&world, "https://about", &json!({"active": false}));
+    assert_eq!(be_quiet(&world, &server, 120), None);
+}
+
+#[test]
+fn keys_are_read_as_strimzi_reads_them() {
+    let (world, key) = (World::with(&[]), Curve::new("a"));
+    let standard = key.jwk()["x"]
+        .as_str()
+        .unwrap()
+        .replace('-', "+")
+        .replace('_', "/")
+        + "=\n";
+    for (name, value, works) in [
+        ("x", json!(standard), true),
+        ("key_ops", json!(["sign"]), true),
+        ("key_ops", json!(["encrypt"]), false),
+    ] {
+        let mut jwk = key.jwk();
+        (jwk["use"], jwk[name]) = ("sig".into(), value);
+        publish(&world, "https://keys", &json!({"keys": [jwk]}));
+        let server = server(&world, &format!("{KEYS} oauth.fail.fast=false")).unwrap();
+        assert_eq!(
+            bearer_user(&world, &server, &key.token(&json!({}))).is_some(),
+            works,
+            "{jwk}"
+        );
+    }
 }

@@ -77,7 +77,10 @@ impl Host for World {
 
     fn http(&self, request: &HttpRequest) -> io::Result<String> {
         self.0.lock().unwrap().requests.push(request.clone());
-        self.read_file(&request.url)
+        match self.read_file(&request.url)? {
+            text if text == "401" => Err(io::ErrorKind::PermissionDenied.into()),
+            text => Ok(text),
+        }
     }
 
     fn gssapi(&self) -> io::Result<Arc<dyn Gssapi>> {

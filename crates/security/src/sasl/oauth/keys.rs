@@ -1,15 +1,15 @@
 //! The public keys of a provider (a JWKS, RFC 7517), and their refresh.
 //!
-//! Keys are fetched again by the login that finds them outdated, or that names an unknown key. Other logins do not wait
-//! for it. If the provider fails, the previous keys stay in use.
+//! Keys are fetched again on a timer, and by a login that names an unknown key. Other logins do not wait for that. If the
+//! provider fails, the previous keys stay in use. A login also renews outdated keys of a file, or if there is no timer.
 
 use std::{
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex},
     time::Duration,
 };
 
 use jsonwebtoken::{Algorithm, DecodingKey};
-use ottla_types::{Saturate as _, WallMs};
+use ottla_types::{WallMs, text::Escaped};
 use serde_json::Value;
 use tracing::warn;
 
@@ -18,6 +18,7 @@ use crate::{
     config_error::ConfigError,
     host::Host,
     jaas::Module,
+    provider::{Outage, Provider, ProviderFailure, has_passed, lock},
     sasl::{
         settings::{Properties, millis},
         step::quoted,
@@ -41,18 +42,22 @@ impl Key {
     pub(super) fn parse(jwk: &Value) -> Option<Self> {
         use Algorithm::{ES256, ES384, EdDSA, PS256, PS384, PS512, RS256, RS384, RS512};
         let text = |name: &str| jwk.get(name)?.as_str();
-        let part = |name: &str| text(name).map(|it| it.trim_end_matches('='));
-        let point = || DecodingKey::from_ec_components(part("x")?, part("y")?).ok();
+        // Java's libraries take both alphabets of Base64, with padding and line breaks.
+        let part = |name: &str| {
+            let bare = text(name)?.replace(['=', ' ', '\r', '\n'], "");
+            Some(bare.replace('+', "-").replace('/', "_"))
+        };
+        let point = || DecodingKey::from_ec_components(&part("x")?, &part("y")?).ok();
         let (mut algorithms, key) = match (text("kty")?, text("crv")) {
             ("RSA", _) => (
                 vec![RS256, RS384, RS512, PS256, PS384, PS512],
-                rsa_key(part("n")?, part("e")?)?,
+                rsa_key(&part("n")?, &part("e")?)?,
             ),
             ("EC", Some("P-256")) => (vec![ES256], point()?),
             ("EC", Some("P-384")) => (vec![ES384], point()?),
             ("OKP", Some("Ed25519")) => (
                 vec![EdDSA],
-                DecodingKey::from_ed_components(part("x")?).ok()?,
+                DecodingKey::from_ed_components(&part("x")?).ok()?,
             ),
             _ => return None,
         };
@@ -60,11 +65,15 @@ impl Key {
             algorithms.retain(|it| only.parse().ok() == Some(*it));
         }
         let id = text("kid").map(str::to_owned);
-        (text("use").unwrap_or("sig") == "sig" && !algorithms.is_empty()).then_some(Self {
-            id,
-            algorithms,
-            key,
-        })
+        let operations = jwk["key_ops"].as_array();
+        let verifies = operations.is_none_or(|all| all.iter().any(|it| it == "verify"));
+        (verifies && text("use").unwrap_or("sig") == "sig" && !algorithms.is_empty()).then_some(
+            Self {
+                id,
+                algorithms,
+                key,
+            },
+        )
     }
 
     /// Whether this key has signed the token, with an algorithm that fits the key.
@@ -97,9 +106,10 @@ fn rsa_key(modulus: &str, exponent: &str) -> Option<DecodingKey> {
 
 fn fetch(endpoint: &Endpoint, host: &dyn Host) -> Result<Arc<[Key]>, String> {
     let (location, text) = match endpoint {
-        Endpoint::File(path) => (path, host.read_file(path)),
-        Endpoint::Http(request) => (&request.url, host.http(request)),
+        Endpoint::File(path) => (path.clone(), host.read_file(path)),
+        Endpoint::Http(request) => (crate::without_credentials(&request.url), host.http(request)),
     };
+    let location = Escaped(location);
     let text = text.map_err(|error| format!("{location} cannot be read: {error}"))?;
     let set: Value = serde_json::from_str(&text).unwrap_or_default();
     let keys = set["keys"].as_array();
@@ -113,7 +123,8 @@ pub(super) struct Keys {
     host: Arc<dyn Host>,
     endpoint: Endpoint,
     refresh: Duration,
-    /// The least time between two attempts, so that clients cannot flood the provider.
+    outage: Outage,
+    /// The least time between two attempts of logins, so that clients cannot flood the provider.
     pause: Duration,
     state: Mutex<State>,
 }
@@ -122,8 +133,11 @@ pub(super) struct Keys {
 struct State {
     keys: Arc<[Key]>,
     fetched_at: WallMs,
-    /// The start of the last attempt after the first.
+    /// The start of the last attempt of a login.
     tried_at: Option<WallMs>,
+    /// The start of the last attempt of the timer.
+    polled_at: WallMs,
+    has_timer: bool,
     is_fetching: bool,
 }
 
@@ -136,33 +150,37 @@ impl Keys {
     ) -> Result<Self, ConfigError> {
         let keys = (URL_KEY, "sasl.oauthbearer.jwks.endpoint.retry");
         let mut endpoint = Endpoint::new(keys, properties, module, &**host)?;
+        if let Endpoint::Http(request) = &mut endpoint {
+            request.max_success_status = 200;
+        }
         let keys = fetch(&endpoint, &**host).map_err(|it| ConfigError::new(URL_KEY, it))?;
         if keys.is_empty() {
             let reason = "The key set has no RSA, P-256, P-384 or Ed25519 key for signatures";
             return Err(ConfigError::new(URL_KEY, reason));
         }
-        let (refresh, pause) = match &mut endpoint {
-            Endpoint::File(_) => (FILE_REFRESH, FILE_REFRESH),
-            // A login waits for later fetches, so they get one attempt each.
-            Endpoint::Http(request) => (
-                millis(
-                    properties,
-                    "sasl.oauthbearer.jwks.endpoint.refresh.ms",
-                    3_600_000,
-                )?,
-                std::mem::take(&mut request.retry_for),
-            ),
+        let refresh = millis(
+            properties,
+            "sasl.oauthbearer.jwks.endpoint.refresh.ms",
+            3_600_000,
+        )?;
+        let pause = match &mut endpoint {
+            Endpoint::File(_) => FILE_REFRESH,
+            // A login may wait for later fetches, so they get one attempt each.
+            Endpoint::Http(request) => std::mem::take(&mut request.retry_for),
         };
         let state = State {
             keys,
             fetched_at: host.now(),
             tried_at: None,
+            polled_at: host.now(),
+            has_timer: false,
             is_fetching: false,
         };
         Ok(Self {
             host: Arc::clone(host),
             endpoint,
             refresh,
+            outage: Outage::default(),
             pause: pause.min(refresh),
             state: Mutex::new(state),
         })
@@ -192,26 +210,73 @@ impl Keys {
 
     /// The keys, fetched again if they are outdated or do not `suffice`.
     fn current(&self, now: WallMs, suffice: impl Fn(&[Key]) -> bool) -> Arc<[Key]> {
-        let lock = || self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        // The distance counts, so that a clock that is set back does not stop the refresh.
-        let is_past =
-            |time: WallMs, age: Duration| now.0.abs_diff(time.0) >= age.as_millis().saturate();
         {
-            let mut state = lock();
-            let is_due = is_past(state.fetched_at, self.refresh) || !suffice(&state.keys);
-            let may_try = state.tried_at.is_none_or(|at| is_past(at, self.pause));
+            let mut state = lock(&self.state);
+            let is_outdated = match self.endpoint {
+                Endpoint::File(_) => has_passed(FILE_REFRESH, state.fetched_at, now),
+                Endpoint::Http(_) => {
+                    !state.has_timer && has_passed(self.refresh, state.fetched_at, now)
+                }
+            };
+            let is_due = is_outdated || !suffice(&state.keys);
+            let may_try = state
+                .tried_at
+                .is_none_or(|at| has_passed(self.pause, at, now));
             if !is_due || !may_try || state.is_fetching {
                 return Arc::clone(&state.keys);
             }
             (state.is_fetching, state.tried_at) = (true, Some(now));
         }
+        self.renew(now)
+    }
+
+    /// Fetches the keys, for the caller that has set `is_fetching`.
+    fn renew(&self, now: WallMs) -> Arc<[Key]> {
+        self.outage.asked(now);
         let fetched = fetch(&self.endpoint, &*self.host);
-        let mut state = lock();
+        let mut state = lock(&self.state);
         state.is_fetching = false;
         match fetched {
-            Ok(keys) => (state.keys, state.fetched_at) = (keys, now),
-            Err(reason) => warn!("Keeping the previous keys of the OAuth provider: {reason}"),
+            Ok(keys) => {
+                if !keys.is_empty() {
+                    self.outage.answered();
+                } else if self.outage.failed("the key set has no usable key", now) {
+                    warn!("Every token is refused, since {URL_KEY} has no usable key.");
+                }
+                (state.keys, state.fetched_at) = (keys, now);
+            }
+            Err(reason) => {
+                if self.outage.failed(&reason, now) {
+                    warn!("Keeping the previous keys of the OAuth provider: {reason}");
+                }
+            }
         }
         Arc::clone(&state.keys)
+    }
+}
+
+impl Provider for Keys {
+    fn is_due(&self, now: WallMs) -> bool {
+        let mut state = lock(&self.state);
+        state.has_timer = true;
+        !state.is_fetching
+            && (has_passed(self.refresh, state.polled_at, now) || self.outage.is_retry_due(now))
+    }
+
+    fn poll(&self, now: WallMs) {
+        {
+            let mut state = lock(&self.state);
+            if state.is_fetching {
+                return;
+            }
+            (state.is_fetching, state.polled_at) = (true, now);
+        }
+        self.outage.retried(now);
+        self.renew(now);
+    }
+
+    fn failure(&self, now: WallMs) -> Option<ProviderFailure> {
+        let has_none = lock(&self.state).keys.is_empty();
+        self.outage.failure(URL_KEY, has_none, now)
     }
 }

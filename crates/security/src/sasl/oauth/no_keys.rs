@@ -5,7 +5,13 @@ use std::sync::Arc;
 use ottla_types::WallMs;
 
 use super::{jwt::Jwt, signed::URL_KEY};
-use crate::{config_error::ConfigError, host::Host, jaas::Module, sasl::settings::Properties};
+use crate::{
+    config_error::ConfigError,
+    host::Host,
+    jaas::Module,
+    provider::{Provider, ProviderFailure},
+    sasl::settings::Properties,
+};
 
 /// Has no values.
 #[derive(Debug)]
@@ -18,6 +24,20 @@ impl Keys {
     }
 
     pub(super) const fn verify(&self, _: &Jwt<'_>, _: WallMs) -> Result<(), String> {
+        match *self {}
+    }
+}
+
+impl Provider for Keys {
+    fn is_due(&self, _: WallMs) -> bool {
+        match *self {}
+    }
+
+    fn poll(&self, _: WallMs) {
+        match *self {}
+    }
+
+    fn failure(&self, _: WallMs) -> Option<ProviderFailure> {
         match *self {}
     }
 }

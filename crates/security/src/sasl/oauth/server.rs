@@ -11,6 +11,7 @@ use crate::{
     config_error::ConfigError,
     host::Host,
     jaas::Module,
+    provider::Provider,
     sasl::{
         mechanism::Mechanism,
         settings::{Properties, class, text},
@@ -22,6 +23,8 @@ const SIGNED: &str = "oauthbearer.OAuthBearerValidatorCallbackHandler";
 const UNSECURED: &str =
     "oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler";
 const INVALID_TOKEN: &str = r#"{"status":"invalid_token"}"#;
+/// The longest session of Apache Kafka, which counts it in nanoseconds: 292 years.
+const MAX_SESSION_MS: i64 = i64::MAX / 1_000_000;
 
 /// The OAUTHBEARER mechanism of a listener.
 #[derive(Debug)]
@@ -70,6 +73,14 @@ impl Verifier {
         matches!(self.0, Validator::Unsecured(_))
     }
 
+    pub(crate) fn providers(&self) -> Vec<Arc<dyn Provider>> {
+        match &self.0 {
+            Validator::Signed(it) => vec![Arc::clone(&it.keys) as _],
+            Validator::Strimzi(it) => it.providers(),
+            Validator::Unsecured(_) => Vec::new(),
+        }
+    }
+
     pub(crate) fn subject_claim(&self) -> &str {
         match &self.0 {
             Validator::Signed(it) => &it.subject_claim,
@@ -84,6 +95,7 @@ impl Verifier {
         &self,
         message: &[u8],
         now: WallMs,
+        has_session_limit: bool,
     ) -> Result<(Step, Option<Rejection>), Rejection> {
         let (authorization_id, token) = message::decode(message)
             .ok_or_else(|| Rejection::private("the OAUTHBEARER message is malformed"))?;
@@ -99,6 +111,14 @@ impl Verifier {
                 return Ok((challenge, Some(rejection.with_message(status))));
             }
         };
+        if !has_session_limit
+            && !self.is_unsecured()
+            && expires.0.saturating_sub(now.0) > MAX_SESSION_MS
+        {
+            return Err(Rejection::private(
+                "the token's claim exp is centuries ahead, so it is not in seconds",
+            ));
+        }
         if !authorization_id.is_empty() && authorization_id != subject {
             let cause = format!("the authorization id is not {}", quoted(&subject));
             return Err(Rejection::private(cause).with_message(format!(

@@ -20,7 +20,7 @@ pub(super) const URL_KEY: &str = "sasl.oauthbearer.jwks.endpoint.url";
 /// The counterpart of `OAuthBearerValidatorCallbackHandler`.
 #[derive(Debug)]
 pub(super) struct Validator {
-    keys: Keys,
+    pub(super) keys: Arc<Keys>,
     audiences: Vec<String>,
     issuer: Option<String>,
     pub(super) subject_claim: String,
@@ -56,7 +56,7 @@ impl Validator {
             subject_claim: claim("sasl.oauthbearer.sub.claim.name", "sub"),
             scope_claim: claim("sasl.oauthbearer.scope.claim.name", "scope"),
             skew_ms: i64::from(skew) * 1000,
-            keys: Keys::new(properties, module, host)?,
+            keys: Arc::new(Keys::new(properties, module, host)?),
         })
     }
 

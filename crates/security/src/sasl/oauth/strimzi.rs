@@ -11,6 +11,7 @@ mod options;
 mod over_plain;
 mod path;
 mod provider;
+mod service;
 mod validator;
 
 pub(super) use login::Login;

@@ -63,7 +63,8 @@ impl Checks {
         let expires = WallMs(
             time("exp")
                 .ok_or("it has no claim exp")??
-                .saturating_mul(1000),
+                .checked_mul(1000)
+                .ok_or("its claim exp is not a time")?,
         );
         if now > expires {
             return Err("it has expired".to_owned());

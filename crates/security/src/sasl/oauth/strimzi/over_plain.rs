@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::{
     options::Options,
     provider::{Endpoint, client_authorization, grant_form},
+    service::Service,
     validator::Validator,
 };
 use crate::{
@@ -15,6 +16,7 @@ use crate::{
     config_error::ConfigError,
     host::Host,
     jaas::{self, Module},
+    provider::Provider,
     sasl::{
         plain,
         step::{Rejection, Step, quoted},
@@ -28,7 +30,7 @@ const TOKEN_PREFIX: &str = "$accessToken:";
 pub(crate) struct OverPlain {
     validator: Validator,
     /// The token endpoint, and the form for it.
-    grant: Option<(Endpoint, String)>,
+    grant: Option<(Arc<Service>, String)>,
     /// Whether the principal comes from the token. Without Strimzi's builder, it is the user name of the login.
     has_builder: bool,
 }
@@ -46,7 +48,10 @@ impl OverPlain {
         let options = Options::new(module, &**host)?;
         let endpoint = Endpoint::with_retries("oauth.token.endpoint.uri", &options, host)?;
         let verifier = Self {
-            grant: endpoint.map(|it| (it, grant_form(&options))),
+            grant: endpoint.map(|it| {
+                let form = grant_form(&options);
+                (Service::new(it, None, Some(form.clone())), form)
+            }),
             validator: Validator::new(&options, host, warnings)?,
             has_builder,
         };
@@ -55,6 +60,12 @@ impl OverPlain {
             warnings.push("The options user_NAME have no effect with OAuth over PLAIN.".to_owned());
         }
         Ok(verifier)
+    }
+
+    pub(crate) fn providers(&self) -> Vec<Arc<dyn Provider>> {
+        let mut all = self.validator.providers();
+        all.extend(self.grant.iter().map(|it| Arc::clone(&it.0) as _));
+        all
     }
 
     /// Checks a client's message. As in Apache Kafka, the session does not end with the token.
@@ -75,8 +86,10 @@ impl OverPlain {
     fn principal(&self, user: &str, password: &str, now: WallMs) -> Result<Principal, String> {
         let (token, is_own) = match (password.strip_prefix(TOKEN_PREFIX), &self.grant) {
             (None, Some((endpoint, form))) => {
-                let response =
-                    endpoint.post(Some(client_authorization(user, password)), form.clone())?;
+                let response = endpoint.ask(
+                    Some(client_authorization(user, password)),
+                    Some(form.clone()),
+                )?;
                 let token = response.get("access_token").and_then(Value::as_str);
                 (
                     Secret::new(token.ok_or("the response has no access_token")?),

@@ -1,6 +1,6 @@
 //! Requests to the provider, with the TLS settings, time limits and credentials of the options.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, io, sync::Arc, time::Duration};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use ottla_types::text::Escaped;
@@ -17,7 +17,9 @@ use crate::{
 /// An endpoint of the OAuth provider.
 #[derive(Debug)]
 pub(super) struct Endpoint {
-    host: Arc<dyn Host>,
+    /// The option with the URL.
+    pub(super) name: &'static str,
+    pub(super) host: Arc<dyn Host>,
     pub(super) request: HttpRequest,
 }
 
@@ -47,6 +49,8 @@ impl Endpoint {
             connect_timeout: options.seconds("oauth.connect.timeout.seconds", 1, 60)?,
             read_timeout: options.seconds("oauth.read.timeout.seconds", 1, 60)?,
             accepts_json: options.flag("oauth.include.accept.header", true)?,
+            // Strimzi also takes 204, which has no body.
+            max_success_status: 201,
             ..HttpRequest::get(url)
         };
         if let Some(crl) = options.crl_location() {
@@ -57,7 +61,11 @@ impl Endpoint {
         let usable = host.check_request(&request);
         usable.map_err(|error| invalid(name, format_args!("cannot be used: {error}")))?;
         let host = Arc::clone(host);
-        Ok(Some(Self { host, request }))
+        Ok(Some(Self {
+            name,
+            host,
+            request,
+        }))
     }
 
     /// Like [`Self::new`], with the retries of the options.
@@ -75,30 +83,27 @@ impl Endpoint {
         Ok(Some(endpoint))
     }
 
-    pub(super) fn get(&self, authorization: Option<Secret>) -> Result<Map<String, Value>, String> {
-        self.send(&HttpRequest {
-            authorization,
-            ..self.request.clone()
-        })
-    }
-
-    pub(super) fn post(
+    /// Sends a POST request with the `form`, or else a GET request. The error has the kind of [`Host::http`].
+    pub(super) fn send(
         &self,
         authorization: Option<Secret>,
-        form: String,
-    ) -> Result<Map<String, Value>, String> {
-        self.send(&HttpRequest {
-            post: Some((authorization.unwrap_or_default(), form)),
-            ..self.request.clone()
-        })
-    }
-
-    fn send(&self, request: &HttpRequest) -> Result<Map<String, Value>, String> {
+        form: Option<String>,
+    ) -> io::Result<Map<String, Value>> {
+        let mut request = self.request.clone();
+        match form {
+            Some(form) => request.post = Some((authorization.unwrap_or_default(), form)),
+            None => request.authorization = authorization,
+        }
         let url = Escaped(crate::without_credentials(&request.url));
-        let body = self.host.http(request).map(Secret::new);
-        let body = body.map_err(|error| format!("the request to {url} has failed: {error}"))?;
+        let body = self.host.http(&request).map(Secret::new);
+        let body = body.map_err(|error| {
+            io::Error::new(
+                error.kind(),
+                format!("the request to {url} has failed: {error}"),
+            )
+        })?;
         serde_json::from_str(body.expose())
-            .map_err(|_| format!("the response of {url} is not a JSON object"))
+            .map_err(|_| io::Error::other(format!("the response of {url} is not a JSON object")))
     }
 }
 

@@ -14,11 +14,13 @@ use super::{
     key_set::{self, KeySet},
     options::{Options, invalid},
     provider::{Credentials, Endpoint, bearer},
+    service::Service,
 };
 use crate::{
     config_error::ConfigError,
     host::Host,
     jaas::Module,
+    provider::Provider,
     sasl::{
         oauth::{
             client::form_encoded,
@@ -48,7 +50,7 @@ pub(crate) struct Validator {
 #[derive(Debug)]
 enum Method {
     Signature {
-        keys: Box<KeySet>,
+        keys: Arc<KeySet>,
         checks_type: bool,
     },
     Introspection(Box<Introspection>),
@@ -56,12 +58,11 @@ enum Method {
 
 #[derive(Debug)]
 struct Introspection {
-    endpoint: Endpoint,
-    credentials: Credentials,
+    endpoint: Arc<Service>,
     /// The form field for the token.
     field: String,
     token_type: Option<String>,
-    user_info: Option<Endpoint>,
+    user_info: Option<Arc<Service>>,
 }
 
 /// A login that counts against [`MAX_TURNS`] until it is dropped.
@@ -107,7 +108,7 @@ impl Validator {
             }
             (Some(endpoint), None) => Method::Signature {
                 checks_type: options.flag("oauth.check.access.token.type", true)?,
-                keys: Box::new(KeySet::new(endpoint, options, host, warnings)?),
+                keys: Arc::new(KeySet::new(endpoint, options, host, warnings)?),
             },
             (None, Some(endpoint)) => {
                 Method::Introspection(Box::new(Introspection::new(endpoint, options, host)?))
@@ -126,6 +127,16 @@ impl Validator {
             id: options.text("oauth.config.id"),
             turns: AtomicUsize::new(0),
         })
+    }
+
+    pub(crate) fn providers(&self) -> Vec<Arc<dyn Provider>> {
+        match &self.method {
+            Method::Signature { keys, .. } => vec![Arc::clone(keys) as _],
+            Method::Introspection(it) => {
+                let all = it.user_info.iter().chain([&it.endpoint]);
+                all.map(|it| Arc::clone(it) as _).collect()
+            }
+        }
     }
 
     /// The claim of a token whose value is the user name, or an empty text if there is no such claim.
@@ -176,7 +187,9 @@ impl Validator {
         if let (None, Method::Introspection(introspection)) = (&name, &self.method)
             && let Some(endpoint) = &introspection.user_info
         {
-            name = self.user_name.find(&endpoint.get(Some(bearer(token)))?)?;
+            name = self
+                .user_name
+                .find(&endpoint.ask(Some(bearer(token)), None)?)?;
         }
         let subject = match name {
             Some(name) => name,
@@ -220,20 +233,24 @@ impl Introspection {
     ) -> Result<Self, ConfigError> {
         let field = options.text("oauth.introspection.token.param.name");
         let field = field.as_deref().map(str::trim).filter(|it| !it.is_empty());
+        let field = form_encoded(field.unwrap_or("token"));
+        let credentials = Credentials::new(options, &**host)?;
         Ok(Self {
-            endpoint,
-            credentials: Credentials::new(options, &**host)?,
-            field: form_encoded(field.unwrap_or("token")),
+            endpoint: Service::new(
+                endpoint,
+                Some(credentials),
+                Some(format!("{field}=ottla-probe")),
+            ),
+            field,
             token_type: options.text("oauth.valid.token.type"),
-            user_info: Endpoint::with_retries("oauth.userinfo.endpoint.uri", options, host)?,
+            user_info: Endpoint::with_retries("oauth.userinfo.endpoint.uri", options, host)?
+                .map(|it| Service::new(it, None, None)),
         })
     }
 
     fn claims(&self, token: &str) -> Result<Claims, String> {
         let form = format!("{}={}", self.field, form_encoded(token));
-        let claims = self
-            .endpoint
-            .post(self.credentials.header(&self.endpoint)?, form)?;
+        let claims = self.endpoint.ask(None, Some(form))?;
         if claims.get("active") != Some(&Value::Bool(true)) {
             return Err("the provider does not report it as active".to_owned());
         }
