@@ -112,7 +112,10 @@ fn start(
         warn!(target: "ottla::log", "{mistake}");
     }
     let loaded = loaded?;
-    for warning in &loaded.warnings {
+    // The stored configuration may add listeners, and is known only after the start.
+    let is_deferred = |it: &&Warning| matches!(it, Warning::NoSecureListener { .. });
+    let (deferred, certain): (Vec<_>, Vec<_>) = loaded.warnings.iter().partition(is_deferred);
+    for warning in certain {
         warn!("{warning}");
     }
     for warning in system.warnings() {
@@ -126,6 +129,9 @@ fn start(
     };
     let broker = Broker::start_server(options, &defaults, || signals.were_received());
     let broker = broker.map_err(|error| chain(&error))?;
+    for warning in deferred.iter().filter(|it| it.holds_with(&broker.config())) {
+        warn!("{warning}");
+    }
     for (name, address) in broker.addresses() {
         info!("Listening on {name}://{address}");
     }

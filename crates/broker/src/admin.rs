@@ -202,6 +202,11 @@ impl AdminListener {
         sasl: Option<&Sasl>,
         probe: &dyn Fn(SocketAddr) -> std::io::Result<()>,
     ) -> Vec<StartError> {
+        // A listener whose SASL settings have an error has no known mechanisms.
+        let sasl = sasl.filter(|sasl| {
+            let mut listeners = config.listeners.broker_listeners();
+            listeners.all(|it| !it.protocol.uses_sasl() || sasl.server(&it.listener).is_some())
+        });
         let agent = sockets::bind_agent(config, defaults, probe);
         let admin = sockets::bind_admin(config, defaults, probe);
         let [has_agent, has_admin] = [&agent, &admin].map(|it| !matches!(it, Ok(None)));

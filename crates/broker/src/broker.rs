@@ -4,11 +4,14 @@ use std::{net::SocketAddr, path::Path, sync::Arc, time::Duration};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, unbounded};
 use ottla_config::{BrokerConfig, Endpoint, Value};
-use ottla_metadata::{MetadataVersion, RegisterBroker, RegisterController, supported_features};
+use ottla_metadata::{
+    Bootstrap, MetadataVersion, RegisterBroker, RegisterController, supported_features,
+};
 use ottla_net::{ConnectionQuota, Listener, Wakers};
 use ottla_node::{
     Directories, Loggers, Message, Messenger, Node, OpenedStorage, ReplicaFetchers, open_storage,
 };
+use ottla_protocol::metadata::MetadataRecord;
 use ottla_quorum::{Quorum, QuorumStart};
 use ottla_storage::{
     fs::{FileSystem, OsFileSystem},
@@ -30,6 +33,7 @@ use crate::{
     metrics::{NodeMetrics, TimedFileSystem},
     network::{
         opa,
+        providers::Providers,
         sasl::Sasl,
         sockets::{bind, quota_limits},
         tls::Tls,
@@ -142,11 +146,7 @@ impl Broker {
         check_protections(config)?;
         let (metrics, clock) = (NodeMetrics::default(), Clock::start());
         let fs = TimedFileSystem::wrap(fs, &metrics, clock);
-        let mut obstacles = Vec::new();
-        let sasl = Arc::new(Sasl::load(config, &mut obstacles));
-        let tls = Arc::new(Tls::load(config, clock, &mut obstacles));
-        obstacles.into_iter().next().map_or(Ok(()), Err)?;
-        let policy_agent = opa::load(config, clock)?;
+        let (sasl, tls, providers) = load_security(config, clock)?;
         if owns_process {
             descriptors::raise_limit();
             fs.open_files().limit_to(usize::MAX);
@@ -154,6 +154,7 @@ impl Broker {
         let descriptors = Descriptors::of_process(Arc::clone(&fs));
         let runtime = NodeRuntime::start(owns_process)?;
         let failed = Failure::default();
+        providers.start(runtime.get(), &failed);
         let store = StoreRuntime::start(config, owns_process, &failed)?;
         let parts = admin::Parts::new(&sasl, &tls, &metrics, clock, &failed);
         let admin = AdminListener::start(config, defaults, parts)?;
@@ -166,7 +167,7 @@ impl Broker {
             .collect();
         let loading_since = clock.mono();
         let (node, quorum) = open_node(&options, opened, fs, clock, &addresses)?;
-        if let Some(agent) = policy_agent {
+        if let Some(agent) = providers.opa.clone() {
             node.set_policy_agent(agent);
         }
         let disks = Arc::new(DiskThreads::new(&node));
@@ -258,6 +259,13 @@ impl Broker {
         self.admin.registry_url()
     }
 
+    /// The current configuration, with its dynamic settings.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn config(&self) -> Arc<BrokerConfig> {
+        self.node().config()
+    }
+
     /// Id of the cluster.
     #[must_use]
     pub fn cluster_id(&self) -> &str {
@@ -314,6 +322,23 @@ impl Broker {
     pub(crate) const fn failure(&self) -> &Failure {
         &self.running.dispatch.failed
     }
+}
+
+/// Reads the credentials, keys and stores of the static configuration.
+fn load_security(
+    config: &BrokerConfig,
+    clock: Clock,
+) -> Result<(Arc<Sasl>, Arc<Tls>, Providers), StartError> {
+    let mut obstacles = Vec::new();
+    let sasl = Arc::new(Sasl::load(config, &mut obstacles));
+    let tls = Arc::new(Tls::load(config, clock, &mut obstacles));
+    obstacles.into_iter().next().map_or(Ok(()), Err)?;
+    let providers = Providers {
+        sasl: Arc::clone(&sasl),
+        opa: opa::load(config, clock)?,
+        clock,
+    };
+    Ok((sasl, tls, providers))
 }
 
 /// Starts the threads of a node, waits until it is unfenced, and serves its listeners. Returns the addresses of the
@@ -487,6 +512,7 @@ pub(crate) fn open_node(
         is_new,
         journals,
     } = opened;
+    check_adopted_acls(config, &bootstrap)?;
     for (directory, recovered) in &journals {
         log_recovery(directory, recovered);
     }
@@ -578,6 +604,19 @@ fn check_protections(config: &BrokerConfig) -> Result<(), StartError> {
     }
     let reasons: Vec<String> = missing.iter().map(|it| it.explanation()).collect();
     Err(StartError::Unsupported(reasons.join(" ")))
+}
+
+/// Refuses ZooKeeper's authorizer on adopted storage, whose topics have left their ACLs in ZooKeeper.
+fn check_adopted_acls(config: &BrokerConfig, bootstrap: &Bootstrap) -> Result<(), StartError> {
+    let mut records = bootstrap.records().iter();
+    if config.names_zookeeper_authorizer()
+        && records.any(|it| matches!(it.record, MetadataRecord::TopicRecord(_)))
+    {
+        let reason = "authorizer.class.name names ZooKeeper's authorizer, but the topics were adopted without their ACLs. \
+                      Set it to org.apache.kafka.metadata.authorizer.StandardAuthorizer, and create the ACLs with `ottla acls`.";
+        return Err(StartError::Unsupported(reason.to_owned()));
+    }
+    Ok(())
 }
 
 fn registration(

@@ -5,6 +5,7 @@ pub(crate) mod memory;
 #[cfg_attr(not(feature = "tls"), path = "network/no_opa.rs")]
 pub(crate) mod opa;
 pub(crate) mod peers;
+pub(crate) mod providers;
 pub(crate) mod sasl;
 pub(crate) mod sockets;
 #[cfg_attr(not(feature = "tls"), path = "network/no_tls.rs")]

@@ -14,11 +14,13 @@ use crate::{
     terms::ConfigMap,
 };
 
+mod bitnami;
 mod environment;
 mod inspection;
 mod paths;
 mod removed;
 mod standalone;
+mod unhonoured;
 mod variable;
 mod warning;
 
@@ -155,10 +157,22 @@ impl Sources {
             let is_local = self.file.is_none() && !is_old_container;
             standalone::complete(&mut given, if is_local { "127.0.0.1" } else { "" });
         }
+        let has_file = self.file.is_some();
+        warnings.extend(bitnami::complete(&mut given, &variables, has_file));
         if let Err(error) = same_ids(&mut given) {
             errors.drop_key(&mut given, "broker.id", error)?;
         }
         let config = errors.config_of(&given, &references)?;
+        let unhonoured = unhonoured::Variables {
+            all: &self.environment,
+            of_keys: &variables,
+            references: &references,
+            has_file,
+            config: &config,
+        };
+        for error in unhonoured.errors() {
+            errors.add(None, error)?;
+        }
         if is_before_kraft {
             if let Err(error) = standalone::check_single_node(&config) {
                 errors.add(None, error)?;
@@ -289,5 +303,7 @@ fn listen_where_advertised(given: &mut ConfigMap) {
         .or_insert_with(|| listeners.join(","));
 }
 
+#[cfg(test)]
+mod image_tests;
 #[cfg(test)]
 mod tests;

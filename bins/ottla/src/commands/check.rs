@@ -3,6 +3,7 @@
 mod changes;
 mod cluster;
 mod node;
+mod replication;
 mod report;
 mod stored;
 
@@ -71,6 +72,7 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> ExitCode {
         if let Some(stored) = &stored {
             stored.check(&node.config, &mut report);
         }
+        replication::check(&node, stored.as_ref(), &mut report);
         changes::list(&node, stored.as_ref(), &mut report);
     }
     match arguments.output {

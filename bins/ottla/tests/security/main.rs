@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod audit;
+mod check;
 mod kubernetes;
 mod manual;
 mod mock;

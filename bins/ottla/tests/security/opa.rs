@@ -107,30 +107,40 @@ fn only_a_result_of_true_allows_and_only_decisions_are_cached() {
 }
 
 #[test]
-fn without_an_answer_the_setting_decides_and_the_cache_still_counts() {
+fn the_setting_decides_only_the_query_that_has_failed() {
     for allows in [false, true] {
         let setting = format!("opa.authorizer.allow.on.error={allows}");
         let (server, _) = start(&[&setting], |topic| match topic {
             "yes" => YES,
-            "no" => (200, "{}"),
+            "no" | "new-no" => (200, "{}"),
+            "new-yes" => YES,
             _ => (502, "<html>"),
         });
-        let results = ["yes", "no", "down", "yes", "no", "other"]
-            .map(|it| may_describe(server.address(), it));
-        assert_eq!(results, [true, false, allows, true, false, allows]);
+        let results = [
+            "yes", "no", "down", "yes", "no", "new-no", "other", "new-yes",
+        ]
+        .map(|it| may_describe(server.address(), it));
+        assert_eq!(
+            results,
+            [true, false, allows, true, false, false, allows, true]
+        );
         server.wait_for("OPA does not answer");
     }
 }
 
 #[test]
 fn a_query_that_hangs_ends_with_a_denial() {
-    let (server, _) = start(&["ottla.opa.timeout.ms=1000"], |_| {
+    let (server, _) = start(&["ottla.opa.timeout.ms=1000"], |topic| {
+        if topic == "yes" {
+            return YES;
+        }
         loop {
             thread::park();
         }
     });
     assert!(!may_describe(server.address(), "hangs"));
     assert!(server.wait_for("OPA does not answer").contains("timeout"));
+    assert!(may_describe(server.address(), "yes"));
 }
 
 #[test]
@@ -175,4 +185,43 @@ fn super_users_need_no_query_and_there_are_no_acls() {
         !is_success && output.contains("Open Policy Agent"),
         "{output}"
     );
+}
+
+#[test]
+fn a_response_that_the_plugin_can_read_is_never_allowed_as_an_error() {
+    let settings = [
+        "opa.authorizer.allow.on.error=true",
+        "ottla.opa.timeout.ms=1",
+    ];
+    let (server, _) = start(&settings, |topic| {
+        let denial = |more: String| (200, &*format!(r#"{{"result":false,"more":{more}}}"#).leak());
+        match topic {
+            "large" => denial(format!("[{}]", " ".repeat(2 << 20))),
+            "deep" => denial("[".repeat(200) + &"]".repeat(200)),
+            "number" => denial("1e999".to_owned()),
+            "blank" => (502, "\n"),
+            _ => (404, "404 page not found"),
+        }
+    });
+    server.wait_for("ottla.opa.timeout.ms is raised");
+    for topic in ["large", "deep", "number", "blank", "missing"] {
+        assert!(!may_describe(server.address(), topic), "{topic}");
+    }
+}
+
+#[test]
+fn the_end_of_a_failure_is_noticed_without_clients() {
+    let (server, _) = start(
+        &[],
+        |topic| if topic == "yes" { YES } else { (502, "<html>") },
+    );
+    assert!(may_describe(server.address(), "yes") && !may_describe(server.address(), "down"));
+    server.wait_for("OPA answers again");
+}
+
+#[test]
+fn an_entry_with_blanks_is_no_super_user() {
+    let (server, _) = start(&["super.users=User:a; User:ANONYMOUS"], |_| (200, "{}"));
+    server.wait_for("of super.users has no effect");
+    assert!(!may_describe(server.address(), "any"));
 }

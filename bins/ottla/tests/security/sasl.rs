@@ -284,3 +284,28 @@ fn a_listener_with_keys_refuses_an_unsigned_token() {
     assert_token_is_refused(server.address(), ALICE);
     server.wait_for("its algorithm \"none\" is not accepted");
 }
+
+#[test]
+fn keys_are_fetched_without_logins_and_a_fetch_that_hangs_does_not_delay_the_stop() {
+    let (arrive, arrivals) = std::sync::mpsc::channel();
+    let count = std::sync::atomic::AtomicUsize::new(0);
+    let url = crate::mock::serve(move |_| {
+        if count.fetch_add(1, std::sync::atomic::Ordering::Relaxed) > 0 {
+            let (release, released) = std::sync::mpsc::channel::<()>();
+            arrive.send(release).unwrap();
+            released.recv().unwrap_err();
+        }
+        (200, r#"{"keys":[]}"#.to_owned())
+    });
+    let server = start(&[
+        "listener.name.plaintext.oauthbearer.sasl.server.callback.handler.class=\
+         io.strimzi.kafka.oauth.server.JaasServerOauthValidatorCallbackHandler",
+        &format!(
+            "listener.name.plaintext.oauthbearer.sasl.jaas.config=~.oauthbearer.OAuthBearerLoginModule required \
+             oauth.jwks.endpoint.uri='{url}' oauth.check.issuer=false oauth.jwks.refresh.seconds='1' \
+             oauth.read.timeout.seconds='9999';"
+        ),
+    ]);
+    let _held = ottla_test_wait::for_value("a second fetch", || arrivals.try_recv().ok());
+    server.stop();
+}

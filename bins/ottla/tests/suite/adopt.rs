@@ -206,3 +206,27 @@ fn the_configuration_must_have_the_id_that_the_broker_had() {
     let expected = "Set broker.id or node.id in it to 1001.";
     assert!(printed.contains(expected), "{printed}");
 }
+
+#[test]
+fn zookeepers_authorizer_enforces_acls_unless_the_topics_were_adopted() {
+    let class = "authorizer.class.name=kafka.security.authorizer.AclAuthorizer";
+    let mut directory = TempDir::new().unwrap();
+    for _ in 0..2 {
+        let server = Server::start_with(directory, &[class]);
+        let (_, printed) = run(&[
+            "topics",
+            "--bootstrap-server",
+            server.address(),
+            "--create",
+            "--topic",
+            "t",
+        ]);
+        assert!(printed.contains("Authorization failed"), "{printed}");
+        directory = server.stop();
+    }
+    let old = Old::unpack();
+    assert_eq!(old.adopt(&["--execute"]).0, Some(0));
+    let mut command = server::command(old.data.path(), "127.0.0.1:0");
+    let output = server::refused(command.args(["--override", class]));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("adopted without their ACLs"));
+}

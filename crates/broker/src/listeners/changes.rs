@@ -168,6 +168,11 @@ impl BrokerListeners {
                     if is_outdated {
                         return false;
                     }
+                    if outcome.is_ok() && !self.has_started && !self.is_static(name) {
+                        warn!(
+                            "Listener {name} is served, since the dynamic setting listeners has it. The static configuration lacks it."
+                        );
+                    }
                     self.report(name, "is not served", outcome);
                     self.serve(&config, name);
                 }

@@ -3,54 +3,62 @@
 //! A query blocks the thread of its connection, which `net` replaces as if it waited for a disk.
 //!
 //! O1  a cached decision never waits for OPA
-//! O2  a check waits at most `ottla.opa.timeout.ms` for its turn, and as long for OPA
+//! O2  a query that fails or is slow decides only its own action
 //! O3  only a query that OPA has answered with a success status is cached
-//! O4  `opa.authorizer.allow.on.error` applies only while OPA does not answer, and not to a limit of this node
+//! O4  `opa.authorizer.allow.on.error` applies only where it does in the plugin, and never to a limit of this node
 
 mod cache;
 mod gate;
 mod input;
+mod query;
 
 use std::{
-    sync::{Arc, atomic::Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
 use ottla_config::{BrokerConfig, Value};
 use ottla_login::System;
 use ottla_node::{PolicyAgent, PolicyQuery, PolicyVerdict};
-use ottla_security::sasl::HttpRequest;
-use ottla_tls::ureq::{self, Agent};
-use ottla_types::{Saturate as _, text::Escaped};
-use parking_lot::RwLock;
+use ottla_security::{
+    provider::{Outage, Provider, ProviderFailure},
+    sasl::HttpRequest,
+};
+use ottla_tls::ureq::Agent;
+use ottla_types::{Saturate as _, WallMs, text::Escaped};
+use parking_lot::{Mutex, RwLock};
 use tracing::{info, warn};
 
 use self::{
     cache::Cache,
-    gate::{Closed, Gate},
+    gate::{Gate, MAX_ROUNDS},
 };
 use crate::{clock::Clock, error::StartError};
 
-/// The largest response that is read.
-const MAX_RESPONSE_BYTES: u64 = 1 << 20;
+/// The plugin's time limit for a query.
+const PLUGIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
-struct Opa {
+pub(crate) struct Opa {
     url: String,
     agent: Agent,
     timeout: Duration,
-    /// The verdict while OPA does not answer.
-    on_error: PolicyVerdict,
+    allows_on_error: bool,
     cache: RwLock<Cache>,
     gate: Gate,
+    outage: Outage,
+    /// Whether the last failed query was allowed.
+    fails_open: AtomicBool,
+    /// The query that tests OPA after a failure: the last one that it has decided, or else the first one.
+    probe: Mutex<Option<String>>,
     clock: Clock,
 }
 
 /// The agent of a node with the OPA authorizer. Reads the trust store, and sends nothing.
-pub(crate) fn load(
-    config: &BrokerConfig,
-    clock: Clock,
-) -> Result<Option<Arc<dyn PolicyAgent>>, StartError> {
+pub(crate) fn load(config: &BrokerConfig, clock: Clock) -> Result<Option<Arc<Opa>>, StartError> {
     if !config.asks_opa() {
         return Ok(None);
     }
@@ -60,6 +68,14 @@ pub(crate) fn load(
     };
     let mut request = request(config);
     request.read_timeout = Duration::from_millis(number("ottla.opa.timeout.ms").into());
+    let allows_on_error =
+        config.value("opa.authorizer.allow.on.error") == Some(&Value::Boolean(true));
+    if allows_on_error && request.read_timeout < PLUGIN_TIMEOUT {
+        warn!(
+            "ottla.opa.timeout.ms is raised to 5000: with opa.authorizer.allow.on.error, less would allow actions that the plugin denies."
+        );
+        request.read_timeout = PLUGIN_TIMEOUT;
+    }
     let agent = System::from_environment()
         .http_agent(&request)
         .map_err(|error| {
@@ -80,10 +96,10 @@ pub(crate) fn load(
         url: request.url,
         agent,
         timeout: request.read_timeout,
-        on_error: match config.value("opa.authorizer.allow.on.error") {
-            Some(Value::Boolean(true)) => PolicyVerdict::AllowedOnError,
-            _ => PolicyVerdict::DeniedOnError,
-        },
+        allows_on_error,
+        outage: Outage::default(),
+        fails_open: AtomicBool::new(allows_on_error),
+        probe: Mutex::new(None),
         cache: RwLock::new(cache),
         gate: Gate::default(),
         clock,
@@ -121,16 +137,17 @@ impl PolicyAgent for Opa {
             return verdict(is_allowed);
         }
         let Some(waited) = query.waited_micros else {
-            return self.ask(query, key);
+            return self.ask(
+                query,
+                key,
+                self.timeout.saturating_mul(MAX_ROUNDS.saturate()),
+            );
         };
-        if Duration::from_micros(waited.load(Ordering::Relaxed)) >= self.timeout {
-            return if self.gate.is_down() {
-                self.on_error
-            } else {
-                PolicyVerdict::DeniedOnError
-            };
+        // Other groups wait meanwhile. One query that times out leaves as much time for the rest.
+        if Duration::from_micros(waited.load(Ordering::Relaxed)) >= self.timeout.saturating_mul(2) {
+            return PolicyVerdict::DeniedOnError;
         }
-        let verdict = self.ask(query, key);
+        let verdict = self.ask(query, key, self.timeout);
         waited.fetch_add(
             self.clock.mono().since(begun).as_micros().saturate(),
             Ordering::Relaxed,
@@ -139,99 +156,80 @@ impl PolicyAgent for Opa {
     }
 }
 
+impl Provider for Opa {
+    fn is_due(&self, now: WallMs) -> bool {
+        self.outage.is_retry_due(now)
+    }
+
+    fn poll(&self, now: WallMs) {
+        self.outage.retried(now);
+        let probe = self.probe.lock().clone();
+        if let Some(document) = probe {
+            self.send(document);
+        }
+    }
+
+    fn failure(&self, now: WallMs) -> Option<ProviderFailure> {
+        let refuses = !self.fails_open.load(Ordering::Relaxed);
+        self.outage.failure("opa.authorizer.url", refuses, now)
+    }
+}
+
 impl Opa {
-    fn ask(&self, query: &PolicyQuery<'_>, key: cache::Key) -> PolicyVerdict {
-        let turn = match self.gate.enter(self.clock.mono(), self.timeout) {
-            Ok(turn) => turn,
-            Err(Closed::Down) => return self.on_error,
-            Err(Closed::Busy) => {
-                warn!("Denying an action, since too many queries wait for OPA.");
-                return PolicyVerdict::DeniedOnError;
-            }
+    /// Sends no further queries of clients, since the node has stopped.
+    pub(super) fn close(&self) {
+        self.gate.close();
+    }
+
+    fn ask(&self, query: &PolicyQuery<'_>, key: cache::Key, max_wait: Duration) -> PolicyVerdict {
+        let Some(_turn) = self.gate.enter(max_wait) else {
+            warn!(
+                "Denying an action, since too many queries wait for OPA, or the node has stopped."
+            );
+            return PolicyVerdict::DeniedOnError;
         };
         // The same query of another connection may have ended during the wait.
         if let Some(is_allowed) = self.cache.read().get(&key, self.clock.mono()) {
             return verdict(is_allowed);
         }
-        let (url, answer) = (
-            Escaped(ottla_security::without_credentials(&self.url)),
-            self.post(&input::document(query)),
-        );
-        let has_changed = turn.end(answer.is_ok(), self.clock.mono());
-        if has_changed && answer.is_ok() {
-            info!("OPA answers again at {url}.");
+        let verdict = self.send(input::document(query));
+        if matches!(verdict, PolicyVerdict::Allowed | PolicyVerdict::Denied) {
+            self.cache
+                .write()
+                .insert(key, verdict == PolicyVerdict::Allowed, self.clock.mono());
         }
-        match answer {
-            Ok((200..300, body)) => {
-                let is_allowed = body["result"] == true;
-                self.cache
-                    .write()
-                    .insert(key, is_allowed, self.clock.mono());
-                verdict(is_allowed)
-            }
-            Ok((status, body)) => {
-                let code: String = body["code"]
-                    .as_str()
-                    .unwrap_or_default()
-                    .chars()
-                    .take(50)
-                    .collect();
-                warn!(
-                    "Denying an action, since {url} has answered with status {status} {}",
-                    Escaped(code)
-                );
-                PolicyVerdict::DeniedOnError
-            }
-            Err(cause) => {
-                if has_changed {
-                    let effect = if self.on_error == PolicyVerdict::AllowedOnError {
-                        "allowed"
-                    } else {
-                        "denied"
-                    };
-                    warn!(
-                        "OPA does not answer at {url}: {cause}. Until it does, actions without a cached decision are {effect}."
-                    );
-                }
-                self.on_error
-            }
-        }
+        verdict
     }
 
-    /// The status and body of the response. A body that is not JSON comes from something else than OPA, and is an error.
-    fn post(&self, document: &str) -> Result<(u16, serde_json::Value), String> {
-        let begun = self.clock.mono();
-        let attempt = || {
-            let left = self.timeout.saturating_sub(self.clock.mono().since(begun));
-            let post = self
-                .agent
-                .post(&self.url)
-                .content_type("application/json")
-                .config();
-            let mut response = post
-                .timeout_global(Some(left))
-                .http_status_as_error(false)
-                .build()
-                .send(document)?;
-            let body = response
-                .body_mut()
-                .with_config()
-                .limit(MAX_RESPONSE_BYTES)
-                .read_to_vec()?;
-            Ok((response.status().as_u16(), body))
+    /// Sends a query, and records whether OPA has decided it.
+    fn send(&self, document: String) -> PolicyVerdict {
+        let url = || Escaped(ottla_security::without_credentials(&self.url));
+        self.probe.lock().get_or_insert_with(|| document.clone());
+        self.outage.asked(self.clock.now().wall);
+        let fault = match query::send(&self.agent, &self.url, &document, self.timeout, self.clock) {
+            Ok(is_allowed) => {
+                *self.probe.lock() = Some(document);
+                if self.outage.answered() {
+                    info!("OPA answers again at {}.", url());
+                }
+                return verdict(is_allowed);
+            }
+            Err(fault) => fault,
         };
-        // OPA may have closed an idle connection just as it was used again.
-        let response = attempt().or_else(|error| match error {
-            ureq::Error::Io(_) => attempt(),
-            error => Err(error),
-        });
-        let (status, body) = response.map_err(|error| error.to_string())?;
-        match serde_json::from_slice(&body) {
-            Ok(body) => Ok((status, body)),
-            // The plugin denies after an empty response, whatever its settings.
-            Err(_) if body.is_empty() => Ok((status, serde_json::Value::Null)),
-            Err(_) => Err(format!("the response with status {status} is not JSON")),
+        let is_allowed = self.allows_on_error && fault.fails_plugin;
+        self.fails_open.store(is_allowed, Ordering::Relaxed);
+        let (verdict, effect) = match is_allowed {
+            true => (PolicyVerdict::AllowedOnError, "allowed"),
+            false => (PolicyVerdict::DeniedOnError, "denied"),
+        };
+        if self.outage.failed(&fault.cause, self.clock.now().wall) {
+            warn!(
+                "OPA does not answer a query at {}: {}. Each action whose query fails like this is {effect}.",
+                url(),
+                fault.cause
+            );
         }
+        verdict
     }
 }
 

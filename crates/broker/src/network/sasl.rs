@@ -4,7 +4,10 @@ use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 
 use ottla_config::{BrokerConfig, ConfigMap, Endpoint, SecurityProtocol};
 use ottla_login::System;
-use ottla_security::sasl::{Client, ConfigError, Host, Mechanism, Server};
+use ottla_security::{
+    provider::Provider,
+    sasl::{Client, ConfigError, Host, Mechanism, Server},
+};
 use parking_lot::RwLock;
 use tracing::warn;
 
@@ -119,6 +122,19 @@ impl Sasl {
     /// The server of a listener, if that uses SASL.
     pub(crate) fn server(&self, listener: &str) -> Option<Arc<Server>> {
         Some(Arc::clone(&self.servers.read().get(listener)?.server))
+    }
+
+    /// The endpoints of OAuth providers, each with the name of its listener.
+    pub(super) fn providers(&self) -> Vec<(String, Arc<dyn Provider>)> {
+        let servers = self.servers.read();
+        let all = servers.iter().flat_map(|(name, current)| {
+            current
+                .server
+                .providers()
+                .into_iter()
+                .map(|it| (name.clone(), it))
+        });
+        all.collect()
     }
 
     /// Whether a listener already has the SASL settings of `config`.

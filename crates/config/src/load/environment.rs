@@ -2,8 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::{Warning, variable};
-use crate::{error::ConfigError, terms::ConfigMap};
+use super::{Warning, bitnami, variable, warning::AUTHORIZER};
+use crate::{
+    error::ConfigError,
+    schema::table::{base_name, find},
+    terms::{ConfigMap, Scope},
+};
 
 /// The configuration in the environment.
 #[derive(Default)]
@@ -18,9 +22,10 @@ pub(super) struct Settings {
 }
 
 /// Reads `KAFKA_` and `KAFKA_CFG_` variables as keys, the former with precedence, and `CLUSTER_ID` as the
-/// cluster id.
+/// cluster id. `KAFKA_CFG_` variables take precedence over Bitnami's TLS variables.
 pub(super) fn read(environment: &[(String, String)]) -> Result<Settings, ConfigError> {
     let (mut settings, mut aliases) = (Settings::default(), Settings::default());
+    let mut tls = Settings::default();
     for (name, value) in environment {
         if CLUSTER_IDS.contains(&name.as_str()) {
             if !value.is_empty() {
@@ -32,22 +37,63 @@ pub(super) fn read(environment: &[(String, String)]) -> Result<Settings, ConfigE
                 .push(Warning::JavaVariable { name: name.clone() });
         } else if OTHERS.contains(&name.as_str()) || is_service_link(name, value) {
             // Not a key.
-        } else if let Some(rest) = name.strip_prefix("KAFKA_CFG_") {
-            aliases.add(name, &key_of(rest), value)?;
+        } else if let Some(keys) = bitnami::tls_keys(name) {
+            for key in keys.iter().filter(|_| !value.is_empty()) {
+                tls.add(name, key, value)?;
+            }
+        } else if let Some(rest) = name.strip_prefix(bitnami::PREFIX) {
+            aliases.add(name, &bitnami::key_of(rest), value)?;
         } else if let Some(rest) = name.strip_prefix("KAFKA_") {
             settings.add(name, &key_of(rest), value)?;
         }
     }
-    aliases.keys.append(&mut settings.keys);
-    aliases.variables.append(&mut settings.variables);
-    aliases.former_paths.append(&mut settings.former_paths);
-    aliases.warnings.append(&mut settings.warnings);
-    aliases.cluster_id = settings.cluster_id;
-    locate_stores(&mut aliases.keys, &mut aliases.variables);
-    Ok(aliases)
+    tls.warnings.dedup();
+    let aliases = tls.overridden_by(aliases);
+    aliases.check_agreement(&settings)?;
+    let mut all = aliases.overridden_by(settings);
+    locate_stores(&mut all.keys, &mut all.variables);
+    Ok(all)
+}
+
+/// Whether a key, with or without a listener prefix, is a setting of a node.
+pub(super) fn is_known(key: &str) -> bool {
+    find(Scope::Broker, base_name(key)).is_some()
+}
+
+/// Whether a key is a known setting of authentication or authorization.
+pub(super) fn is_security_key(key: &str) -> bool {
+    let parts = ["ssl.", "sasl.", "security.", "authorizer.", "principal."];
+    AUTHORIZER.contains(&key) || is_known(key) && parts.iter().any(|it| base_name(key).contains(it))
 }
 
 impl Settings {
+    fn overridden_by(mut self, mut other: Self) -> Self {
+        self.keys.append(&mut other.keys);
+        self.variables.append(&mut other.variables);
+        self.former_paths.append(&mut other.former_paths);
+        self.warnings.append(&mut other.warnings);
+        self.cluster_id = other.cluster_id;
+        self
+    }
+
+    /// Refuses two values of a security setting, since each image would use another one.
+    fn check_agreement(&self, other: &Self) -> Result<(), ConfigError> {
+        for (key, name) in &other.variables {
+            if let Some(own) = self.variables.get(key)
+                && is_security_key(key)
+                && self.keys.get(key) != other.keys.get(key)
+            {
+                return Err(ConfigError::Variable {
+                    name: name.clone(),
+                    reason: format!(
+                        "it gives {key} another value than {own} does. Remove one of them"
+                    ),
+                });
+            }
+        }
+        Ok(())
+    }
+
     /// Adds the keys of the variable `name`.
     fn add(&mut self, name: &str, key: &str, text: &str) -> Result<(), ConfigError> {
         let invalid = |reason| ConfigError::Variable {
@@ -129,12 +175,21 @@ pub fn default_log_dir(environment: &[(String, String)]) -> String {
     }
 }
 
-/// Turns the names of key and trust stores into their paths.
+/// Turns the names of key and trust stores into their paths. A name replaces a given path where it does in the images of
+/// Apache and Confluent.
 fn locate_stores(keys: &mut ConfigMap, variables: &mut BTreeMap<String, String>) {
-    for store in ["ssl.keystore", "ssl.truststore"] {
+    let has = |key: &str, part: &str| keys.get(key).is_some_and(|it| it.contains(part));
+    let has_tls = has("advertised.listeners", "SSL://");
+    let verifies = has("ssl.client.auth", "required") || has("ssl.client.auth", "requested");
+    for (store, replaces) in [
+        ("ssl.keystore", has_tls),
+        ("ssl.truststore", has_tls && verifies),
+    ] {
         let (name, location) = (format!("{store}.filename"), format!("{store}.location"));
         let (file, variable) = (keys.remove(&name), variables.remove(&name));
-        if let (Some(file), false) = (file, keys.contains_key(&location)) {
+        if let Some(file) =
+            file.filter(|it| replaces && !it.is_empty() || !keys.contains_key(&location))
+        {
             keys.insert(location.clone(), format!("{SECRETS}/{file}"));
             variables.extend(variable.map(|variable| (location, variable)));
         }

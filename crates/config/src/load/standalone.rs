@@ -178,7 +178,7 @@ fn name_inter_broker_listener(given: &mut ConfigMap) {
 }
 
 /// Gives the internal topics one replica per controller, up to the usual three.
-fn size_internal_topics(given: &mut ConfigMap) {
+pub(super) fn size_internal_topics(given: &mut ConfigMap) {
     let count = |key: &str| given.get(key).map_or(0, |list| split_list(list).len());
     let replicas =
         match count("controller.quorum.voters").max(count("controller.quorum.bootstrap.servers")) {

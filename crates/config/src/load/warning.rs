@@ -121,6 +121,13 @@ pub enum Warning {
         /// The variable.
         name: String,
     },
+    /// A key has another value than the one that is written, or than its usual default.
+    Implied {
+        /// The key.
+        key: &'static str,
+        /// The value, and the reason for it.
+        meaning: &'static str,
+    },
     /// Apache Kafka reads another value from the configuration file, or does not find the key.
     UnlikeJava {
         /// The key.
@@ -129,6 +136,14 @@ pub enum Warning {
 }
 
 impl Warning {
+    /// Whether the warning is still true with the node's dynamic configuration, which may add listeners.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn holds_with(&self, dynamic: &BrokerConfig) -> bool {
+        !matches!(self, Self::NoSecureListener { .. })
+            || !dynamic.uses_protocol(SecurityProtocol::is_secure)
+    }
+
     /// The variables among `variables` whose keys have another value in the configuration file.
     pub(super) fn overridden_file(
         file: &ConfigMap,
@@ -185,6 +200,21 @@ impl Warning {
                 entry: entry.to_owned(),
             })
             .collect();
+        let padded = super_users
+            .split(';')
+            .filter(|it| config.asks_opa() && *it != it.trim() && !it.trim().is_empty());
+        warnings.extend(padded.map(|entry| Self::NoEffect {
+            key: format!("The entry {} of super.users", Quoted(entry)),
+            reason: "as in the OPA plugin, it must have no blanks around it",
+        }));
+        warnings.extend(
+            config
+                .names_zookeeper_authorizer()
+                .then_some(Self::Implied {
+                    key: "authorizer.class.name",
+                    meaning: "StandardAuthorizer, which does not read the ACLs in ZooKeeper",
+                }),
+        );
         if config
             .text("ssl.client.auth")
             .is_some_and(|it| it != "none")
@@ -226,13 +256,7 @@ impl Warning {
                 .iter()
                 .any(|it| base_name(name).starts_with(it))
         };
-        // A broker connects to the first controller listener, even if it does not serve it.
-        let listeners = &config.listeners;
-        let own = listeners.listeners.iter().map(|it| &it.listener);
-        let mut protocols = own
-            .chain(listeners.controller_names.first())
-            .filter_map(|name| listeners.protocol_of(name));
-        let has_secure_listener = protocols.any(SecurityProtocol::is_secure);
+        let has_secure_listener = config.uses_protocol(SecurityProtocol::is_secure);
         // Without one, the keys of TLS and SASL share one warning.
         for name in config
             .layers()
@@ -328,6 +352,7 @@ impl fmt::Display for Warning {
                 "Apache Kafka would read {key} differently: its line has characters beyond ASCII, or blanks after a \
                  backslash. To suit both, remove them or write them as \\uXXXX"
             ),
+            Self::Implied { key, meaning } => write!(f, "{key} is taken as {meaning}"),
             Self::UnknownKey { key } => write!(f, "{key} is not a known configuration"),
             Self::RemovedKey { key } => {
                 write!(f, "{key} is no longer a configuration and has no effect")

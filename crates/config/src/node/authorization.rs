@@ -17,6 +17,9 @@ pub(crate) const STANDARD_AUTHORIZER: &str =
 /// The `authorizer.class.name` that asks Open Policy Agent.
 pub(crate) const OPA_AUTHORIZER: &str = "org.openpolicyagent.kafka.OpaAuthorizer";
 
+/// The `authorizer.class.name` that enforced the ACLs in ZooKeeper, by the same rules as the standard one.
+pub(crate) const ZOOKEEPER_AUTHORIZER: &str = "kafka.security.authorizer.AclAuthorizer";
+
 /// The prefix of the keys of the OPA authorizer.
 const OPA_PREFIX: &str = "opa.authorizer.";
 
@@ -28,6 +31,11 @@ impl BrokerConfig {
     #[must_use]
     pub fn authorizer(&self) -> Option<Authorizer> {
         let super_users = self.text("super.users").unwrap_or_default();
+        // The OPA plugin does not trim the entries.
+        let entries = super_users
+            .split(';')
+            .filter(|it| !self.asks_opa() || *it == it.trim());
+        let super_users = Vec::from_iter(entries).join(";");
         self.has_authorizer()
             .then(|| Authorizer::new(&super_users, self.allows_without_acls() == Ok(true)))
     }
@@ -36,6 +44,13 @@ impl BrokerConfig {
     #[must_use]
     pub fn asks_opa(&self) -> bool {
         self.text("authorizer.class.name").as_deref() == Some(OPA_AUTHORIZER)
+    }
+
+    /// Whether the standard authorizer stands in for ZooKeeper's. A node with topics from ZooKeeper must refuse that.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn names_zookeeper_authorizer(&self) -> bool {
+        self.text("authorizer.class.name").as_deref() == Some(ZOOKEEPER_AUTHORIZER)
     }
 
     /// Whether a key belongs to the authorizer that this node does not use.

@@ -6,7 +6,7 @@
 use ottla_security::sasl::STRIMZI_PRINCIPAL_BUILDER;
 
 use super::{
-    authorization::{OPA_AUTHORIZER, STANDARD_AUTHORIZER},
+    authorization::{OPA_AUTHORIZER, STANDARD_AUTHORIZER, ZOOKEEPER_AUTHORIZER},
     broker::BrokerConfig,
 };
 use crate::{
@@ -109,7 +109,7 @@ fn missing(
         (key.name, text.trim()),
         (
             "authorizer.class.name",
-            STANDARD_AUTHORIZER | OPA_AUTHORIZER
+            STANDARD_AUTHORIZER | OPA_AUTHORIZER | ZOOKEEPER_AUTHORIZER
         ) | ("principal.builder.class", STRIMZI_PRINCIPAL_BUILDER)
     );
     (asks && !is_built_in).then(|| MissingProtection {
@@ -142,7 +142,7 @@ mod tests {
         for (key, value) in [
             (
                 "authorizer.class.name",
-                "kafka.security.authorizer.AclAuthorizer",
+                "kafka.security.auth.SimpleAclAuthorizer",
             ),
             ("create.topic.policy.class.name", "kafka.Policy"),
             ("alter.config.policy.class.name", "kafka.Policy"),
@@ -166,7 +166,7 @@ mod tests {
                 |it| it.config.missing_protections()[0].explanation(),
             )
         };
-        for class in ["kafka.security.authorizer.AclAuthorizer", "com.acme.Opa"] {
+        for class in ["kafka.security.auth.SimpleAclAuthorizer", "com.acme.Opa"] {
             let text = explained("authorizer.class.name", class);
             assert!(
                 text.contains(&format!("Set it to {STANDARD_AUTHORIZER}")),

@@ -15,6 +15,16 @@ pub(crate) fn is_tls_key(name: &str) -> bool {
 }
 
 impl BrokerConfig {
+    /// Whether the node serves or connects to a listener with such a protocol.
+    pub(crate) fn uses_protocol(&self, is_wanted: fn(SecurityProtocol) -> bool) -> bool {
+        // A broker connects to the first controller listener, even if it does not serve it.
+        let listeners = &self.listeners;
+        let own = listeners.listeners.iter().map(|it| &it.listener);
+        own.chain(listeners.controller_names.first())
+            .filter_map(|name| listeners.protocol_of(name))
+            .any(is_wanted)
+    }
+
     /// The `ssl.*` settings that are given for a listener, by their names without a prefix. Includes secrets.
     ///
     /// A key with the prefix `listener.name.NAME.` takes precedence over the plain key, and dynamic configuration over

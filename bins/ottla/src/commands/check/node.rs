@@ -8,6 +8,7 @@ use tracing::Level;
 use super::{
     Arguments,
     report::{Kind, Report},
+    stored::Stored,
 };
 use crate::{
     environment::Environment,
@@ -57,9 +58,6 @@ pub(super) fn check(arguments: &Arguments, report: &mut Report) -> Option<Node> 
         let (cause, remedy) = explanation.split_once(". ").unwrap_or((&explanation, ""));
         report.advise(Kind::Obstacle, format_args!("{cause}."), remedy);
     }
-    for warning in &loaded.warnings {
-        report_warning(warning, &inspection, report);
-    }
     for warning in system.warnings() {
         report.add(Kind::Warning, warning);
     }
@@ -74,6 +72,15 @@ pub(super) fn check(arguments: &Arguments, report: &mut Report) -> Option<Node> 
         server::admin_defaults(&system, arguments.file.is_some()),
     );
     let (run, lines) = log::capture(|| DryRun::of(&options, &defaults, scope));
+    let stored = run
+        .image
+        .as_ref()
+        .and_then(|it| Stored::of(&options.config, it));
+    let [shared, own] = stored.map(|it| it.broker_settings).unwrap_or_default();
+    let (dynamic, _) = options.config.with_dynamic_lenient(&shared, &own);
+    for warning in loaded.warnings.iter().filter(|it| it.holds_with(&dynamic)) {
+        report_warning(warning, &inspection, report);
+    }
     report_run(&run, &inspection, report);
     for (level, line) in lines {
         match level {

@@ -145,6 +145,17 @@ impl Stored {
                 report.advise(Kind::Warning, text, remedy);
             }
         }
+        let served = effective.listeners.broker_listeners();
+        for added in served.filter(|it| effective.is_added_listener(&it.listener)) {
+            report.advise(
+                Kind::Warning,
+                format_args!(
+                    "Listener {} would be served with {}, since the dynamic setting listeners has it. The static configuration lacks it.",
+                    added.listener, added.protocol
+                ),
+                "To close it, remove it from that setting with ottla configs --entity-type brokers.",
+            );
+        }
         for key in shared.keys().chain(own.keys()) {
             if let Some(reason) = effective.no_dynamic_effect(key) {
                 let text = format_args!("The dynamic broker setting {key} has no effect: {reason}");

@@ -1,37 +1,30 @@
 //! The limits on the threads that wait for OPA.
 //!
 //! G1  at most [`MAX_ACTIVE`] queries are under way, and at most [`MAX_WAITING`] wait for their turn
-//! G2  after a query without an answer, only one at a time is sent, [`PAUSE`] after the last. The others fail at once
+//! G2  the outcome of a query has no effect on any other
+//! G3  turns are given in the order of arrival, so that connections with many slow queries starve no other
 
-use std::time::Duration;
+use std::{collections::VecDeque, sync::Arc, time::Duration};
 
-use ottla_types::Mono;
 use parking_lot::{Condvar, Mutex};
 
 const MAX_ACTIVE: usize = 64;
 /// A quarter of the threads that the runtime has for calls that block.
 const MAX_WAITING: usize = 1024;
-const PAUSE: Duration = Duration::from_secs(1);
+/// The number of queries, one after the other, for which the last in a full queue waits.
+pub(super) const MAX_ROUNDS: usize = MAX_WAITING / MAX_ACTIVE;
 
 #[derive(Debug, Default)]
 pub(super) struct Gate {
     state: Mutex<State>,
-    freed: Condvar,
 }
 
 #[derive(Debug, Default)]
 struct State {
     active: usize,
-    waiting: usize,
-    /// The time of the next attempt, while OPA does not answer.
-    retry_at: Option<Mono>,
-}
-
-/// The reason why a query is not sent.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) enum Closed {
-    Down,
-    Busy,
+    /// The signal of each waiting thread. A thread whose signal has been removed has a turn.
+    waiting: VecDeque<Arc<Condvar>>,
+    is_closed: bool,
 }
 
 /// The right to send one query.
@@ -40,45 +33,51 @@ pub(super) struct Turn<'g>(&'g Gate);
 
 impl Gate {
     /// Waits up to `timeout` for a turn.
-    pub(super) fn enter(&self, now: Mono, timeout: Duration) -> Result<Turn<'_>, Closed> {
-        let must_wait = |state: &mut State| state.active == MAX_ACTIVE && state.retry_at.is_none();
+    pub(super) fn enter(&self, timeout: Duration) -> Option<Turn<'_>> {
         let mut state = self.state.lock();
-        if state.waiting < MAX_WAITING {
-            state.waiting += 1;
-            self.freed.wait_while_for(&mut state, must_wait, timeout);
-            state.waiting -= 1;
+        if state.is_closed || state.waiting.len() == MAX_WAITING {
+            return None;
         }
-        match state.retry_at {
-            Some(at) if now < at || state.active > 0 => Err(Closed::Down),
-            _ if state.active == MAX_ACTIVE => Err(Closed::Busy),
-            _ => {
-                state.active += 1;
-                Ok(Turn(self))
+        if state.active < MAX_ACTIVE {
+            state.active += 1;
+            return Some(Turn(self));
+        }
+        let signal = Arc::new(Condvar::new());
+        state.waiting.push_back(Arc::clone(&signal));
+        let place = |state: &State| state.waiting.iter().position(|it| Arc::ptr_eq(it, &signal));
+        signal.wait_while_for(
+            &mut state,
+            |it| !it.is_closed && place(it).is_some(),
+            timeout,
+        );
+        match place(&state) {
+            Some(index) => {
+                state.waiting.remove(index);
+                None
             }
+            None => Some(Turn(self)),
         }
     }
 
-    pub(super) fn is_down(&self) -> bool {
-        self.state.lock().retry_at.is_some()
-    }
-}
-
-impl Turn<'_> {
-    /// Records whether OPA has answered. Returns whether that differs from the previous query.
-    pub(super) fn end(self, has_answered: bool, now: Mono) -> bool {
-        let retry_at = (!has_answered).then(|| now + PAUSE);
-        let was_down = std::mem::replace(&mut self.0.state.lock().retry_at, retry_at).is_some();
-        if !has_answered {
-            self.0.freed.notify_all();
+    /// Gives no further turns.
+    pub(super) fn close(&self) {
+        let mut state = self.state.lock();
+        state.is_closed = true;
+        for signal in &state.waiting {
+            signal.notify_one();
         }
-        was_down == has_answered
     }
 }
 
 impl Drop for Turn<'_> {
     fn drop(&mut self) {
-        self.0.state.lock().active -= 1;
-        self.0.freed.notify_one();
+        let mut state = self.0.state.lock();
+        match state.waiting.pop_front() {
+            Some(next) => {
+                next.notify_one();
+            }
+            None => state.active -= 1,
+        }
     }
 }
 
@@ -89,26 +88,17 @@ mod tests {
     #[test]
     fn queries_beyond_the_limit_get_a_turn_only_when_one_ends() {
         let gate = Gate::default();
-        let enter = |timeout| gate.enter(Mono(0), timeout);
+        let enter = |timeout| gate.enter(timeout);
         let mut turns = Vec::from_iter((0..MAX_ACTIVE).map(|_| enter(Duration::ZERO).unwrap()));
-        assert_eq!(enter(Duration::ZERO).unwrap_err(), Closed::Busy);
+        assert!(enter(Duration::ZERO).is_none());
         std::thread::scope(|scope| {
-            let waiter = scope.spawn(|| enter(Duration::from_secs(600)).is_ok());
+            let waiter = scope.spawn(|| enter(Duration::from_secs(600)));
+            ottla_test_wait::until("it waits", || !gate.state.lock().waiting.is_empty());
             turns.pop();
-            assert!(waiter.join().unwrap());
+            assert!(enter(Duration::ZERO).is_none());
+            assert!(waiter.join().unwrap().is_some());
         });
-    }
-
-    #[test]
-    fn after_a_failure_one_query_at_a_time_tries_again() {
-        let gate = Gate::default();
-        let enter = |ms| gate.enter(Mono::from_ms(ms), Duration::ZERO);
-        assert!(enter(0).unwrap().end(false, Mono::from_ms(5)));
-        assert_eq!(enter(1004).unwrap_err(), Closed::Down);
-        let trial = enter(1005).unwrap();
-        assert_eq!(enter(1005).unwrap_err(), Closed::Down);
-        assert!(trial.end(true, Mono::from_ms(1006)));
-        let both = [enter(1006), enter(1006)];
-        assert!(both.iter().all(Result::is_ok));
+        gate.close();
+        assert!(enter(Duration::from_secs(600)).is_none());
     }
 }

@@ -25,7 +25,7 @@ rows! {
         "Names of the providers that resolve `${name:path:key}` at startup. Set `config.providers.NAME.class` to one of these classes in `org.apache.kafka.common.config.provider`: `FileConfigProvider` or `DirectoryConfigProvider` (restricted by `.param.allowed.paths`; files up to 4 MiB), or `EnvVarConfigProvider` (restricted by `.param.allowlist.pattern`). Strimzi's providers for Kubernetes are built in too. An unresolved reference stops the start.";
     String "authorizer.class.name" = "", Unchecked, Low ReadOnly, lacks "another authorizer than org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "org.apache.kafka.metadata.authorizer.StandardAuthorizer enforces ACLs, with the keys super.users and \
-         allow.everyone.if.no.acl.found. org.openpolicyagent.kafka.OpaAuthorizer asks Open Policy Agent. Empty allows every request; any other class stops the start.";
+         allow.everyone.if.no.acl.found. org.openpolicyagent.kafka.OpaAuthorizer asks Open Policy Agent. kafka.security.authorizer.AclAuthorizer means the first, except on adopted storage. Empty allows every request; any other class stops the start.";
     List "early.start.listeners" = null, Items, High ReadOnly,
         "Listeners that serve super users before the ACLs are loaded; by default those of the controller.";
     String "broker.rack" = null, Unchecked, Medium ReadOnly,
