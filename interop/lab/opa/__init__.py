@@ -1,1 +1,1 @@
-"""The scenario opa: the OPA authorizer with the real Open Policy Agent."""
+"""The OPA authorizer: with the real Open Policy Agent, and beside the real plugin."""

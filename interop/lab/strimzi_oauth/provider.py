@@ -63,6 +63,10 @@ class Provider:
             server.shutdown()
             server.server_close()
 
+    def key(self) -> Claims:
+        """The public key, without an id or a use."""
+        return {"kty": "RSA", "n": encode(self._modulus.to_bytes(256, "big")), "e": "AQAB"}
+
     def sign(self, header: Claims, claims: Claims) -> str:
         signed = ".".join(encode(json.dumps(part).encode()) for part in (header, claims))
         digest = SHA_256_INFO + hashlib.sha256(signed.encode()).digest()
@@ -74,7 +78,7 @@ class Provider:
         scheme, _, value = authorization.partition(" ")
         name, _, secret = base64.urlsafe_b64decode(value).decode().partition(":") if scheme == "Basic" else ("", "", "")
         if path == "/keys":
-            key = {"kty": "RSA", "n": encode(self._modulus.to_bytes(256, "big")), "e": "AQAB"}
+            key = self.key()
             return {"keys": [key | {"kid": "sig", "use": "sig"}, key | {"kid": "enc", "use": "enc"}, key | {"kid": "any"}]}
         if path == "/token" and unquote_plus(secret) == CLIENT_SECRET and form.get("scope", "kafka rw") == "kafka rw":
             token = self.tokens[int(name.split("-")[1])]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import os
 import socket
 import time
@@ -14,6 +13,7 @@ from random import Random, randrange
 
 from .. import process, servers
 from ..apache import Apache
+from ..plugins import PluginNode, java
 from ..process import Failure, Skipped
 from ..table import Table
 from . import cases, wire
@@ -21,6 +21,7 @@ from .cases import Options
 from .provider import CLIENT_SECRET, Provider, Token
 
 HERE = Path(__file__).resolve().parent
+POM = HERE / "pom.xml"
 NAME = "strimzi-oauth"
 LISTENERS, TOKENS, LOGINS_PER_LISTENER, CLIENT_LOGINS = 80, 200, 40, 40
 KAFKA, STRIMZI = "org.apache.kafka.common.security", "io.strimzi.kafka.oauth"
@@ -41,30 +42,6 @@ class Login:
 
 def jaas(options: Options) -> str:
     return " ".join(f'oauth.{name}="{value}"' for name, value in options.items())
-
-
-def fetch(apache: Apache) -> Path:
-    """The folder with Strimzi's jars."""
-    pom = HERE / "pom.xml"
-    home = apache.cache / f"strimzi-{hashlib.sha256(pom.read_bytes()).hexdigest()[:16]}"
-    if not (home / "complete").exists():
-        try:
-            process.run(["mvn", "-B", "-q", "-f", pom, "dependency:copy-dependencies", f"-DoutputDirectory={home}"], 600)
-        except Failure as failure:
-            raise Skipped(f"Strimzi's OAuth library could not be fetched: {failure}") from None
-        (home / "complete").touch()
-    return home
-
-
-def java(apache: Apache) -> list[str]:
-    """The command line of a JVM with Apache Kafka and Strimzi's library, without a main class."""
-    *start, path, _ = apache.tool("kafka-server-start")
-    return [*start, f"{path}{os.pathsep}{fetch(apache)}/*"]
-
-
-class StrimziNode(servers.ApacheNode):
-    def argv(self) -> list[str]:
-        return [*java(self._apache), "kafka.Kafka", str(self.properties)]
 
 
 def free_ports(count: int) -> list[int]:
@@ -173,7 +150,7 @@ def compare_clients(random: Random, apache: Apache, provider: Provider, sets: li
         logins.append(Login(random.randrange(0, len(sets), 2), token, jaas(random.choice(ways))))
     path = work / "client-logins.txt"
     path.write_text("".join(f"127.0.0.1:{own[login.listener]} {login.way}\n" for login in logins for own in ports))
-    output = process.run([*java(apache), HERE / "StrimziClient.java", path], 600, env=os.environ | {"LC_ALL": "C.UTF-8"})
+    output = process.run([*java(apache, POM), HERE / "StrimziClient.java", path], 600, env=os.environ | {"LC_ALL": "C.UTF-8"})
     principals = [line[2:] or None for line in output.splitlines() if line.startswith("> ")]
     if len(principals) != 2 * len(logins):
         raise Failure(f"the client reported {len(principals)} of {2 * len(logins)} logins")
@@ -187,8 +164,8 @@ def run(apache: Apache, ottla: Path | None, work: Path, seed: int, table: Table)
     random = Random(seed)
     work.mkdir(parents=True)
     provider = Provider(work)
-    nodes: list[StrimziNode | servers.OttlaNode] = [StrimziNode(apache, work / "apache"), servers.OttlaNode(ottla, work / "ottla")]
-    started: list[StrimziNode | servers.OttlaNode] = []
+    nodes: list[PluginNode | servers.OttlaNode] = [PluginNode(apache, POM, work / "apache"), servers.OttlaNode(ottla, work / "ottla")]
+    started: list[PluginNode | servers.OttlaNode] = []
     try:
         with table.row(NAME, "start") as shown:
             if ottla is None:
