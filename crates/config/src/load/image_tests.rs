@@ -1,6 +1,7 @@
 //! The security variables and defaults of container images.
 
-use crate::{ConfigError, Loaded, Sources};
+use super::{Loaded, Sources, parse_override};
+use crate::{error::ConfigError, terms::ConfigMap};
 
 const NODE: &str = "~NODE_ID=0 ~PROCESS_ROLES=controller,broker ~CONTROLLER_LISTENER_NAMES=C \
     ~LISTENERS=PLAINTEXT://:9092,C://:9093";
@@ -13,9 +14,9 @@ fn sources(parts: &[&str]) -> Sources {
     let text = parts.join(" ").replace('~', "KAFKA_CFG_");
     let pairs = text
         .split_whitespace()
-        .map(|it| crate::parse_override(it).unwrap());
+        .map(|it| parse_override(it).unwrap());
     Sources {
-        environment: Vec::from_iter(crate::ConfigMap::from_iter(pairs)),
+        environment: Vec::from_iter(ConfigMap::from_iter(pairs)),
         ..Sources::default()
     }
 }
