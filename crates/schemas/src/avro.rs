@@ -13,6 +13,7 @@ mod normalize;
 mod parse;
 mod print;
 mod syntax;
+mod time;
 mod validate;
 
 use std::{any::Any, collections::BTreeSet, sync::Arc};
@@ -23,7 +24,7 @@ use self::{
     model::{Graph, Kind},
     print::Form,
 };
-use crate::{DataError, Import, Policy, SchemaError, schema::Parsed};
+use crate::{DataError, Import, Notation, Policy, SchemaError, schema::Parsed};
 
 #[derive(Debug)]
 struct Avro {
@@ -82,12 +83,22 @@ impl Parsed for Avro {
         decode::check(&self.graph, data)
     }
 
-    fn decode(&self, _message: &[i32], data: &[u8]) -> Result<Value, DataError> {
-        decode::decode(&self.graph, data)
+    fn decode(
+        &self,
+        _message: &[i32],
+        data: &[u8],
+        notation: &Notation,
+    ) -> Result<Value, DataError> {
+        decode::decode(&self.graph, data, notation)
     }
 
-    fn encode(&self, _message: &[i32], json: &str) -> Result<Vec<u8>, DataError> {
-        encode::encode(&self.graph, json)
+    fn encode(
+        &self,
+        _message: &[i32],
+        json: &str,
+        notation: &Notation,
+    ) -> Result<Vec<u8>, DataError> {
+        encode::encode(&self.graph, json, notation)
     }
 }
 

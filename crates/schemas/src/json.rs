@@ -9,8 +9,10 @@ mod check;
 mod compare;
 mod data;
 mod finding;
+mod formats;
 mod graph;
 mod matching;
+mod memo;
 mod number;
 mod pattern;
 mod resolve;
@@ -29,7 +31,7 @@ use self::{
     graph::Graph,
     tree::{Json, Order},
 };
-use crate::{DataError, Import, Policy, SchemaError, schema::Parsed};
+use crate::{DataError, Import, Notation, Policy, SchemaError, schema::Parsed};
 
 pub(crate) fn parse(text: &str, imports: &[Import<'_>]) -> Result<Arc<dyn Parsed>, SchemaError> {
     let root = Json::parse(text)?;
@@ -117,17 +119,22 @@ impl Parsed for JsonSchema {
         check::check(graph, &data::parse(data)?, data.len())
     }
 
-    fn decode(&self, _message: &[i32], data: &[u8]) -> Result<Value, DataError> {
-        data::parse(data)
+    fn decode(&self, _message: &[i32], data: &[u8], _: &Notation) -> Result<Value, DataError> {
+        data::to_value(data)
     }
 
-    fn decode_to_text(&self, _message: &[i32], data: &[u8]) -> Result<String, DataError> {
+    fn decode_to_text(
+        &self,
+        _message: &[i32],
+        data: &[u8],
+        _: &Notation,
+    ) -> Result<String, DataError> {
         let value: &RawValue = serde_json::from_slice(data)
             .map_err(|error| DataError::new(format!("Invalid JSON: {error}")))?;
         Ok(data::compact(value.get()))
     }
 
-    fn encode(&self, message: &[i32], json: &str) -> Result<Vec<u8>, DataError> {
+    fn encode(&self, message: &[i32], json: &str, _: &Notation) -> Result<Vec<u8>, DataError> {
         // The text is checked before it is compacted, since `1 2` must not become `12`.
         self.check(message, json.as_bytes())?;
         Ok(data::compact(json).into_bytes())

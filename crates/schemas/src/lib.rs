@@ -21,6 +21,9 @@ mod error;
 #[cfg(feature = "json")]
 mod json;
 pub mod limits;
+#[cfg(any(feature = "avro", feature = "protobuf"))]
+mod lossy;
+mod notation;
 #[cfg(feature = "protobuf")]
 mod protobuf;
 mod schema;
@@ -28,6 +31,8 @@ pub mod subjects;
 pub mod wire;
 
 pub use error::{DataError, SchemaError};
+#[doc(hidden)]
+pub use notation::{Notation, Numbers};
 #[cfg(feature = "protobuf")]
 pub use protobuf::decode_protobuf_fields;
 pub use schema::{Format, Import, Policy, Schema};

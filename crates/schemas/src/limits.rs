@@ -24,6 +24,9 @@ pub const DATA_DEPTH: usize = 100;
 /// The number of values in one record that is converted to or from JSON.
 pub const DATA_VALUES: usize = 1_000_000;
 
+/// The steps of the check of one record, whatever its size: Avro values, Protobuf fields, or [steps](JSON_CHECK_STEPS) of a JSON schema.
+pub const CHECK_STEPS: usize = 50_000_000;
+
 /// The subschemas that a JSON schema can reach, including those of its references.
 pub const JSON_SUBSCHEMAS: usize = 100_000;
 
@@ -42,10 +45,10 @@ pub const JSON_FINDINGS: usize = 100;
 /// The steps that the check of any record against a JSON schema may take.
 ///
 /// A step is one subschema applied to one value, 16 bytes of text, or 4 moves of a regular expression.
-pub const JSON_CHECK_STEPS: usize = 100_000;
+pub const JSON_CHECK_STEPS: usize = 2_000_000;
 
-/// The further [steps](JSON_CHECK_STEPS) for each byte of the record.
-pub const JSON_CHECK_STEPS_PER_BYTE: usize = 50;
+/// The further [steps](JSON_CHECK_STEPS) for each byte of the record, up to [`CHECK_STEPS`] in total.
+pub const JSON_CHECK_STEPS_PER_BYTE: usize = 500;
 
 /// The subschemas of a JSON schema that are applied within each other to one record. Each `$ref` counts.
 pub const JSON_CHECK_DEPTH: usize = 600;

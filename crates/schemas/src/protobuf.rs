@@ -16,6 +16,7 @@ mod normalize;
 mod parser;
 mod printer;
 mod schemaless;
+mod to_json;
 mod validate;
 
 use std::{
@@ -35,7 +36,7 @@ use self::{
     model::{Id, Model},
     printer::{Extensions, print},
 };
-use crate::{DataError, Import, Policy, SchemaError, schema::Parsed};
+use crate::{DataError, Import, Notation, Policy, SchemaError, schema::Parsed};
 
 #[derive(Debug)]
 struct Protobuf {
@@ -245,15 +246,20 @@ impl Parsed for Protobuf {
 
     fn check(&self, message: &[i32], data: &[u8]) -> Result<(), DataError> {
         let (model, id) = self.find_message(message)?;
-        check::check(model, id, data, Purpose::Validation)
+        check::check(model, id, data, Purpose::Validation).map(drop)
     }
 
-    fn decode(&self, message: &[i32], data: &[u8]) -> Result<Value, DataError> {
+    fn decode(
+        &self,
+        message: &[i32],
+        data: &[u8],
+        notation: &Notation,
+    ) -> Result<Value, DataError> {
         let (model, id) = self.find_message(message)?;
-        self.mapping(model)?.decode(model, id, data)
+        to_json::convert((model, self.mapping(model)?), id, data, notation)
     }
 
-    fn encode(&self, message: &[i32], json: &str) -> Result<Vec<u8>, DataError> {
+    fn encode(&self, message: &[i32], json: &str, _: &Notation) -> Result<Vec<u8>, DataError> {
         let (model, id) = self.find_message(message)?;
         self.mapping(model)?.encode(model, id, json)
     }

@@ -4,7 +4,7 @@ use std::{fmt, sync::Arc};
 
 use serde_json::Value;
 
-use crate::{DataError, SchemaError, limits};
+use crate::{DataError, Notation, SchemaError, limits};
 
 /// A schema language. Confluent's API calls it `schemaType`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -87,11 +87,22 @@ pub(crate) trait Parsed: fmt::Debug + Send + Sync + std::any::Any {
         policy: Policy,
     ) -> Result<Vec<String>, SchemaError>;
     fn check(&self, message: &[i32], data: &[u8]) -> Result<(), DataError>;
-    fn decode(&self, message: &[i32], data: &[u8]) -> Result<Value, DataError>;
-    fn decode_to_text(&self, message: &[i32], data: &[u8]) -> Result<String, DataError> {
-        Ok(self.decode(message, data)?.to_string())
+    fn decode(&self, message: &[i32], data: &[u8], notation: &Notation)
+    -> Result<Value, DataError>;
+    fn decode_to_text(
+        &self,
+        message: &[i32],
+        data: &[u8],
+        notation: &Notation,
+    ) -> Result<String, DataError> {
+        Ok(self.decode(message, data, notation)?.to_string())
     }
-    fn encode(&self, message: &[i32], json: &str) -> Result<Vec<u8>, DataError>;
+    fn encode(
+        &self,
+        message: &[i32],
+        json: &str,
+        notation: &Notation,
+    ) -> Result<Vec<u8>, DataError>;
 }
 
 /// A parsed schema with everything that it refers to. Clones are cheap.
@@ -197,17 +208,40 @@ impl Schema {
     /// Converts `data`, without a prefix, to the JSON that Confluent's console consumers print. An Avro decimal becomes a
     /// string with its digits.
     pub fn decode(&self, message: &[i32], data: &[u8]) -> Result<Value, DataError> {
-        self.parsed.decode(message, data)
+        self.parsed.decode(message, data, &Notation::default())
     }
 
     /// Like [`Self::decode`], as compact text. The numbers of a JSON record keep all their digits.
     pub fn decode_to_text(&self, message: &[i32], data: &[u8]) -> Result<String, DataError> {
-        self.parsed.decode_to_text(message, data)
+        self.decode_as(message, data, &Notation::default())
     }
 
-    /// Converts JSON to data without a prefix. It accepts what [`Self::decode`] returns for valid data.
+    /// Like [`Self::decode_to_text`], in another notation.
+    #[doc(hidden)]
+    pub fn decode_as(
+        &self,
+        message: &[i32],
+        data: &[u8],
+        notation: &Notation,
+    ) -> Result<String, DataError> {
+        self.parsed.decode_to_text(message, data, notation)
+    }
+
+    /// Converts JSON to data without a prefix. It accepts what [`Self::decode`] returns for valid data, except for Protobuf
+    /// values without a standard JSON form, and an `Any` of a type that the schema lacks.
     pub fn encode(&self, message: &[i32], json: &str) -> Result<Vec<u8>, DataError> {
-        self.parsed.encode(message, json)
+        self.encode_from(message, json, &Notation::default())
+    }
+
+    /// Like [`Self::encode`]. `notation` decides whether the string of an Avro decimal has digits or bytes.
+    #[doc(hidden)]
+    pub fn encode_from(
+        &self,
+        message: &[i32],
+        json: &str,
+        notation: &Notation,
+    ) -> Result<Vec<u8>, DataError> {
+        self.parsed.encode(message, json, notation)
     }
 }
 

@@ -5,6 +5,7 @@ use std::iter::repeat_n;
 use serde_json::Value;
 
 use super::model::{Kind, Node};
+use crate::Numbers;
 
 /// The size up to which bytes are converted, which takes quadratic time.
 const MAX_BYTES: usize = 64;
@@ -42,8 +43,43 @@ impl Decimal {
         })
     }
 
+    /// The JSON of `bytes`. `None` if they are to be shown as bytes.
+    pub(super) fn value(self, bytes: &[u8], form: Numbers) -> Option<Value> {
+        let text = self.text(bytes)?;
+        let with_places = |places: usize| {
+            let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
+            let (fraction, places) = (fraction.trim_end_matches('0'), places.min(MAX_PRECISION));
+            format!("{whole}.{fraction:0<places$}")
+                .trim_end_matches('.')
+                .to_owned()
+        };
+        match form {
+            Numbers::Digits => Some(text.into()),
+            Numbers::Places(places) => Some(with_places(places).into()),
+            Numbers::Plain => with_places(0).parse().ok().map(Value::Number),
+            Numbers::Standard => None,
+        }
+    }
+
+    /// Whether `bytes` have the type's size, and a value within its precision.
+    pub(super) fn holds(self, bytes: &[u8]) -> bool {
+        self.size.is_none_or(|it| it == bytes.len())
+            && self
+                .text(bytes)
+                .is_some_and(|it| self.bytes(&it.into()).is_some())
+    }
+
+    /// Whether `text` has a point, and is exactly what [`Self::text`] gives for some value.
+    pub(super) fn is_printed(self, text: &str) -> bool {
+        text.contains('.')
+            && self
+                .bytes(&text.into())
+                .and_then(|it| self.text(&it))
+                .is_some_and(|it| it == text)
+    }
+
     /// The text of a big-endian two's complement. `None` if `bytes` are empty or too many.
-    pub(super) fn text(self, bytes: &[u8]) -> Option<String> {
+    fn text(self, bytes: &[u8]) -> Option<String> {
         let is_negative = *bytes.first().filter(|_| bytes.len() <= MAX_BYTES)? >= 0x80;
         let (mut rest, mut digits) = (bytes.to_vec(), String::new());
         if is_negative {

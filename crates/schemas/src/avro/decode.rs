@@ -10,31 +10,37 @@ use super::{
     decimal::Decimal,
     model::{Enum, Graph, Id, Kind, Node, Record, Union},
     syntax,
+    time::Time,
 };
-use crate::DataError;
+use crate::{DataError, Notation, limits::CHECK_STEPS};
 
 pub(super) fn check(graph: &Graph, data: &[u8]) -> Result<(), DataError> {
-    Reader::<false>::read(graph, data)?;
+    Reader::<false>::read(graph, data, &Notation::default())?;
     Ok(())
 }
 
-pub(super) fn decode(graph: &Graph, data: &[u8]) -> Result<Value, DataError> {
-    Ok(Reader::<true>::read(graph, data)?)
+pub(super) fn decode(graph: &Graph, data: &[u8], notation: &Notation) -> Result<Value, DataError> {
+    Ok(Reader::<true>::read(graph, data, notation)?)
 }
 
 /// Without `BUILD`, the values that the methods return mean nothing.
 struct Reader<'a, const BUILD: bool> {
     graph: &'a Graph,
     rest: &'a [u8],
+    notation: &'a Notation,
     budget: Budget,
+    /// The values read so far. With nested records, one byte can hold a hundred.
+    steps: usize,
 }
 
 impl<'a, const BUILD: bool> Reader<'a, BUILD> {
-    fn read(graph: &'a Graph, data: &'a [u8]) -> Result<Value, Fault> {
+    fn read(graph: &'a Graph, data: &'a [u8], notation: &'a Notation) -> Result<Value, Fault> {
         let mut reader = Self {
             graph,
             rest: data,
+            notation,
             budget: Budget::default(),
+            steps: 0,
         };
         // Confluent's serializers write no length if the whole schema is `bytes`.
         let value = match graph[graph.root].kind {
@@ -52,6 +58,12 @@ impl<'a, const BUILD: bool> Reader<'a, BUILD> {
 
     fn value(&mut self, id: Id, depth: usize) -> Result<Value, Fault> {
         let node = &self.graph[id];
+        self.steps += 1;
+        if self.steps > CHECK_STEPS {
+            return Err(Fault::new(format!(
+                "the record exceeds the limit of {CHECK_STEPS} values"
+            )));
+        }
         if BUILD {
             self.budget.spend(1)?;
         } else if node.empty {
@@ -60,8 +72,8 @@ impl<'a, const BUILD: bool> Reader<'a, BUILD> {
         match &node.kind {
             Kind::Null => Ok(Value::Null),
             Kind::Boolean => self.boolean(),
-            Kind::Int => self.int().map(Value::from),
-            Kind::Long => self.long().map(Value::from),
+            Kind::Int => self.int().map(|it| self.integer(node, it.into())),
+            Kind::Long => self.long().map(|it| self.integer(node, it)),
             Kind::Float => Ok(Self::float(f32::from_le_bytes(self.array()?))),
             Kind::Double => Ok(Self::real(f64::from_le_bytes(self.array()?))),
             Kind::Bytes => self.length().and_then(|length| self.bytes(node, length)),
@@ -99,7 +111,15 @@ impl<'a, const BUILD: bool> Reader<'a, BUILD> {
             return Ok(Value::Null);
         }
         let value = self.value(id, descend(depth)?)?;
-        if !BUILD {
+        let is_named = || {
+            self.notation.uses(
+                branch
+                    .named
+                    .as_ref()
+                    .map_or_else(|| branch.label(), |it| it.name.short()),
+            )
+        };
+        if !BUILD || self.notation.has_bare_unions && !is_named() {
             return Ok(value);
         }
         Ok(Map::from_iter([(self.copy(branch.label())?, value)]).into())
@@ -177,6 +197,11 @@ impl<'a, const BUILD: bool> Reader<'a, BUILD> {
         }
     }
 
+    fn integer(&self, node: &Node, number: i64) -> Value {
+        let text = (BUILD && self.notation.has_times_as_text).then(|| Time::of(node)?.text(number));
+        text.flatten().map_or_else(|| number.into(), Value::String)
+    }
+
     fn boolean(&mut self) -> Result<Value, Fault> {
         match self.array()? {
             [byte @ (0 | 1)] => Ok(Value::Bool(byte == 1)),
@@ -209,10 +234,12 @@ impl<'a, const BUILD: bool> Reader<'a, BUILD> {
         if !BUILD {
             return Ok(Value::Null);
         }
-        let decimal = Decimal::of(node).and_then(|it| it.text(bytes));
-        let text = decimal.unwrap_or_else(|| bytes.iter().copied().map(char::from).collect());
-        self.budget.spend(Budget::weight(text.len()))?;
-        Ok(text.into())
+        let decimal = Decimal::of(node).and_then(|it| it.value(bytes, self.notation.numbers));
+        let value = decimal
+            .unwrap_or_else(|| Value::String(bytes.iter().copied().map(char::from).collect()));
+        self.budget
+            .spend(Budget::weight(value.as_str().map_or(0, str::len)))?;
+        Ok(value)
     }
 
     fn text(&mut self, text: &str) -> Result<Value, Fault> {

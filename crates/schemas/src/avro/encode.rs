@@ -1,7 +1,9 @@
 //! Converts Avro's JSON encoding to the binary one.
 //!
 //! The encoder accepts more than Java's: a union's value needs no wrapper if it fits only one branch, and a missing field takes its
-//! default.
+//! default. An integer may be written as `2.0`, and a date or time as text.
+
+use std::collections::BTreeSet;
 
 use ottla_types::Saturate;
 use serde_json::{Map, Value};
@@ -11,10 +13,11 @@ use super::{
     decimal::Decimal,
     model::{Graph, Id, Kind, Node, Record, Union},
     quoted, syntax,
+    time::Time,
 };
-use crate::DataError;
+use crate::{DataError, Notation, Numbers, lossy};
 
-pub(super) fn encode(graph: &Graph, json: &str) -> Result<Vec<u8>, DataError> {
+pub(super) fn encode(graph: &Graph, json: &str, notation: &Notation) -> Result<Vec<u8>, DataError> {
     // The library would replace an object with such a member by the member's value.
     if json.contains("\"$serde_json::private::") {
         return Err(DataError::new(
@@ -23,27 +26,27 @@ pub(super) fn encode(graph: &Graph, json: &str) -> Result<Vec<u8>, DataError> {
     }
     let value: Value = serde_json::from_str(json)
         .map_err(|error| DataError::new(format!("The value is not JSON: {error}")))?;
-    // Confluent's serializers write no length if the whole schema is `bytes`.
-    let root = &graph[graph.root];
-    match (&root.kind, Decimal::of(root), &value) {
-        (Kind::Bytes, Some(decimal), _) => return Ok(decimal_bytes(decimal, &value)?),
-        (Kind::Bytes, None, Value::String(text)) => return Ok(to_bytes(text)?),
-        _ => {}
-    }
+    let mut rounded = lossy::doubles(json)?;
+    rounded.retain(|(place, double)| {
+        !lossy::has_same_digits(&json[place.clone()], &format!("{double:e}"))
+    });
     let mut writer = Writer {
         graph,
         out: Vec::new(),
         budget: Budget::default(),
         in_default: false,
+        has_decimals_as_bytes: notation.numbers == Numbers::Standard,
+        rounded: rounded.iter().map(|it| it.1.to_bits()).collect(),
     };
+    // Confluent's serializers write no length if the whole schema is `bytes`.
+    let root = &graph[graph.root];
+    match (&root.kind, Decimal::of(root), &value) {
+        (Kind::Bytes, Some(decimal), _) => return Ok(writer.decimal(decimal, &value)?),
+        (Kind::Bytes, None, Value::String(text)) => return Ok(to_bytes(text)?),
+        _ => {}
+    }
     writer.value(graph.root, &value, 0)?;
     Ok(writer.out)
-}
-
-fn decimal_bytes(decimal: Decimal, value: &Value) -> Result<Vec<u8>, Fault> {
-    decimal
-        .bytes(value)
-        .ok_or_else(|| mismatch(&decimal.expectation(), value))
 }
 
 struct Writer<'a> {
@@ -53,6 +56,9 @@ struct Writer<'a> {
     budget: Budget,
     /// Whether the value is from a default. There, a union has no wrapper and takes the first branch that fits.
     in_default: bool,
+    has_decimals_as_bytes: bool,
+    /// The bits of the doubles that have lost digits when the JSON was parsed.
+    rounded: BTreeSet<u64>,
 }
 
 impl Writer<'_> {
@@ -78,7 +84,7 @@ impl Writer<'_> {
 
     fn scalar(&mut self, node: &Node, value: &Value) -> Result<(), Fault> {
         if let Some(decimal) = Decimal::of(node).filter(|_| !self.in_default) {
-            let bytes = decimal_bytes(decimal, value)?;
+            let bytes = self.decimal(decimal, value)?;
             match node.kind {
                 Kind::Bytes => self.bytes(&bytes),
                 _ => self.out.extend(bytes),
@@ -90,10 +96,12 @@ impl Writer<'_> {
             (Kind::Null, Value::Null) => {}
             (Kind::Boolean, Value::Bool(truth)) => self.out.push(u8::from(*truth)),
             (Kind::Int, _) => {
-                let number = value.as_i64().filter(|n| i32::try_from(*n).is_ok());
+                let number = self
+                    .integer(node, value)?
+                    .filter(|n| i32::try_from(*n).is_ok());
                 self.long(number.ok_or_else(mismatch)?);
             }
-            (Kind::Long, _) => self.long(value.as_i64().ok_or_else(mismatch)?),
+            (Kind::Long, _) => self.long(self.integer(node, value)?.ok_or_else(mismatch)?),
             (Kind::Float, _) => {
                 let number = self.real(value).ok_or_else(mismatch)?;
                 let float = syntax::to_float(number);
@@ -117,6 +125,43 @@ impl Writer<'_> {
             _ => return Err(mismatch()),
         }
         Ok(())
+    }
+
+    fn refuse_rounded(&self, value: &Value) -> Result<(), Fault> {
+        match value.as_f64().filter(|_| value.is_f64()) {
+            Some(double) if self.rounded.contains(&double.to_bits()) => Err(Fault::new(format!(
+                "the number would be rounded to {value}"
+            ))),
+            _ => Ok(()),
+        }
+    }
+
+    fn integer(&self, node: &Node, value: &Value) -> Result<Option<i64>, Fault> {
+        Ok(match value {
+            _ if self.in_default || value.is_i64() || value.is_u64() => value.as_i64(),
+            Value::String(text) => Time::of(node).and_then(|it| it.number(text)),
+            _ => {
+                self.refuse_rounded(value)?;
+                value.as_f64().and_then(|it| it.to_string().parse().ok())
+            }
+        })
+    }
+
+    fn decimal(&self, decimal: Decimal, value: &Value) -> Result<Vec<u8>, Fault> {
+        let Some(text) = value.as_str().filter(|_| self.has_decimals_as_bytes) else {
+            let bytes = decimal
+                .bytes(value)
+                .ok_or_else(|| mismatch(&decimal.expectation(), value))?;
+            return self.refuse_rounded(value).map(|()| bytes);
+        };
+        let bytes = to_bytes(text)?;
+        if decimal.is_printed(text) || !decimal.holds(&bytes) {
+            return Err(mismatch(
+                "a decimal as a number without quotes, or as its bytes in Avro's standard JSON",
+                value,
+            ));
+        }
+        Ok(bytes)
     }
 
     fn real(&self, value: &Value) -> Option<f64> {
@@ -237,8 +282,14 @@ impl Writer<'_> {
         let mut fitting = None;
         let mut faults = Vec::new();
         self.budget.spend(Budget::weight(union.branches.len()))?;
-        for (position, id) in union.branches.iter().enumerate() {
-            if !self.may_fit(&graph[*id], value) {
+        // A branch that takes the value as it is comes before one that converts it to an integer.
+        let converts = |id: Id| matches!(graph[id].kind, Kind::Int | Kind::Long) && !value.is_i64();
+        let branches = union.branches.iter().enumerate();
+        let direct = branches.clone().filter(|it| !converts(*it.1));
+        for (position, id) in direct.chain(branches.filter(|it| converts(*it.1))) {
+            if !self.may_fit(&graph[*id], value)
+                || converts(*id) && fitting.is_some_and(|it| !converts(it))
+            {
                 continue;
             }
             match self.branch(union, position, value, depth) {
@@ -266,7 +317,9 @@ impl Writer<'_> {
             _ if value.is_number() && Decimal::of(node).is_some() => true,
             Kind::Null | Kind::Union(_) => false,
             Kind::Boolean => value.is_boolean(),
-            Kind::Int | Kind::Long => value.is_number(),
+            Kind::Int | Kind::Long => {
+                value.is_number() || value.is_string() && Time::of(node).is_some()
+            }
             Kind::Float | Kind::Double => self.real(value).is_some(),
             Kind::Bytes | Kind::String | Kind::Enum(_) | Kind::Fixed(_) => value.is_string(),
             Kind::Array(_) => value.is_array(),
@@ -320,6 +373,9 @@ fn to_bytes(text: &str) -> Result<Vec<u8>, Fault> {
 }
 
 fn expectation(node: &Node) -> String {
+    if let Some(time) = Time::of(node) {
+        return time.expectation();
+    }
     match &node.kind {
         Kind::Null => "null".to_owned(),
         Kind::Bytes => "a string of bytes".to_owned(),

@@ -26,6 +26,16 @@ impl Budget {
         }
     }
 
+    /// The steps that remain.
+    pub(super) const fn left(&self) -> usize {
+        self.left / STEP
+    }
+
+    /// Pays for work that is done anyway, as far as the budget goes.
+    pub(super) const fn deduct(&mut self, steps: usize) {
+        self.left = self.left.saturating_sub(steps.saturating_mul(STEP));
+    }
+
     pub(super) fn steps(&mut self, count: usize) -> Result<(), Stop> {
         self.bytes(count.saturating_mul(STEP))
     }

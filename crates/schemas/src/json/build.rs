@@ -352,7 +352,7 @@ impl<'a> Builder<'a> {
     }
 
     fn read_keywords(&mut self, keywords: Keywords<'a>, node: &mut Node) -> Result<()> {
-        let identity = |json: &Json| data::identity(&json.to_value());
+        let identity = |json: &Json| data::identity(&(&json.to_value()).into());
         node.types = keywords.read("type", "the name of a type, or a list of them", types)?;
         node.choices = keywords
             .list("enum")?

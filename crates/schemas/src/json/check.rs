@@ -1,16 +1,19 @@
 //! Checks a record against a [`Graph`].
 //!
 //! The `jsonschema` crate evaluates the [`Assertions`] of one subschema. It cannot be stopped or limited in depth, so this
-//! module applies the subschemas, and pays for each from a [`Budget`] that grows with the size of the record.
+//! module applies the subschemas, and pays for each from a [`Budget`] that grows with the size of the record, up to a limit.
 
-use std::collections::BTreeSet;
+use std::{cmp::Ordering, collections::BTreeSet};
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use super::{
     budget::{Budget, Stop},
-    data, excerpt,
+    data::{self, Data, Members, has_member},
+    excerpt, formats,
     graph::{Array, Assertions, Graph, Logic, Node, NodeId, Object, Reference, Rest, Type},
+    memo::Memo,
+    pattern::Automata,
     resolve::Draft,
 };
 use crate::{DataError, limits};
@@ -21,14 +24,21 @@ type Outcome = Result<bool, Stop>;
 /// The entries of [`Checker::evaluated`]. Several subschemas may list the same member.
 const MAX_EVALUATED: usize = 4 * limits::DATA_VALUES;
 
+/// The steps from which a result is cheaper to remember than to compute again.
+const MEMO_STEPS: usize = 32;
+
 /// Checks `value`, whose text has `size` bytes.
-pub(super) fn check(graph: &Graph, value: &Value, size: usize) -> Result<(), DataError> {
+pub(super) fn check(graph: &Graph, value: &Data<'_>, size: usize) -> Result<(), DataError> {
     let steps = limits::JSON_CHECK_STEPS_PER_BYTE
         .saturating_mul(size)
-        .saturating_add(limits::JSON_CHECK_STEPS);
+        .saturating_add(limits::JSON_CHECK_STEPS)
+        .min(limits::CHECK_STEPS);
     let mut checker = Checker {
         graph,
         budget: Budget::new(steps),
+        automata: Automata::new(),
+        memo: Memo::default(),
+        depth: 0,
         scopes: Vec::new(),
         evaluated: Vec::new(),
         trying: false,
@@ -63,7 +73,11 @@ enum Key<'v> {
 struct Checker<'a> {
     graph: &'a Graph,
     budget: Budget,
-    /// The resource of each subschema that is being applied, outermost first.
+    automata: Automata,
+    memo: Memo,
+    /// The number of subschemas that are being applied.
+    depth: usize,
+    /// The different resources with dynamic anchors to which those subschemas belong, outermost first.
     scopes: Vec<usize>,
     /// The positions of the members or items that passing subschemas have evaluated, if the schema needs them.
     evaluated: Vec<usize>,
@@ -82,14 +96,15 @@ impl Checker<'_> {
         Ok(false)
     }
 
-    fn apply(&mut self, id: NodeId, value: &Value) -> Outcome {
+    fn apply(&mut self, id: NodeId, value: &Data<'_>) -> Outcome {
         self.budget.steps(1)?;
-        if self.scopes.len() == limits::JSON_CHECK_DEPTH {
+        if self.depth == limits::JSON_CHECK_DEPTH {
             return Err(Stop::Depth);
         }
         let node = &self.graph.nodes[id];
         let start = self.evaluated.len();
-        self.scopes.push(node.resource);
+        let scopes = self.scopes.len();
+        self.enter(node.resource)?;
         let valid = self.own(node, value)?
             && self.references(node, value)?
             && match &node.logic {
@@ -97,27 +112,45 @@ impl Checker<'_> {
                 None => true,
             }
             && match (value, &node.object, &node.array) {
-                (Value::Object(members), Some(object), _) => {
+                (Data::Object(members), Some(object), _) => {
                     self.dependencies(object, members, value)?
                         && self.members(object, members)?
                         && self.unevaluated_members(object.unevaluated, members, start)?
                 }
-                (Value::Array(items), _, Some(array)) => {
+                (Data::Array(items), _, Some(array)) => {
                     self.items(array, items)?
                         && self.contains(array, items)?
                         && self.unevaluated_items(array.unevaluated, items, start)?
                 }
                 _ => true,
             };
-        self.scopes.pop();
+        self.scopes.truncate(scopes);
+        self.depth -= 1;
         if !valid {
             self.evaluated.truncate(start);
         }
         Ok(valid)
     }
 
+    fn enter(&mut self, resource: usize) -> Result<(), Stop> {
+        self.depth += 1;
+        let anchors = &self.graph.dynamic_anchors;
+        if !anchors.is_empty() {
+            self.budget.bytes(16 + self.scopes.len())?;
+            if !self.scopes.contains(&resource)
+                && anchors
+                    .range((resource, 0)..(resource + 1, 0))
+                    .next()
+                    .is_some()
+            {
+                self.scopes.push(resource);
+            }
+        }
+        Ok(())
+    }
+
     /// Applies a subschema whose failure is no error by itself.
-    fn attempt(&mut self, id: NodeId, value: &Value) -> Outcome {
+    fn attempt(&mut self, id: NodeId, value: &Data<'_>) -> Outcome {
         let before = std::mem::replace(&mut self.trying, true);
         let outcome = self.apply(id, value);
         self.trying = before;
@@ -125,7 +158,7 @@ impl Checker<'_> {
     }
 
     /// Applies `rule` to a member or an item.
-    fn descend(&mut self, rule: Rest, key: Key<'_>, value: &Value) -> Outcome {
+    fn descend(&mut self, rule: Rest, key: Key<'_>, value: &Data<'_>) -> Outcome {
         let start = self.evaluated.len();
         let valid = match rule {
             Rest::Absent | Rest::Allowed => true,
@@ -150,7 +183,7 @@ impl Checker<'_> {
     }
 
     /// The keywords without subschemas.
-    fn own(&mut self, node: &Node, value: &Value) -> Outcome {
+    fn own(&mut self, node: &Node, value: &Data<'_>) -> Outcome {
         if node.never {
             return self.fail(|| NOT_ALLOWED.to_owned());
         }
@@ -158,7 +191,11 @@ impl Checker<'_> {
             return self.fail(|| wrong_type(node, value));
         }
         if node.constant.is_some() || node.choices.is_some() {
-            let identity = self.identity(value)?;
+            // The empty text is the identity of no value.
+            let identity = match may_be_listed(node, value) {
+                true => self.identity(value)?,
+                false => String::new(),
+            };
             if node.constant.as_ref().is_some_and(|only| *only != identity) {
                 return self.fail(|| "the value differs from const".to_owned());
             }
@@ -172,29 +209,59 @@ impl Checker<'_> {
             return Ok(false);
         }
         match (value, node.pattern, &node.object, &node.array) {
-            (Value::String(text), Some(pattern), ..) => self.pattern(pattern, text),
-            (Value::Object(members), _, Some(object), _) => self.present(&object.required, members),
-            (Value::Array(items), .., Some(array)) if array.unique => self.unique(items),
+            (Data::String(text), Some(pattern), ..) => self.pattern(pattern, text),
+            (Data::Object(members), _, Some(object), _) => self.present(&object.required, members),
+            (Data::Array(items), .., Some(array)) if array.unique => self.unique(items),
             _ => Ok(true),
         }
     }
 
-    fn identity(&mut self, value: &Value) -> Result<String, Stop> {
+    fn identity(&mut self, value: &Data<'_>) -> Result<String, Stop> {
         let identity = data::identity(value);
         self.budget.steps(1)?;
         // The text of a container has many small parts, which cost more than the bytes of a string.
-        let weight = if value.is_string() { 1 } else { 4 };
+        let weight = if matches!(value, Data::String(_)) {
+            1
+        } else {
+            8
+        };
         self.budget.bytes(identity.len().saturating_mul(weight))?;
         Ok(identity)
     }
 
-    fn assertions(&mut self, assertions: &Assertions, value: &Value) -> Outcome {
+    fn assertions(&mut self, assertions: &Assertions, value: &Data<'_>) -> Outcome {
         match value {
-            Value::String(text) => self.budget.bytes(text.len())?,
+            Data::Array(items) => {
+                return self.count(assertions, ["minItems", "maxItems"], items.len());
+            }
+            Data::Object(members) => {
+                return self.count(
+                    assertions,
+                    ["minProperties", "maxProperties"],
+                    members.len(),
+                );
+            }
+            Data::String(text) if assertions.keywords.contains_key("format") => {
+                self.budget.steps(4 + text.len())?
+            }
+            Data::String(text) => self.budget.name(text)?,
             // Fractions are divided with big integers.
-            Value::Number(_) if assertions.multiple_of.is_some() => self.budget.steps(20)?,
+            Data::Number(number) if assertions.multiple_of.is_some() => {
+                let divisor = assertions
+                    .keywords
+                    .get("multipleOf")
+                    .and_then(Value::as_f64);
+                let bits: usize = number
+                    .as_f64()
+                    .into_iter()
+                    .chain(divisor)
+                    .map(extra_bits)
+                    .sum();
+                self.budget.steps(20 + 4 * bits)?;
+            }
             _ => {}
         }
+        let value = &value.to_value();
         let validator = assertions.validator.get_or_init(|| compile(assertions));
         let validator = validator
             .as_ref()
@@ -209,29 +276,42 @@ impl Checker<'_> {
         })
     }
 
+    /// The keywords for the number of items or members.
+    fn count(&mut self, assertions: &Assertions, [min, max]: [&str; 2], count: usize) -> Outcome {
+        self.budget.steps(1)?;
+        for (keyword, beyond) in [(min, Ordering::Less), (max, Ordering::Greater)] {
+            if let Some(limit) = assertions.keywords.get(keyword).and_then(Value::as_u64)
+                && (count as u64).cmp(&limit) == beyond
+            {
+                return self.fail(|| format!("{keyword} is {limit}, but the value has {count}"));
+            }
+        }
+        Ok(true)
+    }
+
     fn pattern(&mut self, pattern: usize, text: &str) -> Outcome {
         let pattern = &self.graph.patterns[pattern];
-        if pattern.is_match(text, &mut self.budget)? {
+        if pattern.is_match(text, &mut self.automata, &mut self.budget)? {
             return Ok(true);
         }
         let source = pattern.source();
         self.fail(|| format!("the value does not match the pattern {}", excerpt(source)))
     }
 
-    fn present(&mut self, names: &BTreeSet<String>, members: &Map<String, Value>) -> Outcome {
+    fn present(&mut self, names: &BTreeSet<String>, members: &Members<'_>) -> Outcome {
         for name in names {
             self.budget.name(name)?;
-            if !members.contains_key(name) {
+            if !has_member(members, name) {
                 return self.fail(|| format!("the property \"{}\" is missing", excerpt(name)));
             }
         }
         Ok(true)
     }
 
-    fn unique(&mut self, items: &[Value]) -> Outcome {
+    fn unique(&mut self, items: &[Data<'_>]) -> Outcome {
         let mut seen = BTreeSet::new();
         for (index, item) in items.iter().enumerate() {
-            self.budget.steps(2)?;
+            self.budget.steps(6)?;
             if !seen.insert(self.identity(item)?) {
                 return self.fail(|| format!("item {index} repeats an earlier one"));
             }
@@ -239,14 +319,41 @@ impl Checker<'_> {
         Ok(true)
     }
 
-    fn references(&mut self, node: &Node, value: &Value) -> Outcome {
+    fn references(&mut self, node: &Node, value: &Data<'_>) -> Outcome {
         for &reference in &node.references {
             let target = self.target(reference)?;
-            if !self.apply(target, value)? {
+            if !self.apply_once(target, value)? {
                 return Ok(false);
             }
         }
         Ok(true)
+    }
+
+    /// Like [`Self::apply`], but reuses an earlier result for the same array or object.
+    fn apply_once(&mut self, id: NodeId, value: &Data<'_>) -> Outcome {
+        if !value.is_container() {
+            return self.apply(id, value);
+        }
+        self.budget.steps(2 + self.scopes.len())?;
+        let application = (std::ptr::from_ref(value).addr(), id, self.scopes[..].into());
+        match self.memo.get(&application).cloned() {
+            Some(Some(positions)) => {
+                self.budget.bytes(positions.len())?;
+                positions.iter().try_for_each(|it| self.mark(*it))?;
+                return Ok(true);
+            }
+            // A failure that needs its message is computed again.
+            Some(None) if self.trying => return Ok(false),
+            _ => {}
+        }
+        let (start, left) = (self.evaluated.len(), self.budget.left());
+        let valid = self.apply(id, value)?;
+        if left - self.budget.left() >= MEMO_STEPS {
+            self.budget.bytes(64 + self.evaluated.len() - start)?;
+            self.memo
+                .insert(application, valid.then(|| self.evaluated[start..].into()));
+        }
+        Ok(valid)
     }
 
     /// The target of a reference. For a dynamic one, this is the outermost anchor of its name.
@@ -255,7 +362,7 @@ impl Checker<'_> {
             return Ok(reference.target);
         };
         for &resource in &self.scopes {
-            self.budget.bytes(4)?;
+            self.budget.steps(1)?;
             if let Some(&target) = self.graph.dynamic_anchors.get(&(resource, name)) {
                 return Ok(target);
             }
@@ -263,7 +370,7 @@ impl Checker<'_> {
         Ok(reference.target)
     }
 
-    fn logic(&mut self, logic: &Logic, value: &Value) -> Outcome {
+    fn logic(&mut self, logic: &Logic, value: &Data<'_>) -> Outcome {
         for &id in logic.all_of.iter().flatten() {
             if !self.apply(id, value)? {
                 return Ok(false);
@@ -293,7 +400,7 @@ impl Checker<'_> {
     }
 
     /// `oneOf` if `exclusive`, and otherwise `anyOf`.
-    fn alternatives(&mut self, branches: &[NodeId], exclusive: bool, value: &Value) -> Outcome {
+    fn alternatives(&mut self, branches: &[NodeId], exclusive: bool, value: &Data<'_>) -> Outcome {
         // If the type leaves one branch, as in a nullable object, its failure is the best message.
         self.budget.bytes(branches.len())?;
         if let Some(id) = only_candidate(self.graph, branches, value) {
@@ -317,26 +424,34 @@ impl Checker<'_> {
     fn dependencies(
         &mut self,
         object: &Object,
-        members: &Map<String, Value>,
-        value: &Value,
+        members: &Members<'_>,
+        value: &Data<'_>,
     ) -> Outcome {
         for (name, needed) in &object.dependent_names {
             self.budget.name(name)?;
-            if members.contains_key(name) && !self.present(needed, members)? {
+            if has_member(members, name) && !self.present(needed, members)? {
                 return Ok(false);
             }
         }
         for (name, &id) in &object.dependent_schemas {
             self.budget.name(name)?;
-            if members.contains_key(name) && !self.apply(id, value)? {
+            if has_member(members, name) && !self.apply(id, value)? {
                 return Ok(false);
             }
         }
         Ok(true)
     }
 
-    fn members(&mut self, object: &Object, members: &Map<String, Value>) -> Outcome {
-        for (position, (name, value)) in members.iter().enumerate() {
+    fn members(&mut self, object: &Object, members: &Members<'_>) -> Outcome {
+        // Plain members come first, since one of them usually rules out a branch.
+        self.budget.bytes(members.len())?;
+        let of_kind = |is_container| {
+            members
+                .iter()
+                .enumerate()
+                .filter(move |(_, (_, value))| value.is_container() == is_container)
+        };
+        for (position, (name, value)) in of_kind(false).chain(of_kind(true)) {
             self.budget.name(name)?;
             let key = Key::Name(name);
             if let Some(id) = object.names
@@ -344,7 +459,7 @@ impl Checker<'_> {
             {
                 return Ok(false);
             }
-            let property = object.properties.get(name);
+            let property = object.properties.get(&**name);
             if let Some(&id) = property
                 && !self.descend(Rest::Schema(id), key, value)?
             {
@@ -352,7 +467,11 @@ impl Checker<'_> {
             }
             let mut listed = property.is_some();
             for &(pattern, id) in &object.patterns {
-                if self.graph.patterns[pattern].is_match(name, &mut self.budget)? {
+                if self.graph.patterns[pattern].is_match(
+                    name,
+                    &mut self.automata,
+                    &mut self.budget,
+                )? {
                     listed = true;
                     if !self.descend(Rest::Schema(id), key, value)? {
                         return Ok(false);
@@ -370,13 +489,13 @@ impl Checker<'_> {
     }
 
     fn name(&mut self, id: NodeId, name: &str) -> Outcome {
-        if self.attempt(id, &Value::from(name))? {
+        if self.attempt(id, &Data::String(name.into()))? {
             return Ok(true);
         }
         self.fail(|| format!("the name \"{}\" does not fit propertyNames", excerpt(name)))
     }
 
-    fn items(&mut self, array: &Array, items: &[Value]) -> Outcome {
+    fn items(&mut self, array: &Array, items: &[Data<'_>]) -> Outcome {
         for (index, item) in items.iter().enumerate() {
             self.budget.bytes(1)?;
             let rule = match (&array.tuple, array.items) {
@@ -396,7 +515,7 @@ impl Checker<'_> {
         Ok(true)
     }
 
-    fn contains(&mut self, array: &Array, items: &[Value]) -> Outcome {
+    fn contains(&mut self, array: &Array, items: &[Data<'_>]) -> Outcome {
         let Some(id) = array.contains else {
             return Ok(true);
         };
@@ -430,12 +549,7 @@ impl Checker<'_> {
         Ok(seen)
     }
 
-    fn unevaluated_members(
-        &mut self,
-        rule: Rest,
-        members: &Map<String, Value>,
-        start: usize,
-    ) -> Outcome {
+    fn unevaluated_members(&mut self, rule: Rest, members: &Members<'_>, start: usize) -> Outcome {
         if rule != Rest::Absent {
             let seen = self.take_evaluated(start, members.len())?;
             for ((name, value), seen) in members.iter().zip(seen) {
@@ -447,7 +561,7 @@ impl Checker<'_> {
         Ok(true)
     }
 
-    fn unevaluated_items(&mut self, rule: Rest, items: &[Value], start: usize) -> Outcome {
+    fn unevaluated_items(&mut self, rule: Rest, items: &[Data<'_>], start: usize) -> Outcome {
         if rule != Rest::Absent {
             let seen = self.take_evaluated(start, items.len())?;
             for (index, (item, seen)) in items.iter().zip(seen).enumerate() {
@@ -466,9 +580,22 @@ fn compile(assertions: &Assertions) -> Result<Box<jsonschema::Validator>, Box<st
     jsonschema::draft7::options()
         .offline()
         .should_validate_formats(true)
+        .with_format("idn-email", formats::is_idn_email)
+        .with_format("idn-hostname", formats::is_idn_hostname)
         .build(&Value::Object(assertions.keywords.clone()))
         .map(Box::new)
         .map_err(|error| format!("The schema is invalid: {}", excerpt(&error.to_string())).into())
+}
+
+/// The bits beyond 64 in the numerator or denominator of `number`, estimated from its exponent.
+fn extra_bits(number: f64) -> usize {
+    let [high, low, ..] = number.abs().to_be_bytes();
+    let exponent = usize::from(u16::from_be_bytes([high, low]) >> 4);
+    if number == 0.0 {
+        0
+    } else {
+        exponent.abs_diff(1023).saturating_sub(64)
+    }
 }
 
 /// A segment of a JSON pointer.
@@ -479,30 +606,47 @@ fn segment(key: Key<'_>) -> String {
     }
 }
 
-fn type_of(value: &Value, draft: Draft) -> Type {
+fn type_of(value: &Data<'_>, draft: Draft) -> Type {
     match value {
-        Value::Null => Type::Null,
-        Value::Bool(_) => Type::Boolean,
-        Value::Number(number) => match number.as_f64().filter(|_| number.is_f64()) {
+        Data::Null => Type::Null,
+        Data::Bool(_) => Type::Boolean,
+        Data::Number(number) => match number.as_f64().filter(|_| number.is_f64()) {
             // In draft 4, 1.0 is no integer. Beyond 64 bits, the way in which a number was written is lost.
             Some(float) if draft == Draft::V4 && float.abs() < 2f64.powi(63) => Type::Number,
             Some(float) if float.fract() != 0.0 => Type::Number,
             _ => Type::Integer,
         },
-        Value::String(_) => Type::String,
-        Value::Array(_) => Type::Array,
-        Value::Object(_) => Type::Object,
+        Data::String(_) => Type::String,
+        Data::Array(_) => Type::Array,
+        Data::Object(_) => Type::Object,
     }
 }
 
-fn admits_type(node: &Node, value: &Value) -> bool {
+fn admits_type(node: &Node, value: &Data<'_>) -> bool {
     node.types.as_ref().is_none_or(|types| {
         let found = type_of(value, node.draft);
         types.contains(&found) || (found == Type::Integer && types.contains(&Type::Number))
     })
 }
 
-fn wrong_type(node: &Node, value: &Value) -> String {
+/// False for an array or object if `const` and `enum` have none, so that its identity need not be computed.
+fn may_be_listed(node: &Node, value: &Data<'_>) -> bool {
+    let start = match value {
+        Data::Array(_) => "[",
+        Data::Object(_) => "{",
+        _ => return true,
+    };
+    let choice = node
+        .choices
+        .as_ref()
+        .and_then(|all| all.range(start.to_owned()..).next());
+    node.constant
+        .iter()
+        .chain(choice)
+        .any(|it| it.starts_with(start))
+}
+
+fn wrong_type(node: &Node, value: &Data<'_>) -> String {
     let types = node.types.iter().flatten();
     let names: Vec<_> = types.map(|kind| kind.name()).collect();
     let found = type_of(value, node.draft).name();
@@ -513,7 +657,7 @@ fn wrong_type(node: &Node, value: &Value) -> String {
 }
 
 /// The one branch that admits the type of `value`, if all others refuse it.
-fn only_candidate(graph: &Graph, branches: &[NodeId], value: &Value) -> Option<NodeId> {
+fn only_candidate(graph: &Graph, branches: &[NodeId], value: &Data<'_>) -> Option<NodeId> {
     // A dynamic reference may lead elsewhere than to its `meaning`.
     let follow = graph.dynamic_anchors.is_empty();
     let mut candidates = branches.iter().copied().filter(|&id| {

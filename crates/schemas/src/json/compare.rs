@@ -15,6 +15,7 @@ use super::{
     excerpt,
     finding::Change,
     graph::Graph,
+    pattern::Automata,
     rules::Rules,
     shape::Shape,
 };
@@ -60,6 +61,7 @@ struct Verdict {
 
 pub(super) struct Verdicts {
     pub(super) budget: Budget,
+    pub(super) automata: Automata,
     ids: BTreeMap<Pair, usize>,
     all: Vec<Verdict>,
     /// The first pair that was never examined.
@@ -112,6 +114,7 @@ pub(super) fn incompatibilities(
         graphs: [old, new],
         policy,
         verdicts: Verdicts {
+            automata: Automata::new(),
             budget: Budget::new(limits::COMPARISON_STEPS * STEPS_PER_PAIR),
             ids: BTreeMap::new(),
             all: Vec::new(),

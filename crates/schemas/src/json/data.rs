@@ -1,16 +1,89 @@
 //! The JSON of records.
 
-use std::fmt;
+use std::{borrow::Cow, fmt};
 
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
-use serde_json::{Map, Number, Value};
+use serde_json::{Number, Value};
 
 use crate::{DataError, limits};
 
+/// A value that borrows its strings from the record. Small objects take a fraction of the memory that [`Value`] needs.
+pub(super) enum Data<'a> {
+    Null,
+    Bool(bool),
+    Number(Number),
+    String(Cow<'a, str>),
+    Array(Box<[Self]>),
+    Object(Box<Members<'a>>),
+}
+
+/// The members of an object, sorted by name.
+pub(super) type Members<'a> = [(Cow<'a, str>, Data<'a>)];
+
+pub(super) fn has_member(members: &Members<'_>, name: &str) -> bool {
+    members.binary_search_by(|it| (*it.0).cmp(name)).is_ok()
+}
+
+impl Data<'_> {
+    pub(super) const fn is_container(&self) -> bool {
+        matches!(self, Self::Array(_) | Self::Object(_))
+    }
+
+    pub(super) fn to_value(&self) -> Value {
+        match self {
+            Self::Null => Value::Null,
+            Self::Bool(value) => Value::Bool(*value),
+            Self::Number(number) => Value::Number(number.clone()),
+            Self::String(text) => Value::from(&**text),
+            Self::Array(items) => items.iter().map(Self::to_value).collect(),
+            Self::Object(members) => members
+                .iter()
+                .map(|(name, value)| (&**name, value.to_value()))
+                .collect(),
+        }
+    }
+}
+
+impl<'a> From<&'a Value> for Data<'a> {
+    fn from(value: &'a Value) -> Self {
+        match value {
+            Value::Null => Self::Null,
+            Value::Bool(value) => Self::Bool(*value),
+            Value::Number(number) => Self::Number(number.clone()),
+            Value::String(text) => Self::String(text.into()),
+            Value::Array(items) => Self::Array(items.iter().map(Self::from).collect()),
+            Value::Object(members) => {
+                let mut members: Box<Members<'a>> = members
+                    .iter()
+                    .map(|(name, value)| (name.into(), value.into()))
+                    .collect();
+                sort(&mut members);
+                Self::Object(members)
+            }
+        }
+    }
+}
+
+fn sort(members: &mut Members<'_>) {
+    members.sort_unstable_by(|a, b| a.0.cmp(&b.0));
+}
+
 /// Reads exactly one value within the limits for data.
-pub(super) fn parse(data: &[u8]) -> Result<Value, DataError> {
+pub(super) fn parse(data: &[u8]) -> Result<Data<'_>, DataError> {
+    read(data, true)
+}
+
+/// Like [`parse`], with the members in the order of the text.
+pub(super) fn to_value(data: &[u8]) -> Result<Value, DataError> {
+    // Only sorting finds a repeated name.
+    parse(data)?;
+    Ok(read(data, false)?.to_value())
+}
+
+fn read(data: &[u8], sorts: bool) -> Result<Data<'_>, DataError> {
     let mut deserializer = serde_json::Deserializer::from_slice(data);
     let reader = Reader {
+        sorts,
         depth: 0,
         values: &mut 0,
     };
@@ -32,26 +105,24 @@ pub(super) fn compact(json: &str) -> String {
 }
 
 /// A text that two values share exactly if JSON Schema counts them as equal: 1 equals 1.0, and members have no order.
-pub(super) fn identity(value: &Value) -> String {
+pub(super) fn identity(value: &Data<'_>) -> String {
     let mut out = String::new();
     write_identity(value, &mut out);
     out
 }
 
-fn write_identity(value: &Value, out: &mut String) {
+fn write_identity(value: &Data<'_>, out: &mut String) {
     match value {
-        Value::Null => out.push('n'),
-        Value::Bool(value) => out.push(if *value { 't' } else { 'f' }),
-        Value::Number(number) => write_number(number, out),
-        Value::String(text) => write_text(text, out),
-        Value::Array(items) => {
+        Data::Null => out.push('n'),
+        Data::Bool(value) => out.push(if *value { 't' } else { 'f' }),
+        Data::Number(number) => write_number(number, out),
+        Data::String(text) => write_text(text, out),
+        Data::Array(items) => {
             out.push('[');
             items.iter().for_each(|item| write_identity(item, out));
             out.push(']');
         }
-        Value::Object(members) => {
-            let mut members: Vec<_> = members.iter().collect();
-            members.sort_unstable_by_key(|(name, _)| *name);
+        Data::Object(members) => {
             out.push('{');
             for (name, value) in members {
                 write_text(name, out);
@@ -80,6 +151,7 @@ fn write_text(text: &str, out: &mut String) {
 /// `Value`'s own reader has no limit on their number. It also parses a string as JSON if its member has the name that
 /// `serde_json` reserves for `RawValue`, so the checked value would not be the one that consumers see.
 struct Reader<'a> {
+    sorts: bool,
     depth: usize,
     values: &'a mut usize,
 }
@@ -87,6 +159,7 @@ struct Reader<'a> {
 impl Reader<'_> {
     fn inner(&mut self) -> Reader<'_> {
         Reader {
+            sorts: self.sorts,
             depth: self.depth + 1,
             values: self.values,
         }
@@ -104,9 +177,9 @@ impl Reader<'_> {
 }
 
 impl<'de> DeserializeSeed<'de> for Reader<'_> {
-    type Value = Value;
+    type Value = Data<'de>;
 
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Data<'de>, D::Error> {
         *self.values += 1;
         if *self.values > limits::DATA_VALUES {
             return Err(D::Error::custom(format_args!(
@@ -119,57 +192,73 @@ impl<'de> DeserializeSeed<'de> for Reader<'_> {
 }
 
 impl<'de> Visitor<'de> for Reader<'_> {
-    type Value = Value;
+    type Value = Data<'de>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a JSON value")
     }
 
-    fn visit_unit<E>(self) -> Result<Value, E> {
-        Ok(Value::Null)
+    fn visit_unit<E>(self) -> Result<Data<'de>, E> {
+        Ok(Data::Null)
     }
 
-    fn visit_bool<E>(self, value: bool) -> Result<Value, E> {
-        Ok(value.into())
+    fn visit_bool<E>(self, value: bool) -> Result<Data<'de>, E> {
+        Ok(Data::Bool(value))
     }
 
-    fn visit_i64<E>(self, value: i64) -> Result<Value, E> {
-        Ok(value.into())
+    fn visit_i64<E>(self, value: i64) -> Result<Data<'de>, E> {
+        Ok(Data::Number(value.into()))
     }
 
-    fn visit_u64<E>(self, value: u64) -> Result<Value, E> {
-        Ok(value.into())
+    fn visit_u64<E>(self, value: u64) -> Result<Data<'de>, E> {
+        Ok(Data::Number(value.into()))
     }
 
-    fn visit_f64<E>(self, value: f64) -> Result<Value, E> {
-        Ok(value.into())
+    fn visit_f64<E>(self, value: f64) -> Result<Data<'de>, E> {
+        Ok(Number::from_f64(value).map_or(Data::Null, Data::Number))
     }
 
-    fn visit_str<E>(self, value: &str) -> Result<Value, E> {
-        Ok(value.into())
+    fn visit_str<E>(self, value: &str) -> Result<Data<'de>, E> {
+        Ok(Data::String(value.to_owned().into()))
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(mut self, mut access: A) -> Result<Value, A::Error> {
+    fn visit_borrowed_str<E>(self, value: &'de str) -> Result<Data<'de>, E> {
+        Ok(Data::String(value.into()))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(mut self, mut access: A) -> Result<Data<'de>, A::Error> {
         self.check_depth()?;
         let mut items = Vec::new();
         while let Some(item) = access.next_element_seed(self.inner())? {
             items.push(item);
         }
-        Ok(Value::Array(items))
+        Ok(Data::Array(fitted(items)))
     }
 
-    fn visit_map<A: MapAccess<'de>>(mut self, mut access: A) -> Result<Value, A::Error> {
+    fn visit_map<A: MapAccess<'de>>(mut self, mut access: A) -> Result<Data<'de>, A::Error> {
         self.check_depth()?;
-        let mut members = Map::new();
-        while let Some(name) = access.next_key()? {
-            // Parsers disagree on which of the values counts.
-            if members
-                .insert(name, access.next_value_seed(self.inner())?)
-                .is_some()
-            {
-                return Err(A::Error::custom("a member's name is repeated"));
-            }
+        let mut members = Vec::new();
+        while let Some(Name(name)) = access.next_key()? {
+            members.push((name, access.next_value_seed(self.inner())?));
         }
-        Ok(Value::Object(members))
+        if self.sorts {
+            sort(&mut members);
+        }
+        // Parsers disagree on which of the values counts.
+        if members.windows(2).any(|pair| pair[0].0 == pair[1].0) {
+            return Err(A::Error::custom("a member's name is repeated"));
+        }
+        Ok(Data::Object(fitted(members)))
+    }
+}
+
+#[derive(serde::Deserialize)]
+struct Name<'a>(#[serde(borrow)] Cow<'a, str>);
+
+/// `items` without spare capacity. A short list is moved, since shrinking it in place leaves a gap that is seldom used again.
+fn fitted<T>(mut items: Vec<T>) -> Box<[T]> {
+    match items.len() {
+        ..16 => items.drain(..).collect(),
+        _ => items.into(),
     }
 }

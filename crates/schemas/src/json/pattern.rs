@@ -1,44 +1,56 @@
 //! The regular expressions of `pattern` and `patternProperties`.
 //!
-//! Schemas use look-around and back references, which need backtracking. The engines in `jsonschema` cannot share a budget
-//! between matches, and even the linear one takes the product of two sizes that users choose. This matcher pays for every
-//! move, and its program is linear in the size of the pattern, since repetitions are counted and not unrolled.
+//! A pattern runs in linear time on a lazy DFA of `regex-automata`. Backtracking is left for look-around, back references,
+//! atomic groups and automata that would be too large. The engines in `jsonschema` are not used, since they cannot be stopped.
 
+mod automata;
+mod backtrack;
 mod class;
 mod compile;
 mod parse;
+#[cfg(test)]
+mod tests;
+mod translate;
 
-pub(super) use self::class::Properties;
-use self::{
-    compile::{Instruction, Program},
-    parse::{Anchor, Group, Repeat},
-};
+use std::sync::Arc;
+
+use self::compile::{Instruction, Program};
+pub(super) use self::{automata::Automata, class::Properties};
 use super::{
     budget::{Budget, Stop},
     excerpt,
 };
 
-/// The cost of one instruction, in bytes of a [`Budget`].
-const INSTRUCTION: usize = 4;
+/// The steps of backtracking for any one string, so that a short one cannot use the budget of a large record.
+const BACKTRACKING_STEPS: usize = 1_000_000;
 
-/// The entries of the backtracking stack, which have 32 bytes each.
-const MAX_FRAMES: usize = 2_000_000;
-
-/// The value of a register that holds no position.
-const UNSET: usize = usize::MAX;
+/// The further steps for each byte of the string.
+const BACKTRACKING_STEPS_PER_BYTE: usize = 200;
 
 #[derive(Debug)]
 pub(super) struct Pattern {
-    source: Box<str>,
+    source: Arc<str>,
     /// A stored schema may have a pattern that only Java reads. It fails when it is needed.
     program: Result<Program, &'static str>,
+    /// Whether the pattern is free of look-around, back references and atomic groups.
+    is_regular: bool,
 }
 
 impl Pattern {
     pub(super) fn new(source: &str, properties: &mut Properties) -> Self {
+        let program = parse::parse(source, properties).map(Program::new);
+        let backtracks = |it: &Instruction| {
+            matches!(
+                it,
+                Instruction::Inner { .. } | Instruction::Reference { .. }
+            )
+        };
         Self {
             source: source.into(),
-            program: parse::parse(source, properties).map(Program::new),
+            is_regular: program
+                .as_ref()
+                .is_ok_and(|it| !it.code.iter().any(backtracks)),
+            program,
         }
     }
 
@@ -56,238 +68,36 @@ impl Pattern {
     }
 
     /// Whether the pattern matches anywhere in `text`.
-    pub(super) fn is_match(&self, text: &str, budget: &mut Budget) -> Result<bool, Stop> {
+    pub(super) fn is_match(
+        &self,
+        text: &str,
+        automata: &mut Automata,
+        budget: &mut Budget,
+    ) -> Result<bool, Stop> {
         let program = (self.program.as_ref())
             .map_err(|problem| Stop::Keyword(self.describe(problem).into()))?;
-        budget.steps(1)?;
-        budget.bytes(program.registers)?;
-        let mut matcher = Matcher {
-            code: &program.code,
-            text,
-            budget,
-            registers: vec![UNSET; program.registers],
-            frames: Vec::new(),
-        };
-        let anchored = matches!(program.code[0], Instruction::Anchor(Anchor::Start));
-        let last = if anchored { 0 } else { text.len() };
-        for start in (0..=last).filter(|&start| text.is_char_boundary(start)) {
-            if matcher.run(0, start, false)?.is_some() {
-                return Ok(true);
-            }
+        budget.steps(2)?;
+        if self.is_regular
+            && let Some(found) = automata.is_match(&self.source, text, budget)?
+        {
+            return Ok(found);
         }
-        Ok(false)
-    }
-}
-
-/// The index of an instruction, and a byte offset in the text.
-type State = (usize, usize);
-
-/// An entry of the backtracking stack.
-enum Frame {
-    Retry(State),
-    /// A run of single characters, which can give back one at a time until it ends at `floor`.
-    Shorten {
-        state: State,
-        floor: usize,
-    },
-    Restore {
-        register: usize,
-        value: usize,
-    },
-}
-
-struct Matcher<'a> {
-    code: &'a [Instruction],
-    text: &'a str,
-    budget: &'a mut Budget,
-    registers: Vec<usize>,
-    frames: Vec<Frame>,
-}
-
-impl Matcher<'_> {
-    /// Runs from `start` to the next `Accept`, and returns the offset there. A look-behind reads `backward`.
-    fn run(&mut self, start: usize, at: usize, backward: bool) -> Result<Option<usize>, Stop> {
-        let base = self.frames.len();
-        let mut state = (start, at);
-        while !matches!(self.code[state.0], Instruction::Accept) {
-            self.budget.bytes(INSTRUCTION)?;
-            if self.frames.len() > MAX_FRAMES {
-                return Err(Stop::Steps);
+        let limit = BACKTRACKING_STEPS_PER_BYTE
+            .saturating_mul(text.len())
+            .saturating_add(BACKTRACKING_STEPS);
+        let steps = limit.min(budget.left());
+        let mut share = Budget::new(steps);
+        let found = backtrack::is_match(program, text, &mut share);
+        budget.steps(steps - share.left())?;
+        match found {
+            Err(_) if steps == limit => {
+                let problem = format!(
+                    "reached the limit of backtracking for a string of {} bytes",
+                    text.len()
+                );
+                Err(Stop::Keyword(self.describe(&problem).into()))
             }
-            let next = self.step(state, backward)?;
-            match next.or_else(|| self.backtrack(base, backward)) {
-                Some(next) => state = next,
-                None => return Ok(None),
-            }
-        }
-        // The choices of a finished match are final, but its captures are undone if the caller backtracks.
-        self.budget.bytes(self.frames.len() - base)?;
-        let mut own = self.frames.split_off(base);
-        own.retain(|frame| matches!(frame, Frame::Restore { .. }));
-        self.frames.append(&mut own);
-        Ok(Some(state.1))
-    }
-
-    fn backtrack(&mut self, base: usize, backward: bool) -> Option<State> {
-        while self.frames.len() > base {
-            match self.frames.pop()? {
-                Frame::Retry(state) => return Some(state),
-                Frame::Restore { register, value } => self.registers[register] = value,
-                Frame::Shorten { state, floor } => {
-                    let state = (state.0, self.read(state.1, !backward)?.1);
-                    if state.1 != floor {
-                        self.frames.push(Frame::Shorten { state, floor });
-                    }
-                    return Some(state);
-                }
-            }
-        }
-        None
-    }
-
-    /// The character after or before `at`, and the offset beyond it.
-    fn read(&self, at: usize, backward: bool) -> Option<(char, usize)> {
-        if backward {
-            let character = self.text.get(..at)?.chars().next_back()?;
-            Some((character, at - character.len_utf8()))
-        } else {
-            let character = self.text.get(at..)?.chars().next()?;
-            Some((character, at + character.len_utf8()))
-        }
-    }
-
-    fn set(&mut self, register: usize, value: usize) {
-        let value = std::mem::replace(&mut self.registers[register], value);
-        self.frames.push(Frame::Restore { register, value });
-    }
-
-    /// Executes one instruction. `None` means that this attempt has failed.
-    fn step(&mut self, (index, at): State, backward: bool) -> Result<Option<State>, Stop> {
-        let next = index + 1;
-        Ok(match self.code[index] {
-            Instruction::Accept => Some((index, at)),
-            Instruction::Run {
-                ref class,
-                min,
-                max,
-            } => self.take_run(class, (min, max), (next, at), backward)?,
-            Instruction::Anchor(anchor) => self.is_at(anchor, at).then_some((next, at)),
-            Instruction::Jump(target) => Some((target, at)),
-            Instruction::Fork(other) => {
-                self.frames.push(Frame::Retry((other, at)));
-                Some((next, at))
-            }
-            Instruction::Save(register) => {
-                self.set(register, at);
-                Some((next, at))
-            }
-            Instruction::Reset(counter) => {
-                self.set(counter, 0);
-                Some((next, at))
-            }
-            Instruction::Count(counter) => {
-                self.set(counter, self.registers[counter].saturating_add(1));
-                self.set(counter + 1, at);
-                Some((next, at))
-            }
-            Instruction::Loop {
-                counter,
-                repeat,
-                exit,
-            } => Some(self.repeat(counter, repeat, (next, at), (exit, at))),
-            Instruction::Reference { group, fold } => {
-                let end = self.take_capture(group, fold, at, backward)?;
-                end.map(|end| (next, end))
-            }
-            Instruction::Inner { group, exit } => match group {
-                Group::Look { behind, negated } => {
-                    let found = self.run(next, at, behind)?.is_some();
-                    (found != negated).then_some((exit, at))
-                }
-                _ => self.run(next, at, backward)?.map(|end| (exit, end)),
-            },
-        })
-    }
-
-    fn take_run(
-        &mut self,
-        class: &class::Class,
-        (min, max): (usize, usize),
-        (next, mut at): State,
-        backward: bool,
-    ) -> Result<Option<State>, Stop> {
-        let (mut count, mut floor) = (0, at);
-        while count < max {
-            self.budget.bytes(class.cost())?;
-            match self.read(at, backward) {
-                Some((character, beyond)) if class.contains(character) => at = beyond,
-                _ => break,
-            }
-            count += 1;
-            if count == min {
-                floor = at;
-            }
-        }
-        let state = (next, at);
-        if count > min {
-            self.frames.push(Frame::Shorten { state, floor });
-        }
-        Ok((count >= min).then_some(state))
-    }
-
-    /// Chooses between another round of a loop and its exit.
-    fn repeat(&mut self, counter: usize, repeat: Repeat, body: State, exit: State) -> State {
-        let count = self.registers[counter];
-        let was_empty = count > 0 && self.registers[counter + 1] == body.1;
-        if count < repeat.min {
-            return body;
-        }
-        if count >= repeat.max || was_empty {
-            return exit;
-        }
-        let (first, second) = if repeat.lazy {
-            (exit, body)
-        } else {
-            (body, exit)
-        };
-        self.frames.push(Frame::Retry(second));
-        first
-    }
-
-    /// Matches the text of a group again. A group that has not matched is empty, as in ECMA-262.
-    fn take_capture(
-        &mut self,
-        group: usize,
-        fold: bool,
-        at: usize,
-        backward: bool,
-    ) -> Result<Option<usize>, Stop> {
-        let (one, other) = (self.registers[2 * group], self.registers[2 * group + 1]);
-        let captured = self.text.get(one.min(other)..one.max(other)).unwrap_or("");
-        self.budget.bytes(captured.len())?;
-        let end = match backward {
-            true => at.checked_sub(captured.len()),
-            false => Some(at + captured.len()),
-        };
-        Ok(end.filter(|&end| {
-            let found = self.text.get(at.min(end)..at.max(end));
-            found
-                .is_some_and(|text| text == captured || fold && text.eq_ignore_ascii_case(captured))
-        }))
-    }
-
-    fn is_at(&self, anchor: Anchor, at: usize) -> bool {
-        let [after, before] = [false, true].map(|backward| Some(self.read(at, backward)?.0));
-        let is_word =
-            |side: Option<char>| side.is_some_and(|c| c.is_ascii_alphanumeric() || c == '_');
-        match anchor {
-            Anchor::Start => before.is_none(),
-            Anchor::End => after.is_none(),
-            Anchor::LastLineEnd => matches!(self.text.get(at..), Some("" | "\n" | "\r" | "\r\n")),
-            Anchor::LineStart => before.is_none_or(class::is_line_break),
-            Anchor::LineEnd => after.is_none_or(class::is_line_break),
-            Anchor::Boundary => is_word(before) != is_word(after),
-            Anchor::NoBoundary => is_word(before) == is_word(after),
+            found => found,
         }
     }
 }

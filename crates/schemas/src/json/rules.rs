@@ -61,7 +61,11 @@ impl Content {
         verdicts: &mut Verdicts,
     ) -> Result<Self> {
         for &(pattern, id) in &object.patterns {
-            if graph.patterns[pattern].is_match(name, &mut verdicts.budget)? {
+            if graph.patterns[pattern].is_match(
+                name,
+                &mut verdicts.automata,
+                &mut verdicts.budget,
+            )? {
                 return Ok(Self::Covered(id));
             }
         }

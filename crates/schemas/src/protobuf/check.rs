@@ -1,7 +1,5 @@
 //! The check of a record against its message type. It reads the data once and builds no values.
 
-use std::collections::BTreeSet;
-
 use super::{
     ast::Scalar,
     binary::{Raw, Reader},
@@ -9,7 +7,7 @@ use super::{
 };
 use crate::{
     DataError,
-    limits::{DATA_DEPTH, DATA_VALUES},
+    limits::{CHECK_STEPS, DATA_DEPTH, DATA_VALUES},
 };
 
 /// The full name of the message that holds a message of any type.
@@ -21,23 +19,32 @@ pub(super) enum Purpose {
     /// means that the record is something else.
     Validation,
     /// Unknown fields are skipped. The limits are those of the JSON, in which lists nest and absent fields have values.
-    Conversion,
+    /// The contents of an `Any` are left to a check of their own.
+    Conversion {
+        /// The level of the message, from 1.
+        depth: usize,
+    },
 }
 
+/// Returns the number of values in the JSON.
 pub(super) fn check(
     model: &Model,
     message: Id,
     data: &[u8],
     purpose: Purpose,
-) -> Result<(), DataError> {
+) -> Result<usize, DataError> {
+    let depth = match purpose {
+        Purpose::Validation => 1,
+        Purpose::Conversion { depth } => depth,
+    };
     let mut checker = Checker {
         model,
-        converting: purpose == Purpose::Conversion,
+        converting: purpose != Purpose::Validation,
         values: 0,
-        anys: 0,
+        steps: 0,
     };
-    let result = checker.message(message, &mut Reader(data), None, 1);
-    result.map_err(|mut misfit| {
+    let result = checker.message(message, &mut Reader(data), None, depth);
+    result.map(|()| checker.values).map_err(|mut misfit| {
         let name = &model.nodes[message].full_name;
         misfit.path.reverse();
         DataError::new(match misfit.path.join(".") {
@@ -68,8 +75,8 @@ struct Checker<'a> {
     model: &'a Model,
     converting: bool,
     values: usize,
-    /// The number of `Any` messages so far.
-    anys: usize,
+    /// The number of fields read so far.
+    steps: usize,
 }
 
 /// The encoding of one element of a packed field.
@@ -125,7 +132,6 @@ impl<'a> Checker<'a> {
         self.count(node.fields.len())?;
         let start = *reader;
         let mut present = vec![false; node.required.len()];
-        let mut holding_any = BTreeSet::new();
         while let Some((number, raw)) = reader.field_in(group)? {
             let Some(field) = node.fields.get(&number.cast_signed()) else {
                 self.unknown(number, raw, reader, depth)?;
@@ -134,17 +140,7 @@ impl<'a> Checker<'a> {
             if let Ok(index) = node.required.binary_search(&number.cast_signed()) {
                 present[index] = true;
             }
-            let anys = self.anys;
-            let mut result = self.field(field, number, raw, reader, depth);
-            // A decoder merges the occurrences of a field. That could pair one URL with the unchecked value of another.
-            if self.converting
-                && result.is_ok()
-                && self.anys > anys
-                && !field.is_repeated()
-                && !holding_any.insert(number)
-            {
-                result = Err("an Any is split into several parts".into());
-            }
+            let result = self.field(field, number, raw, reader, depth);
             result.map_err(|mut misfit| {
                 misfit.path.push(&field.name);
                 misfit
@@ -154,7 +150,7 @@ impl<'a> Checker<'a> {
             let name = &node.fields[&node.required[missing]].name;
             return Err(format!("the required field {name} is missing").into());
         }
-        if node.full_name == ANY {
+        if node.full_name == ANY && !self.converting {
             self.any(start, group, depth)?;
         }
         Ok(())
@@ -182,7 +178,6 @@ impl<'a> Checker<'a> {
 
     /// Checks the contents of an `Any`, if the schema or its imports declare their type.
     fn any(&mut self, mut reader: Reader<'_>, group: Option<u32>, depth: usize) -> Outcome<'a> {
-        self.anys += 1;
         let (mut url, mut value) = (&[][..], &[][..]);
         while let Some(field) = reader.field_in(group)? {
             match field {
@@ -194,9 +189,6 @@ impl<'a> Checker<'a> {
         }
         match packed_type(self.model, &String::from_utf8_lossy(url)) {
             Some(id) => self.message(id, &mut Reader(value), None, depth + 1),
-            None if self.converting && !(url.is_empty() && value.is_empty()) => {
-                Err("an Any holds a type that the schema and its imports do not declare".into())
-            }
             None => Ok(()),
         }
     }
@@ -209,6 +201,10 @@ impl<'a> Checker<'a> {
         reader: &mut Reader<'_>,
         depth: usize,
     ) -> Outcome<'a> {
+        self.steps += 1;
+        if self.steps > CHECK_STEPS {
+            return Err(format!("it exceeds the limit of {CHECK_STEPS} fields").into());
+        }
         let is_list = field.is_repeated() && self.model.map_entry(&field.kind).is_none();
         let depth = depth + usize::from(self.converting && is_list);
         check_depth(depth)?;

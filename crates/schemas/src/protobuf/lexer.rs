@@ -188,9 +188,31 @@ pub(super) fn unescape<'a>(text: &'a str, end: Option<char>, out: &mut Quoted) -
             }
             let known = ESCAPES.iter().find(|escape| escape.0 == c);
             c = known.map_or(c, |escape| escape.1);
+            if let Some((character, rest)) = unicode_escape(escape) {
+                (c, chars) = (character, rest.chars());
+            }
         }
         out.text.push(c);
         out.bytes.extend(c.encode_utf8(&mut [0; 4]).bytes());
+    }
+}
+
+/// The character of `u00e9`, `U0001f600` or a surrogate pair at the start of `text`, and the rest.
+fn unicode_escape(text: &str) -> Option<(char, &str)> {
+    fn code<'a>(text: &'a str, prefix: &str, length: usize) -> Option<(u32, &'a str)> {
+        let (digits, rest) = text.strip_prefix(prefix)?.split_at_checked(length)?;
+        let code = digits
+            .chars()
+            .try_fold(0, |code, c| Some(code << 4 | c.to_digit(16)?))?;
+        Some((code, rest))
+    }
+    let (high, rest) = code(text, "u", 4).or_else(|| code(text, "U", 8))?;
+    match (high, code(rest, "\\u", 4)) {
+        (0xd800..0xdc00, Some((low @ 0xdc00..0xe000, rest))) => Some((
+            char::from_u32(0x10000 + ((high - 0xd800) << 10) + (low - 0xdc00))?,
+            rest,
+        )),
+        _ => Some((char::from_u32(high)?, rest)),
     }
 }
 

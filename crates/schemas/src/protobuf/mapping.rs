@@ -1,13 +1,11 @@
-//! Conversion between records and Protobuf's JSON mapping, with `prost-reflect`.
+//! The descriptors for `prost-reflect`, and the conversion from Protobuf's JSON mapping to records.
 //!
 //! The library's descriptors are built from the [`Model`] and hold only what affects data, so that schemas that a compiler
 //! refuses can be read too. They form one proto3 file, in which packages are messages and each field states its presence.
 //! The library recurses and allocates without limits, so every input is checked first.
 
-use std::io;
-
 use prost_reflect::{
-    DescriptorPool, DynamicMessage, MessageDescriptor, SerializeOptions,
+    DescriptorPool, DynamicMessage, MessageDescriptor,
     prost::Message as _,
     prost_types::{
         DescriptorProto, EnumDescriptorProto, EnumOptions, EnumValueDescriptorProto,
@@ -15,19 +13,19 @@ use prost_reflect::{
         OneofDescriptorProto, field_descriptor_proto::Type,
     },
 };
-use serde_json::Value;
 
 use super::{
     ast::{Label, Scalar},
-    check::{ANY, Purpose, check, packed_type},
+    check::{ANY, Purpose, check},
     model::{Field, Id, Kind, Model, Node, ROOT, Role},
 };
 use crate::{
     DataError,
-    limits::{DATA_DEPTH, DATA_VALUES, PROTOBUF_JSON_BYTES},
+    limits::{DATA_DEPTH, DATA_VALUES},
+    lossy,
 };
 
-const NULL_VALUE: &str = "google.protobuf.NullValue";
+pub(super) const NULL_VALUE: &str = "google.protobuf.NullValue";
 
 #[derive(Debug)]
 pub(super) struct Mapping(DescriptorPool);
@@ -58,28 +56,9 @@ impl Mapping {
         Ok(Self(pool))
     }
 
-    fn descriptor(&self, node: &Node) -> Result<MessageDescriptor, DataError> {
+    pub(super) fn descriptor(&self, node: &Node) -> Result<MessageDescriptor, DataError> {
         let descriptor = self.0.get_message_by_name(&node.full_name);
         descriptor.ok_or_else(|| unusable(format!("{} is not a message", node.full_name)))
-    }
-
-    pub(super) fn decode(&self, model: &Model, id: Id, data: &[u8]) -> Result<Value, DataError> {
-        check(model, id, data, Purpose::Conversion)?;
-        let failed = |error: &dyn std::error::Error| {
-            DataError::new(format!("The data cannot be converted to JSON: {error}"))
-        };
-        let descriptor = self.descriptor(&model.nodes[id])?;
-        let message = DynamicMessage::decode(descriptor, data).map_err(|error| failed(&error))?;
-        // The way through text keeps the short digits of a float, which `Value` would widen.
-        let mut serializer = serde_json::Serializer::new(Limited(Vec::new()));
-        let options = SerializeOptions::new().skip_default_fields(false);
-        let written = message.serialize_with_options(&mut serializer, &options);
-        written.map_err(|error| failed(&error))?;
-        let text = serializer.into_inner().0;
-        check_json_size(&text)?;
-        let mut value = serde_json::from_slice(&text).map_err(|error| failed(&error))?;
-        tidy(model, id, &mut value);
-        Ok(value)
     }
 
     pub(super) fn encode(&self, model: &Model, id: Id, json: &str) -> Result<Vec<u8>, DataError> {
@@ -91,8 +70,15 @@ impl Mapping {
         let message = DynamicMessage::deserialize(self.descriptor(node)?, &mut deserializer);
         let message = message.map_err(failed)?;
         deserializer.end().map_err(failed)?;
+        if let Some(quoted) = quote_rounded(json)? {
+            let mut deserializer = serde_json::Deserializer::from_str(&quoted);
+            DynamicMessage::deserialize(self.descriptor(node)?, &mut deserializer).map_err(|error| {
+DataError::new(format!("The integer near column {} would be rounded. Write it with digits only, within the range of its type", error.column()))
+})?;
+        }
         let data = message.encode_to_vec();
-        check(model, id, &data, Purpose::Conversion)?;
+        check(model, id, &data, Purpose::Conversion { depth: 1 })?;
+        check(model, id, &data, Purpose::Validation)?;
         Ok(data)
     }
 }
@@ -196,21 +182,20 @@ fn describe_enum(node: &Node, name: &str) -> EnumDescriptorProto {
     }
 }
 
-/// A buffer that refuses to grow beyond [`PROTOBUF_JSON_BYTES`].
-struct Limited(Vec<u8>);
-
-impl io::Write for Limited {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.0.len() + bytes.len() > PROTOBUF_JSON_BYTES {
-            let reason = format!("it exceeds the limit of {PROTOBUF_JSON_BYTES} bytes");
-            return Err(io::Error::other(reason));
+/// `json` with quotes around the numbers that the library would round into an integer field, if there are any. In quotes, such
+/// a number fits only a floating-point field.
+fn quote_rounded(json: &str) -> Result<Option<String>, DataError> {
+    let (mut quoted, mut end) = (String::new(), 0);
+    for (place, double) in lossy::doubles(json)? {
+        let number = &json[place.clone()];
+        let is_exact =
+            || double < 2f64.powi(63) && lossy::has_same_digits(number, &format!("{double:.0}"));
+        if double.fract() == 0.0 && double.abs() <= 2f64.powi(64) && !is_exact() {
+            quoted.extend([&json[end..place.start], "\"", number, "\""]);
+            end = place.end;
         }
-        self.0.write(bytes)
     }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
+    Ok((end > 0).then(|| quoted + &json[end..]))
 }
 
 /// Checks the nesting and the number of values of a JSON text, without parsing it.
@@ -233,54 +218,4 @@ fn check_json_size(json: &[u8]) -> Result<(), DataError> {
         }
     }
     Ok(())
-}
-
-/// Sorts the keys of all maps, which the library writes in a random order, and removes absent repeated extensions.
-fn tidy(model: &Model, id: Id, value: &mut Value) {
-    let node = &model.nodes[id];
-    match node.full_name.strip_prefix("google.protobuf.") {
-        Some("Struct" | "Value" | "ListValue") => return value.sort_all_objects(),
-        Some("Any") => {
-            let url = value.get("@type").and_then(Value::as_str);
-            let Some(packed) = url.and_then(|url| packed_type(model, url)) else {
-                return;
-            };
-            // The types with a JSON form of their own are in the member `value`.
-            let name = model.nodes[packed]
-                .full_name
-                .strip_prefix("google.protobuf.");
-            if !matches!(name, Some("Struct" | "Value" | "ListValue" | "Any")) {
-                tidy(model, packed, value);
-            } else if let Some(inner) = value.get_mut("value") {
-                tidy(model, packed, inner);
-            }
-            return;
-        }
-        _ => {}
-    }
-    for field in node.fields.values() {
-        let Some(member) = value.get_mut(&field.json_name) else {
-            continue;
-        };
-        if field.is_extension && member.as_array().is_some_and(Vec::is_empty) {
-            if let Value::Object(members) = value {
-                members.shift_remove(&field.json_name);
-            }
-            continue;
-        }
-        let entry = model.map_entry(&field.kind).filter(|_| field.is_repeated());
-        let (kind, elements): (_, Vec<_>) = match (entry, member) {
-            (Some((_, kind)), Value::Object(map)) => {
-                map.sort_keys();
-                (kind, map.values_mut().collect())
-            }
-            (_, Value::Array(list)) if field.is_repeated() => {
-                (&field.kind, list.iter_mut().collect())
-            }
-            (_, single) => (&field.kind, vec![single]),
-        };
-        if let Kind::Message(id) | Kind::Group(id) = kind {
-            elements.into_iter().for_each(|e| tidy(model, *id, e));
-        }
-    }
 }

@@ -36,6 +36,12 @@ pub(super) fn context_of(name: &str) -> &str {
     split(name).0
 }
 
+/// The prefix `:.context:` as `name` has it. It is empty if `name` does not state its context.
+#[must_use]
+pub fn context_prefix(name: &str) -> &str {
+    &name[..name.len() - split(name).1.len()]
+}
+
 /// The canonical form of `name`, which is in `context` unless it names one itself.
 pub(super) fn qualify(context: &str, name: &str) -> Name {
     match split(name) {
@@ -53,7 +59,8 @@ pub(super) fn is_within(name: &str, scope: &str) -> bool {
 }
 
 /// The topic whose ACLs apply to a subject, in any context.
-pub(super) fn topic_of(subject: &str) -> &str {
+#[must_use]
+pub fn topic_of(subject: &str) -> &str {
     let subject = split(subject).1;
     let topic = ["-value", "-key"]
         .iter()

@@ -1,5 +1,6 @@
 //! Checking, decoding and encoding records.
 
+use ottla_schemas::Notation;
 use serde_json::json;
 
 use crate::{parse, record};
@@ -114,6 +115,13 @@ fn a_decimal_is_read_and_written_as_its_digits() {
     for json in ["199.99", r#""199.990""#] {
         assert_eq!(bytes.encode(&[], json).unwrap(), b"\x02\x04\x4e\x1f");
     }
+    let standard = |json| bytes.encode_from(&[], json, &Notation::standard());
+    assert_eq!(
+        standard(r#""09""#).unwrap(),
+        bytes.encode(&[], "123.45").unwrap()
+    );
+    assert!(standard(r#""123.45""#).is_err());
+    assert!(bytes.encode(&[], "0.10000000000000000001").is_err());
     for json in [
         "1.001",
         r#""12,50""#,
@@ -125,6 +133,72 @@ fn a_decimal_is_read_and_written_as_its_digits() {
         assert!(
             error.contains("36 digits before the point and 2 after"),
             "{error}"
+        );
+    }
+}
+
+#[test]
+fn an_integer_may_have_a_point_but_is_never_rounded() {
+    let long = parse(r#"["null","long"]"#);
+    for (json, same) in [("2.0", "2"), ("-0", "0"), ("1.7e18", "1700000000000000000")] {
+        assert_eq!(
+            long.encode(&[], json).unwrap(),
+            long.encode(&[], same).unwrap()
+        );
+    }
+    for json in [
+        "2.5",
+        "9007199254740993.0",
+        "1e-400",
+        "1e19",
+        r#"{"long":1,"long":2}"#,
+    ] {
+        assert!(long.encode(&[], json).is_err(), "{json}");
+    }
+    assert_eq!(
+        parse(r#"["int","double"]"#).encode(&[], "2.0").unwrap()[0],
+        2
+    );
+}
+
+#[test]
+fn dates_and_times_may_be_text() {
+    for (kind, logical, number, text, refused) in [
+        ("int", "date", 20833_i64, "2027-01-15", "2027-01-15T10:00"),
+        ("int", "time-millis", 1500, "00:00:01.5", "00:00:01.0005"),
+        (
+            "long",
+            "timestamp-micros",
+            -1,
+            "1969-12-31T23:59:59.999999Z",
+            "2027-01-15T10:00",
+        ),
+        (
+            "long",
+            "timestamp-millis",
+            253_402_300_799_000,
+            "9999-12-31T23:59:59Z",
+            "20270115",
+        ),
+        (
+            "long",
+            "local-timestamp-nanos",
+            0,
+            "1970-01-01T00:00:00",
+            "2027-01-15T10:00+01:00",
+        ),
+    ] {
+        let schema = parse(&json!({"type": kind, "logicalType": logical}).to_string());
+        let text = json!(text).to_string();
+        let data = schema.encode(&[], &text).unwrap();
+        assert_eq!(schema.decode(&[], &data).unwrap(), number);
+        assert_eq!(
+            schema.decode_as(&[], &data, &Notation::readable()),
+            Ok(text)
+        );
+        assert!(
+            schema.encode(&[], &json!(refused).to_string()).is_err(),
+            "{refused}"
         );
     }
 }

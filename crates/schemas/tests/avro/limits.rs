@@ -96,3 +96,14 @@ fn an_array_of_values_without_bytes_is_limited() {
     assert_stops(schema.check(&[], data), limits::DATA_VALUES);
     assert_stops(schema.decode(&[], data), limits::DATA_VALUES);
 }
+
+#[test]
+fn the_check_of_a_record_of_any_size_is_limited() {
+    let wrap = |inner, n| {
+        format!(r#"{{"type":"record","name":"R{n}","fields":[{{"name":"a","type":{inner}}}]}}"#)
+    };
+    let item = (0..30).fold(r#""boolean""#.to_owned(), wrap);
+    let schema = parse(&format!(r#"{{"type":"array","items":{item}}}"#));
+    let data = [&b"\xfe\xff\xff\x7f"[..], &vec![0; limits::CHECK_STEPS / 30]].concat();
+    assert_stops(schema.check(&[], &data), limits::CHECK_STEPS);
+}

@@ -97,11 +97,7 @@ fn the_work_for_a_record_is_limited() {
             "1".to_owned(),
         ),
         (
-            json!({"items": {"allOf": [{"$ref": "#"}, {"$ref": "#"}]}}),
-            deep(60),
-        ),
-        (
-            json!({"pattern": "^(a+)+$"}),
+            json!({"pattern": "^(?=a)(a+)+$"}),
             format!("\"{}b\"", "a".repeat(60)),
         ),
     ] {
@@ -110,11 +106,85 @@ fn the_work_for_a_record_is_limited() {
     }
 }
 
+#[test]
+fn ordinary_patterns_reach_no_limit() {
+    let words = "wörd ".repeat(20_000);
+    for (pattern, text, is_valid) in [
+        (r"^(\p{L}+ ?)*$", format!("{words}."), false),
+        (".*password.*", words.clone(), false),
+        (".*Total.*", format!("{words}\nTotal"), true),
+        ("(?m).*Total$", format!("{words}\r\nTotal\r\n"), true),
+        (".*password(?!less)", words.clone(), false),
+        ("(?=.*wörd)(?=.*key)", words.clone(), false),
+        ("(?=.*wörd)(?=.*key)", format!("{words}\nkey wörd"), true),
+        ("^.{1,200000}$", words.clone(), true),
+        ("^(?!.*password).*$", words, true),
+        ("^(?P<a>.)(?P=a)$", "xx".to_owned(), true),
+    ] {
+        let schema = json!({"if": {"pattern": pattern}, "then": is_valid, "else": !is_valid});
+        assert_eq!(
+            parse(&schema).check(&[], json!(text).to_string().as_bytes()),
+            Ok(()),
+            "{pattern}"
+        );
+    }
+}
+
+#[test]
+fn a_short_string_cannot_use_the_budget_of_a_large_record() {
+    let schema = parse(&json!({"items": [{"pattern": "^(?=a)(a+)+$"}]}));
+    let record = json!(["a".repeat(59) + "b", "x".repeat(1_000_000)]).to_string();
+    let error = schema.check(&[], record.as_bytes()).unwrap_err();
+    assert!(error.to_string().ends_with("string of 60 bytes"), "{error}");
+}
+
+#[test]
+fn recursive_alternatives_take_no_exponential_time() {
+    for reference in [json!({"$ref": "#"}), json!({"$dynamicRef": "#node"})] {
+        let branch =
+            |op| json!({"properties": {"args": {"items": reference}, "op": {"const": [op]}}});
+        let schema = parse(&json!({
+            "$schema": "https://json-schema.org/draft/2020-12/schema",
+            "$dynamicAnchor": "node",
+            "$defs": {"any": {"oneOf": (["and", "or", "eq"].map(branch))}},
+            // The second branch needs the members that the first has evaluated in vain.
+            "anyOf": [{"$ref": "#/$defs/any", "not": {}}, {"$ref": "#/$defs/any"}],
+            "unevaluatedProperties": false,
+        }));
+        let check = |op| {
+            let tree = (0..40).fold(
+                json!({"op": [op]}),
+                |tree, _| json!({"args": [tree], "op": ["or"]}),
+            );
+            schema.check(&[], tree.to_string().as_bytes())
+        };
+        check("eq").unwrap();
+        assert!(check("xor").unwrap_err().to_string().contains("no branch"));
+    }
+}
+
+#[test]
+fn international_names_are_checked() {
+    for (format, valid, invalid) in [
+        ("idn-hostname", "bücher.example", "bü cher.example"),
+        ("idn-email", "jörg@bücher.example", "jö rg@a.example"),
+    ] {
+        let schema = parse(&json!({"format": format}));
+        let passes = |text| {
+            schema
+                .check(&[], json!(text).to_string().as_bytes())
+                .is_ok()
+        };
+        assert_eq!([valid, invalid].map(passes), [true, false]);
+    }
+}
+
 fn schemas() -> impl Strategy<Value = Value> {
     let leaf = prop_oneof![
         any::<bool>().prop_map(Value::from),
         "null|integer|string|array|object".prop_map(|name| json!({"type": name})),
-        ("minimum|maxLength|minItems|const", 0..3).prop_map(|(keyword, n)| json!({keyword: n})),
+        ("minimum|maxLength|minItems|maxProperties|const", 0..3)
+            .prop_map(|(keyword, n)| json!({keyword: n})),
         "\\^?(a|b\\+|\\[ab\\]\\{2\\})\\$?".prop_map(|pattern| json!({"pattern": pattern})),
         Just(json!({"required": ["a"], "uniqueItems": true})),
     ];

@@ -182,6 +182,104 @@ fn the_nesting_of_a_record_is_limited() {
     assert!(error.to_string().contains("limit"), "{error}");
 }
 
+fn field(number: u8, data: &[u8]) -> Vec<u8> {
+    [&[number << 3 | 2, data.len().try_into().unwrap()], data].concat()
+}
+
+#[test]
+fn a_value_without_a_json_form_hides_nothing() {
+    let any = |url: &str, data| [field(1, url.as_bytes()), field(2, data)].concat();
+    let text = "t/google.protobuf.StringValue";
+    for (kind, data, expected) in [
+        (
+            "Any",
+            any("t/Other", b"\x08\x01"),
+            json!({"@type": "t/Other", "@bytes": "CAE="}),
+        ),
+        (
+            "Any",
+            any("t/M", b"\xff"),
+            json!({"@type": "t/M", "@bytes": "/w=="}),
+        ),
+        (
+            "Any",
+            any(text, b"\x0a\x01a"),
+            json!({"@type": text, "value": "a"}),
+        ),
+        ("Any", vec![], json!({})),
+        (
+            "FieldMask",
+            field(1, b"line_1"),
+            json!({"paths": ["line_1"]}),
+        ),
+        (
+            "Timestamp",
+            b"\x08\x80\x80\x80\x80\x80\x20".into(),
+            json!({"seconds": "1099511627776", "nanos": 0}),
+        ),
+        (
+            "Duration",
+            b"\x10\x80\x80\x80\x80\x04".into(),
+            json!({"seconds": "0", "nanos": 1 << 30}),
+        ),
+        ("FloatValue", b"\x0d\0\0\x80\x7f".into(), json!("Infinity")),
+        (
+            "Value",
+            b"\x11\0\0\0\0\0\0\xf8\x7f".into(),
+            json!({"numberValue": "NaN"}),
+        ),
+    ] {
+        let schema = proto3(&format!(
+            "import 'google/protobuf/any.proto'; message M {{ google.protobuf.{kind} a = 1; }}"
+        ));
+        assert_eq!(
+            schema.decode(&[], &field(1, &data)),
+            Ok(json!({"a": expected}))
+        );
+    }
+}
+
+#[test]
+fn well_known_types_are_decoded_as_encoded() {
+    let schema = proto3("message M { google.protobuf.Any a = 1; google.protobuf.Empty e = 2; }");
+    for (kind, value) in [
+        ("Struct", json!({"a": [null, 1.5, "", false, {}]})),
+        ("Duration", json!("-1.500s")),
+        ("FieldMask", json!("aB,c.d")),
+        ("DoubleValue", json!("NaN")),
+        ("FloatValue", json!(19.99)),
+        ("UInt64Value", json!("0")),
+        ("Empty", json!({})),
+        ("Any", json!({"@type": "t/M", "e": {}})),
+    ] {
+        let value = json!({"a": {"@type": format!("t/google.protobuf.{kind}"), "value": value}});
+        let data = schema.encode(&[], &value.to_string()).unwrap();
+        assert_eq!(schema.decode(&[], &data), Ok(value));
+    }
+}
+
+#[test]
+fn no_integer_is_rounded_and_no_member_dropped() {
+    let schema = proto3("message M { int64 n = 1; double d = 2; }");
+    for number in [
+        "9007199254740993.0",
+        "-9223372036854775809",
+        "1.00000000000000000001",
+    ] {
+        assert!(schema.encode(&[], &format!(r#"{{"n":{number}}}"#)).is_err());
+        schema
+            .encode(&[], &format!(r#"{{"n":2.0,"d":{number}}}"#))
+            .unwrap();
+    }
+    assert!(schema.encode(&[], r#"{"n":1,"\u006e":2}"#).is_err());
+}
+
+#[test]
+fn strings_may_have_unicode_escapes() {
+    let escaped = parse(r"option a = '\u00e9\U0001f600\ud83d\ude00';");
+    assert_eq!(escaped.text(), parse("option a = 'é😀😀';").text());
+}
+
 /// The declarations of a valid file whose fields are in any order.
 fn declarations() -> impl Strategy<Value = String> {
     let field = "(optional |repeated |)(int32|sfixed64|bytes|double|M|E|M\\.N)|map<(bool|string), (float|N|E)>";

@@ -1,6 +1,7 @@
 //! The syntax of patterns: ECMA-262, with those additions of Java that schemas for Confluent's registry use.
 //!
 //! The additions are the flags `i`, `m` and `s`, atomic groups, possessive quantifiers, `\A`, `\z`, `\Z` and `\x{…}`.
+//! Python's `(?P<name>…)` and `(?P=name)` are read too.
 //! An error completes the sentence "The pattern has …".
 
 use std::collections::BTreeMap;
@@ -217,6 +218,9 @@ impl<'a> Parser<'a> {
         if depth > MAX_DEPTH {
             return Err("groups that are nested deeper than the limit of 50");
         }
+        if self.take("?P=") {
+            return self.named_reference(')');
+        }
         let outer = self.flags;
         let Some(group) = self.group_kind()? else {
             return Ok(Expression::Sequence(Vec::new()));
@@ -244,7 +248,7 @@ impl<'a> Parser<'a> {
         if self.take("?>") {
             return Ok(Some(Group::Atomic));
         }
-        if self.take("?<") {
+        if self.take("?<") || self.take("?P<") {
             let name = self.until('>')?;
             self.names.insert(name, self.groups);
         } else if self.take("?") {
@@ -269,6 +273,13 @@ impl<'a> Parser<'a> {
         }
     }
 
+    fn named_reference(&mut self, end: char) -> Result<Expression> {
+        let name = self.until(end)?;
+        let group = *self.names.get(name).ok_or("an unknown group name")?;
+        let fold = self.flags.fold;
+        Ok(Expression::Reference { group, fold })
+    }
+
     fn escape(&mut self) -> Result<Expression> {
         for (letter, anchor) in [
             ("b", Anchor::Boundary),
@@ -283,9 +294,7 @@ impl<'a> Parser<'a> {
         }
         let fold = self.flags.fold;
         if self.take("k<") {
-            let name = self.until('>')?;
-            let group = *self.names.get(name).ok_or("an unknown group name")?;
-            return Ok(Expression::Reference { group, fold });
+            return self.named_reference('>');
         }
         if !self.rest.starts_with('0')
             && let Some(number) = self.number()
