@@ -7,7 +7,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use ottla_client::{Admin, ClientError, ErrorCode};
+use ottla_client::{Admin, ClientError, ConfigResource, ErrorCode};
 use ottla_protocol::messages::{
     DescribeClusterRequest, DescribeClusterResponse, MetadataRequest, MetadataResponse,
     metadata_request::MetadataRequestTopic,
@@ -32,6 +32,9 @@ pub(crate) struct Rights {
     caller: Option<Admin>,
     deadline: Instant,
     topics: BTreeMap<String, i32>,
+    /// Whether the caller has AlterConfigs on topics that it may not describe. Metadata reports no rights for those.
+    hidden_topics: BTreeMap<String, bool>,
+    missing_hidden_topics: RefCell<BTreeSet<String>>,
     cluster: Option<i32>,
     missing_topics: RefCell<BTreeSet<String>>,
     is_cluster_missing: Cell<bool>,
@@ -45,6 +48,8 @@ impl Rights {
             caller,
             deadline,
             topics: BTreeMap::new(),
+            hidden_topics: BTreeMap::new(),
+            missing_hidden_topics: RefCell::default(),
             cluster: None,
             missing_topics: RefCell::default(),
             is_cluster_missing: Cell::default(),
@@ -58,10 +63,11 @@ impl Rights {
             Vec::from_iter(self.missing_topics.take()),
             self.is_cluster_missing.take(),
         );
+        let hidden = self.missing_hidden_topics.take();
         let Some(caller) = self
             .caller
             .as_ref()
-            .filter(|_| needs_cluster || !topics.is_empty())
+            .filter(|_| needs_cluster || !topics.is_empty() || !hidden.is_empty())
         else {
             return Ok(false);
         };
@@ -89,6 +95,10 @@ impl Rights {
                 }
             }
         }
+        for topic in hidden {
+            let is_allowed = may_alter_configs(caller, &topic).await?;
+            self.hidden_topics.insert(topic, is_allowed);
+        }
         if needs_cluster {
             let request = DescribeClusterRequest {
                 include_cluster_authorized_operations: true,
@@ -104,6 +114,25 @@ impl Rights {
     }
 }
 
+/// Asks the cluster to validate an empty change, for which it checks the right before anything else.
+async fn may_alter_configs(caller: &Admin, topic: &str) -> Result<bool, ClientError> {
+    let Err(error) = caller
+        .validate_configs(&ConfigResource::topic(topic), &[])
+        .await
+    else {
+        return Ok(true);
+    };
+    match error.code() {
+        Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => Ok(false),
+        Some(
+            ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+            | ErrorCode::INVALID_TOPIC_EXCEPTION
+            | ErrorCode::POLICY_VIOLATION,
+        ) => Ok(true),
+        _ => Err(error),
+    }
+}
+
 impl Caller for Rights {
     fn has(&self, right: Right, topic: &str) -> bool {
         let operation = match right {
@@ -116,6 +145,14 @@ impl Caller for Rights {
         };
         match self.topics.get(topic) {
             _ if self.caller.is_none() => true,
+            Some(0) if operation == ALTER_CONFIGS => {
+                self.hidden_topics.get(topic).copied().unwrap_or_else(|| {
+                    self.missing_hidden_topics
+                        .borrow_mut()
+                        .insert(topic.to_owned());
+                    self.guess
+                })
+            }
             Some(operations) => operations & 1 << operation != 0,
             None => {
                 self.missing_topics.borrow_mut().insert(topic.to_owned());

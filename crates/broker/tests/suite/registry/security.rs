@@ -67,8 +67,15 @@ fn clients_log_in_over_tls_and_have_the_rights_of_their_topics() {
             AclOperation::WRITE,
             Permission::ALLOW,
         );
+        let pattern = (ResourceType::TOPIC, "tuned", PatternType::LITERAL);
+        let alter = Acl::new(
+            pattern,
+            ("User:guest", "*"),
+            AclOperation::ALTER_CONFIGS,
+            Permission::ALLOW,
+        );
         Admin::new(connector.unwrap())
-            .create_acls(&[acl])
+            .create_acls(&[alter, acl])
             .await
             .unwrap();
     });
@@ -77,6 +84,7 @@ fn clients_log_in_over_tls_and_have_the_rights_of_their_topics() {
     assert_eq!(guest.get("/subjects"), (200, json!(["orders-value"])));
     assert!(!guest.get("/schemas").1.to_string().contains("secret"));
     let level = json!({"compatibility": "NONE"});
+    assert_eq!(guest.call("PUT", "/config/tuned-value", &level).0, 200);
     for (method, path, body) in [
         (
             "GET",
@@ -91,6 +99,8 @@ fn clients_log_in_over_tls_and_have_the_rights_of_their_topics() {
         ("GET", "/subjects/salaries-value/versions/1", &Value::Null),
         ("DELETE", "/subjects/orders-value", &Value::Null),
         ("PUT", "/config/orders-value", &level),
+        ("PUT", "/config/salaries-value", &level),
+        ("GET", "/config/tuned-value", &Value::Null),
         ("PUT", "/config", &level),
     ] {
         assert_eq!(guest.call(method, path, body).0, 403, "{method} {path}");
