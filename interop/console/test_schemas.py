@@ -107,6 +107,20 @@ def test_three_formats_are_written_read_and_searched(page: Page, own: OwnConsole
     assert raw_value(page, "mixed", 5) == raw_value(page, "mixed", 1)
 
 
+def test_a_topic_with_a_subject_is_written_and_exported_as_json(page: Page, own: OwnConsole) -> None:
+    page.goto("/topics/archive/records/produce")
+    expect(page.get_by_label("Encoding of the value")).to_have_value("text")
+    page.goto("/topics/parcels/records/produce")
+    expect(page.get_by_label("Encoding of the value")).to_have_value("schema")
+    expect(page.get_by_label("Encoding of the key")).to_have_value("text")
+
+    own.cluster.create_topic("exported")
+    write(page, "exported", value='{"size": 7}', value_encoding="schema", value_subject="parcels-json")
+    export = "/topics/exported/records/export/file?from=beginning&format=csv"
+    assert '"{""size"":7}","","null","schema"' in page.request.get(export).text()
+    assert '"null","hex"' in page.request.get(f"{export}&view=hex").text()
+
+
 def test_data_is_decoded_without_a_schema(visit: Callable[..., Page], console: Console) -> None:
     page, uuid = visit(console), "123e4567-e89b-12d3-a456-426614174000"
     console.cluster.create_topic("numbers")

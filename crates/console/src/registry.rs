@@ -141,12 +141,6 @@ impl From<RegistryError> for Error {
     }
 }
 
-/// The prefix `:.context:` of a subject; empty if it has none.
-pub(crate) fn context_of(subject: &str) -> &str {
-    let end = subject.strip_prefix(":.").and_then(|rest| rest.find(':'));
-    end.map_or("", |end| &subject[..end + 3])
-}
-
 /// `None` in place of the error for something that the registry lacks.
 pub(crate) fn optional<T>(result: Result<T, RegistryError>) -> Result<Option<T>> {
     match result {

@@ -35,7 +35,6 @@ mod references;
 mod settings;
 mod snapshot;
 mod transport;
-pub(crate) mod unions;
 
 pub use client::{RegistryClient, optional};
 pub use codec::{Codec, Encoded, IdPlace, LoadedSchema};
@@ -50,6 +49,11 @@ pub use import::ImportPlan;
 pub use ottla_schemas::{
     Format,
     wire::{Guid, SchemaId},
+};
+#[doc(hidden)]
+pub use ottla_schemas::{
+    Notation,
+    subjects::{context_prefix, topic_of},
 };
 pub use reading::Reading;
 pub use settings::{URL_PROPERTY, is_loopback, is_registry_property};

@@ -209,3 +209,84 @@ fn the_next_url_is_tried_after_a_server_error() {
     assert_eq!(shown.ok(), "\"int\"\n");
     served.join().unwrap();
 }
+
+const PAYMENT: &str = r#"// A comment.
+{"type":"record","name":"P","fields":[{"name":"due","type":{"type":"int","logicalType":"date"}},
+{"name":"sum","type":{"type":"bytes","logicalType":"decimal","precision":9,"scale":2}}]}"#;
+
+#[test]
+fn files_are_read_as_saved_and_values_keep_their_meaning() {
+    let registry = Registry::start();
+    let write = |name, bytes: &[u8]| fs::write(registry.0.directory().join(name), bytes).unwrap();
+    let lines = "\u{feff}{\"due\":20833.0,\"sum\":123.45}\r\n \r\n\r\n";
+    write("schema", PAYMENT.as_bytes());
+    write("utf8", lines.as_bytes());
+    write(
+        "utf16",
+        &Vec::from_iter(lines.encode_utf16().flat_map(u16::to_le_bytes)),
+    );
+    write("latin1", b"\n\"\xe9\"");
+    let produce = "ottla console-producer --topic t --reader-property value.format=schema";
+    let classes = "io.confluent.kafka.formatter.AvroMessage";
+    let script = format!(
+        "ottla topics --create --topic t --partitions 1; ottla schemas register t-value schema
+        {produce} < utf8; {produce} < utf16
+        {CONSUME} t --max-messages 1 --formatter {classes}Formatter > dump
+        {produce} --line-reader {classes}Reader < dump; cat dump"
+    );
+    assert!(
+        registry
+            .shell(&script)
+            .ok()
+            .contains(r#"{"due":20833,"sum":"09"}"#)
+    );
+    registry.fails(&format!("{produce} < latin1"), 1, "Line 2 is neither");
+
+    let found = registry
+        .shell("ottla search t --decode --json due=2027-01-15")
+        .ok();
+    assert_eq!(
+        found
+            .matches(r#"{"due":"2027-01-15","sum":"123.45"}"#)
+            .count(),
+        3
+    );
+    registry.fails("ottla search t --text 123.45", 3, "add --decode");
+    assert_eq!(
+        registry
+            .shell("ottla search t --text 123.45 --value-format text")
+            .ok(),
+        ""
+    );
+}
+
+#[test]
+fn a_subject_is_listed_without_the_right_to_read_it() {
+    let registry = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", registry.local_addr().unwrap());
+    let served = thread::spawn(move || {
+        let denied = r#"{"error_code":40301,"message":"Denied"}"#;
+        for (status, body) in [(200, r#"["s"]"#), (403, denied), (200, "[1,2]")] {
+            let (mut socket, _) = registry.accept().unwrap();
+            BufReader::new(&socket)
+                .lines()
+                .find(|it| it.as_ref().unwrap().is_empty());
+            write!(
+                socket,
+                "HTTP/1.1 {status} X\r\nConnection: close\r\n\r\n{body}"
+            )
+            .unwrap();
+        }
+    });
+    let mut list = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let out = finish(
+        list.args(["schemas", "list", "--schema-registry", &url]),
+        "",
+    )
+    .ok();
+    assert!(
+        out.ends_with("s        2        -   (not authorized)\n"),
+        "{out}"
+    );
+    served.join().unwrap();
+}

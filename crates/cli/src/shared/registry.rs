@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 
 use ottla_config::Properties;
 use ottla_operations::schemas::{
-    Format, HttpTransport, Reading, RegistryClient, RegistryError, URL_PROPERTY,
+    Format, HttpTransport, Notation, Reading, RegistryClient, RegistryError, URL_PROPERTY,
     is_registry_property,
 };
 use ottla_types::text::joined;
-use serde_json::Value;
 
 use crate::{
     io::Sink,
@@ -94,26 +93,12 @@ pub(crate) fn format_named(name: &str) -> Result<Format, &'static str> {
     Format::from_name(&name.trim().to_ascii_uppercase()).ok_or("expected avro, json or protobuf")
 }
 
-/// The format that a schema appears to have. A text that is valid in both Avro and JSON Schema counts as Avro.
-pub(crate) fn guess_format(text: &str) -> Format {
-    const KEYWORDS: [&str; 7] = [
-        "$schema",
-        "$ref",
-        "properties",
-        "allOf",
-        "anyOf",
-        "oneOf",
-        "enum",
-    ];
-    if !text.trim_start().starts_with(['{', '[', '"']) {
-        return Format::Protobuf;
-    }
-    let schema = serde_json::from_str::<Value>(text).unwrap_or_default();
-    match schema["type"].as_str() {
-        Some("record" | "enum" | "fixed") => Format::Avro,
-        Some("object" | "integer" | "number") => Format::Json,
-        _ if KEYWORDS.iter().any(|it| schema.get(it).is_some()) => Format::Json,
-        _ => Format::Avro,
+/// The notation of a reader or formatter. Confluent's classes keep to Avro's standard JSON, so that their dumps can be exchanged.
+pub(crate) fn notation(is_confluents: bool) -> Notation {
+    if is_confluents {
+        Notation::standard()
+    } else {
+        Notation::default()
     }
 }
 
@@ -133,19 +118,5 @@ mod tests {
         };
         assert!(has_credentials("https://a") && captured.err().is_empty());
         assert!(!has_credentials("https://b") && captured.err().starts_with("warning"));
-    }
-
-    #[test]
-    fn formats_are_told_apart_by_their_text() {
-        for (text, format) in [
-            ("// An order\nmessage A {}", Format::Protobuf),
-            (r#" {"type": "object"}"#, Format::Json),
-            (r#"{"$schema": "", "type": "string"}"#, Format::Json),
-            (r#"{"type": "record", "properties": 1}"#, Format::Avro),
-            (r#"["null", "int"]"#, Format::Avro),
-            ("{", Format::Avro),
-        ] {
-            assert_eq!(guess_format(text), format, "{text}");
-        }
     }
 }

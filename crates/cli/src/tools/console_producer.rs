@@ -6,12 +6,18 @@ mod options;
 mod reader;
 mod schema;
 mod settings;
+mod utf16;
 
 use std::ffi::OsString;
 
+use encoding::{Encoder, Encoding};
+use lines::Lines;
+use options::USAGE;
 use ottla_client::{ClientError, ProduceRecord, Producer};
 use ottla_operations::schemas::Part;
 use ottla_records::Header;
+use reader::LineReader;
+use settings::Settings;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::{
@@ -24,15 +30,12 @@ use crate::{
     print::{log::log_exception, report},
     shared::runtime::{self, INTERRUPTED, TERMINATED},
 };
-use encoding::{Encoder, Encoding};
-use lines::Lines;
-use options::USAGE;
-use reader::LineReader;
-use settings::Settings;
 
 const CALLBACK_LOGGER: &str = "org.apache.kafka.clients.producer.internals.ErrorLoggingCallback";
 
 pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
+
+const SERIALIZATION: &str = "org.apache.kafka.common.errors.SerializationException";
 
 /// Runs the tool; the result is the exit code.
 #[must_use]
@@ -96,6 +99,10 @@ fn produce(settings: Settings, reader: LineReader, encoding: Encoding, mut io: I
             Ok(encoders) => encoders,
             Err(exception) => return die(&io, &exception),
         };
+        let input = match encoders.iter().any(Encoder::has_schema) {
+            true => Box::new(utf16::Transcoder::new(input)),
+            false => input,
+        };
         let lines = Lines::spawn(input, prompt);
         let mut config = settings.producer;
         if !settings.sync {
@@ -150,7 +157,7 @@ impl Sending<'_> {
     async fn all(&mut self, mut lines: Lines, mut reader: LineReader) -> i32 {
         while let Some(chunk) = lines.next().await {
             for line in lines::split(&chunk) {
-                if let Err(exception) = self.line(&ottla_wire::text(line), &mut reader).await {
+                if let Err(exception) = self.line(line, &mut reader).await {
                     return die(self.io, &exception);
                 }
             }
@@ -158,24 +165,40 @@ impl Sending<'_> {
         0
     }
 
-    async fn line(&self, line: &str, reader: &mut LineReader) -> Result<(), Exception> {
+    async fn line(&self, bytes: &[u8], reader: &mut LineReader) -> Result<(), Exception> {
+        let [keys, values] = &self.encoders;
+        let text = ottla_wire::text(bytes);
+        let mut line = &*text;
+        if keys.has_schema() || values.has_schema() {
+            if line.as_bytes() != bytes {
+                let number = reader.line_number() + 1;
+                return Err(Exception::new(
+                    SERIALIZATION,
+                    format!("Line {number} is neither UTF-8 nor UTF-16. Save the file as UTF-8."),
+                ));
+            }
+            // Joined files have a byte order mark in later lines too.
+            line = line.trim_start_matches('\u{feff}');
+        }
+        if values.has_schema() && reader.skip_blank(line) {
+            return Ok(());
+        }
         let record = reader.record(line)?;
         let encode = |part: Part, encoder: &Encoder, text| {
             encoder.encode(text).map_err(|reason| {
                 let (part, number) = (part.name(), reader.line_number());
                 Exception::new(
-                    "org.apache.kafka.common.errors.SerializationException",
+                    SERIALIZATION,
                     format!("The {part} on line {number} cannot be encoded. {reason}"),
                 )
             })
         };
-        let [keys, values] = &self.encoders;
         let key = encode(Part::Key, keys, record.key)?;
         let value = encode(Part::Value, values, record.value)?;
         let mut headers = record.headers();
         for (part, encoder, bytes) in [(Part::Key, keys, &key), (Part::Value, values, &value)] {
             // A reader would prefer such a header to the id that this record gets.
-            if matches!(encoder, Encoder::Schema { .. }) {
+            if encoder.has_schema() {
                 headers.retain(|it| it.key != part.header().as_bytes());
             }
             headers.extend(bytes.header.as_deref().map(|id| Header {

@@ -33,6 +33,8 @@ const REFUSED: i32 = 3;
 
 /// The number of calls that are in flight at once.
 const CONCURRENCY: usize = 8;
+/// The HTTP status for a missing right.
+const FORBIDDEN: u16 = 403;
 
 pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
 

@@ -88,7 +88,7 @@ async fn execute(arguments: &Arguments, search: &Search, io: &Io) -> Result<i32,
             _ => error.into(),
         })?;
     let mut plan = plan(&topic, arguments, search).await?;
-    plan.decoder = decoder;
+    plan.decoder = Some(decoder);
     let records = arguments
         .max_messages
         .map_or(usize::MAX, Saturate::saturate);

@@ -11,9 +11,9 @@ use ottla_client::{
         MetadataRequest, MetadataResponse, metadata_request::MetadataRequestTopic,
     },
 };
+use ottla_operations::schemas::topic_of;
 use tokio::time::Instant;
 
-use super::context_of;
 use crate::error::{Error, Result};
 
 const TOPICS_PER_REQUEST: usize = 1000;
@@ -76,12 +76,6 @@ impl Rights {
     }
 }
 
-fn topic_of(subject: &str) -> &str {
-    let name = &subject[context_of(subject).len()..];
-    let topic = (name.strip_suffix("-key")).or_else(|| name.strip_suffix("-value"));
-    topic.unwrap_or(name)
-}
-
 /// The `topics` on which `admin` has `right`. They need not exist.
 async fn allowed_topics(
     admin: &Admin,
@@ -109,15 +103,4 @@ async fn allowed_topics(
     Ok(Vec::from_iter(
         allowed.filter_map(|it| Some(it.name?.into_owned())),
     ))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_subject_has_the_rights_of_one_topic() {
-        let subjects = ["a-key", "a-value-value", ":.eu:a-value", "shop.Order"];
-        assert_eq!(subjects.map(topic_of), ["a", "a-value", "a", "shop.Order"]);
-    }
 }

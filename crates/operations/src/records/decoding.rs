@@ -4,7 +4,9 @@ use std::{cell::OnceCell, collections::BTreeMap, sync::Arc};
 
 use ottla_client::RecordView;
 
-use crate::schemas::{DecodeError, Decoder, Decoding, LoadedSchema, Part, Raw, SchemaId};
+use crate::schemas::{
+    DecodeError, Decoder, Decoding, Format, LoadedSchema, Notation, Part, Raw, SchemaId,
+};
 
 /// The most schemas that a scan holds, and the most bytes of their text.
 const MAX_SCHEMAS: usize = 1000;
@@ -60,10 +62,9 @@ impl Schemas {
         loading.err()
     }
 
-    fn decode(&self, part: Part, view: &RecordView<'_>) -> Decoding {
-        let raw = Raw::of_view(part, view);
-        let loaded = |id| self.loaded.get(&(part, id)).unwrap_or(&self.given_up);
-        self.decoder.read(raw, self.decoder.needs(raw).map(loaded))
+    fn schema(&self, raw: Raw<'_>) -> Option<&Loading> {
+        let id = self.decoder.needs(raw)?;
+        Some(self.loaded.get(&(raw.part, id)).unwrap_or(&self.given_up))
     }
 }
 
@@ -90,7 +91,24 @@ impl<'a> Lazy<'a> {
             Part::Key => &self.key,
             Part::Value => &self.value,
         };
-        cell.get_or_init(|| self.schemas?.decode(part, self.view))
+        cell.get_or_init(|| self.decode(part, &self.schemas?.decoder.notation))
+    }
+
+    pub(super) fn decode(&self, part: Part, notation: &Notation) -> Decoding {
+        let (schemas, raw) = (self.schemas?, Raw::of_view(part, self.view));
+        schemas.decoder.read(raw, schemas.schema(raw), notation)
+    }
+
+    /// The format of the value's schema, if that is loaded.
+    pub(super) fn value_format(&self) -> Option<Format> {
+        let loading = self.schemas?.schema(Raw::of_view(Part::Value, self.view))?;
+        Some(loading.as_ref().ok()?.schema().format())
+    }
+
+    /// Whether `part` would have to be decoded to be searched.
+    pub(super) fn needs_decoding(&self, part: Part) -> bool {
+        self.schemas
+            .is_some_and(|it| it.decoder.is_wrongly_text(Raw::of_view(part, self.view)))
     }
 
     /// The decoded key and value.

@@ -10,7 +10,7 @@ use super::{
     query::{Query, Seen},
     unexamined::Reason,
 };
-use crate::schemas::{DecodeError, Part};
+use crate::schemas::{DecodeError, Format, Part};
 
 const MAX_QUERY_BYTES: usize = 1000;
 /// The most memory for a compiled expression. Matching takes time in proportion to it.
@@ -178,16 +178,10 @@ impl Filter {
                     || serde_json::from_str::<String>(&decoded.text)
                         .is_ok_and(|text| text.as_bytes() == key)),
                 Some(Err(error)) => Err(reason(error)),
+                None if record.needs_decoding(Part::Key) => Err(Reason::NotDecoded),
                 None => Ok(false),
             },
-            Condition::Json(query) => match (record.get(Part::Value), view.value) {
-                (Some(Ok(it)), _) => {
-                    query.matches_avro(it.text.as_bytes(), it.branches.as_deref(), seen)
-                }
-                (Some(Err(error)), _) => Err(reason(error)),
-                (None, Some(value)) => query.matches(value, seen),
-                (None, None) => Ok(false),
-            },
+            Condition::Json(query) => matches_json(query, record, seen),
             Condition::Pattern {
                 regex,
                 in_key,
@@ -199,6 +193,7 @@ impl Filter {
                     match record.get(part) {
                         Some(Ok(decoded)) => return regex.is_match(decoded.text.as_bytes()),
                         Some(Err(error)) => failure = Some(reason(error)),
+                        None if record.needs_decoding(part) => failure = Some(Reason::NotDecoded),
                         None => {}
                     }
                     bytes.is_some_and(|it| regex.is_match(it))
@@ -214,6 +209,24 @@ impl Filter {
                 failure.filter(|_| !is_found).map_or(Ok(is_found), Err)
             }
         }
+    }
+}
+
+fn matches_json(query: &Query, record: &Lazy<'_>, seen: &mut Seen) -> Result<bool, Reason> {
+    if let Some(format @ (Format::Avro | Format::Protobuf)) = record.value_format() {
+        return query.matches_typed(format, seen, &|notation| match record
+            .decode(Part::Value, notation)
+        {
+            Some(Ok(decoded)) => Ok(decoded.text),
+            _ => Err(Reason::Undecodable),
+        });
+    }
+    match (record.get(Part::Value), record.view.value) {
+        (Some(Ok(it)), _) => query.matches(it.text.as_bytes(), seen),
+        (Some(Err(error)), _) => Err(reason(error)),
+        _ if record.needs_decoding(Part::Value) => Err(Reason::NotDecoded),
+        (None, Some(value)) => query.matches(value, seen),
+        (None, None) => Ok(false),
     }
 }
 

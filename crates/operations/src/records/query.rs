@@ -6,12 +6,14 @@
 mod document;
 mod jsonpath;
 mod literal;
+mod moment;
 mod numbers;
 mod parse;
 mod path;
 mod patterns;
 #[cfg(test)]
 mod tests;
+mod typed;
 
 use std::{fmt, ops::Range};
 
@@ -19,7 +21,6 @@ use serde_json::Value;
 
 use self::{document::Document, literal::Test, path::Path};
 use super::{filter::MAX_MARKS, unexamined::Reason};
-use crate::schemas::unions::Branches;
 
 /// A path, and the test that one of its values must pass.
 #[derive(Clone, Debug)]
@@ -42,7 +43,7 @@ impl Comparison {
         let mut failure = None;
         self.path.select(document, &mut |value| {
             let passes = match &self.test {
-                Some(test) => test.apply(value, passed),
+                Some(test) => test.apply(value, document.has_times, passed),
                 None => {
                     passed(value);
                     Ok(true)
@@ -102,29 +103,18 @@ impl Query {
     }
 
     pub(super) fn matches(&self, bytes: &[u8], seen: &mut Seen) -> Result<bool, Reason> {
-        self.matches_avro(bytes, None, seen)
+        let document = Document::parse(bytes)?;
+        match self.holds(seen, &mut |it| it.evaluate(&document, &mut |_| {}))? {
+            false if document.has_repeated_name() => Err(Reason::RepeatedName),
+            holds => Ok(holds),
+        }
     }
 
-    /// Like [`Self::matches`], but a path without a filter may leave out the names of union `branches`.
-    pub(super) fn matches_avro(
+    fn holds(
         &self,
-        bytes: &[u8],
-        branches: Option<&Branches>,
         seen: &mut Seen,
+        evaluate: &mut impl FnMut(&Comparison) -> Result<Option<bool>, Reason>,
     ) -> Result<bool, Reason> {
-        let document = Document::parse(bytes)?;
-        let stripped = branches.filter(|it| !it.is_empty()).map(|branches| {
-            let mut stripped = document.clone();
-            branches.strip(&mut stripped.wrapped);
-            stripped
-        });
-        let evaluate = |comparison: &Comparison| {
-            let stripped = stripped.as_ref().filter(|_| !comparison.path.has_filter());
-            match stripped.map(|it| comparison.evaluate(it, &mut |_| {})) {
-                None | Some(Ok(None)) => comparison.evaluate(&document, &mut |_| {}),
-                Some(result) => result,
-            }
-        };
         let mut results = 0;
         for (index, comparison) in self.comparisons.iter().enumerate() {
             if let Some(result) = evaluate(comparison)? {
@@ -142,10 +132,7 @@ impl Query {
             seen.paths = u64::MAX;
             return Ok(true);
         }
-        match document.has_repeated_name() {
-            true => Err(Reason::RepeatedName),
-            false => Ok(false),
-        }
+        Ok(false)
     }
 
     /// The places in `bytes` of the values that pass a comparison.

@@ -17,6 +17,7 @@ pub(super) enum Reason {
     DateAndNumber,
     NoSchema,
     Undecodable,
+    NotDecoded,
 }
 
 impl Reason {
@@ -36,6 +37,9 @@ impl Reason {
             Self::DateAndNumber => "the field is a number, which cannot be compared with a date",
             Self::NoSchema => "the schema of the key or value is not available",
             Self::Undecodable => "the key or value does not fit its schema or format",
+            Self::NotDecoded => {
+                "the key or value appears to be Avro or Protobuf; add --decode, or give --key-format and --value-format"
+            }
             Self::Rounded => "whole numbers of more than 64 bits cannot be compared exactly",
         }
     }

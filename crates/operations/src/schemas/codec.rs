@@ -12,7 +12,7 @@ use std::{
 };
 
 use ottla_schemas::{
-    Format, Schema,
+    Notation, Schema,
     wire::{self, Framed, Guid, SchemaId},
 };
 use parking_lot::Mutex;
@@ -20,7 +20,7 @@ use tokio::time::Instant;
 
 use super::{
     DecodeError, Decoded, Definition, Entry, Reading, RegistryClient, RegistryError, SchemaUse,
-    Version, references, unions::Branches,
+    Version, references,
 };
 
 const MAX_ENTRIES: usize = 1000;
@@ -54,7 +54,6 @@ pub struct LoadedSchema {
     id: SchemaId,
     guid: Option<Guid>,
     schema: Schema,
-    branches: Option<Arc<Branches>>,
     has_rules: bool,
     text_bytes: usize,
 }
@@ -83,10 +82,25 @@ impl LoadedSchema {
         message: Option<&str>,
         place: IdPlace,
     ) -> Result<Encoded, RegistryError> {
+        self.encode_from(json, &Notation::default(), message, place)
+    }
+
+    /// Like [`Self::encode`], for JSON in another notation.
+    #[doc(hidden)]
+    pub fn encode_from(
+        &self,
+        json: &str,
+        notation: &Notation,
+        message: Option<&str>,
+        place: IdPlace,
+    ) -> Result<Encoded, RegistryError> {
         let (path, id) = self.framing(message, place)?;
-        let data = self.schema.encode(&path, json).map_err(|error| {
-            RegistryError::invalid(format!("The JSON does not fit schema {}: {error}", self.id))
-        })?;
+        let data = self
+            .schema
+            .encode_from(&path, json, notation)
+            .map_err(|error| {
+                RegistryError::invalid(format!("The JSON does not fit schema {}: {error}", self.id))
+            })?;
         let prefix = wire::prefix(id, self.schema.format(), &path);
         let (data, header) = match place {
             IdPlace::Prefix => ([prefix, data].concat(), None),
@@ -126,19 +140,25 @@ impl LoadedSchema {
         Ok((path, id))
     }
 
-    pub(super) fn decode(&self, framed: &Framed<'_>) -> Result<Decoded, DecodeError> {
+    pub(super) fn decode(
+        &self,
+        framed: &Framed<'_>,
+        notation: &Notation,
+    ) -> Result<Decoded, DecodeError> {
         let format = self.schema.format();
         let malformed =
             |error| DecodeError::data(format!("The data does not fit schema {}: {error}", self.id));
         let (path, data) = framed.content(format).map_err(malformed)?;
-        let text = self.schema.decode_to_text(&path, data).map_err(malformed)?;
+        let text = self
+            .schema
+            .decode_as(&path, data, notation)
+            .map_err(malformed)?;
         let mut decoded = Decoded::new(Reading::Schema, text);
         decoded.schema = Some(SchemaUse {
             id: framed.id(),
             format,
             name: self.schema.name(&path),
         });
-        decoded.branches.clone_from(&self.branches);
         Ok(decoded)
     }
 }
@@ -261,7 +281,6 @@ impl Codec {
         let schema = references::parse(definition, &imports)?;
         let texts = imports.iter().map(|(_, text)| &**text);
         let texts = texts.chain([&*definition.schema]);
-        let is_avro = schema.format() == Format::Avro;
         Ok(Arc::new(LoadedSchema {
             id,
             guid: match id {
@@ -269,7 +288,6 @@ impl Codec {
                 _ => guid.and_then(Guid::parse),
             },
             schema,
-            branches: is_avro.then(|| Arc::new(Branches::of(texts.clone()))),
             has_rules: definition.rule_set.as_ref().is_some_and(|rules| {
                 let kinds = ["domainRules", "encodingRules"];
                 kinds.iter().any(|kind| !rules[kind][0].is_null())

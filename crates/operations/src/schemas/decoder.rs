@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use ottla_client::RecordView;
 use ottla_schemas::{
-    Format,
+    Format, Notation,
     wire::{Framed, KEY_HEADER, SchemaId, VALUE_HEADER},
 };
 use ottla_types::text::Escaped;
+use serde::de::IgnoredAny;
 
-use super::{Codec, LoadedSchema, Reading, reading::internal_reader, unions::Branches};
+use super::{Codec, LoadedSchema, Reading, reading::internal_reader};
 use crate::records::{Content, Record};
 
 /// The key or the value of a record.
@@ -69,7 +70,6 @@ pub struct Decoded {
     pub len: usize,
     /// The schema, for [`Reading::Schema`].
     pub schema: Option<SchemaUse>,
-    pub(crate) branches: Option<Arc<Branches>>,
 }
 
 impl Decoded {
@@ -79,7 +79,6 @@ impl Decoded {
             len: text.len(),
             text,
             schema: None,
-            branches: None,
         }
     }
 
@@ -177,6 +176,9 @@ pub struct Decoder {
     codec: Option<Codec>,
     key: Reading,
     value: Reading,
+    pub(crate) notation: Notation,
+    /// The parts that are read as text only because no reading was chosen.
+    assumed_text: Vec<Part>,
 }
 
 impl Decoder {
@@ -187,6 +189,8 @@ impl Decoder {
             codec,
             key: Reading::Auto,
             value: Reading::Auto,
+            notation: Notation::default(),
+            assumed_text: Vec::new(),
         }
     }
 
@@ -195,6 +199,37 @@ impl Decoder {
     pub const fn reading(mut self, key: Reading, value: Reading) -> Self {
         (self.key, self.value) = (key, value);
         self
+    }
+
+    /// Sets the notation of Avro and Protobuf.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn notation(mut self, notation: Notation) -> Self {
+        self.notation = notation;
+        self
+    }
+
+    /// Makes a search report the records in which `part` is binary data with a schema id, but is not decoded.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn assuming_text(mut self, part: Part) -> Self {
+        self.assumed_text.push(part);
+        self
+    }
+
+    /// Whether `raw` is [assumed](Self::assuming_text) to be text, but appears to be Avro or Protobuf.
+    pub(crate) fn is_wrongly_text(&self, raw: Raw<'_>) -> bool {
+        let framed = raw.data.and_then(|data| Framed::read(raw.header, data));
+        self.assumed_text.contains(&raw.part)
+            && framed.is_some_and(|framed| {
+                // A single digit is as likely to be a number in Avro.
+                let is_json = |data: &[u8]| {
+                    matches!(data, [b'{' | b'[' | b'"', ..])
+                        && serde_json::from_slice::<IgnoredAny>(data).is_ok()
+                };
+                !matches!(framed.id(), SchemaId::Number(..=0))
+                    && !framed.content(Format::Json).is_ok_and(|it| is_json(it.1))
+            })
     }
 
     /// Decodes one part of a whole record.
@@ -223,7 +258,7 @@ impl Decoder {
             Some(id) => Some(self.load(raw.part, id).await),
             None => None,
         };
-        self.read(raw, schema.as_ref())
+        self.read(raw, schema.as_ref(), &self.notation)
     }
 
     pub(crate) fn needs(&self, raw: Raw<'_>) -> Option<SchemaId> {
@@ -257,12 +292,13 @@ impl Decoder {
         &self,
         raw: Raw<'_>,
         schema: Option<&Result<Arc<LoadedSchema>, DecodeError>>,
+        notation: &Notation,
     ) -> Decoding {
         let (data, reading) = (raw.data?, self.resolve(raw));
         let text = match reading {
             Reading::Schema => {
                 return Some(match (Framed::read(raw.header, data), schema) {
-                    (Some(framed), Some(Ok(schema))) => schema.decode(&framed),
+                    (Some(framed), Some(Ok(schema))) => schema.decode(&framed, notation),
                     (_, Some(Err(error))) => Err(error.clone()),
                     _ => Err(DecodeError::data("The data has no schema id.")),
                 });

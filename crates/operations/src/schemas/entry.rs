@@ -6,7 +6,7 @@ use ottla_schemas::Format;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use super::RegistryError;
+use super::{RegistryError, context_prefix};
 
 /// A version of a subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -177,16 +177,10 @@ impl Config {
     }
 }
 
-/// The prefix `:.context:` of a qualified subject; empty for the default context.
-pub(super) fn context_of(subject: &str) -> &str {
-    let end = subject.strip_prefix(":.").and_then(|rest| rest.find(':'));
-    end.map_or("", |end| &subject[..end + 3])
-}
-
 /// `subject` as the schemas of `referrer` mean it: with the context of `referrer`, unless it has its own.
 pub fn qualified(subject: &str, referrer: &str) -> String {
-    match context_of(subject) {
-        "" => format!("{}{subject}", context_of(referrer)),
+    match context_prefix(subject) {
+        "" => format!("{}{subject}", context_prefix(referrer)),
         ":.:" => subject[3..].to_owned(),
         _ => subject.to_owned(),
     }

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{
     Config, Definition, Entry, Format, RegistryClient, RegistryError, Snapshot,
     client::optional,
-    entry::{context_of, qualified},
+    context_prefix, qualified,
     references::parse,
     snapshot::{Settings, read_highest_ids, read_settings, read_versions},
 };
@@ -155,7 +155,7 @@ impl<'a> ImportPlan<'a> {
         modes.sort_by_key(|(scope, _)| match scope.as_deref() {
             Some(":.__GLOBAL:") => 3,
             None => 2,
-            Some(scope) => u8::from(scope == context_of(scope)),
+            Some(scope) => u8::from(scope == context_prefix(scope)),
         });
         for (scope, mode) in modes {
             let scope = scope.as_deref();
@@ -208,11 +208,11 @@ impl<'a> ImportPlan<'a> {
         let by_name = by_name(existing);
         let by_id = existing
             .iter()
-            .map(|it| ((context_of(&it.subject), it.id), it));
+            .map(|it| ((context_prefix(&it.subject), it.id), it));
         let by_id = BTreeMap::from_iter(by_id);
         for entry in wanted {
             let namesake = by_name.get(&name(entry));
-            let owner = namesake.or_else(|| by_id.get(&(context_of(&entry.subject), entry.id)));
+            let owner = namesake.or_else(|| by_id.get(&(context_prefix(&entry.subject), entry.id)));
             let Some(other) = owner else {
                 continue;
             };
@@ -241,7 +241,7 @@ impl<'a> ImportPlan<'a> {
     ) -> Result<(), RegistryError> {
         let own = read_highest_ids(target, existing).await?;
         for (context, &id) in &source.highest_ids {
-            let has_id = |it: &Entry| it.id == id && context_of(&it.subject) == context;
+            let has_id = |it: &Entry| it.id == id && context_prefix(&it.subject) == context;
             let is_missing = own.get(context) < Some(&id) && !source.versions.iter().any(has_id);
             let placeholder = format!("{context}{PLACEHOLDER}");
             if is_missing
@@ -267,9 +267,12 @@ impl<'a> ImportPlan<'a> {
             .iter()
             .map(|it| it.0.as_deref().unwrap_or_default());
         let reserved = self.reservations.iter().map(|it| &*it.0);
-        for context in
-            BTreeSet::from_iter(subjects.chain(configured).chain(reserved).map(context_of))
-        {
+        for context in BTreeSet::from_iter(
+            subjects
+                .chain(configured)
+                .chain(reserved)
+                .map(context_prefix),
+        ) {
             let scope = Some(context).filter(|it| !it.is_empty());
             if target.mode(scope).await? == "READONLY_OVERRIDE" {
                 self.conflicts.push(format!(

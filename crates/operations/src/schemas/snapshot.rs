@@ -6,7 +6,7 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Config, Entry, RegistryClient, RegistryError, Version, client::optional, entry::context_of,
+    Config, Entry, RegistryClient, RegistryError, Version, client::optional, context_prefix,
 };
 
 /// The number of calls that are in flight at once.
@@ -116,7 +116,7 @@ pub(super) async fn read_highest_ids(
 ) -> Result<BTreeMap<String, i32>, RegistryError> {
     let mut ordered = Vec::from_iter(versions);
     ordered.sort_by_key(|it| it.id);
-    let newest = BTreeMap::from_iter(ordered.iter().map(|it| (context_of(&it.subject), it)));
+    let newest = BTreeMap::from_iter(ordered.iter().map(|it| (context_prefix(&it.subject), it)));
     let mut ids = BTreeMap::new();
     for (context, entry) in newest {
         let id = client.highest_id(entry).await?.unwrap_or_default();

@@ -6,7 +6,7 @@ use futures_util::FutureExt as _;
 use ottla_client::{ConsumedRecord, TopicPartition};
 use ottla_config::Properties;
 use ottla_operations::schemas::{
-    Codec, Decoder, Decoding, Part, Reading, URL_PROPERTY, is_registry_property,
+    Codec, Decoder, Decoding, Notation, Part, Reading, URL_PROPERTY, is_registry_property,
 };
 use tokio::{runtime::Handle, task::block_in_place};
 
@@ -50,6 +50,7 @@ pub(crate) struct Decoders {
     codec: Option<Codec>,
     key: Reading,
     value: Reading,
+    notation: Notation,
 }
 
 impl Decoders {
@@ -78,7 +79,13 @@ impl Decoders {
         }
         let codec = registry.map(Codec::new);
         let is_used = key != Reading::Text || value != Reading::Text;
-        Ok(is_used.then_some(Self { codec, key, value }))
+        let notation = registry::notation(is_schema_formatter);
+        Ok(is_used.then_some(Self {
+            codec,
+            key,
+            value,
+            notation,
+        }))
     }
 
     /// Decodes one part of a record. It blocks while a schema is fetched, and fails only for an [outage](is_outage).
@@ -89,7 +96,9 @@ impl Decoders {
         consumed: &ConsumedRecord<'_>,
     ) -> Result<Decoding, Exception> {
         let decoder = Decoder::new(&*partition.topic, self.codec.clone());
-        let decoder = decoder.reading(self.key, self.value);
+        let decoder = decoder
+            .reading(self.key, self.value)
+            .notation(self.notation.clone());
         match wait(decoder.decode_view(part, &consumed.record)) {
             Some(Some(Err(error))) if error.is_outage() => {
                 Err(Exception::new(OUTAGE, error.to_string()))

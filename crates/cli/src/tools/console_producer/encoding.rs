@@ -4,7 +4,7 @@ use std::{borrow::Cow, sync::Arc};
 
 use ottla_config::Properties;
 use ottla_operations::schemas::{
-    Codec, Format, IdPlace, LoadedSchema, Part, Reading, URL_PROPERTY,
+    Codec, Format, IdPlace, LoadedSchema, Notation, Part, Reading, URL_PROPERTY,
 };
 use ottla_types::text::Quoted;
 
@@ -55,6 +55,7 @@ pub(super) enum Encoder {
         schema: Arc<LoadedSchema>,
         message: Option<String>,
         place: IdPlace,
+        notation: Notation,
     },
 }
 
@@ -146,6 +147,10 @@ fn serializer(part: Part, properties: &Properties) -> Result<Option<Reading>, Ex
 }
 
 impl Encoder {
+    pub(super) const fn has_schema(&self) -> bool {
+        matches!(self, Self::Schema { .. })
+    }
+
     /// The bytes of `text`. The error is a sentence.
     pub(super) fn encode<'a>(&self, text: Option<&'a str>) -> Result<Bytes<'a>, String> {
         let Some(text) = text else {
@@ -161,8 +166,9 @@ impl Encoder {
                 schema,
                 message,
                 place,
+                notation,
             } => {
-                let encoded = schema.encode(text, message.as_deref(), *place);
+                let encoded = schema.encode_from(text, notation, message.as_deref(), *place);
                 let encoded = encoded.map_err(|error| error.to_string())?;
                 (encoded.data.into(), encoded.header)
             }

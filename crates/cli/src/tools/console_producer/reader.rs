@@ -142,6 +142,14 @@ impl LineReader {
         self.line_number
     }
 
+    /// Passes over the next line if it is blank, unless that can stand for null.
+    pub(super) fn skip_blank(&mut self, line: &str) -> bool {
+        let is_blank = |text: &str| text.trim().is_empty();
+        let skips = is_blank(line) && !self.null_marker.as_deref().is_some_and(is_blank);
+        self.line_number += u64::from(skips);
+        skips
+    }
+
     /// The record of the next line.
     pub(super) fn record<'a>(&mut self, line: &'a str) -> Result<LineRecord<'a>, Exception> {
         self.line_number += 1;

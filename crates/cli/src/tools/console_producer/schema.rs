@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use ottla_config::Properties;
 use ottla_operations::schemas::{
-    Codec, Definition, Format, IdPlace, LoadedSchema, Part, RegistryError, SchemaId, Version,
+    Codec, Definition, Format, IdPlace, LoadedSchema, Notation, Part, RegistryError, SchemaId,
+    Version,
 };
 use ottla_types::{Saturate, text::joined};
 
@@ -12,7 +13,7 @@ use super::encoding::Encoder;
 use crate::{
     java::exception::Exception,
     properties::{Number, Typed, invalid},
-    shared::{input::read_text, registry},
+    shared::{input::read_text, registry, schema_type},
 };
 
 /// The properties after `key.` or `value.`.
@@ -49,6 +50,7 @@ pub(super) struct SchemaChoice {
     message: Option<String>,
     place: IdPlace,
     normalize: bool,
+    notation: Notation,
 }
 
 #[derive(Debug)]
@@ -131,7 +133,9 @@ impl<'a> Own<'a> {
         };
         let named = self.get("schema.type").map(registry::format_named);
         let named = (named.transpose()).map_err(|why| self.invalid("schema.type", why))?;
-        let format = (named.or(format)).unwrap_or_else(|| registry::guess_format(text));
+        let format = (named.or(format))
+            .or_else(|| schema_type::recognize(self.get("schema.file").unwrap_or_default(), text))
+            .unwrap_or(Format::Avro);
         let references = serde_json::from_str(self.get("refs").unwrap_or("[]"));
         let references = references.map_err(|error| self.invalid("refs", &error.to_string()))?;
         Ok(Some(Definition::new(format, text, references)))
@@ -211,6 +215,7 @@ impl SchemaChoice {
             message: own.get("schema.full.name").map(str::to_owned),
             place: (own.class("schema.id.serializer", &places)?).unwrap_or(IdPlace::Prefix),
             normalize: Typed(properties).boolean("normalize.schemas")? == Some(true),
+            notation: registry::notation(format.is_some()),
         })
     }
 
@@ -233,6 +238,7 @@ impl SchemaChoice {
             schema,
             message: self.message,
             place: self.place,
+            notation: self.notation,
         })
     }
 

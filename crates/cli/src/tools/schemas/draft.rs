@@ -1,17 +1,16 @@
 //! `ottla schemas register` and `check`: the commands that take the text of a schema.
 
 use ottla_operations::schemas::{
-    Compatibility, Definition, RegistryClient, RegistryError, Version, optional, qualified,
+    Compatibility, Definition, Format, RegistryClient, RegistryError, Version, optional, qualified,
 };
 use ottla_types::text::Escaped;
 use serde_json::json;
 
-use super::{DONE, REFUSED, Session, options::Draft};
-use crate::{java::exception::Exception, shared::registry::guess_format};
+use super::{DONE, FORBIDDEN, REFUSED, Session, options::Draft};
+use crate::{java::exception::Exception, shared::schema_type};
 
 /// The HTTP status for an incompatible schema.
 const CONFLICT: u16 = 409;
-const FORBIDDEN: u16 = 403;
 
 pub(super) async fn register(
     draft: &Draft,
@@ -19,7 +18,7 @@ pub(super) async fn register(
     session: &Session<'_>,
 ) -> Result<i32, Exception> {
     let (client, subject) = (&session.client, &*draft.subject);
-    let definition = definition(draft, text, client).await?;
+    let definition = definition(draft, text, session).await?;
     let before = match optional(client.versions(subject, false).await) {
         // The registration names the right that it lacks.
         Err(error) if error.status() == Some(FORBIDDEN) => Vec::new(),
@@ -59,7 +58,7 @@ pub(super) async fn check(
     session: &Session<'_>,
 ) -> Result<i32, Exception> {
     let (client, subject) = (&session.client, &*draft.subject);
-    let definition = definition(draft, text, client).await?;
+    let definition = definition(draft, text, session).await?;
     let result = client.compatibility(subject, version, &definition, draft.normalize);
     let result = result.await?;
     if result.is_compatible && optional(client.versions(subject, false).await)?.is_none() {
@@ -84,7 +83,7 @@ pub(super) async fn check(
 async fn definition(
     draft: &Draft,
     text: &str,
-    client: &RegistryClient,
+    session: &Session<'_>,
 ) -> Result<Definition, Exception> {
     // A registry takes an empty schema as a request to repeat the latest one.
     if text.trim().is_empty() {
@@ -92,9 +91,21 @@ async fn definition(
     }
     let mut references = draft.references.clone();
     for reference in references.iter_mut().filter(|it| it.version < 0) {
-        reference.version = latest(client, &qualified(&reference.subject, &draft.subject)).await?;
+        reference.version = latest(
+            &session.client,
+            &qualified(&reference.subject, &draft.subject),
+        )
+        .await?;
     }
-    let format = draft.format.unwrap_or_else(|| guess_format(text));
+    let format = draft
+        .format
+        .or_else(|| schema_type::recognize(&draft.file, text));
+    let format = format.unwrap_or_else(|| {
+        session
+            .err
+            .line("warning: The schema is read as Avro. If it is a JSON schema, add --type json.");
+        Format::Avro
+    });
     Ok(Definition::new(format, text, references))
 }
 

@@ -5,7 +5,7 @@ use ottla_operations::schemas::{RegistryClient, RegistryError, Version, optional
 use ottla_types::text::Escaped;
 use serde_json::{Value, json};
 
-use super::{CONCURRENCY, Session, options::List};
+use super::{CONCURRENCY, FORBIDDEN, Session, options::List};
 use crate::java::exception::Exception;
 
 /// The widest column of subjects. A longer subject pushes the rest of its row to the right.
@@ -15,8 +15,9 @@ const MAX_WIDTH: usize = 80;
 struct Row {
     subject: String,
     version: i32,
-    id: i32,
-    format: String,
+    /// The id and the format need the right to read the schema.
+    id: Option<i32>,
+    format: Option<String>,
     is_deleted: bool,
 }
 
@@ -82,12 +83,20 @@ async fn row(
     version: Version,
     is_deleted: bool,
 ) -> Result<Row, RegistryError> {
-    let entry = client.version(subject, version).await?;
+    let (version, id, format) = match (client.version(subject, version).await, version) {
+        (Ok(it), _) => (it.version, Some(it.id), Some(it.definition.schema_type)),
+        (Err(error), _) if error.status() != Some(FORBIDDEN) => return Err(error),
+        (Err(_), Version::Number(number)) => (number, None, None),
+        (Err(error), _) => {
+            let latest = client.versions(subject, false).await?.into_iter().max();
+            (latest.ok_or(error)?, None, None)
+        }
+    };
     Ok(Row {
         subject: subject.to_owned(),
-        version: entry.version,
-        id: entry.id,
-        format: entry.definition.schema_type,
+        version,
+        id,
+        format,
         is_deleted,
     })
 }
@@ -96,10 +105,15 @@ fn table(rows: &[Row]) -> String {
     let subjects = Vec::from_iter(rows.iter().map(|it| Escaped(&it.subject).to_string()));
     let lengths = subjects.iter().map(|it| it.chars().count());
     let width = (lengths.filter(|it| *it <= MAX_WIDTH)).fold("SUBJECT".len(), usize::max);
-    let id_width = (rows.iter().map(|it| it.id.to_string().len())).fold("ID".len(), usize::max);
+    let id = |row: &Row| row.id.map_or_else(|| "-".to_owned(), |it| it.to_string());
+    let id_width = (rows.iter().map(|it| id(it).len())).fold("ID".len(), usize::max);
     let mut text = format!("{:width$}  VERSION  {:id_width$}  TYPE\n", "SUBJECT", "ID");
     for (row, subject) in rows.iter().zip(subjects) {
-        let (version, id, format) = (row.version, row.id, Escaped(&row.format));
+        let (version, id, format) = (
+            row.version,
+            id(row),
+            Escaped(row.format.as_deref().unwrap_or("(not authorized)")),
+        );
         let mark = if row.is_deleted { " (deleted)" } else { "" };
         text += &format!("{subject:width$}  {version:<7}  {id:<id_width$}  {format}{mark}\n");
     }

@@ -126,7 +126,7 @@ pub(super) struct Draft {
     /// The file with the schema, or - for standard input
     #[arg(value_hint = ValueHint::FilePath)]
     pub(super) file: String,
-    /// avro, json or protobuf [default: recognized from the text]
+    /// avro, json or protobuf [default: recognized from the file's name and text]
     #[arg(long = "type", value_name = "TYPE", value_parser = format_named)]
     pub(super) format: Option<Format>,
     /// A schema that this one uses, by its Avro name, $ref or import path; may be repeated

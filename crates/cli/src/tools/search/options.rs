@@ -10,7 +10,7 @@ use clap::{
 use ottla_config::Properties;
 use ottla_operations::{
     records::{Filter, SearchKind, TIME_HINT, parse_time},
-    schemas::{Codec, Decoder, Reading},
+    schemas::{Codec, Decoder, Notation, Part, Reading},
 };
 use ottla_types::{Saturate, text::Quoted};
 
@@ -142,7 +142,7 @@ impl Arguments {
         &self,
         properties: &Properties,
         err: &Sink,
-    ) -> Result<Option<Decoder>, Exception> {
+    ) -> Result<Decoder, Exception> {
         let default = match self.decode || self.schema_registry.is_some() {
             true => Reading::Auto,
             false => Reading::Text,
@@ -156,8 +156,16 @@ impl Arguments {
         if client.is_none() && readings.contains(&Reading::Schema) {
             return Err(registry::unnamed("--schema-registry URL"));
         }
-        let decoder = Decoder::new(&self.topic, client.map(Codec::new)).reading(key, value);
-        Ok((readings != [Reading::Text; 2]).then_some(decoder))
+        let mut decoder = Decoder::new(&self.topic, client.map(Codec::new)).reading(key, value);
+        for (part, chosen) in [
+            (Part::Key, self.key_format),
+            (Part::Value, self.value_format),
+        ] {
+            if chosen.is_none() {
+                decoder = decoder.assuming_text(part);
+            }
+        }
+        Ok(decoder.notation(Notation::readable()))
     }
 
     pub(super) fn reads_uncommitted(&self) -> bool {

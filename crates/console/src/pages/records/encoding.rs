@@ -2,7 +2,7 @@
 
 use ottla_operations::{
     records::Content,
-    schemas::{Codec, Decoder, Encoded, IdPlace, Part, Reading, SchemaId, Version},
+    schemas::{Codec, Decoder, Encoded, IdPlace, Notation, Part, Reading, SchemaId, Version},
 };
 
 use super::{context::Context, syntax::input};
@@ -10,7 +10,7 @@ use crate::{
     error::{Error, Result},
     form::Fields,
     pages::schemas::versions_with,
-    registry::Right,
+    registry::{Right, optional},
     visit::Visit,
 };
 
@@ -56,6 +56,18 @@ impl Input {
         }
     }
 
+    /// The empty input for a new record, which is JSON if the topic has a subject for `part`.
+    pub(super) async fn blank(context: &Context, part: Part) -> Result<Self> {
+        let mut input = Self::default();
+        if let Some(codec) = context.visit.codec() {
+            let subject = part.subject(context.topic.name());
+            if optional(codec.client().versions(&subject, false).await)?.is_some() {
+                input.encoding = "schema".to_owned();
+            }
+        }
+        Ok(input)
+    }
+
     /// The input for `bytes` as text or in hexadecimal.
     pub(super) fn plain(part: Part, bytes: Option<&[u8]>) -> Self {
         let (text, encoding) = match bytes {
@@ -73,7 +85,7 @@ impl Input {
     /// loses nothing, such as Protobuf fields that the schema lacks.
     pub(super) async fn decoded(context: &Context, part: Part, content: &Content) -> Option<Self> {
         let (visit, topic) = (&context.visit, context.topic.name());
-        let decoder = Decoder::new(topic, Some(visit.codec()?));
+        let decoder = Decoder::new(topic, Some(visit.codec()?)).notation(Notation::readable());
         let decoded = decoder.decode(part, content).await?.ok()?;
         let (schema, own) = (decoded.schema?, part.subject(topic));
         let registry = visit.registry().ok()?;
@@ -102,7 +114,7 @@ impl Input {
     pub(super) fn without_schema(&self, part: Part) -> Result<Option<Vec<u8>>> {
         let invalid = |fault: &str| Error::invalid(format!("The {} {fault}.", part.name()));
         let encoding = match &*self.encoding {
-            "" | "text" if part == Part::Key && self.text.is_empty() => "null",
+            "" | "text" | "schema" if part == Part::Key && self.text.is_empty() => "null",
             "" => "text",
             name @ ("short" | "int" | "long" | "float" | "double" | "uuid") => {
                 let bytes = Reading::named(name).and_then(|it| it.encode(&self.text));

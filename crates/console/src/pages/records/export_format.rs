@@ -1,6 +1,9 @@
 //! The lines of an exported file.
 
-use ottla_operations::records::Record;
+use ottla_operations::{
+    records::Record,
+    schemas::{Decoding, Reading},
+};
 use serde_json::{Value, json};
 
 use super::syntax::input;
@@ -49,8 +52,8 @@ impl Format {
     pub(super) fn record(self, topic: &str, record: &Record) -> csv::Result<Vec<u8>> {
         let content = &record.content;
         if self == Self::Csv {
-            let (key, key_encoding) = cell(content.key.as_deref());
-            let (value, value_encoding) = cell(content.value.as_deref());
+            let (key, key_encoding) = cell(content.key.as_deref(), &record.decoded_key);
+            let (value, value_encoding) = cell(content.value.as_deref(), &record.decoded_value);
             return csv_line([
                 record.partition.to_string(),
                 record.offset.to_string(),
@@ -98,7 +101,12 @@ pub(super) fn json_line(value: &Value) -> Vec<u8> {
     format!("{value}\n").into_bytes()
 }
 
-fn cell(bytes: Option<&[u8]>) -> (String, &'static str) {
+fn cell(bytes: Option<&[u8]>, decoding: &Decoding) -> (String, &'static str) {
+    if let Some(Ok(decoded)) = decoding
+        && decoded.reading != Reading::Hex
+    {
+        return (decoded.text.clone(), decoded.reading.name());
+    }
     let is_plain = |c: char| !c.is_control() || matches!(c, '\t' | '\n' | '\r');
     match bytes.map(|bytes| (bytes, str::from_utf8(bytes))) {
         None => (String::new(), "null"),
@@ -134,9 +142,10 @@ fn neutralize(mut text: String) -> String {
 
 #[cfg(test)]
 mod tests {
+    use ottla_operations::records::Content;
+
     use super::*;
     use crate::pages::records::sample;
-    use ottla_operations::records::Content;
 
     #[test]
     fn json_lines_keep_every_byte() {

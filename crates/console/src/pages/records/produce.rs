@@ -35,6 +35,7 @@ struct Draft {
     key: Input,
     value: Input,
     headers: String,
+    warning: Option<String>,
 }
 
 #[derive(Template)]
@@ -56,6 +57,19 @@ pub(super) async fn form(context: Context) -> Result<Response> {
         let place = Place::parse(query.text("partition"), query.text("offset"))?;
         let record = detail::fetch(&context, place).await?;
         draft = Draft::decoded_copy(&context, &record.content).await?;
+    } else {
+        match tokio::try_join!(
+            Input::blank(&context, Part::Key),
+            Input::blank(&context, Part::Value)
+        ) {
+            Ok(inputs) => (draft.key, draft.value) = inputs,
+            Err(error) => {
+                draft.warning = Some(format!(
+                    "It is not known whether the topic has a schema. {}",
+                    error.message
+                ))
+            }
+        }
     }
     draft.topic = context.topic.name().to_owned();
     show(&context, draft, None)
@@ -120,6 +134,7 @@ impl Draft {
             key: Input::posted(form, Part::Key),
             value: Input::posted(form, Part::Value),
             headers: text("headers"),
+            warning: None,
         }
     }
 
@@ -159,7 +174,7 @@ impl Draft {
             (Part::Key, &self.key, &mut content.key),
             (Part::Value, &self.value, &mut content.value),
         ] {
-            if input.encoding != "schema" {
+            if input.encoding != "schema" || part == Part::Key && input.text.is_empty() {
                 *bytes = input.without_schema(part)?;
                 continue;
             }

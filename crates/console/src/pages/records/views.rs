@@ -1,7 +1,7 @@
 //! The ways in which a visitor can have keys and values read, and the note that says how one was read.
 
 use askama::Template;
-use ottla_operations::schemas::{Decoder, Decoding, Part, Reading, SchemaId};
+use ottla_operations::schemas::{Decoder, Decoding, Notation, Part, Reading, SchemaId};
 use ottla_types::text::Escaped;
 use serde::Serialize;
 
@@ -76,6 +76,7 @@ impl Views {
 
     pub(super) fn decoder(self, context: &Context) -> Decoder {
         Decoder::new(context.topic.name(), context.visit.codec())
+            .notation(Notation::readable())
             .reading(self.reading(Part::Key), self.reading(Part::Value))
     }
 

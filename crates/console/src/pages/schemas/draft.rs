@@ -5,7 +5,9 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Response},
 };
-use ottla_operations::schemas::{Definition, Entry, Format, Reference, Version, qualified};
+use ottla_operations::schemas::{
+    Definition, Entry, Format, Reference, Version, context_prefix, qualified,
+};
 
 use super::{diff::Diff, format_label, subject, text};
 use crate::{
@@ -14,7 +16,7 @@ use crate::{
     error::{Error, Result},
     form::Fields,
     links,
-    registry::{Registry, Right, context_of, optional},
+    registry::{Registry, Right, optional},
     ui::{Frame, Section, render},
     visit::Visit,
 };
@@ -158,8 +160,8 @@ impl Draft {
         // The look-up refuses an invalid schema, which the comparison would only call incompatible.
         let (existing, compatibility) = (optional(existing)?, compatibility?);
         // A registry answers with a subject of another context if this one has none of that name.
-        let context = context_of(subject).trim_start_matches(":.:");
-        let is_own = |it: &Entry| context_of(&it.subject) == context;
+        let context = context_prefix(subject).trim_start_matches(":.:");
+        let is_own = |it: &Entry| context_prefix(&it.subject) == context;
         let mode = match mode {
             Err(error) if matches!(error.status(), Some(403..=405)) => None,
             mode => Some(mode?).filter(|it| it != "READWRITE"),

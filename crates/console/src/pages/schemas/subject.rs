@@ -2,7 +2,7 @@
 
 use askama::Template;
 use axum::response::Response;
-use ottla_operations::schemas::{Entry, Reference, RegistryClient, Version};
+use ottla_operations::schemas::{Entry, Reference, RegistryClient, Version, context_prefix};
 
 use super::{diff::Diff, format_label, text};
 use crate::{
@@ -10,7 +10,7 @@ use crate::{
     format,
     links::{self, Name},
     pages::records::Shown,
-    registry::{Registry, Right, context_of},
+    registry::{Registry, Right},
     ui::{Frame, Options, Section, render},
     visit::Visit,
 };
@@ -143,8 +143,8 @@ impl Page {
     }
 
     fn reference_link(&self, reference: &Reference) -> String {
-        let context = match context_of(&reference.subject) {
-            "" => context_of(&self.entry.subject),
+        let context = match context_prefix(&reference.subject) {
+            "" => context_prefix(&self.entry.subject),
             _ => "",
         };
         links::version(format!("{context}{}", reference.subject), reference.version)

@@ -8,7 +8,7 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_client::{Admin, admin::tiering::METADATA_TOPIC};
 use ottla_operations::{
     records::Topic,
-    schemas::{Codec, Entry, Guid, Part, SchemaId, Version},
+    schemas::{Codec, Entry, Guid, Part, SchemaId, Version, context_prefix},
 };
 use tokio::time::{Instant, timeout_at};
 
@@ -21,7 +21,6 @@ use crate::{
     format,
     links::{self, Name},
     pages::records::{LATEST_RECORDS, LatestIds, Slots},
-    registry::context_of,
     ui::{Frame, render},
     visit::Visit,
 };
@@ -115,7 +114,7 @@ async fn record_name(subject: &Subject) -> Result<Option<String>> {
 
 /// The subject name strategy with which a serializer for `topic` arrives at `subject`.
 fn strategy(subject: &str, topic: &str, record: Option<&str>) -> Option<&'static str> {
-    let unqualified = &subject[context_of(subject).len()..];
+    let unqualified = &subject[context_prefix(subject).len()..];
     match unqualified.strip_prefix(topic)?.strip_prefix('-')? {
         "key" => Some("TopicNameStrategy, for keys"),
         "value" => Some("TopicNameStrategy, for values"),

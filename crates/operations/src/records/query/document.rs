@@ -13,13 +13,14 @@ pub(super) const MAX_VALUES: u64 = 500_000;
 /// The deepest nesting. The text of [`Reason::TooDeep`] repeats it.
 pub(super) const MAX_DEPTH: u64 = 100;
 
-#[derive(Clone)]
 pub(super) struct Document {
     /// An array whose only element is the value, so that a filter can test the value itself.
     pub(super) wrapped: Value,
     /// The work of one pass over the tree, in values and 64 bytes of text.
     pub(super) weight: u64,
     pub(super) depth: u64,
+    /// Whether strings that spell a date or time are compared as such.
+    pub(super) has_times: bool,
     /// The number of names in the text.
     names: usize,
 }
@@ -50,6 +51,7 @@ impl Document {
             wrapped: Value::Array(vec![value]),
             weight: 1 + values + Saturate::<u64>::saturate(bytes.len() / 64),
             depth: depth.max(1),
+            has_times: false,
             names,
         })
     }

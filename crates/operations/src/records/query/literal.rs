@@ -4,7 +4,7 @@ use std::{cmp::Ordering, fmt};
 
 use serde_json::{Number, Value};
 
-use super::{Reason, numbers};
+use super::{Reason, moment::Moment, numbers};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Operator {
@@ -87,6 +87,17 @@ impl Literal {
             || self.value.as_ref().is_some_and(|it| equals(it, value))
     }
 
+    /// Whether the text is a time of day, or begins like a date.
+    pub(super) fn is_time(&self) -> bool {
+        self.is_date() || Moment::parse(&self.text).is_some()
+    }
+
+    /// The number of digits after the point, if the text is a decimal without a plus sign, leading zeros or an exponent.
+    pub(super) fn places(&self) -> Option<usize> {
+        let is_plain = !self.text.contains(['e', 'E']) && self.text.parse::<Number>().is_ok();
+        is_plain.then(|| self.text.split_once('.').map_or(0, |it| it.1.len()))
+    }
+
     pub(super) fn number(&self) -> Option<&Number> {
         self.value.as_ref()?.as_number()
     }
@@ -103,18 +114,30 @@ impl Test {
     pub(super) fn apply(
         &self,
         value: &Value,
+        has_times: bool,
         passed: &mut dyn FnMut(&Value),
     ) -> Result<bool, Reason> {
-        let order = self.order(value)?;
+        let order = match has_times.then(|| self.order_in_time(value)).flatten() {
+            None => self.order(value)?,
+            order => order,
+        };
         if order.is_some_and(|it| self.operator.accepts(it)) {
             passed(value);
             return Ok(true);
         }
         let mut any = false;
         for element in value.as_array().into_iter().flatten() {
-            any |= self.apply(element, passed)?;
+            any |= self.apply(element, has_times, passed)?;
         }
         Ok(any)
+    }
+
+    fn order_in_time(&self, value: &Value) -> Option<Ordering> {
+        let (found, wanted) = (
+            Moment::parse(value.as_str()?)?,
+            Moment::parse(&self.literal.text)?,
+        );
+        found.compare(wanted, self.operator == Operator::Equal)
     }
 
     /// The order of `value` and the literal, if they have one.
@@ -127,7 +150,9 @@ impl Test {
         let orders_dates = self.operator != Operator::Equal && literal.is_date();
         match (value, literal.number()) {
             _ if literal.parts.iter().any(|it| it.spells(value)) => Err(Reason::PartOfValue),
-            (Value::Number(_), _) if orders_dates => Err(Reason::DateAndNumber),
+            (Value::Number(_), _) if orders_dates || Moment::parse(&literal.text).is_some() => {
+                Err(Reason::DateAndNumber)
+            }
             // A space or a `T` may separate the date from the time.
             (Value::String(text), _) if orders_dates => Ok(Some(
                 text.replacen(' ', "T", 1)

@@ -267,6 +267,7 @@ fn a_value_that_cannot_be_examined_is_not_a_mismatch() {
             ORDER,
             Reason::PartOfValue,
         ),
+        ("total=2026-03-01", ORDER, Reason::DateAndNumber),
         ("total>=2026-03-01", ORDER, Reason::DateAndNumber),
         ("a=1", "", Reason::NotJson),
         ("a=1", r#"{"a":1} x"#, Reason::NotJson),
