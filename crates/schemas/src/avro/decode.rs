@@ -61,7 +61,7 @@ impl<'a, const BUILD: bool> Reader<'a, BUILD> {
         self.steps += 1;
         if self.steps > CHECK_STEPS {
             return Err(Fault::new(format!(
-                "the record exceeds the limit of {CHECK_STEPS} values"
+                "the record has more than {CHECK_STEPS} values"
             )));
         }
         if BUILD {

@@ -257,7 +257,7 @@ impl Checker<'_> {
                     .chain(divisor)
                     .map(extra_bits)
                     .sum();
-                self.budget.steps(20 + 4 * bits)?;
+                self.budget.steps(20 + bits / 8)?;
             }
             _ => {}
         }

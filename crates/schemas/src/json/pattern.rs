@@ -25,7 +25,7 @@ use super::{
 const BACKTRACKING_STEPS: usize = 1_000_000;
 
 /// The further steps for each byte of the string.
-const BACKTRACKING_STEPS_PER_BYTE: usize = 200;
+const BACKTRACKING_STEPS_PER_BYTE: usize = 20;
 
 #[derive(Debug)]
 pub(super) struct Pattern {
