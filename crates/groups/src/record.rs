@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The internal topic with group metadata and committed offsets.
-pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
+pub const OFFSETS_TOPIC: &str = ottla_types::system_topics::OFFSETS_TOPIC;
 
 /// Key and value of a record. A record without a value is a tombstone.
 pub type KeyValue = (Vec<u8>, Option<Vec<u8>>);

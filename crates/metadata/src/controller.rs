@@ -36,6 +36,7 @@ mod log_reports;
 mod partition_change;
 mod placement;
 mod producer_ids;
+mod protection;
 mod reassign;
 mod registration;
 mod scram;

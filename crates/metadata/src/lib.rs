@@ -34,6 +34,8 @@ mod image;
 mod log_report;
 mod record;
 mod refusal;
+#[doc(hidden)]
+pub mod system_topics;
 mod version;
 
 pub use bootstrap::{Bootstrap, BootstrapFault};

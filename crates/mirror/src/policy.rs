@@ -2,6 +2,8 @@
 //!
 //! Spec: KIP-382, KIP-690, KIP-949, KIP-1074.
 
+use ottla_types::system_topics::SystemTopic;
+
 /// The name of the heartbeats topic on the cluster to which they are first written.
 pub(crate) const HEARTBEATS: &str = "heartbeats";
 
@@ -69,6 +71,7 @@ impl Policy {
     pub(crate) fn is_internal(&self, topic: &str) -> bool {
         let suffix = format!("{}internal", self.internal_separator);
         topic.starts_with("__")
+            || SystemTopic::named(topic).is_some()
             || topic.starts_with('.')
             || topic.starts_with("mm2") && topic.ends_with(&suffix)
             || topic.ends_with(&self.checkpoints_topic(""))

@@ -21,6 +21,7 @@ pub(crate) mod internal;
 mod log;
 mod loops;
 mod mirrored;
+mod ownership;
 mod remote;
 mod retention;
 mod schedule;
@@ -94,6 +95,7 @@ async fn run_while_owner(shared: &Shared, mut is_owner: watch::Receiver<bool>) {
                 settings::run(shared, &settings_synced),
                 retention::run(shared, &settings_synced),
                 acls::run(shared),
+                internal::claim_existing(shared),
                 checkpoints::run(shared, translated),
                 group_offsets::run(shared, to_commit),
             );

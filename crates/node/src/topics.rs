@@ -6,20 +6,13 @@ use ottla_protocol::{
     hash::coordinator_partition, messages::create_topics_request::CreatableTopic,
 };
 use ottla_shares::SharePartitionKey;
-use ottla_types::{BrokerId, PartitionIndex};
-
-/// Topics with state of the cluster. Clients may not write to them.
-const INTERNAL_TOPICS: [&str; 3] = [OFFSETS_TOPIC, TRANSACTION_TOPIC, SHARE_STATE_TOPIC];
-
-/// State of transactional ids.
-pub(crate) const TRANSACTION_TOPIC: &str = "__transaction_state";
-/// State of share partitions.
-pub(crate) const SHARE_STATE_TOPIC: &str = "__share_group_state";
+pub(crate) use ottla_types::system_topics::{SHARE_STATE_TOPIC, TRANSACTION_TOPIC};
+use ottla_types::{BrokerId, PartitionIndex, system_topics::is_kafka_internal};
 
 /// Whether `name` is an internal topic.
 #[must_use]
 pub fn is_internal_topic(name: &str) -> bool {
-    INTERNAL_TOPICS.contains(&name)
+    is_kafka_internal(name)
 }
 
 /// The partition of `__consumer_offsets` that a group belongs to; `None` if the topic does not exist yet.

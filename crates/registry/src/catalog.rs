@@ -2,10 +2,7 @@
 
 use std::{
     fmt,
-    sync::{
-        Arc, OnceLock,
-        atomic::{AtomicBool, Ordering::Relaxed},
-    },
+    sync::{Arc, OnceLock},
     time::Duration,
 };
 
@@ -15,20 +12,39 @@ use ottla_schemas::{
     subjects::{Compatibility, Stored},
     wire::SchemaId,
 };
-use ottla_types::text::Escaped;
+use ottla_types::{system_topics::DEFAULT_REGISTRY_TOPIC, text::Escaped};
 use tokio::{
     runtime::{Builder, Runtime},
     time::{Instant, sleep},
 };
 
-use crate::store::{Failure, Store};
+use crate::store::{Failure, Store, View};
 
 /// The time within which [`Catalog::refresh`] ends.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(9);
-/// The time between two reads of the topic while records are validated, or after a failure.
+/// The time between two reads of the topic. It bounds the age of the schemas that are known during an outage.
 const FOLLOW_INTERVAL: Duration = Duration::from_secs(1);
-/// The time between two reads otherwise. Each request reads the topic too.
-const IDLE_INTERVAL: Duration = Duration::from_secs(60);
+/// The time between two inspections of the topic's settings, while it gets no records.
+const INSPECTION_INTERVAL: Duration = Duration::from_secs(5);
+
+/// A lasting problem of a registry.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Problem {
+    /// The problem, in sentences.
+    pub text: String,
+    /// The operator's next step.
+    pub remedy: String,
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.text, self.remedy)
+    }
+}
+
+/// A check without requests, which returns false while the topic is known to be missing.
+type MayExist = Arc<dyn Fn() -> bool + Send + Sync>;
 
 /// The settings of a registry. All instances on one topic should have the same.
 #[derive(Clone, Debug)]
@@ -46,7 +62,7 @@ pub struct Settings {
 impl Default for Settings {
     fn default() -> Self {
         Self {
-            topic: "_schemas".to_owned(),
+            topic: DEFAULT_REGISTRY_TOPIC.to_owned(),
             other_group: None,
             compatibility: Compatibility::default(),
         }
@@ -60,8 +76,7 @@ pub struct Catalog(Arc<Shared>);
 struct Shared {
     store: Arc<Store>,
     runtime: OnceLock<Result<Runtime, String>>,
-    /// Whether records are validated, for which a deletion should be noticed soon.
-    is_followed: Arc<AtomicBool>,
+    may_exist: MayExist,
 }
 
 impl Drop for Shared {
@@ -84,10 +99,20 @@ impl Catalog {
         settings: Settings,
         connect: impl Fn() -> Result<Connector, String> + Send + Sync + 'static,
     ) -> Self {
+        Self::in_broker(settings, connect, || true)
+    }
+
+    /// Like [`Self::new`], but an idle catalog sends no requests while `may_exist` says that the topic is missing.
+    #[doc(hidden)]
+    pub fn in_broker(
+        settings: Settings,
+        connect: impl Fn() -> Result<Connector, String> + Send + Sync + 'static,
+        may_exist: impl Fn() -> bool + Send + Sync + 'static,
+    ) -> Self {
         Self(Arc::new(Shared {
             store: Arc::new(Store::new(settings, Arc::new(connect))),
             runtime: OnceLock::new(),
-            is_followed: Arc::default(),
+            may_exist: Arc::new(may_exist),
         }))
     }
 
@@ -102,14 +127,12 @@ impl Catalog {
     /// reads only memory, so `None` is certain only after a [`refresh`](Self::refresh).
     #[must_use]
     pub fn find(&self, subject: &str, id: SchemaId) -> Option<Arc<Stored>> {
-        self.follow();
         self.0.store.view().subjects.find(subject, id)
     }
 
     /// Like [`Self::find`], for any subject.
     #[must_use]
     pub fn get(&self, id: SchemaId) -> Option<Arc<Stored>> {
-        self.follow();
         self.0.store.view().subjects.get(id)
     }
 
@@ -131,10 +154,12 @@ impl Catalog {
         }
     }
 
-    fn follow(&self) {
-        if !self.0.is_followed.load(Relaxed) {
-            self.0.is_followed.store(true, Relaxed);
-        }
+    /// The current problem: the topic is unreadable, has the wrong shape, or has lost records. This reads only memory, and
+    /// is `None` before the catalog's first use.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn problem(&self) -> Option<Problem> {
+        self.0.store.problem()
     }
 
     pub(crate) fn store(&self) -> &Arc<Store> {
@@ -164,7 +189,7 @@ impl Catalog {
                 .map_err(|error| format!("The schema registry cannot start its thread: {error}"))?;
             runtime.spawn(follow(
                 Arc::clone(&self.0.store),
-                Arc::clone(&self.0.is_followed),
+                Arc::clone(&self.0.may_exist),
             ));
             Ok(runtime)
         };
@@ -173,11 +198,10 @@ impl Catalog {
 }
 
 /// Reads the topic at intervals. The store logs the failures.
-async fn follow(store: Arc<Store>, is_followed: Arc<AtomicBool>) {
-    let mut last_read: Option<Instant> = None;
+async fn follow(store: Arc<Store>, may_exist: MayExist) {
+    let mut inspected: Option<(Instant, Arc<View>)> = None;
     loop {
         let now = Instant::now();
-        let is_due = last_read.is_none_or(|it| store.view().exists() && now - it >= IDLE_INTERVAL);
         if !store.view().subjects.repair().is_empty() {
             // The write of a proof repairs the topic first.
             if let Err(failure) = store.confirm(now, now + REFRESH_TIMEOUT).await {
@@ -186,12 +210,14 @@ async fn follow(store: Arc<Store>, is_followed: Arc<AtomicBool>) {
                     Escaped(&failure.message)
                 );
             }
-        } else if is_due || is_followed.load(Relaxed) {
-            last_read = store
-                .catch_up(now, now + REFRESH_TIMEOUT)
-                .await
-                .ok()
-                .map(|_| now);
+        } else if (store.view().exists() || store.is_failing() || may_exist())
+            && let Ok(view) = store.catch_up(now, now + REFRESH_TIMEOUT).await
+            && inspected.as_ref().is_none_or(|(at, seen)| {
+                now - *at >= INSPECTION_INTERVAL || !seen.is_same_as(&view)
+            })
+        {
+            store.inspect(Instant::now() + REFRESH_TIMEOUT).await;
+            inspected = Some((now, view));
         }
         sleep(FOLLOW_INTERVAL).await;
     }

@@ -21,6 +21,8 @@
 //!   out twice, whichever instance is paused or cut off.
 //! - G2 An id is reported as unknown only after a write has proved that the instance has read the whole topic.
 //! - G3 Nothing is written while another kind of registry is active, and nothing is created before the first change.
+//! - G4 An id is not given out again after the topic has lost it. The highest id is also in the topic's settings, and a
+//!   restored or mirrored topic continues after a gap.
 
 mod access;
 mod catalog;
@@ -30,6 +32,8 @@ mod rights;
 mod store;
 
 pub use access::Access;
+#[doc(hidden)]
+pub use catalog::Problem;
 pub use catalog::{Catalog, Settings};
 pub use ottla_schemas::subjects::{Compatibility, Stored};
 pub use registry::Registry;

@@ -202,6 +202,8 @@ impl Call {
                     .append(&mut writer, &view, &answer.records, deadline)
                     .await?
             {
+                drop(writer);
+                store.claim().await;
                 return Ok(answer);
             }
             current = store.catch_up(Instant::now(), deadline).await?;

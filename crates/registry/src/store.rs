@@ -1,11 +1,13 @@
 //! The topic of the registry: reading it to its end, and appending exactly there.
 //!
-//! Responsible for G1 to G3. Not responsible for the meaning of the records.
+//! Responsible for G1 to G4. Not responsible for the meaning of the records.
 
 mod clients;
 mod reader;
 mod sequence;
+mod settings;
 mod topic;
+mod upkeep;
 
 use std::{
     fmt::Display,
@@ -28,6 +30,8 @@ pub(crate) use self::reader::View;
 use self::{
     clients::{Clients, Connect},
     reader::Reader,
+    settings::TopicSettings,
+    upkeep::Upkeep,
 };
 use crate::Settings;
 
@@ -106,6 +110,7 @@ pub(crate) struct Store {
     /// The reason why the latest read has failed.
     problem: Mutex<Option<String>>,
     writer: AsyncMutex<Writer>,
+    upkeep: Mutex<Upkeep>,
 }
 
 /// The right to append. Appends of one instance would only compete with each other.
@@ -125,6 +130,7 @@ impl Store {
             clients: Clients::new(connect),
             problem: Mutex::default(),
             writer: AsyncMutex::default(),
+            upkeep: Mutex::default(),
             settings,
         }
     }
@@ -256,7 +262,7 @@ impl Store {
     }
 
     /// Appends `records` at the end of `view` (G1). Returns false if something else has come first, and nothing was changed.
-    /// A misplaced batch is repaired first, and the result is then false too.
+    /// A misplaced batch is repaired first, or a floor put under the ids (G4), and the result is then false too.
     pub(crate) async fn append(
         &self,
         writer: &mut Writer,
@@ -264,24 +270,30 @@ impl Store {
         records: &[Record],
         deadline: Instant,
     ) -> Result<bool, Failure> {
-        let repair = view.subjects.repair();
-        if repair.is_empty() {
-            return self.append_at(writer, view, records, deadline).await;
+        let is_change = records != [Record::noop()];
+        let Some(stored) = self.prepare(writer, view, is_change, deadline).await? else {
+            sleep(BACKOFF).await;
+            return Ok(false);
+        };
+        let mut first = view.subjects.repair();
+        // Settings that are newer than `view` can feign a loss. The floor then comes too late, and is not appended.
+        if is_change || stored.needs_gap(view) {
+            first.extend(stored.floor(view));
         }
-        self.append_at(writer, view, &repair, deadline).await?;
+        self.upkeep.lock().settings = Some(Arc::new(stored));
+        if first.is_empty() {
+            return self.append_at(view, records, deadline).await;
+        }
+        self.append_at(view, &first, deadline).await?;
         Ok(false)
     }
 
     async fn append_at(
         &self,
-        writer: &mut Writer,
         view: &View,
         records: &[Record],
         deadline: Instant,
     ) -> Result<bool, Failure> {
-        if !self.prepare(writer, view, deadline).await? {
-            return Ok(false);
-        }
         let batch = view.sequence.batch(view.end, records)?;
         let mut cause = "The cluster has not answered in time.".to_owned();
         let send = async {
@@ -327,20 +339,21 @@ impl Store {
         result
     }
 
-    /// Checks that the topic may be written (G3). Returns false if it had to be created.
+    /// Checks that the topic may be written (G3), and returns its settings. `None` if it had to be created or altered.
     async fn prepare(
         &self,
         writer: &mut Writer,
         view: &View,
+        is_change: bool,
         deadline: Instant,
-    ) -> Result<bool, Failure> {
+    ) -> Result<Option<TopicSettings>, Failure> {
         let mut cause = "The cluster has not answered in time.".to_owned();
         let prepare = async {
             loop {
                 match async {
                     writer
                         .checks
-                        .run(&*self.clients.get().await?, &self.settings, view)
+                        .run(&*self.clients.get().await?, &self.settings, view, is_change)
                         .await
                 }
                 .await
@@ -356,11 +369,7 @@ impl Store {
             Failure::timeout(format_args!(
                 "Nothing was changed, since the registry cannot prepare its write: {cause}"
             ))
-        })??;
-        if !view.exists() {
-            sleep(BACKOFF).await;
-        }
-        Ok(view.exists())
+        })?
     }
 
     async fn produce(&self, view: &View, batch: &[u8]) -> Result<(), Failure> {

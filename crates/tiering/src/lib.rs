@@ -38,4 +38,4 @@ pub use segment::{RemoteSegment, SegmentState};
 pub use store::{SegmentData, SegmentIndexes, SegmentStore, StoreError, StoreErrorKind};
 
 /// The topic that lists the remote segments of all partitions.
-pub const METADATA_TOPIC: &str = "__remote_log_metadata";
+pub const METADATA_TOPIC: &str = ottla_types::system_topics::CATALOGUE_TOPIC;

@@ -33,6 +33,9 @@ pub mod shared_map;
 mod split_mix;
 // Shared by the crates of this workspace, and not part of the public API.
 #[doc(hidden)]
+pub mod system_topics;
+// Shared by the crates of this workspace, and not part of the public API.
+#[doc(hidden)]
 pub mod text;
 mod time;
 mod uuid;

@@ -22,5 +22,6 @@ mod search;
 #[path = "../server/mod.rs"]
 mod server;
 mod storage;
+mod system_topics;
 mod tiering;
 mod why;

@@ -239,6 +239,9 @@ fn an_audit_finds_each_fault_of_the_bucket_and_the_catalogue() {
     let purge = |index| json!({"topic": CATALOGUE, "partition": index, "offset": -1});
     let purge = json!({"version": 1, "partitions": [purge(0), purge(1), purge(2)]});
     fs::write(cluster.directory().join("purge"), purge.to_string()).unwrap();
+    let refusal = tool(&cluster, "delete-records --offset-json-file purge").err;
+    let (_, way_round) = refusal.split_once("first run: ottla ").unwrap();
+    tool(&cluster, way_round).ok();
     tool(&cluster, "delete-records --offset-json-file purge").ok();
     let lost = expect(&cluster, "", (4, "gap unknown-object"));
     let gap = json!([{"topic": "cold", "partition": 0, "firstOffset": 0, "lastOffset": 2}]);

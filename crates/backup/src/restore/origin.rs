@@ -2,20 +2,21 @@
 
 use std::{collections::BTreeMap, fmt};
 
-use ottla_types::{TopicId, Uuid};
+use ottla_types::{
+    TopicId, Uuid,
+    system_topics::{self, OwnSetting},
+};
 
 use crate::state::Settings;
 
-pub(super) const SOURCE: &str = "ottla.restore.source";
-pub(super) const IN_PROGRESS: &str = "ottla.restore.in.progress";
+pub(super) const SOURCE: &str = system_topics::RESTORE_SOURCE;
+pub(super) const IN_PROGRESS: &str = system_topics::RESTORE_IN_PROGRESS;
 pub(super) const TIERED: &str = "remote.storage.enable";
 
-/// Settings that name the brokers of the lost cluster, or an earlier restore.
-const DROPPED: [&str; 4] = [
+/// Settings that name the brokers of the lost cluster.
+const DROPPED: [&str; 2] = [
     "follower.replication.throttled.replicas",
     "leader.replication.throttled.replicas",
-    IN_PROGRESS,
-    SOURCE,
 ];
 /// The local retention of a topic whose settings are unknown, while its retention is off.
 const LOCAL_RETENTION_MS: &str = "3600000";
@@ -94,7 +95,13 @@ pub(super) fn final_settings(original: &Settings, defaults: &Map) -> Map {
             None => settings.remove(&key),
         };
     }
-    settings.retain(|key, _| !DROPPED.contains(&key.as_str()));
+    settings.retain(|key, _| {
+        !DROPPED.contains(&key.as_str())
+            && !matches!(
+                OwnSetting::of(key),
+                Some(OwnSetting::Ownership | OwnSetting::Restore)
+            )
+    });
     settings
 }
 

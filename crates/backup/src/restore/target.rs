@@ -13,7 +13,7 @@ use super::{
 use crate::{BackupId, Context, Error};
 
 /// The name with which the cluster is asked about new topics. No topic is created.
-pub(super) const PROBE: &str = "ottla-restore-probe";
+pub(super) const PROBE: &str = ottla_types::system_topics::RESTORE_PROBE_TOPIC;
 
 #[derive(Debug, Default)]
 pub(super) struct Target {

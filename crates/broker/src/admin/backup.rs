@@ -17,11 +17,12 @@ use std::{
 use ottla_backup::{BackupId, Job, ListedTopic, Outcome};
 use ottla_client::Admin;
 use ottla_metadata::Topic;
-use ottla_node::{BackupReport, is_internal_topic};
+use ottla_node::BackupReport;
 use ottla_objects::{Bucket, StoreSettings};
 use ottla_tiering::METADATA_TOPIC;
 use ottla_types::{
     PartitionIndex, Saturate,
+    system_topics::SystemTopic,
     text::{Escaped, joined},
 };
 use tokio::{
@@ -153,8 +154,7 @@ fn interval(max_upload_delay: Option<Duration>) -> Duration {
 /// The topics of the users. Of the internal ones, the backup has only the offsets of groups.
 fn topics(shared: &Shared) -> Option<Vec<ListedTopic>> {
     let image = shared.node()?.image();
-    let is_of_users =
-        |it: &&Arc<Topic>| !is_internal_topic(&it.name) && *it.name != *METADATA_TOPIC;
+    let is_of_users = |it: &&Arc<Topic>| SystemTopic::named(&it.name).is_none();
     let listed = image.topics().iter().filter(is_of_users).map(|topic| {
         let first = topic.partition(PartitionIndex(0));
         // A reassignment adds replicas only for a while.
@@ -163,7 +163,8 @@ fn topics(shared: &Shared) -> Option<Vec<ListedTopic>> {
         });
         let (name, count) = (topic.name.to_string(), topic.partitions.len());
         let mut listed = ListedTopic::new(name, topic.id, count, factor.max(1).saturate());
-        listed.is_always_copied = *topic.name == *shared.config.admin.registry_topic;
+        listed.is_always_copied = *topic.name == *shared.config.admin.registry_topic
+            || ottla_metadata::system_topics::find(&image, &topic.name).is_some();
         listed
     });
     Some(listed.collect())

@@ -45,9 +45,14 @@ impl Schemas {
         settings.other_group.clone_from(&admin.registry_other_group);
         settings.compatibility =
             Compatibility::from_name(&admin.registry_compatibility).unwrap_or_default();
+        let (watched, topic) = (Weak::clone(shared), settings.topic.clone());
+        let may_exist = move || {
+            let image = watched.upgrade().and_then(|it| Some(it.node()?.image()));
+            image.is_some_and(|it| it.topics().by_name(&topic).is_some())
+        };
         let shared = Weak::clone(shared);
         let connect = move || clients::of_node(&*shared.upgrade().ok_or("The node has stopped.")?);
-        let catalog = Catalog::new(settings, connect);
+        let catalog = Catalog::in_broker(settings, connect, may_exist);
         let registry = is_served.then(|| match config.authorizer() {
             Some(_) => Registry::new(catalog.clone()),
             None => Registry::new(catalog.clone()).without_acls(),

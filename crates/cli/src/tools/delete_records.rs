@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 
 use ottla_client::TopicPartition;
+use ottla_types::ErrorCode;
 
 use crate::{
     args::{
@@ -60,6 +61,24 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
     let offsets = read_offsets(parsed.value("offset-json-file")?.unwrap_or_default())?;
     io.out.line("Executing records delete operation");
     let results = admin.delete_records(&offsets).await;
+    // The response has no field for the reason of a refusal.
+    let refused = results.iter().filter(|it| {
+        it.1.as_ref()
+            .is_err_and(|error| error.code() == Some(ErrorCode::POLICY_VIOLATION))
+    });
+    let mut refused = Vec::from_iter(refused.map(|it| &*it.0.topic));
+    refused.dedup();
+    for topic in refused {
+        match admin.protected_topic(topic).await {
+            Ok(Some(row)) => io
+                .err
+                .line(row.refusal(topic, "its records cannot be deleted")),
+            Ok(None) => {}
+            Err(error) => io.err.line(format_args!(
+                "warning: The owner of {topic} is unknown: {error}"
+            )),
+        }
+    }
     let lines = results.into_iter().map(|(partition, result)| match result {
         Ok(offset) => format!("partition: {partition}\tlow_watermark: {offset}\n"),
         Err(error) => format!(

@@ -380,7 +380,7 @@ impl Overview {
             *replica_bytes.entry(&id.topic).or_default() += size;
         }
         let topics = topics.into_iter().map(|(name, load)| TopicOverview {
-            is_internal: &*name == super::tiering::METADATA_TOPIC
+            is_internal: ottla_types::system_topics::SystemTopic::named(&name).is_some()
                 || metadata.topics.get(&name).is_some_and(|it| it.is_internal),
             replica_bytes: replica_bytes.get(&*name).copied().unwrap_or(0),
             name: name.to_string(),

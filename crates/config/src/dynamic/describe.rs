@@ -4,7 +4,10 @@
 //!
 //! Keys are listed in the order of the Java `HashMap` from which Apache Kafka answers, since its tools print that order.
 
-use ottla_types::java::sort_like_hash_map;
+use ottla_types::{
+    java::sort_like_hash_map,
+    system_topics::{OwnSetting, RELEASED},
+};
 
 use super::stored::resolve_group_lenient;
 use crate::{
@@ -223,7 +226,13 @@ fn resource(
     names: Option<&[&str]>,
 ) -> Vec<Described> {
     let known = keys(scope).iter().copied();
-    let listed = known.filter(|key| !key.hidden || overrides.contains_key(key.name));
+    let is_shown = |key: &Key| {
+        let is_note = OwnSetting::of(key.name) == Some(OwnSetting::Ownership);
+        overrides
+            .get(key.name)
+            .is_some_and(|value| !is_note || names.is_some() || value == RELEASED)
+    };
+    let listed = known.filter(|key| !key.hidden || is_shown(key));
     let mut listed: Vec<_> = listed.collect();
     sort_like_hash_map(&mut listed, |key| key.name);
     listed

@@ -133,6 +133,8 @@ const DERIVED: &[(&str, &str)] = &[
     ("ottla.backup.enable", ".is_backup_enabled"),
     // `ottla.restore.source` is a note that `ottla restore` keeps for itself.
     ("ottla.restore.*", ".is_being_restored"),
+    ("ottla.topic.owner", "OWNER"),
+    ("ottla.schema.registry.highest.id", "HIGHEST_SCHEMA_ID"),
     ("remote.copy.lag.ms", ".copy_lag_ms"),
     ("remote.copy.lag.bytes", ".copy_lag_bytes"),
     ("remote.log.copy.disable", ".is_copy_disabled"),

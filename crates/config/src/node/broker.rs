@@ -209,6 +209,14 @@ impl BrokerConfig {
         &self.layers.topic_policy
     }
 
+    /// Whether this node's settings turn on a schema registry whose state is in `topic`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn serves_registry_on(&self, topic: &str) -> bool {
+        let listener = self.admin.registry_listener.as_ref();
+        topic == self.admin.registry_topic && listener.is_some_and(|it| !it.is_empty())
+    }
+
     /// Whether the node has a listener of that name only through its dynamic configuration.
     #[must_use]
     pub fn is_added_listener(&self, name: &str) -> bool {

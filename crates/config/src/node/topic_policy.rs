@@ -2,7 +2,10 @@
 
 use std::{cmp::Ordering, fmt};
 
-use ottla_types::text::{Escaped, Quoted};
+use ottla_types::{
+    system_topics::SystemTopic,
+    text::{Escaped, Quoted},
+};
 use regex::Regex;
 use thiserror::Error;
 
@@ -18,13 +21,6 @@ const EXEMPT: &str = "ottla.topic.policy.exempt.pattern";
 const PARTITIONS: &str = "ottla.topic.policy.partitions";
 const REPLICATION_FACTOR: &str = "ottla.topic.policy.replication.factor";
 const CONFIGS: &str = "ottla.topic.policy.configs";
-
-/// The topics that brokers create for their coordinators, with settings of their own.
-const INTERNAL_TOPICS: [&str; 3] = [
-    "__consumer_offsets",
-    "__transaction_state",
-    "__share_group_state",
-];
 
 /// The keys for which a negative value means no limit, and so is above every maximum.
 const UNLIMITED_IF_NEGATIVE: [&str; 2] = ["retention.ms", "retention.bytes"];
@@ -147,7 +143,7 @@ impl TopicPolicy {
         need: fmt::Arguments<'_>,
         key: &str,
     ) -> Result<(), PolicyViolation> {
-        if INTERNAL_TOPICS.contains(&topic)
+        if SystemTopic::named(topic).is_some()
             || self.exempt.as_ref().is_some_and(|it| it.1.is_match(topic))
         {
             return Ok(());

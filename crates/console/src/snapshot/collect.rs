@@ -3,6 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
+    time::Duration,
 };
 
 use axum::http::StatusCode;
@@ -12,10 +13,10 @@ use ottla_client::{
         groups::{GroupLag, GroupListing},
         health::{Health, PartitionState},
         partitions::LogDir,
-        tiering::METADATA_TOPIC,
     },
 };
-use tokio::time::Instant;
+use ottla_types::system_topics::SystemTopic;
+use tokio::time::{Instant, timeout};
 
 use super::{Broker, Directory, Group, Position, Reader, Snapshot, Topic, total};
 use crate::{
@@ -26,16 +27,25 @@ use crate::{
     verdicts::{missing_groups, partition_state},
 };
 
+/// The longest wait for the owners of topics, which a frozen broker can cause.
+const OWNER_PATIENCE: Duration = Duration::from_secs(2);
+
 impl Snapshot {
     /// Fails only if there is no metadata. Other errors leave values unknown.
     pub(crate) async fn take(admin: &Admin, health: &Health) -> Result<Self> {
         let began = Instant::now();
         let metadata = admin.describe_all_partitions().await?;
-        let (readings, missing) = tokio::join!(
+        let names = Vec::from_iter(metadata.topics.keys().map(|it| &**it));
+        let (owners, readings, missing) = tokio::join!(
+            timeout(OWNER_PATIENCE, admin.system_topics(&names)),
             admin.readings_of(&metadata, health),
             missing_groups(admin, health)
         );
         let mut snapshot = Self::of(began, &metadata, health);
+        // An unknown owner only affects the lists. The page of unused topics asks again, and shows the error.
+        for (topic, owner) in snapshot.topics.values_mut().zip(owners.unwrap_or_default()) {
+            topic.is_internal |= matches!(owner, Ok(Some(_)));
+        }
         for (partition, offset) in readings.offsets {
             let topic = snapshot.topics.get_mut(&partition.topic);
             if let Some(position) =
@@ -106,7 +116,7 @@ impl Snapshot {
             let mut topic = Topic {
                 id: described.id,
                 is_internal: described.is_internal
-                    || &**name == METADATA_TOPIC
+                    || SystemTopic::named(name).is_some()
                     || peers.is_bookkeeping(name),
                 replication_factor: replicas.min().unwrap_or(0),
                 under_replicated: 0,

@@ -4,16 +4,13 @@ use ottla_protocol::messages::{
     StreamsGroupHeartbeatRequest,
     streams_group_heartbeat_request::{Subtopology, Topology},
 };
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, system_topics::is_kafka_internal};
 
 use crate::{
     epochs::{JOIN, LEAVE_STATIC},
-    record::OFFSETS_TOPIC,
     refusals::Refusal,
 };
 
-/// Topics of the brokers, which an application may not use.
-const BROKER_TOPICS: [&str; 3] = [OFFSETS_TOPIC, "__transaction_state", "__share_group_state"];
 const TOPIC_NAME_LENGTH_MAX: usize = 249;
 
 pub(crate) fn check_form(request: &StreamsGroupHeartbeatRequest<'static>) -> Result<(), Refusal> {
@@ -45,7 +42,7 @@ fn check_topic_names(topology: &Topology<'_>) -> Result<(), Refusal> {
         let has_valid_length = (1..=TOPIC_NAME_LENGTH_MAX).contains(&name.len());
         let is_valid =
             has_valid_length && name != "." && name != ".." && name.chars().all(is_legal);
-        !is_valid || BROKER_TOPICS.contains(&name)
+        !is_valid || is_kafka_internal(name)
     };
     match names.find(|name| is_fault(name)) {
         None => Ok(()),

@@ -6,11 +6,14 @@ use std::{collections::BTreeMap, fmt};
 
 use ottla_config::{AlterOp, Alteration, Scope, apply_alterations, entries_to_validate};
 use ottla_protocol::metadata::{ClearElrRecord, MetadataRecord, PartitionChangeRecord};
-use ottla_types::{BrokerId, ErrorCode};
+use ottla_types::{
+    BrokerId, ErrorCode,
+    system_topics::{HIGHEST_SCHEMA_ID, OWNER, RELEASED},
+};
 
 use super::{
     Command, Controller, Draft, MIN_ISR, create_topics::EXCESSIVE_BATCH,
-    topic_name::check_topic_name,
+    protection::keep_highest_id, topic_name::check_topic_name,
 };
 use crate::{
     ConfigKind, ConfigMap, ConfigResource, Refusal, VersionedRecord,
@@ -207,7 +210,7 @@ impl Controller {
         let next = apply_alterations(scope, &current, &alterations)
             .map_err(|error| Refusal::new(error.code(), error.to_string()))?;
         let altered = alterations.iter().map(|alteration| alteration.key.as_str());
-        self.config_records(resource, &current, &next, altered)
+        self.config_records(resource, &current, next, altered)
     }
 
     fn replace_config(
@@ -218,13 +221,19 @@ impl Controller {
         scope_of(resource.kind)?;
         let given: BTreeMap<String, Option<String>> = configs.into_iter().collect();
         let current = self.current_config(resource);
-        let next: ConfigMap = given
+        let mut next: ConfigMap = given
             .iter()
             .filter_map(|(key, value)| Some((key.clone(), value.clone()?)))
             .collect();
+        // The caller has not seen these values in a description, so it cannot have meant to remove them.
+        let unseen = current.iter().filter(|(key, value)| {
+            let is_note = key.starts_with(HIGHEST_SCHEMA_ID) || *key == OWNER && *value != RELEASED;
+            is_note && !given.contains_key(*key)
+        });
+        next.extend(unseen.map(|(key, value)| (key.clone(), value.clone())));
         let dropped = current.keys().filter(|key| !given.contains_key(*key));
         let altered = given.keys().chain(dropped).map(String::as_str);
-        self.config_records(resource, &current, &next, altered)
+        self.config_records(resource, &current, next, altered)
     }
 
     fn current_config(&self, resource: &ConfigResource) -> ConfigMap {
@@ -237,9 +246,14 @@ impl Controller {
         &self,
         resource: &ConfigResource,
         current: &ConfigMap,
-        next: &ConfigMap,
+        mut next: ConfigMap,
         altered: impl Iterator<Item = &'a str>,
     ) -> Result<Vec<VersionedRecord>, Refusal> {
+        keep_highest_id(
+            current.get(HIGHEST_SCHEMA_ID).map(String::as_str),
+            &mut next,
+        );
+        let next = &next;
         // Brokers reload keys whose value points to something, such as a key store, that changed.
         let always = resource.kind == ConfigKind::BROKER;
         let changed: Vec<&str> = altered
@@ -256,6 +270,9 @@ impl Controller {
         if *kind == ConfigKind::TOPIC {
             ottla_config::validate_topic_change(current, next)
                 .map_err(|error| Refusal::new(error.code(), error.to_string()))?;
+            self.check_shape(name, next, &changed)?;
+        }
+        if *kind == ConfigKind::TOPIC && !self.is_registry_topic(name, next) {
             // Only changed keys count, so that a topic from before the policy can still be altered.
             let policy = self.effective.topic_policy();
             for (key, value) in changed.iter().filter_map(|key| next.get_key_value(*key)) {
@@ -266,6 +283,9 @@ impl Controller {
             .iter()
             .map(|key| config_record(*kind, name, key, next.get(*key).map(String::as_str)))
             .collect();
+        if *kind == ConfigKind::BROKER {
+            records.extend(self.shield_from_defaults(next, &changed));
+        }
         records.extend(self.clear_eligible_after(*kind, name, &changed));
         Ok(records)
     }

@@ -152,13 +152,17 @@ impl Controller {
         topic: &NewTopic,
     ) -> Result<(CreatedTopic, Vec<VersionedRecord>), Refusal> {
         self.check_new_name(&topic.name)?;
-        let configs = self.check_new_configs(topic)?;
+        let mut configs = self.check_new_configs(topic)?;
         let partitions = if topic.assignments.is_empty() {
             self.place_new_topic(topic)?
         } else {
             self.assign_new_topic(topic)?
         };
-        self.check_policy(&topic.name, &partitions, &configs)?;
+        if !self.is_registry_topic(&topic.name, &configs) {
+            self.check_policy(&topic.name, &partitions, &configs)?;
+        }
+        self.shape_new_topic(&topic.name, partitions.len(), &mut configs)?;
+        let inherited = self.inherit_highest_id(&topic.name, &mut configs);
         let version = self.image.features().metadata_version();
         let id = self.entropy.uuid();
         let record = TopicRecord {
@@ -170,7 +174,7 @@ impl Controller {
         let set = |(key, value): (&String, &String)| {
             config_record(ConfigKind::TOPIC, &topic.name, key, Some(value))
         };
-        records.extend(configs.iter().map(set));
+        records.extend(configs.iter().map(set).chain(inherited));
         records.extend(self.clear_eligible_after(ConfigKind::TOPIC, &topic.name, configs.keys()));
         let created = CreatedTopic {
             id,

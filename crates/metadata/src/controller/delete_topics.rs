@@ -102,6 +102,12 @@ impl Controller {
             deleted.outcome = Err(invalid(message.to_owned()));
             return deleted;
         }
+        deleted.outcome = self
+            .prepare_deletion(&topic.name)
+            .map(|kept| draft.extend(kept));
+        if deleted.outcome.is_err() {
+            return deleted;
+        }
         let record = RemoveTopicRecord {
             topic_id: topic.id,
             ..RemoveTopicRecord::default()

@@ -8,3 +8,4 @@ mod features;
 mod reassignments;
 #[path = "../support/mod.rs"]
 mod support;
+mod system_topics;

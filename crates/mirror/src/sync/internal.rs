@@ -1,11 +1,13 @@
-//! Creation of the internal topics.
+//! Creation of the internal topics, and the mark with which Ottla protects them.
 
 use std::{sync::Arc, time::Duration};
 
-use ottla_client::{Admin, ClientError, ErrorCode, NewTopic};
+use ottla_client::{Admin, AlterConfig, ClientError, ConfigResource, ErrorCode, NewTopic};
+use ottla_types::system_topics::{MIRROR, OWNER};
 use tokio::time::{Instant, sleep};
 
-use crate::config::InternalTopic;
+use super::Shared;
+use crate::config::{InternalTopic, Location};
 
 /// The pause between lookups of a topic that the brokers have not learned of yet.
 const PROPAGATION_PAUSE: Duration = Duration::from_millis(20);
@@ -41,7 +43,12 @@ pub(crate) async fn ensure(
     if let Some(count) = partitions(admin, topic).await.map_err(explained)? {
         return Ok(count);
     }
-    create(admin, topic).await.map_err(explained)?;
+    let is_state = kind != Kind::Heartbeats;
+    let created = match create(admin, topic, is_state).await {
+        Err(error) if is_state && is_mark_refused(&error) => create(admin, topic, false).await,
+        result => result,
+    };
+    created.map_err(explained)?;
     let deadline = Instant::now() + admin.cluster().config().api_timeout;
     while Instant::now() < deadline {
         if let Some(count) = partitions(admin, topic).await.map_err(explained)? {
@@ -67,11 +74,52 @@ async fn partitions(admin: &Admin, topic: &InternalTopic) -> Result<Option<i32>,
     Ok(count.ok().filter(|count| *count > 0))
 }
 
-async fn create(admin: &Admin, topic: &InternalTopic) -> Result<(), ClientError> {
+/// Whether the cluster does not know the setting [`OWNER`], as Apache Kafka, or does not let the mirror set it.
+pub(super) fn is_mark_refused(error: &ClientError) -> bool {
+    !error.is_retriable() && !error.is_authentication_failure()
+}
+
+/// Marks the flow's topics that MirrorMaker 2 or an earlier release has created.
+pub(super) async fn claim_existing(shared: &Shared) {
+    let flow = &shared.context.flow;
+    let mut topics = vec![(&shared.target, &flow.worker.positions)];
+    topics.extend(
+        flow.checkpoints
+            .iter()
+            .map(|it| (&shared.target, &it.topic)),
+    );
+    topics.extend(flow.offset_syncs.iter().map(|it| match it.location {
+        Location::Source => (&shared.source, &it.topic),
+        Location::Target => (&shared.target, &it.topic),
+    }));
+    for (admin, topic) in topics {
+        // The mirror works without the mark, and its next start tries again.
+        if let Err(error) = claim(admin, &topic.name).await {
+            tracing::debug!("[{flow}] The topic {} is not marked: {error}", topic.name);
+        }
+    }
+}
+
+async fn claim(admin: &Admin, name: &str) -> Result<(), ClientError> {
+    let topic = [ConfigResource::topic(name)];
+    for entries in admin.describe_config_keys(&topic, &[OWNER]).await {
+        if entries?.iter().all(|it| it.name != OWNER) {
+            admin
+                .alter_configs(&topic[0], &[AlterConfig::set(OWNER, MIRROR)])
+                .await?;
+        }
+    }
+    Ok(())
+}
+
+async fn create(admin: &Admin, topic: &InternalTopic, is_marked: bool) -> Result<(), ClientError> {
     let mut new = NewTopic::new(&topic.name)
         .partitions(topic.partitions)
         .replication_factor(topic.replication_factor)
         .config("cleanup.policy", "compact");
+    if is_marked {
+        new = new.config(OWNER, MIRROR);
+    }
     for (key, value) in &topic.settings {
         new = new.config(key, value);
     }

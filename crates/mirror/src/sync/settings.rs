@@ -6,6 +6,7 @@ use std::{
 };
 
 use ottla_client::{Admin, AlterConfig, ClientError, ConfigEntry, ConfigResource, ErrorCode};
+use ottla_types::system_topics::OwnSetting;
 use tokio::sync::Notify;
 
 use super::{
@@ -69,16 +70,16 @@ async fn copy(shared: &Shared, topics: &[(&str, &str)], errors: &mut Errors) -> 
     for (&(name, remote), described) in topics.iter().zip(sources.iter().zip(&targets)) {
         let error = match described {
             (Ok(source), Ok(target)) => {
-                // A description has every key that the broker knows.
+                // A description has every key that the broker knows, except Ottla's own.
                 let known: BTreeSet<_> = target.iter().map(|it| &*it.name).collect();
                 let (wanted, unknown): (Vec<_>, Vec<_>) = copied(&flow.topics, source)
                     .into_iter()
-                    .partition(|(key, _)| known.contains(key));
+                    .partition(|(key, _)| known.contains(key) || OwnSetting::of(key).is_some());
                 let copied = unknown.iter().filter(|it| it.1.is_some()).map(|it| it.0);
                 // The default exclusions have a key that Kafka 4 has removed.
                 let own = source
                     .iter()
-                    .filter(|it| it.source == TOPIC_SOURCE)
+                    .filter(|it| it.source == TOPIC_SOURCE && OwnSetting::of(&it.name).is_none())
                     .map(|it| &*it.name);
                 let unknown = copied.chain(own.filter(|key| !known.contains(key)));
                 updates.push(Update {
@@ -168,6 +169,7 @@ pub(super) fn copied<'a>(rules: &Topics, entries: &'a [ConfigEntry]) -> Settings
         !entry.read_only
             && !entry.is_sensitive
             && entry.source != STATIC_BROKER_SOURCE
+            && is_portable(&entry.name)
             && !rules.excluded_configs.matches(&entry.name)
     };
     let settings = entries.iter().filter(applies).map(|entry| {
@@ -175,6 +177,11 @@ pub(super) fn copied<'a>(rules: &Topics, entries: &'a [ConfigEntry]) -> Settings
         (&*entry.name, entry.value.as_deref().filter(|_| is_copied))
     });
     settings.collect()
+}
+
+/// Whether a setting has the same meaning for a copy. Validation, for example, refers to the subjects of the source's registry.
+fn is_portable(key: &str) -> bool {
+    OwnSetting::of(key).is_none_or(|it| it == OwnSetting::Portable)
 }
 
 /// The changes that give a topic with the settings `current` those in `wanted`.

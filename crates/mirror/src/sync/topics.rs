@@ -13,6 +13,7 @@ use super::{
     MirroredTopic, Shared,
     failures::{Errors, Failures},
     loops,
+    ownership::{self, Objection},
     remote::{self, Wanted},
     schedule::Schedule,
 };
@@ -57,10 +58,13 @@ pub(super) async fn run(shared: &Shared, mut is_owner: watch::Receiver<bool>) {
         let describe = || shared.target.describe_partitions(&names);
         let mut errors = known.learn(&target_retry.until_ok(describe).await.topics);
         known.drop_own_copies();
+        known.check_owners(shared, is_full, &mut errors).await;
         known.publish(shared);
 
         let mut wanted = known.wanted();
-        let is_finished = wanted.is_empty() && !known.is_source_incomplete;
+        let is_finished = wanted.is_empty()
+            && !known.is_source_incomplete
+            && known.topics.values().all(|it| it.is_cleared);
         if *is_owner.borrow_and_update() {
             wanted.retain(|it| !errors.contains_key(&it.source));
             let is_recent = schedule.retries() < PROPAGATION_RETRIES;
@@ -86,7 +90,7 @@ pub(super) async fn run(shared: &Shared, mut is_owner: watch::Receiver<bool>) {
 struct Known {
     /// The selected source topics.
     topics: BTreeMap<Arc<str>, Topic>,
-    /// The source topics that the filters select, but whose copies would loop.
+    /// The source topics that the filters select, but whose copies would loop or overwrite state of the target.
     refused: Errors,
     is_source_incomplete: bool,
 }
@@ -99,6 +103,8 @@ struct Topic {
     remote_id: Uuid,
     /// 0 if the remote topic does not exist.
     remote_partitions: i32,
+    /// Whether the remote topic exists, and is known to hold no state of the target.
+    is_cleared: bool,
 }
 
 impl Known {
@@ -133,6 +139,7 @@ impl Known {
                     remote: flow.remote_topic(name).into(),
                     remote_id: Uuid::ZERO,
                     remote_partitions: 0,
+                    is_cleared: false,
                 })
             };
             self.topics.insert(Arc::clone(name), topic);
@@ -166,6 +173,7 @@ impl Known {
             let Some(found) = described.get(&topic.remote) else {
                 continue;
             };
+            topic.is_cleared &= topic.remote_id == found.id && count(found) > 0;
             (topic.remote_id, topic.remote_partitions) = (found.id, count(found));
             if !found.error.is_none() && !found.error.is_retriable() {
                 let error = ClientError::api(found.error);
@@ -188,8 +196,31 @@ impl Known {
         }
     }
 
+    /// Checks the owners of all existing remote topics, or of the new ones. A failed check does not stop a running copy.
+    async fn check_owners(&mut self, shared: &Shared, all: bool, errors: &mut Errors) {
+        let due = self
+            .topics
+            .iter()
+            .filter(|(_, it)| it.remote_partitions > 0 && (all || !it.is_cleared));
+        let due = Vec::from_iter(due.map(|(name, it)| (Arc::clone(name), Arc::clone(&it.remote))));
+        for (name, result) in ownership::check(shared, &due).await {
+            let Some(topic) = self.topics.get_mut(&name) else {
+                continue;
+            };
+            match result {
+                Ok(()) => topic.is_cleared = true,
+                Err(objection @ Objection::Owned(_)) => {
+                    self.refused
+                        .insert(Arc::clone(&name), objection.explain(&topic.remote));
+                    self.topics.remove(&name);
+                }
+                Err(objection) => drop(errors.insert(name, objection.explain(&topic.remote))),
+            }
+        }
+    }
+
     fn publish(&self, shared: &Shared) {
-        let ready = self.topics.iter().filter(|it| it.1.remote_partitions > 0);
+        let ready = self.topics.iter().filter(|it| it.1.is_cleared);
         let ready = ready.map(|(name, topic)| {
             let mirrored = MirroredTopic {
                 remote: Arc::clone(&topic.remote),
@@ -240,6 +271,7 @@ mod tests {
                 remote: name.into(),
                 remote_id: Uuid::ZERO,
                 remote_partitions: 0,
+                is_cleared: false,
             };
             known.topics.insert(name.into(), topic);
             assert_eq!(known.selects_nothing(&config.flows()[0]), expected);

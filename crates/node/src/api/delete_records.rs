@@ -8,7 +8,7 @@ use ottla_protocol::messages::{
     DeleteRecordsRequest, DeleteRecordsResponse,
     delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult},
 };
-use ottla_types::{ErrorCode, Mono, Offset, RequestToken, Saturate};
+use ottla_types::{ErrorCode, Mono, Offset, RequestToken, Saturate, system_topics::SystemTopic};
 
 use crate::{
     admission::TopicKey,
@@ -133,8 +133,11 @@ fn delete(call: &mut Call<'_>, topic: &str, index: i32, offset: i64) -> Outcome 
     let topic = call.access().topic(TopicKey::Name(topic))?;
     let found = call.node.partitions().leader(topic, index);
     let partition = found.map_err(|error| error.error_code)?;
+    let row = ottla_metadata::system_topics::find(&call.node.image(), partition.topic());
+    let is_protected = row.is_some_and(SystemTopic::is_protected);
     // The start of such a log cannot be deleted, so this is its only way past records that no replica has.
-    let keeps_start = !partition.config().cleanup.delete || is_internal_topic(partition.topic());
+    let keeps_start =
+        is_protected || !partition.config().cleanup.delete || is_internal_topic(partition.topic());
     if keeps_start
         && call
             .node
@@ -143,6 +146,9 @@ fn delete(call: &mut Call<'_>, topic: &str, index: i32, offset: i64) -> Outcome 
     {
         let start = partition.stored_start();
         return Ok((partition, start));
+    }
+    if is_protected {
+        return Err(ErrorCode::POLICY_VIOLATION);
     }
     let partition = not_internal(partition)?;
     let deleted = partition.delete_records(before);

@@ -9,7 +9,7 @@ use ottla_config::{ConfigSource, describe_broker};
 use ottla_metadata::{CreateTopics, NewTopic, Refusal};
 use ottla_quorum::{ForwardedClient, MetadataCommand, MetadataRequest};
 use ottla_tiering::METADATA_TOPIC;
-use ottla_types::{ErrorCode, Mono, Saturate, text::Quoted};
+use ottla_types::{ErrorCode, Mono, Saturate, system_topics::SystemTopic, text::Quoted};
 use parking_lot::Mutex;
 use tracing::{info, warn};
 
@@ -127,12 +127,14 @@ impl Node {
         client: Option<ForwardedClient>,
         out: &mut Vec<Output>,
     ) {
-        if !self.auto_creations.begin(name) {
+        let internal = self.internal_topic(name);
+        // The defaults would give a system topic the wrong shape, so its owner creates it.
+        let is_reserved =
+            SystemTopic::named(name).is_some() || self.static_config().serves_registry_on(name);
+        if internal.is_none() && is_reserved || !self.auto_creations.begin(name) {
             return;
         }
-        let topic = self
-            .internal_topic(name)
-            .unwrap_or_else(|| self.default_topic(name));
+        let topic = internal.unwrap_or_else(|| self.default_topic(name));
         out.push(creation(topic, client));
     }
 

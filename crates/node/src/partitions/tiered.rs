@@ -8,18 +8,16 @@
 use std::sync::Arc;
 
 use ottla_metadata::{ConfigKind, ConfigResource, Image, TopicChanges};
-use ottla_tiering::METADATA_TOPIC;
+use ottla_types::system_topics::SystemTopic;
 use tracing::error;
 
 use super::HostedPartitions;
-use crate::{support::Summary, topics::is_internal_topic};
+use crate::support::Summary;
 
 /// Whether a topic has `remote.storage.enable=true`, which internal topics ignore. The stored value decides, so that
 /// an invalid retention setting cannot turn tiering off.
 pub(super) fn is_tiered(image: &Image, topic: &str) -> bool {
-    is_set(image, topic, "remote.storage.enable")
-        && !is_internal_topic(topic)
-        && topic != METADATA_TOPIC
+    is_set(image, topic, "remote.storage.enable") && SystemTopic::named(topic).is_none()
 }
 
 /// Whether tiering of a topic was turned off with the consent to delete its remote segments (KIP-950).

@@ -13,7 +13,10 @@ use ottla_client::{
 };
 use ottla_records::{AnyBatch, BatchError, BatchView};
 use ottla_schemas::subjects::{Record, Subjects};
-use ottla_types::text::Escaped;
+use ottla_types::{
+    system_topics::{is_registry_noop, is_registry_producer},
+    text::Escaped,
+};
 use tokio::time::Instant;
 use tracing::{info, warn};
 
@@ -39,7 +42,12 @@ pub(crate) struct View {
     /// Zero while the topic does not exist.
     pub(super) topic_id: Uuid,
     pub(super) leader: i32,
+    pub(super) partitions: usize,
+    /// The offset at which the reader has begun. It is above 0 if records were deleted.
+    pub(super) start: i64,
     pub(super) end: i64,
+    /// Whether the last change is from Ottla's registry.
+    pub(super) is_ours: bool,
     /// The sequence of the last batch.
     pub(super) sequence: Sequence,
     /// Whether the topic has records in another registry's format, whose ids the state lacks.
@@ -54,7 +62,10 @@ impl View {
             subjects,
             topic_id,
             leader: -1,
+            partitions: 1,
+            start: 0,
             end: 0,
+            is_ours: false,
             sequence: Sequence::default(),
             has_foreign_format: false,
             recent: VecDeque::new(),
@@ -176,15 +187,9 @@ impl Reader {
             return Ok(false);
         };
         ClientError::check(topic.error, None)?;
-        let [partition] = &topic.partitions[..] else {
-            let count = topic.partitions.len();
-            return Err(Failure::refusal(
-                50001,
-                format_args!(
-                    "The topic {name} has {count} partitions, but a registry needs exactly one."
-                ),
-            ));
-        };
+        let partition = topic.partitions.iter().find(|it| it.index == 0);
+        let partition =
+            partition.ok_or_else(|| Failure::store("The topic has no partitions yet."))?;
         if topic.id.is_zero() {
             return Err(Failure::refusal(
                 50001,
@@ -203,12 +208,14 @@ impl Reader {
             return Err(Failure::store("The topic has no leader."));
         }
         self.state.leader = partition.leader;
+        self.state.partitions = topic.partitions.len();
         Ok(true)
     }
 
     fn restart(&mut self, topic_id: Uuid) {
         self.state = View {
             leader: self.state.leader,
+            partitions: self.state.partitions,
             ..View::empty(self.state.subjects.emptied(), topic_id)
         };
         (self.last_epoch, self.fetched) = (None, None);
@@ -260,7 +267,7 @@ impl Reader {
                 "The topic {name} has lost records, so schemas may be missing. The registry reads it again from offset {start}."
             );
             self.restart(self.state.topic_id);
-            self.state.end = start;
+            (self.state.start, self.state.end) = (start, start);
             return Ok(false);
         };
         self.fetched = Some(Instant::now());
@@ -313,6 +320,9 @@ impl Reader {
             let position = self.state.end;
             for record in records.iter().filter(|it| it.offset.0 >= position) {
                 (record.key, record.value).hash(&mut hasher);
+                if !record.key.is_some_and(is_registry_noop) {
+                    self.state.is_ours = is_registry_producer(header.producer_id().0);
+                }
                 if let Err(error) = self.state.subjects.apply(
                     record.key.unwrap_or_default(),
                     record.value,

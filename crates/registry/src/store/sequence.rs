@@ -10,12 +10,12 @@
 
 use ottla_records::{BatchBuilder, BatchHeader, RecordDraft};
 use ottla_schemas::subjects::Record;
-use ottla_types::{ProducerEpoch, ProducerId, Saturate, WallMs};
+use ottla_types::{
+    ProducerEpoch, ProducerId, Saturate, WallMs, system_topics::FIRST_REGISTRY_PRODUCER,
+};
 
 use super::Failure;
 
-/// The producer id for offset 0. Brokers allocate ids upwards from 0, and never reach it.
-const FIRST_ID: i64 = 0x4f54_0000_0000_0000;
 /// The distance at which a new producer id starts, well before sequence numbers wrap.
 const MAX_SEQUENCE: i32 = 1 << 30;
 
@@ -33,7 +33,10 @@ pub(super) enum Sequence {
 
 impl Sequence {
     pub(super) fn of(header: &BatchHeader) -> Self {
-        let start = header.producer_id().0.saturating_sub(FIRST_ID);
+        let start = header
+            .producer_id()
+            .0
+            .saturating_sub(FIRST_REGISTRY_PRODUCER);
         if !(0..1 << 48).contains(&start) {
             Self::Foreign
         } else if start + i64::from(header.base_sequence()) == header.base_offset().0 {
@@ -50,7 +53,7 @@ impl Sequence {
             _ => end,
         };
         let mut batch = BatchBuilder::new().producer(
-            ProducerId(FIRST_ID + start),
+            ProducerId(FIRST_REGISTRY_PRODUCER + start),
             ProducerEpoch(0),
             (end - start).saturate(),
         );

@@ -3,43 +3,51 @@
 use std::sync::Arc;
 
 use ottla_client::{
-    ClientError, ConfigResource, ErrorCode, NewTopic, Uuid,
+    AlterConfig, ClientError, ConfigResource, ErrorCode, Isolation, NewTopic, OffsetSpec,
+    TopicPartition,
     admin::groups::{GroupFilter, GroupKind, GroupState},
 };
 use ottla_protocol::messages::{
     CreateTopicsRequest, CreateTopicsResponse, create_topics_request::CreatableTopic,
 };
-use ottla_types::{Saturate, text::Escaped};
+use ottla_types::{
+    Saturate,
+    system_topics::{OFFSETS_TOPIC, OWNER, REGISTRY},
+    text::Escaped,
+};
 use tokio::time::Instant;
 use tracing::info;
 
-use super::{Failure, View, clients::Connections, sequence::Sequence};
+use super::{
+    Failure, View,
+    clients::Connections,
+    sequence::Sequence,
+    settings::{POLICY, TopicSettings},
+};
 use crate::Settings;
 
 /// The group in which the instances of Confluent's registry and of Karapace elect their writer, and its protocol type.
 const USUAL_GROUP: &str = "schema-registry";
 const PROTOCOL_TYPE: &str = "sr";
-const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 /// The results of checks that need not be repeated.
 #[derive(Debug, Default)]
 pub(super) struct Checks {
-    /// The topic whose cleanup policy is known to be right.
-    compacted: Option<Uuid>,
     has_groups: bool,
 }
 
 impl Checks {
-    /// Checks that the topic of `view` may be written, and creates it if it does not exist.
+    /// Checks that the topic of `view` may be written, and returns its settings. `None` if it had to be created or altered first.
     pub(super) async fn run(
         &mut self,
         connections: &Connections,
         settings: &Settings,
         view: &View,
-    ) -> Result<(), Failure> {
+        is_change: bool,
+    ) -> Result<Option<TopicSettings>, Failure> {
         let name = &settings.topic;
         if !view.exists() {
-            return create(connections, name).await;
+            return create(connections, name).await.map(|()| None);
         }
         if view.has_foreign_format {
             let message = format!(
@@ -47,9 +55,26 @@ impl Checks {
             );
             return Err(Failure::refusal(42205, message));
         }
-        if self.compacted != Some(view.topic_id) {
-            check_policy(connections, name).await?;
-            self.compacted = Some(view.topic_id);
+        let stored = TopicSettings::read(connections, name).await?;
+        if let Some(reason) = stored.other_writer() {
+            return Err(Failure::refusal(42205, reason));
+        }
+        check_other_partitions(connections, name, view).await?;
+        if let Some(problem) = stored.wrong_policy() {
+            if !is_change || !is_adoptable(&stored, view) {
+                return Err(Failure::refusal(50001, problem));
+            }
+            let compact = [AlterConfig::set(POLICY, "compact")];
+            return match connections
+                .admin
+                .alter_configs(&ConfigResource::topic(name), &compact)
+                .await
+            {
+                Err(error) if !error.is_retriable() => {
+                    Err(Failure::refusal(50001, format_args!("{error} {problem}")))
+                }
+                result => Ok(result.map(|()| None)?),
+            };
         }
         match self.other_registry(connections, settings, view).await? {
             Some(group) => Err(Failure::refusal(
@@ -59,7 +84,7 @@ impl Checks {
                      If that registry does not use the topic {name}, set ottla.schema.registry.other.group.id to another name."
                 ),
             )),
-            None => Ok(()),
+            None => Ok(Some(stored)),
         }
     }
 
@@ -120,26 +145,34 @@ impl Checks {
     }
 }
 
-async fn check_policy(connections: &Connections, name: &str) -> Result<(), Failure> {
-    let configs = connections
+/// Whether the topic has never had a record or a cleanup policy of its own, as after an automatic creation.
+pub(super) fn is_adoptable(stored: &TopicSettings, view: &View) -> bool {
+    view.end == 0 && stored.inherits_policy()
+}
+
+/// Checks that all records are in partition 0. Partitions cannot be removed, so empty ones are tolerated.
+pub(super) async fn check_other_partitions(
+    connections: &Connections,
+    name: &str,
+    view: &View,
+) -> Result<(), Failure> {
+    let count: i32 = view.partitions.saturate();
+    let others = Vec::from_iter((1..count).map(|index| TopicPartition::new(name, index)));
+    if others.is_empty() {
+        return Ok(());
+    }
+    let ends = connections
         .admin
-        .describe_configs(&[ConfigResource::topic(name)])
+        .list_offsets(&others, OffsetSpec::Latest, Isolation::ReadUncommitted)
         .await?;
-    let policy = configs
-        .iter()
-        .flat_map(|it| &it.1)
-        .find(|it| it.name == "cleanup.policy");
-    match policy
-        .and_then(|it| it.value.as_deref())
-        .unwrap_or_default()
-    {
-        "compact" => Ok(()),
-        policy => Err(Failure::refusal(
+    match ends.iter().find(|it| *it.1 > 0) {
+        Some((partition, _)) => Err(Failure::refusal(
             50001,
             format_args!(
-                "The topic {name} has cleanup.policy={policy}, so it would lose schemas. Set it to compact."
+                "The partition {partition} has records, but a registry reads only partition 0."
             ),
         )),
+        None => Ok(()),
     }
 }
 
@@ -161,13 +194,30 @@ async fn create(connections: &Connections, name: &str) -> Result<(), Failure> {
         .config("min.compaction.lag.ms", "86400000")
         .config("max.message.bytes", (8 << 20).to_string())
         .config("segment.bytes", (16 << 20).to_string());
-    for created in connections.admin.create_topics(&[topic]).await? {
+    let marked = topic.clone().config(OWNER, REGISTRY);
+    let mut results = connections.admin.create_topics(&[marked]).await?;
+    // Apache Kafka does not know the mark.
+    let is_unknown = |error: &ClientError| error.code() == Some(ErrorCode::INVALID_CONFIG);
+    if results
+        .iter()
+        .any(|it| it.result.as_ref().is_err_and(is_unknown))
+    {
+        results = connections.admin.create_topics(&[topic]).await?;
+    }
+    for created in results {
         match created.result {
             Ok(_) => info!(
                 "Created the topic {} for the schema registry, with {replicas} replicas.",
                 Escaped(name)
             ),
             Err(error) if error.code() == Some(ErrorCode::TOPIC_ALREADY_EXISTS) => {}
+            Err(error) if error.code() == Some(ErrorCode::POLICY_VIOLATION) => {
+                let message = format!(
+                    "The registry cannot create its topic: {error} Ottla's topic policy exempts it if the controllers \
+                     have ottla.schema.registry.topic={name}."
+                );
+                return Err(Failure::refusal(50001, message));
+            }
             Err(error) => return Err(error.into()),
         }
     }

@@ -17,6 +17,9 @@ use crate::{
     wire::{Guid, SchemaId},
 };
 
+/// The prefix of the name of a floor. The name of a context begins with a dot.
+const FLOOR: &str = "*";
+
 /// A subject and a version number.
 pub(super) type Place = (Name, i32);
 
@@ -51,7 +54,9 @@ pub struct Subjects {
     guids: SharedMap<(Guid, Place), ()>,
     /// Pairs of a version and a version that refers to it.
     referrers: SharedMap<(Place, Place), ()>,
+    /// The highest id of each context, and the floors of all contexts under names that begin with [`FLOOR`].
     pub(super) highest_ids: SharedMap<Name, i32>,
+    highest_applied_id: i32,
     /// The versions whose records could not be applied. Their numbers stay taken.
     unreadable: SharedMap<Place, ()>,
     /// The contexts other than the default one.
@@ -148,6 +153,7 @@ impl Subjects {
 
     /// Returns the shared name of the context.
     fn note_id(&mut self, context: &str, id: i32) -> Name {
+        self.highest_applied_id = self.highest_applied_id.max(id);
         let known = self
             .highest_ids
             .iter_from(context)
@@ -396,11 +402,38 @@ impl Subjects {
     }
 
     pub(super) fn highest_id(&self, context: &str) -> i32 {
-        self.highest_ids
-            .get(context)
+        let floors = self
+            .highest_ids
+            .iter_from(FLOOR)
+            .take_while(|it| it.0.starts_with(FLOOR));
+        floors
+            .map(|it| it.1)
+            .chain(self.highest_ids.get(context))
             .copied()
-            .unwrap_or_default()
-            .max(0)
+            .fold(0, i32::max)
+    }
+
+    /// The highest id or floor of any context in the applied records. Those before [`Self::emptied`] do not count.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn highest_applied_id(&self) -> i32 {
+        self.highest_applied_id
+    }
+
+    /// The record after which all contexts give out only ids above `id`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn floor_record(&self, name: &str, id: i32) -> Record {
+        let mut raised = self.clone();
+        raised.note_id(&format!("{FLOOR}{name}"), id);
+        raised.highest_ids_record()
+    }
+
+    /// Whether a [`Self::floor_record`] with this name was applied.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_floor(&self, name: &str) -> bool {
+        self.highest_ids.get(&*format!("{FLOOR}{name}")).is_some()
     }
 
     /// The record that must precede the removal or replacement of a version (R1).

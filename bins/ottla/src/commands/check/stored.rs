@@ -1,9 +1,10 @@
 //! The checks of what the cluster has stored: dynamic settings, topics and ACLs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::{BrokerConfig, ConfigMap, Scope, invalid_keys, no_dynamic_effect};
 use ottla_metadata::{ConfigKind, Image, MetadataVersion};
+use ottla_types::system_topics::OwnSetting;
 
 use super::report::{Kind, Report, some_of};
 
@@ -82,6 +83,7 @@ impl Stored {
     pub(super) fn check(&self, config: &BrokerConfig, report: &mut Report) {
         self.check_broker_settings(config, report);
         self.check_tiered_topics(config, report);
+        self.check_erasable_settings(report);
         if config.identity.roles.broker {
             self.check_topics(report);
             self.check_dead_letters(config, report);
@@ -175,6 +177,23 @@ impl Stored {
                 Kind::Warning,
                 format_args!("These topics use tiered storage, which is not enabled on this controller, so it would refuse changes of their settings: {names}."),
                 "Set remote.log.storage.system.enable=true.",
+            );
+        }
+    }
+
+    /// Names the topic settings that a run of Apache Kafka would erase, and that no feature writes again.
+    fn check_erasable_settings(&self, report: &mut Report) {
+        let keys = self.topics.values().flat_map(|it| it.settings.keys());
+        let keys =
+            keys.filter(|key| OwnSetting::of(key).is_some_and(|it| it != OwnSetting::Ownership));
+        for key in BTreeSet::from_iter(keys) {
+            let names = self
+                .topics_where(|it| it.settings.contains_key(key))
+                .unwrap_or_default();
+            report.advise(
+                Kind::Warning,
+                format_args!("Apache Kafka would erase the topic setting {key} if it ran on this node or on a controller. It is set for {names}."),
+                "Before that, save the output of ottla configs --describe --entity-type topics. Set the values again afterwards.",
             );
         }
     }

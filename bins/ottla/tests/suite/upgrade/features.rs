@@ -161,7 +161,7 @@ fn check_archive(name: &str) {
     let (server, registry) = start(server.stop());
     check_contents(&server, &registry);
     dead_letters::check_finished(&server);
-    schemas::check_next_id(&registry);
+    schemas::check_next_id(&registry, 7);
     server.stop();
 }
 

@@ -3,7 +3,8 @@
 use std::fs;
 
 use ottla_client::{
-    AlterConfig, ProduceRecord, Producer, ProducerConfig, TopicPartition, admin::OffsetQuery,
+    AlterConfig, ConfigResource, ProduceRecord, Producer, ProducerConfig, TopicPartition,
+    admin::OffsetQuery,
 };
 use ottla_objects::ObjectName;
 use ottla_tiering::{RemoteSegment, SegmentState, metadata_partition, update_record};
@@ -45,6 +46,13 @@ fn a_new_replica_skips_local_records_only_if_it_finds_their_objects() {
 fn records_that_the_catalogue_has_lost_do_not_raise_the_log_start() {
     let mut tiered = Tiered::start(1, |it| it);
     tiered.fill();
+    let (topic, release) = (
+        ConfigResource::topic(CATALOGUE),
+        [AlterConfig::set("ottla.topic.owner", "none")],
+    );
+    tiered
+        .admin(async |it| it.alter_configs(&topic, &release).await)
+        .unwrap();
     let all = [0, 1].map(|index| (TopicPartition::new(CATALOGUE, index), -1));
     let deleted = tiered.admin(async |it| it.delete_records(&all).await);
     assert!(deleted.values().all(Result::is_ok), "{deleted:?}");

@@ -6,7 +6,7 @@ use std::{
 };
 
 use ottla_client::{Admin, ClientError, ConfigResource, ErrorCode, PartitionMetadata};
-use ottla_types::TopicId;
+use ottla_types::{TopicId, system_topics::SystemTopic};
 
 use super::catalogue::View;
 
@@ -59,7 +59,7 @@ impl Topics {
             }
         }
         // Brokers ignore the setting for their internal topics.
-        all.retain(|name, it| !it.is_internal && &**name != ottla_tiering::METADATA_TOPIC);
+        all.retain(|name, _| SystemTopic::named(name).is_none());
         let resources = Vec::from_iter(all.keys().map(|it| ConfigResource::topic(&**it)));
         let settings = admin.describe_config_keys(&resources, &[ENABLE]).await;
         for ((name, topic), entries) in all.into_iter().zip(settings) {

@@ -5,12 +5,9 @@ use std::{
     time::Duration,
 };
 
-use ottla_client::{
-    Admin, ClientError, NewPartitions, NewTopic, TopicListing, TopicResult,
-    admin::tiering::METADATA_TOPIC,
-};
+use ottla_client::{Admin, ClientError, NewPartitions, NewTopic, TopicListing, TopicResult};
 use ottla_config::{Scope, find};
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, system_topics::is_kafka_internal};
 use tokio::time::sleep;
 
 use crate::{
@@ -267,21 +264,25 @@ pub(super) async fn matching(
     Ok(topics)
 }
 
-/// Like [`matching`], but the catalogue of tiered storage is left out unless `--topic` is its name. Brokers do not flag it
-/// as internal, and without it, or with more partitions, the uploaded records of all topics are out of reach.
+/// Like [`matching`], but a protected system topic is left out unless `--topic` is its name. Brokers do not flag it as
+/// internal, and its refusal would fail the whole command.
 async fn changeable(
     admin: &Admin,
     parsed: &Parsed,
     err: &Sink,
 ) -> Result<Vec<TopicListing>, Exception> {
-    let mut topics = matching(admin, parsed).await?;
-    if text(parsed, "topic")? != Some(METADATA_TOPIC)
-        && let Some(index) = topics.iter().position(|it| it.name == METADATA_TOPIC)
-    {
-        topics.remove(index);
-        err.line(format_args!(
-            "warning: {METADATA_TOPIC} is left unchanged, since it lists the uploaded segments of all tiered topics. Only its exact name selects it."
-        ));
+    let (matched, pattern) = (matching(admin, parsed).await?, text(parsed, "topic")?);
+    let names = Vec::from_iter(matched.iter().map(|it| &*it.name));
+    let rows = admin.system_topics(&names).await;
+    let mut topics = Vec::new();
+    for (topic, row) in matched.into_iter().zip(rows) {
+        match row?.filter(|it| it.is_protected() && pattern != Some(&*topic.name)) {
+            Some(row) => err.line(format_args!(
+                "warning: {} is left unchanged, since it holds {}.",
+                topic.name, row.holds
+            )),
+            None => topics.push(topic),
+        }
     }
     Ok(topics)
 }
@@ -290,7 +291,7 @@ async fn changeable(
 pub(super) async fn listed(admin: &Admin, parsed: &Parsed) -> Result<Vec<TopicListing>, Exception> {
     let mut topics = admin.list_topics().await?;
     if parsed.has("exclude-internal") {
-        topics.retain(|topic| !topic.is_internal && !INTERNAL.contains(&topic.name.as_str()));
+        topics.retain(|topic| !topic.is_internal && !is_kafka_internal(&topic.name));
     }
     Ok(topics)
 }
@@ -306,12 +307,6 @@ pub(super) fn keep_matching(
     }
     Ok(())
 }
-
-const INTERNAL: [&str; 3] = [
-    "__consumer_offsets",
-    "__transaction_state",
-    "__share_group_state",
-];
 
 /// Fails if no topic matches `--topic`, unless `--if-exists` is given.
 pub(super) fn ensure_found(topics: &[TopicListing], parsed: &Parsed) -> Result<(), Exception> {

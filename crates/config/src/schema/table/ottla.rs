@@ -98,6 +98,10 @@ rows! { TOPIC;
         "Marks a topic that is being restored from remote storage. The restore sets and removes it.";
     String "ottla.restore.source" = "", Unchecked, Low ClusterWide hidden,
         "Written by `ottla restore`: the origin of the topic, and the retention that `ottla restore --enable-retention` sets.";
+    String "ottla.topic.owner" = "none", OneOf(&["none", "schema-registry", "schema-registry-copy", "mirror"]), Low ClusterWide hidden,
+        "The feature whose state the topic holds, which sets this itself. Setting `none` lifts the protection of a system topic.";
+    Int "ottla.schema.registry.highest.id" = "0", AtLeast(0), Low ClusterWide hidden,
+        "Written by the schema registry: the highest id that it has given out. It never falls, and passes to a new topic of the same name.";
 }
 
 rows! { DYNAMIC_ONLY;

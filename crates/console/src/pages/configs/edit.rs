@@ -3,8 +3,8 @@
 use std::slice;
 
 use axum::response::Response;
-use ottla_client::{Admin, AlterConfig, ConfigResource, admin::tiering::METADATA_TOPIC};
-use ottla_types::Saturate;
+use ottla_client::{Admin, AlterConfig, ConfigResource};
+use ottla_types::{Saturate, system_topics::SystemTopic};
 
 use super::{Row, catalog, describe, hazards::Proposal, section, units};
 use crate::{
@@ -55,8 +55,10 @@ pub(crate) async fn change(
     if may_delete_records(name, row.value(), new) {
         change = change
             .destructive("With this value, the brokers may delete records that they keep now.");
-        if resource.kind == ConfigResource::TOPIC && resource.name == METADATA_TOPIC {
-            change = change.warning("This topic lists the uploaded segments of all tiered topics. A segment whose record is deleted cannot be read any more.");
+        if resource.kind == ConfigResource::TOPIC
+            && let Some(row) = SystemTopic::named(&resource.name)
+        {
+            change = change.warning(format!("This topic holds {}.", row.holds));
         }
     }
     change = row.no_effect.iter().fold(change, Change::warning);

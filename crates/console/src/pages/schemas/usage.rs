@@ -5,11 +5,12 @@ use std::time::Duration;
 use askama::Template;
 use axum::{Extension, response::Response};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use ottla_client::{Admin, admin::tiering::METADATA_TOPIC};
+use ottla_client::Admin;
 use ottla_operations::{
     records::Topic,
     schemas::{Codec, Entry, Guid, Part, SchemaId, Version},
 };
+use ottla_types::system_topics::SystemTopic;
 use tokio::time::{Instant, timeout_at};
 
 use super::{
@@ -84,7 +85,7 @@ pub(super) async fn page(
     let listed = visit.admin().list_topics().await?.into_iter();
     let topics = Vec::from_iter(
         listed
-            .filter(|it| !it.is_internal && it.name != METADATA_TOPIC)
+            .filter(|it| SystemTopic::named(&it.name).is_none())
             .map(|it| it.name),
     );
     let (record, name_error) = match record_name(&subject).await {

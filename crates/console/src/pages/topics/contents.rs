@@ -17,7 +17,7 @@ const KEYS: [&str; 4] = [
     "cleanup.policy",
     "retention.ms",
     "retention.bytes",
-    "ottla.restore.in.progress",
+    ottla_types::system_topics::RESTORE_IN_PROGRESS,
 ];
 /// The longest wait. The values that take longer are unknown.
 const PATIENCE: Duration = Duration::from_secs(3);

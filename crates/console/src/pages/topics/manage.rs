@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use askama::Template;
 use axum::response::Response;
-use ottla_client::{Admin, NewPartitions, admin::tiering::METADATA_TOPIC};
+use ottla_client::{Admin, NewPartitions};
 use serde_json::json;
 
 use super::describe::{Described, all_succeeded};
@@ -29,34 +29,41 @@ struct Page {
     partitions: usize,
     /// The fewest replicas that a partition has.
     replicas: usize,
-    /// Whether the topic is the catalogue of tiered storage, which only gets other replicas here.
-    is_catalogue: bool,
+    /// The reason why a system topic only gets other replicas here.
+    protection: Option<String>,
 }
 
 pub(super) async fn page(visit: Visit, Name(name): Name) -> Result<Response> {
     visit.check_writable()?;
     let topic = Described::load(visit.admin(), &name).await?;
+    let protection = protection(visit.admin(), &name).await?;
     let (frame, header) = topic.heading(&visit, TopicTab::Manage);
     let replicas = topic.partitions.iter().map(|it| it.replicas.len());
     render(&Page {
         frame,
         header,
         path: links::topic(&name),
-        is_catalogue: name == METADATA_TOPIC,
+        protection,
         name,
         partitions: topic.partitions.len(),
         replicas: replicas.min().unwrap_or(1),
     })
 }
 
+async fn protection(admin: &Admin, name: &str) -> Result<Option<String>> {
+    let consequence = "deleting it, purging it or adding partitions would put them out of reach";
+    Ok(admin
+        .protected_topic(name)
+        .await?
+        .map(|it| it.refusal(name, consequence)))
+}
+
 /// The topic that `form` changes. A confirmation does not apply to a new topic of the same name.
 async fn target(admin: &Admin, name: &str, form: &Fields) -> Result<Described> {
-    if name == METADATA_TOPIC {
-        return Err(Error::invalid(format!(
-            "Nothing was changed: {name} lists the uploaded segments of all tiered topics, which would be out of reach afterwards."
-        )));
-    }
     let topic = Described::load(admin, name).await?;
+    if let Some(reason) = protection(admin, name).await? {
+        return Err(Error::invalid(format!("Nothing was changed. {reason}")));
+    }
     if form
         .get("topic_id")
         .is_some_and(|it| it != topic.id.to_string())

@@ -83,6 +83,13 @@ async fn unread<'a>(
         }
     }
     let mut first_error = None;
+    let names = Vec::from_iter(rows.keys().copied());
+    for (name, owner) in names.iter().zip(admin.system_topics(&names).await) {
+        if !matches!(owner, Ok(None)) {
+            rows.remove(name);
+            first_error = first_error.or_else(|| owner.err());
+        }
+    }
     for (partition, newest) in admin
         .partition_offsets(&queries, Isolation::ReadUncommitted)
         .await

@@ -120,6 +120,14 @@ pub(super) fn cut_at_oversized(flow: &Flow, plan: &mut Plan, from: Cursor) {
     }
 }
 
+/// Whether schema validation has caused `error`. The protocol has one code for that and for a missing key.
+fn is_about_schema(error: &ClientError, topic: &str) -> bool {
+    error
+        .to_string()
+        .split(' ')
+        .any(|word| word.starts_with("schema") && !word.starts_with(&format!("{topic}-")))
+}
+
 /// The advice for a record of `size` bytes that `topic` has refused; `None` if the error may pass by itself.
 pub(super) fn remedy(flow: &Flow, error: &ClientError, topic: &str, size: usize) -> Option<String> {
     let (advice, keys): (_, &[&str]) = match error.code()? {
@@ -141,6 +149,12 @@ pub(super) fn remedy(flow: &Flow, error: &ClientError, topic: &str, size: usize)
                 "message.timestamp.after.max.ms",
                 "message.timestamp.difference.max.ms",
             ],
+        ),
+        ErrorCode::INVALID_RECORD if is_about_schema(error, topic) => (
+            format!(
+                "Turn off the schema validation of {topic}, or register the record's schema for that topic with its id."
+            ),
+            &[],
         ),
         ErrorCode::INVALID_RECORD | ErrorCode::CORRUPT_MESSAGE => (
             format!("If the record has no key, remove compact from cleanup.policy of {topic}."),

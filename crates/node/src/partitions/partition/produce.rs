@@ -95,6 +95,8 @@ pub(crate) struct BuiltBatch {
     /// Number of records.
     count: i64,
     verification: Verification,
+    /// The producer whose transaction the batch ends, if it is a marker.
+    ends: Option<ProducerId>,
 }
 
 /// The marker that ends the transaction of a producer in one partition.
@@ -113,6 +115,7 @@ impl ProducerMarker {
         Ok(BuiltBatch {
             bytes: bytes.map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?,
             count: 1,
+            ends: Some(id),
             verification: if self.version.bumps_epoch() {
                 Verification::LowerEpoch
             } else {
@@ -266,6 +269,7 @@ impl Partition {
             return Err(ErrorCode::RECORD_LIST_TOO_LARGE);
         }
         let batch = BuiltBatch {
+            ends: None,
             bytes,
             count: records.len().saturate(),
             verification,
@@ -283,7 +287,15 @@ impl Partition {
         token: RequestToken,
         out: &mut Vec<Output>,
     ) -> Result<CommitWait, ErrorCode> {
-        if expected.is_none() && self.config.load().is_being_restored() {
+        let is_open = |id| {
+            self.log()
+                .producer(id)
+                .is_some_and(|it| it.current_txn_first_offset.is_some())
+        };
+        if expected.is_none()
+            && self.config.load().is_being_restored()
+            && !batch.ends.is_some_and(is_open)
+        {
             // The transaction has no record here, and its marker would take the offset of a restored one.
             return Ok(CommitWait {
                 offset: self.high_watermark(),

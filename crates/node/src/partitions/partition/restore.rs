@@ -2,7 +2,8 @@
 //!
 //! Responsible for the checks of such batches. Not responsible for the right to send them.
 //!
-//! R1  while a topic has `ottla.restore.in.progress=true`, only these appends add to its logs; otherwise they are refused
+//! R1  while a topic has `ottla.restore.in.progress=true`, only these appends and the markers of open transactions add to its
+//!     logs; otherwise these appends are refused
 //! R2  an append takes effect as a whole, and only at the log end that its sender expects, so a lost or repeated request
 //!     cannot leave a gap unnoticed
 //! R3  restored producer ids are at least [`FIRST_RESTORED_PRODUCER`], which no controller reaches

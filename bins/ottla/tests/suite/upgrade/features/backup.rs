@@ -33,6 +33,7 @@ fn a_backup_of_5b66f9c_is_restored_into_an_empty_cluster() {
     // The backup has only the start offset, so the accepted record at offset 3 counts again.
     assert_eq!(dead_letters::progress(&server), (2, 3));
     schemas::check(&server, &registry);
-    schemas::check_next_id(&registry);
+    // The lost cluster may have given out ids after its last backup.
+    schemas::check_next_id(&registry, 10_007);
     server.stop();
 }

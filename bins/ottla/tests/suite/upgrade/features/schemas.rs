@@ -35,11 +35,11 @@ pub(super) fn check(server: &Server, registry: &str) {
 }
 
 /// Checks that a known schema keeps its id, and that a new one does not get the permanently deleted id 6.
-pub(super) fn check_next_id(registry: &str) {
+pub(super) fn check_next_id(registry: &str, next: i32) {
     let known = schemas(registry, &["show", "--id", "1"]);
     for (subject, text, id) in [
         ("known", known["schema"].as_str().unwrap(), 1),
-        ("new", r#""string""#, 7),
+        ("new", r#""string""#, next),
     ] {
         let file = NamedTempFile::new().unwrap();
         fs::write(&file, text).unwrap();

@@ -1,0 +1,171 @@
+//! Every administrative operation on every system topic: it is refused, or the features work after a restart, or
+//! `ottla health` names the topic. The operations come from the table of settings, so new settings are covered too.
+
+mod features;
+mod pairs;
+mod site;
+
+use ottla_client::{AlterConfig, ConfigResource, ErrorCode, NewPartitions, TopicPartition};
+use ottla_config::{Scope, find, keys};
+use ottla_test_wait::retry;
+use ottla_types::system_topics::{OWNER, OwnSetting, Protection, SYSTEM_TOPICS, SystemTopic};
+
+use self::{features::Features, site::Site};
+
+/// Two lists of values. Each setting gets the first one of a list that is valid for it.
+const EXTREMES: [&[&str]; 2] = [
+    &[
+        "1",
+        "true",
+        "delete",
+        "24",
+        "1048576",
+        "LogAppendTime",
+        "gzip",
+        "*",
+    ],
+    &["100000000", "false", "compact", "0", "CreateTime", "zstd"],
+];
+
+/// Whether the change is one that Apache Kafka allows on its internal topics, and that health has to name.
+fn is_left_to_health(row: &SystemTopic, key: &str, value: &str) -> bool {
+    row.protection == Protection::KafkaInternal
+        && OwnSetting::of(key).is_none()
+        && row
+            .rules()
+            .any(|rule| rule.key == key && !rule.allows(value))
+}
+
+/// All topic settings with their value from `values`, except the one that lifts the protection.
+fn changes(values: &'static [&'static str]) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let keys = keys(Scope::Topic).iter().filter(|key| key.name != OWNER);
+    keys.filter_map(|key| Some((key.name, *values.iter().find(|it| key.parse(it).is_ok())?)))
+}
+
+/// Returns whether the change was made. A refusal must be that of an invalid value, or show the way round.
+fn try_alter(site: &Site, topic: &str, change: AlterConfig) -> bool {
+    let Err(error) = site.alter(&ConfigResource::topic(topic), change) else {
+        return true;
+    };
+    let is_explained = error.to_string().contains("ottla.topic.owner=none");
+    assert!(
+        is_explained || error.code() == Some(ErrorCode::INVALID_CONFIG),
+        "{topic}: {error}"
+    );
+    false
+}
+
+#[test]
+fn no_setting_of_a_system_topic_breaks_its_feature() {
+    let mut features = Features::start();
+    let topics = features.system_topics();
+    for values in EXTREMES {
+        for (topic, row) in &topics {
+            for (key, value) in changes(values).filter(|it| !is_left_to_health(row, it.0, it.1)) {
+                try_alter(&features.site, topic, AlterConfig::set(key, value));
+            }
+        }
+        features.restart_and_check();
+        for (topic, _) in &topics {
+            for (key, _) in changes(values) {
+                try_alter(&features.site, topic, AlterConfig::delete(key));
+            }
+        }
+        let is_retention = |key| {
+            SYSTEM_TOPICS
+                .iter()
+                .flat_map(|it| it.retention)
+                .any(|it| it.key == key)
+        };
+        for (key, value) in changes(values).filter(|it| is_retention(it.0)) {
+            let default = find(Scope::Topic, key).unwrap().synonyms[0];
+            features.site.ok(&format!(
+                "configs --alter --broker-defaults --add-config {default}={value}"
+            ));
+        }
+        features.restart_and_check();
+    }
+}
+
+#[test]
+fn no_other_operation_on_a_system_topic_breaks_its_feature() {
+    let mut features = Features::start();
+    let topics = features.system_topics();
+    for (topic, row) in &topics {
+        let site = &features.site;
+        site.ok(&format!(
+            "leader-election --election-type unclean --topic {topic} --partition 0"
+        ));
+        site.admin(async |admin| {
+            let first = TopicPartition::new(&**topic, 0);
+            let moved = admin
+                .reassign_partitions(&[(first.clone(), vec![1])].into(), true)
+                .await;
+            assert!(moved[&first].is_ok(), "{moved:?}");
+            let purged = admin.delete_records(&[(first.clone(), -1)]).await;
+            assert_eq!(
+                purged[&first].is_ok(),
+                row.protection == Protection::Disposable,
+                "{topic}"
+            );
+            let more = NewPartitions {
+                topic: topic.clone(),
+                total: 7,
+                assignments: None,
+            };
+            let grown = admin
+                .create_partitions(&[more])
+                .await
+                .unwrap()
+                .remove(0)
+                .result;
+            assert_eq!(grown.is_err(), row.has_fixed_partitions(), "{topic}");
+        });
+    }
+    features.restart_and_check();
+    for (topic, row) in &topics {
+        let deleted = features
+            .site
+            .run(&format!("topics --delete --topic {topic}"));
+        assert_eq!(
+            deleted.out.contains("ottla.topic.owner=none"),
+            row.is_protected(),
+            "{deleted:?}"
+        );
+    }
+    features.forget_coordinators();
+    features.restart_and_check();
+    features.restart_and_check();
+}
+
+#[test]
+#[ignore = "needs the brokers' health reports to include the deviations of system topics"]
+fn health_names_the_harmful_settings_that_kafka_allows() {
+    let mut features = Features::start();
+    let topics = features.system_topics();
+    for (key, value) in EXTREMES.into_iter().flat_map(changes) {
+        let harmed = topics
+            .iter()
+            .filter(|it| is_left_to_health(it.1, key, value));
+        let harmed = Vec::from_iter(
+            harmed.filter(|it| try_alter(&features.site, &it.0, AlterConfig::set(key, value))),
+        );
+        if !harmed.is_empty() {
+            features.site.cluster.restart().unwrap();
+        }
+        for (topic, row) in harmed {
+            retry(|| {
+                let out = features.site.run("health --output json").out;
+                (out.contains(topic) && out.contains(key))
+                    .then_some(())
+                    .ok_or(out)
+            });
+            let rule = row.rules().find(|it| it.key == key).unwrap();
+            assert!(try_alter(
+                &features.site,
+                topic,
+                AlterConfig::set(key, rule.value)
+            ));
+        }
+    }
+}
