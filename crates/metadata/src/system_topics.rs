@@ -48,10 +48,10 @@ fn deviations_of(image: &Image, config: &BrokerConfig, topic: &Topic) -> Vec<Dev
     };
     let none = ConfigMap::new();
     let own = image.configs().topic(name).map_or(&none, |it| it);
-    // Apache Kafka's internal topics inherit limits by design, and a low inherited limit on writes is no certain fault.
+    // Apache Kafka creates its internal topics without `retention.bytes`. An inherited limit on writes is no certain fault.
     let applies = |rule: &&Rule| {
-        own.contains_key(rule.key)
-            || row.protection != Protection::KafkaInternal && row.retention.contains(rule)
+        let is_usual = row.protection == Protection::KafkaInternal && rule.key == "retention.bytes";
+        own.contains_key(rule.key) || row.retention.contains(rule) && !is_usual
     };
     let mut found = Vec::from_iter(row.rules().filter(applies).filter_map(|rule| {
         let value = value_in_effect(config, own, rule.key).filter(|it| !rule.allows(it))?;

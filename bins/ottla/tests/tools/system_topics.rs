@@ -66,8 +66,13 @@ fn no_setting_of_a_system_topic_breaks_its_feature() {
             }
         }
         features.restart_and_check();
-        for (topic, _) in &topics {
-            for (key, _) in changes(values) {
+        for (topic, row) in &topics {
+            // The controller's tests cover the report of an internal topic that inherits its retention.
+            let is_reported = |key| {
+                row.protection == Protection::KafkaInternal
+                    && row.retention.iter().any(|it| it.key == key)
+            };
+            for (key, _) in changes(values).filter(|it| !is_reported(it.0)) {
                 try_alter(&features.site, topic, AlterConfig::delete(key));
             }
         }

@@ -97,6 +97,14 @@ fn a_broken_rule_is_refused_or_reported() {
         );
         assert!(create(&mut created, name, &right));
         assert_eq!(deviations(created.image(), &config), []);
+        let mut bare = created.clone();
+        if replace(&mut bare, ConfigResource::topic(name), &[]) {
+            assert_eq!(
+                deviations(bare.image(), &config).is_empty(),
+                row.retention.is_empty(),
+                "{name}"
+            );
+        }
         for rule in row.rules() {
             let key = ottla_config::find(Scope::Topic, rule.key).unwrap();
             assert!(
