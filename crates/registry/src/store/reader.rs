@@ -48,6 +48,8 @@ pub(crate) struct View {
     pub(super) end: i64,
     /// Whether the last change is from Ottla's registry.
     pub(super) is_ours: bool,
+    /// Whether a change of Ottla's registry has the raised producer id of a restore.
+    pub(super) is_restored: bool,
     /// The sequence of the last batch.
     pub(super) sequence: Sequence,
     /// Whether the topic has records in another registry's format, whose ids the state lacks.
@@ -66,6 +68,7 @@ impl View {
             start: 0,
             end: 0,
             is_ours: false,
+            is_restored: false,
             sequence: Sequence::default(),
             has_foreign_format: false,
             recent: VecDeque::new(),
@@ -322,6 +325,7 @@ impl Reader {
                 (record.key, record.value).hash(&mut hasher);
                 if !record.key.is_some_and(is_registry_noop) {
                     self.state.is_ours = is_registry_producer(header.producer_id().0);
+                    self.state.is_restored |= self.state.is_ours && sequence == Sequence::Foreign;
                 }
                 if let Err(error) = self.state.subjects.apply(
                     record.key.unwrap_or_default(),

@@ -94,7 +94,7 @@ impl TopicSettings {
             && self.highest_id().is_none()
             && !view.is_ours
             && view.subjects.version_count() > 0;
-        (was_mirrored || self.value(RESTORE_SOURCE).is_some())
+        (was_mirrored || view.is_restored || self.value(RESTORE_SOURCE).is_some())
             && self.other_writer().is_none()
             && !has_floor(view)
     }

@@ -76,7 +76,7 @@ impl Store {
         let mut view = self.catch_up(Instant::now(), deadline).await?;
         self.upkeep.lock().settings = Some(Arc::clone(&settings));
         if settings.needs_gap(&view) && view.is_ours {
-            // The write of a proof adds the gap. The next change may come after the restore has removed its setting.
+            // The write of a proof adds the gap, so that the claimed highest id includes it.
             view = self.confirm(Instant::now(), deadline).await?;
         }
         self.claim().await;
