@@ -36,6 +36,7 @@ use crate::{
     },
     running::{Ending, Running},
     runtime::NodeRuntime,
+    thread_limit,
     threads::{
         Threads, cleaner,
         disks::DiskThreads,
@@ -148,6 +149,7 @@ impl Broker {
         obstacles.into_iter().next().map_or(Ok(()), Err)?;
         let policy_agent = opa::load(config, clock)?;
         if owns_process {
+            thread_limit::probe(thread_limit::needed(config))?;
             descriptors::raise_limit();
             fs.open_files().limit_to(usize::MAX);
         }

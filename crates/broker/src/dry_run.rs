@@ -6,6 +6,7 @@
 mod overlay;
 mod partitions;
 mod ports;
+mod space;
 
 use std::{
     path::{Path, PathBuf},
@@ -31,11 +32,14 @@ use crate::{
     error::StartError,
     listeners::check_settings,
     network::{opa, sasl::Sasl, tls::Tls},
-    tiering,
+    thread_limit, tiering,
 };
 
 /// How often the directories of a running server are read before an error counts. Its files change meanwhile.
 const ATTEMPTS: usize = 3;
+
+/// The threads that the server starts before the node: for signals, and for systemd.
+const SERVER_THREADS: usize = 2;
 
 /// The parts of a configuration that a [`DryRun`] examines. The default is all of them.
 #[derive(Clone, Copy, Debug, Default)]
@@ -93,6 +97,12 @@ impl DryRun {
             run.in_use.extend(errors.map(StartError::from));
             run.read_storage(options, clock, if is_running { ATTEMPTS } else { 1 });
         }
+        let threads = thread_limit::needed(config) + SERVER_THREADS;
+        let allowed = match is_running {
+            true => thread_limit::compare(threads),
+            false => thread_limit::probe(threads),
+        };
+        run.obstacles.extend(allowed.err());
         let ports = Ports::new(is_running);
         let sasl = security.as_ref().map(|(sasl, _)| sasl);
         let probe = |address| ports.probe(address);
@@ -139,8 +149,14 @@ impl DryRun {
         let (node, quorum) = open_node(options, opened, fs, clock, &[])?;
         self.is_sole_voter = Some(quorum.is_sole_voter());
         let image = quorum.stored_image().unwrap_or_else(|| quorum.image());
+        let is_first_start = image.features().iter().next().is_none();
+        for directory in Layout::of(&options.config).all() {
+            if is_first_start || !directory.join("meta.properties").exists() {
+                space::check(directory, space::FIRST_FILES)?;
+            }
+        }
         // The first controller writes the bootstrap records to an empty log.
-        if image.features().iter().next().is_none() && options.config.identity.roles.controller {
+        if is_first_start && options.config.identity.roles.controller {
             for name in supported_features().keys() {
                 match bootstrap.level(name) {
                     0 => {}

@@ -61,6 +61,7 @@ mod process;
 mod running;
 mod runtime;
 mod service;
+mod thread_limit;
 mod threads;
 #[cfg_attr(not(feature = "tiering"), path = "no_tiering.rs")]
 mod tiering;

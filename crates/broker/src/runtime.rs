@@ -18,6 +18,12 @@ const EMBEDDED_CONNECTION_THREADS: usize = 3;
 /// How many threads may wait for disks at the same time, each for the request of one connection.
 const MAX_WAITING_THREADS: usize = 4096;
 
+/// The number of threads for the connections of a node that owns its process.
+pub(crate) fn connection_threads() -> usize {
+    let cores = thread::available_parallelism().map_or(1, usize::from);
+    cores.max(MIN_CONNECTION_THREADS) + SPARE_CONNECTION_THREADS
+}
+
 /// A runtime whose drop waits for its threads even in async code, where Tokio's own would panic.
 #[derive(Debug)]
 pub(crate) struct NodeRuntime(Option<Runtime>);
@@ -25,8 +31,7 @@ pub(crate) struct NodeRuntime(Option<Runtime>);
 impl NodeRuntime {
     pub(crate) fn start(owns_process: bool) -> Result<Self, StartError> {
         let threads = if owns_process {
-            let cores = thread::available_parallelism().map_or(1, usize::from);
-            cores.max(MIN_CONNECTION_THREADS) + SPARE_CONNECTION_THREADS
+            connection_threads()
         } else {
             EMBEDDED_CONNECTION_THREADS
         };

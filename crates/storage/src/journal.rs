@@ -58,16 +58,15 @@ mod set_aside;
 mod write_back;
 mod write_behind;
 
+use commit::Commit;
 pub use damage::Damage;
+use form::{COMMITS_AT, Header};
 pub use form::{Content, Entries, Entry};
 pub use recover::{Recovered, Report, recover, recover_node, recover_with_report};
+use ring::Ring;
 pub use set_aside::review_set_aside;
 pub use write_back::{JournaledLog, Leftover, LogState, WrittenBack};
 pub use write_behind::WRITE_BEHIND_BYTES;
-
-use commit::Commit;
-use form::{COMMITS_AT, Header};
-use ring::Ring;
 use write_behind::WriteBehind;
 
 /// The name of the file.
@@ -321,7 +320,12 @@ impl Journal {
         let space = self.fs.space(self.directory())?;
         let free = space.map_or(u64::MAX, |(_, free)| free);
         let size = self.config.size(logs, free);
-        size.ok_or_else(|| io::ErrorKind::StorageFull.into())
+        size.ok_or_else(|| {
+let least = ring::capacity(self.config.bytes_min);
+let [least, needed] = [least, least.saturating_mul(SHARE_MAX)].map(|it| it.div_ceil(1 << 20));
+let text = format!("a journal of {least} MiB needs {needed} MiB of free space, and the disk has {} MiB", free >> 20);
+io::Error::new(io::ErrorKind::StorageFull, text)
+})
     }
 
     fn directory(&self) -> &Path {

@@ -67,6 +67,20 @@ fn a_file_with_five_obstacles_gets_five_findings() {
 }
 
 #[test]
+fn a_system_that_refuses_threads_is_an_obstacle() {
+    let directory = TempDir::new().unwrap();
+    let mut command = server::command(directory.path(), "127.0.0.1:0");
+    // No address space has room for such a stack. A limit on processes would not apply to root.
+    command.env("RUST_MIN_STACK", (1_u64 << 60).to_string());
+    let (code, findings) = server::check(&command, &[]);
+    let obstacles = messages(&findings, "obstacle").concat();
+    assert!(
+        code == 3 && obstacles.contains("the system allowed 0"),
+        "{findings:#?}"
+    );
+}
+
+#[test]
 fn a_running_server_is_no_obstacle_and_its_stored_settings_are_read() {
     let server = Server::start_new();
     let address = server.address().to_owned();

@@ -22,6 +22,7 @@ use std::{
         Arc,
         atomic::{AtomicU64, Ordering},
     },
+    thread::ScopedJoinHandle,
     time::Duration,
 };
 
@@ -562,9 +563,17 @@ impl HostedPartitions {
         std::thread::scope(|scope| {
             let running: Vec<_> = items
                 .chunks(share)
-                .map(|items| scope.spawn(move || items.iter().map(work).collect::<Vec<R>>()))
+                .map(|items| {
+                    let run = move || items.iter().map(work).collect::<Vec<R>>();
+                    // The share of a thread that the system refuses is done on this one.
+                    std::thread::Builder::new()
+                        .spawn_scoped(scope, run)
+                        .map_err(|_| run())
+                })
                 .collect();
-            let finished = running.into_iter().map(|thread| thread.join());
+            let finished = running
+                .into_iter()
+                .map(|it| it.map_or_else(Ok, ScopedJoinHandle::join));
             finished
                 .flat_map(|results| results.unwrap_or_else(|panic| resume_unwind(panic)))
                 .collect()

@@ -200,6 +200,9 @@ fn report_run(run: &DryRun, inspection: &Inspection, report: &mut Report) {
                 );
                 "Check log.dirs, metadata.log.dir, node.id and the permissions. For a damaged file, see reference/bad-input.md."
             }
+            StartError::System { .. } => {
+                "Give the server more of the resource that the message names."
+            }
             _ if text.contains("dynamic configuration") => {
                 "Correct or delete the broker's dynamic settings with ottla configs. If the broker is stopped, use --bootstrap-controller."
             }

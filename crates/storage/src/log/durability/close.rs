@@ -181,10 +181,14 @@ fn in_parallel<T: Sync, R: Send>(
         return items.iter().map(work).collect();
     }
     let mut done: Vec<(usize, R)> = thread::scope(|scope| {
-        let running: Vec<_> = (0..threads).map(|_| scope.spawn(run)).collect();
+        // This thread takes part, so the work is also done if the system refuses the others.
+        let spawn = |_| thread::Builder::new().spawn_scoped(scope, run).ok();
+        let running: Vec<_> = (1..threads).map_while(spawn).collect();
+        let own = run();
         let finished = running.into_iter().map(thread::ScopedJoinHandle::join);
         finished
             .flat_map(|done| done.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+            .chain(own)
             .collect()
     });
     done.sort_unstable_by_key(|(place, _)| *place);
