@@ -39,6 +39,19 @@ def test_1_lag_is_on_the_first_two_pages(page: Page, screenshot: Screenshot) -> 
     screenshot(page, "overview")
 
 
+def test_the_overview_has_room_for_a_lag_that_is_partly_unknown(page: Page) -> None:
+    page.goto("/")
+    overflow = """table => {
+        const cells = table.querySelector("tbody tr").cells;
+        cells[3].textContent = "at least 1.8 h";
+        cells[4].innerHTML = "at least 12,345,678<small>; 11 partitions unknown</small>";
+        return table.scrollWidth - table.clientWidth;
+    }"""
+    for width in (390, 1100, 1280, 1440, 1920):
+        page.set_viewport_size({"width": width, "height": 800})
+        assert page.locator("#lagging .table-wrap").evaluate(overflow) == 0, width
+
+
 def test_5_find_a_topic_with_the_keyboard(page: Page) -> None:
     page.goto("/")
     page.keyboard.press("Tab")
