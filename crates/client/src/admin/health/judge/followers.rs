@@ -6,15 +6,17 @@ use super::{
     BrokerStates, Report,
     partitions::{names, they_are},
 };
-use crate::ClientError;
-use crate::admin::{
-    health::{
-        BrokerState, Status,
-        observations::{Observations, Partition, Progress},
-    },
-    why::{
-        Cause, Finding,
-        text::{counted, named},
+use crate::{
+    ClientError,
+    admin::{
+        health::{
+            BrokerState, Status,
+            observations::{Observations, Partition, Progress},
+        },
+        why::{
+            Cause, Finding,
+            text::{counted, named},
+        },
     },
 };
 
@@ -59,11 +61,20 @@ pub(super) fn check(
 
 /// The text about the partitions that only lack the replicas which a reassignment adds.
 fn moves(seen: &Observations, moving: &[&Partition]) -> String {
+    let reports = seen.brokers.keys().filter_map(|id| seen.scrub(*id));
+    let lost = reports.flat_map(|it| &it.damaged).filter(|it| it.is_lost);
+    let lost = BTreeSet::from_iter(lost.map(|it| (&it.topic, it.partition)));
+    let (blocked, moving): (Vec<&Partition>, Vec<_>) = moving
+        .iter()
+        .partition(|it| lost.contains(&(&it.id.topic, it.id.partition)));
     let (held, copying): (Vec<&Partition>, Vec<_>) = moving.iter().partition(|it| {
         let mut new = it.adding.iter().filter(|id| !it.metadata.isr.contains(id));
         it.is_tiered && new.any(|id| seen.store_trouble(*id).is_some())
     });
     let mut sentences = Vec::new();
+    if !blocked.is_empty() {
+        sentences.push(format!("Lost offsets block the reassignment of {}. Restore or delete these records, or cancel it.", names(&blocked)));
+    }
     if !copying.is_empty() {
         sentences.push(format!("A reassignment is copying {}.", names(&copying)));
     }
