@@ -135,10 +135,15 @@ def test_runs_pass_between_the_console_and_the_tool(
     page.close()
     doomed.process.kill()
     assert "No replica is left on broker 3" in cluster.run("drain", "--resume", "--throttle", "1GiB")
+    page = visit(movable, "admin")
+    page.goto("/reassignments")
+    expect(page.locator("#broker-3")).to_contain_text("Drained")
+    page.get_by_role("button", name="Reopen").click()
+    confirm(page)
+    expect(page.locator("#broker-3")).not_to_contain_text("Drained")
 
     with running(cluster, "drain", "1", "--throttle", "1024", "--execute"):
         eventually(lambda: is_moving(cluster))
-    page = visit(movable, "admin")
     page.goto("/reassignments")
     expect(page.locator("#other-run")).to_contain_text("Drain of broker 1")
     page.get_by_role("button", name="Resume").click()
@@ -153,6 +158,7 @@ def test_runs_pass_between_the_console_and_the_tool(
 
     eventually(is_done_once_unthrottled)
     assert sorted(placement(cluster, "ledger")[1].split(",")) == ["2", "3"]
+    cluster.run("drain", "1", "--undo")
 
 
 def test_moving_a_partition_electing_its_leader_and_balancing(visit: Visit, movable: Console) -> None:

@@ -4,6 +4,7 @@ pub mod acls;
 pub mod balance;
 pub mod cluster;
 mod configs;
+mod coordinator_topics;
 pub mod credentials;
 pub mod groups;
 pub mod health;
@@ -20,6 +21,8 @@ pub mod why;
 
 use std::sync::Arc;
 
+pub use configs::{AlterConfig, AlterConfigKind, ConfigEntry, ConfigResource};
+pub use offsets::{ListedOffset, OffsetQuery, OffsetSpec};
 use ottla_protocol::{
     ErrorCode,
     messages::{
@@ -28,15 +31,12 @@ use ottla_protocol::{
     },
 };
 use tokio::time::{Instant, sleep};
-
-use crate::{ClientError, Cluster, ClusterMetadata, Connection, Connector};
-
-pub use configs::{AlterConfig, AlterConfigKind, ConfigEntry, ConfigResource};
-pub use offsets::{ListedOffset, OffsetQuery, OffsetSpec};
 pub use topics::{
     DescribedPartition, DescribedTopic, NewPartitions, NewTopic, Reassignment, TopicListing,
     TopicResult, ValidatedTopic,
 };
+
+use crate::{ClientError, Cluster, ClusterMetadata, Connection, Connector};
 
 /// Describes and changes a cluster. Clones share their connections.
 ///

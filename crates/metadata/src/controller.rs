@@ -27,6 +27,7 @@ mod create_partitions;
 mod create_topics;
 mod delegation_tokens;
 mod delete_topics;
+mod drained;
 mod early;
 mod elections;
 mod entropy;

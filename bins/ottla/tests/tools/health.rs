@@ -89,6 +89,15 @@ fn all_tools_agree_on_a_dead_broker_and_on_a_lost_quorum() {
             let ran = cluster.run(&format!("metadata-quorum {options} describe --status"));
             assert!(ran.err.contains("reaches no leader"), "{ran:?}");
         });
+        for line in ["balance", "drain 3 --execute"] {
+            scope.spawn(move || {
+                let ran = ask(line);
+                assert!(
+                    ran.code == Some(1) && ran.err.contains("quorum has no leader"),
+                    "{ran:?}"
+                );
+            });
+        }
         let lines = [
             "why under-replicated",
             "top --interval-ms 100",

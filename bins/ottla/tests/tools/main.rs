@@ -6,6 +6,7 @@ mod client;
 mod cluster;
 mod commands;
 mod data;
+mod drain;
 mod groups;
 mod harness;
 mod health;

@@ -84,14 +84,14 @@ fn counts(cluster: &Cluster, what: &str) -> Vec<u64> {
         .collect()
 }
 
-fn reassignments(cluster: &Cluster) -> Vec<Value> {
+pub(crate) fn reassignments(cluster: &Cluster) -> Vec<Value> {
     let list = tool(cluster, "reassign-partitions --list --output json").json();
     let list = list["reassignments"].as_array().unwrap().iter();
     list.map(|it| it["topic"].clone()).collect()
 }
 
 /// Starts a run, and returns when its first moves are under way.
-fn start_run(cluster: &Cluster, line: &str) -> Child {
+pub(crate) fn start_run(cluster: &Cluster, line: &str) -> Child {
     let mut command = command(
         cluster.bootstrap(),
         &format!("{line} --bootstrap-server {{B}}"),
@@ -138,6 +138,7 @@ fn drain_empties_a_broker_under_load_and_balance_evens_out_the_cluster() {
                 "log-dirs --describe --broker-list 4 --output json",
             ),
         );
+        tool(&cluster, "drain 4 --undo");
         let balanced = tool(&cluster, "balance --execute --throttle 20MB");
         is_loaded.store(false, Ordering::Relaxed);
         (drained, balanced, load.join().unwrap())
@@ -253,6 +254,11 @@ fn an_interrupted_drain_is_cancelled_or_resumed_without_disturbing_others() {
     assert_eq!(cancelled["reverted"][0]["to"], json!([3]));
     is_as_before();
     assert_eq!(counts(&cluster, "replicas"), [0, 2, 0, 1]);
+    assert!(
+        block_on(cluster.admin().drained_brokers())
+            .unwrap()
+            .is_empty()
+    );
 
     let run = start_run(&cluster, "drain 4 --exclude 1 --execute --throttle 1");
     let interrupt = std::process::Command::new("kill")

@@ -3,14 +3,20 @@
 pub(crate) mod auto;
 mod options;
 mod print;
+mod quorum;
+pub(crate) mod undo;
 mod watch;
 
+use std::cell::Cell;
+
+pub(crate) use options::Options;
 use ottla_client::{
     Admin,
     admin::balance::{BalanceError, Goal, Plan, Run},
 };
 use ottla_types::text::shell_word;
 use serde_json::json;
+use watch::Watch;
 
 use crate::{
     io::Io,
@@ -21,9 +27,6 @@ use crate::{
     },
     shared::runtime,
 };
-use watch::Watch;
-
-pub(crate) use options::Options;
 
 /// One invocation.
 struct Command<'a> {
@@ -55,12 +58,13 @@ pub(crate) fn run(
         io,
     };
     runtime::run_with_signals(io, async |mut signals| {
-        let mut is_running = false;
+        let is_running = Cell::new(false);
         let code = tokio::select! {
-            result = command.perform(&mut is_running) => result.map_or_else(|it| fail(&it), |()| 0),
+            result = command.perform(&is_running) => result.map_or_else(|it| fail(&it), |()| 0),
+            text = command.watch_quorum(&is_running) => fail(&refusal(text)),
             code = signals.next() => code,
         };
-        if is_running {
+        if is_running.get() {
             let cluster = options.connection.shell_options();
             let name = if drained.is_some() {
                 "drain"
@@ -76,8 +80,18 @@ pub(crate) fn run(
 }
 
 impl Command<'_> {
+    /// Completes if the quorum is lost before any move has started. A run only warns, since the quorum may return.
+    async fn watch_quorum(&self, is_running: &Cell<bool>) -> String {
+        let text = quorum::lost(&self.admin).await;
+        if is_running.get() {
+            self.io.err.line(format_args!("warning: {text}"));
+            std::future::pending::<()>().await;
+        }
+        text
+    }
+
     /// `is_running` says whether a run would stay unfinished if the call ended now.
-    async fn perform(&self, is_running: &mut bool) -> Result<(), Exception> {
+    async fn perform(&self, is_running: &Cell<bool>) -> Result<(), Exception> {
         let options = self.options;
         let mut goal = Goal::drain(self.drained.unwrap_or_default().iter().copied())
             .excluding(options.exclude.iter().copied())
@@ -128,11 +142,11 @@ impl Command<'_> {
                 }
                 throttle = throttle.or_else(|| run.throttle());
                 self.say(&format!("Resuming `{}`.", described(run.goal())));
-                *is_running = true;
+                is_running.set(true);
                 let finish = self.admin.finish_run(run, throttle, |it| watch.on(it));
                 let result = finish.await;
                 watch.end();
-                *is_running = matches!(result, Err(BalanceError::Client(_)));
+                is_running.set(matches!(result, Err(BalanceError::Client(_))));
                 result.map_err(|it| explain(it, self.options))?;
             }
             None if options.cancel => return self.cancel(None).await,
@@ -148,11 +162,11 @@ impl Command<'_> {
         if plan.replicas_to_copy() > 0 {
             self.say(&print::throttle(throttle));
         }
-        *is_running = !plan.moves.is_empty();
+        is_running.set(!plan.moves.is_empty());
         let execution = self.admin.execute_plan(&plan, throttle, |it| watch.on(it));
         let result = execution.await;
         watch.end();
-        *is_running &= matches!(result, Err(BalanceError::Client(_)));
+        is_running.set(is_running.get() && matches!(result, Err(BalanceError::Client(_))));
         result.map_err(|it| explain(it, self.options))?;
         self.check_drained(&goal).await?;
         self.conclude(&plan, true, watch.warnings());
@@ -235,7 +249,11 @@ impl Command<'_> {
         for warning in plan.warnings() {
             self.io.err.line(format_args!("warning: {warning}"));
         }
-        if !will_execute && !plan.is_empty() {
+        let closing = plan.closing_note();
+        if let Some(note) = &closing {
+            self.say(note);
+        }
+        if !will_execute && (!plan.is_empty() || closing.is_some()) {
             self.say("Nothing has changed. Add --execute to carry out the plan.");
         }
     }

@@ -32,14 +32,19 @@
 //! any machine. The record is the client metrics subscription `ottla-balance`, which matches no
 //! client; it needs Kafka 3.7. There is one run at a time.
 //!
+//! A drain of all topics first closes its brokers to new replicas, until [`Admin::undo_drain`](crate::Admin::undo_drain).
+//!
 //! Ottla's brokers can start runs themselves: see [`auto`].
 
 pub mod auto;
+mod damage;
+mod drained;
 mod event;
 mod journal;
 mod layout;
 mod plan;
 mod planner;
+mod restrictions;
 mod run;
 mod space;
 #[cfg(test)]
@@ -50,16 +55,17 @@ mod traffic;
 mod volumes;
 mod wave;
 
-use ottla_types::TopicPartition;
-use thiserror::Error;
-
-use crate::ClientError;
-
+#[doc(hidden)]
+pub use damage::Damage;
 pub use event::{Event, Progress};
 pub use journal::Run;
 pub use layout::{BrokerLayout, Layout, PartitionLayout};
+use ottla_types::TopicPartition;
 pub use plan::{BrokerChange, Goal, Load, Measure, Move, Plan, Skew};
+use thiserror::Error;
 pub use throttle::DEFAULT_THROTTLE;
+
+use crate::ClientError;
 
 /// Why there is no plan, or why a run has stopped.
 #[derive(Clone, Debug, Error)]
@@ -101,7 +107,7 @@ pub enum BalanceError {
     },
     /// A replica has nowhere to go.
     #[error(
-        "{partition} has {replicas} replicas, but only {brokers} broker(s) can hold one. Add a broker, or lower the replication factor."
+        "{partition} has {replicas} replicas, but only {brokers} broker(s) can hold one. Add a broker, reopen a drained or cordoned one, or lower the replication factor."
     )]
     TooFewBrokers {
         /// The partition.
@@ -112,7 +118,9 @@ pub enum BalanceError {
         brokers: usize,
     },
     /// A partition has to move, but there is no leader to copy it from.
-    #[error("{0} has no leader, so it cannot be copied. Start one of its brokers.")]
+    #[error(
+        "{0} has no leader, so it cannot be copied. Start one of its brokers, or repair its disk."
+    )]
     NoLeader(TopicPartition),
     /// A replica does not fit into any log directory of a broker.
     #[error(
@@ -151,6 +159,14 @@ pub enum BalanceError {
         "ottla.balance.mode is set for all brokers, but none has reported within 30 s that it applies. Apache Kafka and earlier releases of Ottla ignore it, and a broker's own dynamic value takes precedence. Otherwise look for \"Automatic balancing\" in the brokers' logs."
     )]
     ModeNotApplied,
+    /// A broker of the plan has stopped taking new replicas.
+    #[error(
+        "Broker {0} takes no new replicas any more: its log directories are cordoned or offline. Plan again."
+    )]
+    Closed(i32),
+    /// All moves have ended, except those of these partitions, which have damaged or set-aside records.
+    #[error("Damaged or set-aside records have kept {} from moving. All other moves have ended. Follow the advice of `ottla health`, and then repeat the run.", super::why::text::listed(.0))]
+    Damaged(Vec<TopicPartition>),
 }
 
 #[cfg(test)]

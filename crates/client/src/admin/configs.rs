@@ -3,14 +3,16 @@
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
 use futures_util::future::join_all;
-use ottla_protocol::messages::{
-    DescribeConfigsRequest, DescribeConfigsResponse, IncrementalAlterConfigsRequest,
-    IncrementalAlterConfigsResponse, ListConfigResourcesRequest, ListConfigResourcesResponse,
-    describe_configs_request::DescribeConfigsResource,
-    describe_configs_response::DescribeConfigsResult,
-    incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig},
+use ottla_protocol::{
+    ApiKey, Request,
+    messages::{
+        DescribeConfigsRequest, DescribeConfigsResponse, IncrementalAlterConfigsRequest,
+        IncrementalAlterConfigsResponse, ListConfigResourcesRequest, ListConfigResourcesResponse,
+        describe_configs_request::DescribeConfigsResource,
+        describe_configs_response::DescribeConfigsResult,
+        incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig},
+    },
 };
-use ottla_protocol::{ApiKey, Request};
 
 use super::Admin;
 use crate::{ClientError, Connection, ErrorCode, Reply};
@@ -229,6 +231,19 @@ impl Admin {
         keys: &[&str],
     ) -> Vec<Result<Vec<ConfigEntry>, ClientError>> {
         self.describe_keys(resources, Some(keys), false).await
+    }
+
+    /// The trimmed values of those of `keys` that have one.
+    pub(super) async fn config_values(
+        &self,
+        resource: ConfigResource,
+        keys: &[&str],
+    ) -> Result<BTreeMap<String, String>, ClientError> {
+        let described = self.describe_config_keys(&[resource], keys).await.pop();
+        let entries = described.transpose()?.into_iter().flatten();
+        Ok(entries
+            .filter_map(|it| Some((it.name, it.value?.trim().to_owned())))
+            .collect())
     }
 
     async fn describe_keys(

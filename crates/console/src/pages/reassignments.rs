@@ -35,6 +35,7 @@ pub(super) fn routes() -> Router {
         .route("/reassignments/elect", post(election::elect))
         .route("/reassignments/automatic", post(automatic::set_mode))
         .route("/reassignments/plan", get(plan::show))
+        .route("/reassignments/reopen", post(plan::reopen))
         .route("/reassignments/run/start", post(plan::start))
         .route("/reassignments/run/resume", post(plan::resume))
         .route("/reassignments/run/cancel", post(plan::cancel))

@@ -271,7 +271,14 @@ impl Controller {
         replication_factor: i16,
     ) -> Result<Vec<Vec<BrokerId>>, String> {
         let brokers = self.usable_brokers();
-        placement::place(brokers, partitions, replication_factor, &mut self.entropy)
+        let placed = placement::place(brokers, partitions, replication_factor, &mut self.entropy);
+        placed.map_err(|reason| {
+            let mut all = self.image.cluster().brokers();
+            match all.find_map(|it| self.drain_notice(it.id)) {
+                Some(notice) => format!("{reason} {notice}"),
+                None => reason,
+            }
+        })
     }
 
     /// The initial states of partitions on the brokers that [`Controller::place`] has chosen.
@@ -294,7 +301,9 @@ impl Controller {
     fn usable_brokers(&self) -> Vec<UsableBroker> {
         let brokers = self.image.cluster().brokers();
         let usable = brokers.filter(|broker| {
-            self.sessions.shutdown_offset(broker.id).is_none() && !broker.is_cordoned()
+            self.sessions.shutdown_offset(broker.id).is_none()
+                && !broker.is_cordoned()
+                && !self.image.configs().is_drained(broker.id)
         });
         usable
             .map(|broker| UsableBroker {
@@ -363,11 +372,16 @@ impl Controller {
         })
     }
 
-    /// Refuses new replicas on a broker whose log directories are all cordoned, from `metadata.version` 4.4-IV0 on.
+    /// Refuses new replicas on a drained broker. From `metadata.version` 4.4-IV0 on, also refuses them on a broker whose
+    /// log directories are all cordoned.
     pub(super) fn check_not_cordoned<'a>(
         &self,
         replicas: impl IntoIterator<Item = &'a BrokerId>,
     ) -> Result<(), Refusal> {
+        let replicas = Vec::from_iter(replicas);
+        if let Some(notice) = replicas.iter().find_map(|id| self.drain_notice(**id)) {
+            return Err(Refusal::new(ErrorCode::INVALID_REPLICA_ASSIGNMENT, notice));
+        }
         let applies = self
             .image
             .features()

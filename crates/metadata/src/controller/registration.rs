@@ -113,6 +113,7 @@ impl Command for UnregisterBroker {
             MetadataRecord::UnregisterBrokerRecord(record),
             0,
         ));
+        controller.remove_drain_mark(id, draft);
         Ok(())
     }
 }

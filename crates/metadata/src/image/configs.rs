@@ -64,6 +64,14 @@ impl ConfigResource {
         }
     }
 
+    /// The client metrics subscription with which `ottla drain` closes a broker to new replicas.
+    pub(crate) fn drain_mark(id: BrokerId) -> Self {
+        Self {
+            kind: ConfigKind::CLIENT_METRICS,
+            name: format!("ottla-drained-{id}"),
+        }
+    }
+
     /// The cluster-wide default of brokers.
     #[must_use]
     pub fn broker_default() -> Self {
@@ -127,6 +135,14 @@ impl Configs {
     #[must_use]
     pub fn broker_default(&self) -> Option<&Arc<ConfigMap>> {
         self.of(ConfigKind::BROKER, "")
+    }
+
+    /// Whether `ottla drain` has closed a broker to new replicas.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_drained(&self, id: BrokerId) -> bool {
+        let mark = ConfigResource::drain_mark(id);
+        self.of(mark.kind, &mark.name).is_some()
     }
 
     /// One value.

@@ -235,7 +235,10 @@ impl Node {
             }
             METADATA_TOPIC if self.context.serves_tiering() => {
                 let topic = &self.static_config().tiering().metadata_topic;
-                let brokers: i16 = self.image().cluster().brokers().take(3).count().saturate();
+                let image = self.image();
+                let all = image.cluster().brokers();
+                let open = all.filter(|it| !it.is_cordoned() && !image.configs().is_drained(it.id));
+                let brokers: i16 = open.take(3).count().max(1).saturate();
                 let factor = topic.replication_factor.unwrap_or(brokers);
                 let min_isr = topic.min_isr.unwrap_or(if factor >= 3 { 2 } else { 1 });
                 let configs = vec![

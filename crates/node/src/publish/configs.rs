@@ -18,6 +18,8 @@ use crate::{
 
 /// The subscriptions that record a balance or drain, and the state of the automatic mode. They collect no metrics.
 const BALANCE_SUBSCRIPTIONS: [&str; 2] = ["ottla-balance", "ottla-balance-auto"];
+/// The prefix of the subscriptions that mark drained brokers.
+const DRAIN_MARK: &str = "ottla-drained-";
 
 impl Node {
     /// Whether `resource` is the dynamic configuration of this broker or of all brokers.
@@ -124,7 +126,11 @@ impl Node {
             let (scope, owner) = match resource.kind {
                 ConfigKind::TOPIC => (Scope::Topic, format!("topic {name}")),
                 ConfigKind::GROUP => (Scope::Group, format!("group {name}")),
-                ConfigKind::CLIENT_METRICS if BALANCE_SUBSCRIPTIONS.contains(&name) => continue,
+                ConfigKind::CLIENT_METRICS
+                    if BALANCE_SUBSCRIPTIONS.contains(&name) || name.starts_with(DRAIN_MARK) =>
+                {
+                    continue;
+                }
                 ConfigKind::CLIENT_METRICS => {
                     (Scope::ClientMetrics, format!("subscription {name}"))
                 }

@@ -7,7 +7,7 @@ use ottla_client::admin::{
 use ottla_types::text::Escaped;
 use serde_json::json;
 
-use super::{Options, explain};
+use super::{Options, explain, quorum, refusal};
 use crate::{
     io::Io,
     print::{
@@ -58,6 +58,9 @@ pub(crate) fn run(options: &Options, action: Action, io: &Io) -> i32 {
     runtime::run_with_signals(io, async |mut signals| {
         let result = tokio::select! {
             result = status => result,
+            text = quorum::lost(&admin), if !matches!(action, Action::Status) => {
+                return report::plain(io, &refusal(text));
+            }
             code = signals.next() => return code,
         };
         match result {

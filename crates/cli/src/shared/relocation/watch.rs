@@ -55,6 +55,7 @@ impl<'a> Watch<'a> {
             Event::NotElected(partition, error) => {
                 format!("The preferred leader of {partition} was not elected: {error}")
             }
+            Event::Warning(text) => text,
             other => format!("{other:?}"),
         };
         if self.warnings.contains(&warning) {

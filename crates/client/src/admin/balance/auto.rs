@@ -8,7 +8,8 @@
 //!
 //! - A1: only the broker that the state names acts. Another one takes over only if that broker is fenced, shuts down or
 //!   has restarted, and the former one checks the record of its run before each change.
-//! - A2: moves start only while the rest of the cluster is healthy, and while nobody else reassigns partitions.
+//! - A2: moves start only while the quorum and the other brokers, with their disks and replication, are healthy, and
+//!   while nobody else reassigns partitions.
 //! - A3: a rate that others have set is neither changed nor removed.
 //! - A4: each throttle is in the record of the run or in the state until it has been removed.
 
@@ -24,13 +25,12 @@ use std::{
     time::Duration,
 };
 
+pub use balancer::Balancer;
 use tokio::time::{Instant, sleep};
 
 use self::state::State;
 use super::{BalanceError, DEFAULT_THROTTLE};
 use crate::{Admin, AlterConfig, ConfigResource};
-
-pub use balancer::Balancer;
 
 /// The broker setting that selects the [`Mode`].
 const MODE_KEY: &str = "ottla.balance.mode";

@@ -23,6 +23,8 @@ pub enum Event {
     RateLeft(i32),
     /// The preferred leader of a partition could not be elected, usually because it is not in sync.
     NotElected(TopicPartition, ClientError),
+    /// Sentences about another problem that does not stop the run.
+    Warning(String),
 }
 
 /// How far a run has come.

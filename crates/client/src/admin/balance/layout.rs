@@ -8,7 +8,10 @@ use std::{
 use ottla_types::{Saturate, TopicPartition};
 use tokio::task::spawn_blocking;
 
-use super::{BalanceError, Goal, Plan, planner::Obstacles, volumes::broker_layouts};
+use super::{
+    BalanceError, Damage, Goal, Plan, planner::Obstacles, restrictions::Restrictions,
+    volumes::broker_layouts,
+};
 use crate::{
     Admin, BrokerNode, ClientError,
     admin::partitions::{LogDir, reassignments::without},
@@ -30,6 +33,10 @@ pub struct Layout {
     pub(super) lacks_settings: bool,
     /// The topics whose new replicas need only the records that are not uploaded.
     pub(super) tiered: BTreeSet<Arc<str>>,
+    /// The drained brokers of a goal that are registered, but down and without replicas.
+    pub(super) fenced: BTreeSet<i32>,
+    pub(super) damage: Damage,
+    pub(super) restrictions: Restrictions,
 }
 
 /// A running broker.
@@ -38,7 +45,7 @@ pub struct Layout {
 pub struct BrokerLayout {
     /// Its rack.
     pub rack: Option<String>,
-    /// Whether all its log directories are cordoned or offline, so that it takes no new replica.
+    /// Whether it is drained, or all its log directories are cordoned or offline, so that it takes no new replica.
     pub is_closed: bool,
     /// Free bytes in its other log directories, if it reports them.
     pub free_bytes: Option<u64>,
@@ -140,6 +147,9 @@ impl Admin {
         self.mark_hidden_replicas(&mut layout, &unlisted).await?;
         self.read_topic_settings(&mut layout).await?;
         layout.brokers = broker_layouts(&described, |it| ongoing.contains_key(it));
+        let running = layout.brokers.keys().copied().collect();
+        layout.damage = self.damage_on(&running).await?;
+        self.read_restrictions(&mut layout).await?;
         self.measure_traffic(&mut layout).await;
         Ok(layout)
     }
@@ -165,12 +175,39 @@ impl Admin {
         self.plan_with(goal, Obstacles::Refuse).await
     }
 
+    /// Those of `ids` that `layout` lacks, although they are registered. New topics can still get replicas there.
+    async fn fenced_among(
+        &self,
+        ids: &BTreeSet<i32>,
+        layout: &Layout,
+    ) -> Result<BTreeSet<i32>, ClientError> {
+        let has_replicas = |id: &i32| {
+            layout
+                .partitions
+                .values()
+                .any(|it| it.replicas.contains(id))
+        };
+        let mut ids = ids.clone();
+        ids.retain(|id| !layout.brokers.contains_key(id) && !has_replicas(id));
+        if !ids.is_empty() {
+            let registered = match self.describe_cluster(true).await {
+                Ok(cluster) => cluster.nodes,
+                Err(error @ ClientError::Timeout(_)) => return Err(error),
+                // Kafka before 4.0 does not list fenced brokers. The plan then reports these as unknown.
+                Err(_) => Vec::new(),
+            };
+            ids.retain(|id| registered.iter().any(|it| it.id == *id));
+        }
+        Ok(ids)
+    }
+
     pub(super) async fn plan_with(
         &self,
         goal: &Goal,
         obstacles: Obstacles,
     ) -> Result<Plan, BalanceError> {
-        let (layout, goal) = (self.layout().await?, goal.clone());
+        let (mut layout, goal) = (self.layout().await?, goal.clone());
+        layout.fenced = self.fenced_among(&goal.drained, &layout).await?;
         let planned = spawn_blocking(move || layout.plan_with(&goal, obstacles)).await;
         planned.map_err(|it| ClientError::Argument(format!("Planning has failed: {it}").into()))?
     }

@@ -10,7 +10,7 @@ use ottla_types::{TopicPartition, text::Escaped};
 use super::PartitionLayout;
 use crate::admin::{
     partitions::reassignments::without,
-    why::text::{counted, listed},
+    why::text::{counted, listed, named},
 };
 
 /// What a plan is to achieve.
@@ -78,6 +78,12 @@ impl Goal {
         self.topics.is_empty() || self.topics.contains(&*partition.topic)
     }
 
+    /// The brokers that lose the replicas of all topics.
+    pub(super) fn emptied(&self) -> Vec<i32> {
+        let drained = self.drained.iter().copied();
+        drained.filter(|_| self.topics.is_empty()).collect()
+    }
+
     /// Whether replicas move only to even out the brokers.
     pub(super) fn is_balance(&self) -> bool {
         self.drained.is_empty() && self.replication_factor.is_none()
@@ -122,6 +128,9 @@ pub struct Plan {
     pub tiered: BTreeSet<String>,
     /// The partitions that a balance leaves alone, since a move would put writes or records at risk.
     pub(super) pinned: Vec<TopicPartition>,
+    /// The partitions that stay where they are, because of damaged or set-aside records.
+    pub(super) damaged: Vec<TopicPartition>,
+    pub(super) restriction_warnings: Vec<String>,
     /// The partitions that refuse `acks=all` writes during their move.
     pub(super) blocked: Vec<TopicPartition>,
     /// The partitions whose partial copy could be elected during their move.
@@ -146,7 +155,7 @@ impl Plan {
     /// Sentences about everything that an operator should know before the plan starts.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        let mut warnings = Vec::new();
+        let mut warnings = self.restriction_warnings.clone();
         let mut name = |partitions: &[TopicPartition], what: &str| {
             if !partitions.is_empty() {
                 let (count, names) = (counted(partitions.len(), "partition"), listed(partitions));
@@ -156,6 +165,10 @@ impl Plan {
         name(
             &self.skipped,
             "left alone, because of a reassignment or a broker that is down",
+        );
+        name(
+            &self.damaged,
+            "left alone, because of damaged or set-aside records, which `ottla health` lists",
         );
         name(
             &self.in_fewer_racks,
@@ -226,6 +239,20 @@ impl Plan {
         })
     }
 
+    /// A remark on the brokers that the run closes to new replicas, if there are any. Even an
+    /// [empty](Self::is_empty) plan closes them.
+    #[must_use]
+    pub fn closing_note(&self) -> Option<String> {
+        let ids = self.goal.emptied();
+        let list = Vec::from_iter(ids.iter().map(i32::to_string)).join(",");
+        (!ids.is_empty()).then(|| {
+            format!(
+                "The drain closes {} to new replicas, until you run `ottla drain {list} --undo`.",
+                named("broker", &ids)
+            )
+        })
+    }
+
     /// Number of new replicas.
     #[must_use]
     pub fn replicas_to_copy(&self) -> usize {
@@ -238,7 +265,7 @@ impl Plan {
         self.moves.iter().map(Move::bytes_to_copy).sum()
     }
 
-    /// Whether there is nothing to do.
+    /// Whether no replica or leader changes.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.moves.is_empty() && self.elections.is_empty()

@@ -135,7 +135,10 @@ impl Layout {
 
     fn freedom(&self, partition: &TopicPartition, state: &PartitionLayout, goal: &Goal) -> Freedom {
         let mut replicas = state.replicas.iter();
-        if state.removing.is_some() || !goal.concerns(partition, state) {
+        if state.removing.is_some()
+            || !goal.concerns(partition, state)
+            || self.damage.holds(partition, state, goal)
+        {
             Freedom::None
         } else if !goal.is_balance() {
             Freedom::Forced

@@ -34,6 +34,9 @@ impl Admin {
     /// rate that it has, or else gets [`DEFAULT_THROTTLE`](super::DEFAULT_THROTTLE). A rate on which
     /// a reassignment of others depends is never changed. Former rates are restored at the end.
     ///
+    /// A drain of all topics first closes its brokers to new replicas, until [`Admin::undo_drain`]. It also moves the
+    /// replicas that they have got since the plan was made, unless one of those moves is risky.
+    ///
     /// The call has no time limit. If it is dropped, the current wave continues throttled: see
     /// [`Admin::unfinished_run`].
     ///
@@ -41,16 +44,35 @@ impl Admin {
     /// - [`BalanceError::Unfinished`] if there is another run.
     /// - [`BalanceError::Changed`], [`BalanceError::Refused`], or [`BalanceError::NoSpace`] if the
     ///   next moves no longer fit. The run has then ended.
+    /// - [`BalanceError::Closed`] or [`BalanceError::Damaged`]. The run has then ended too.
     /// - [`BalanceError::Client`] if a request fails. The run may then be unfinished.
     pub async fn execute_plan(
         &self,
         plan: &Plan,
         throttle: Option<u64>,
-        on_event: impl FnMut(Event),
+        mut on_event: impl FnMut(Event),
     ) -> Result<(), BalanceError> {
         if let Some(other) = self.unfinished_run().await? {
             return Err(BalanceError::Unfinished(Box::new(other)));
         }
+        self.close_brokers(&plan.goal, &mut on_event).await?;
+        self.run_plan(plan, throttle, &mut on_event).await?;
+        if !self.not_yet_empty(&plan.goal).await?.is_empty() {
+            let rest = self.plan(&plan.goal).await?;
+            let is_safe = rest.blocked.is_empty() && rest.at_risk.is_empty();
+            if is_safe && self.unfinished_run().await?.is_none() {
+                self.run_plan(&rest, throttle, &mut on_event).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn run_plan(
+        &self,
+        plan: &Plan,
+        throttle: Option<u64>,
+        on_event: impl FnMut(Event),
+    ) -> Result<(), BalanceError> {
         let mut reporter = Reporter::new(&plan.moves, on_event);
         reporter.set_tiered_moves(!plan.tiered.is_empty());
         if !plan.moves.is_empty() {
@@ -72,7 +94,15 @@ impl Admin {
                 }
             }
         }
-        Ok(self.elect_preferred(&plan.elections, &mut reporter).await?)
+        self.elect_preferred(&plan.elections, &mut reporter).await?;
+        let mut unmoved = reporter.reverted;
+        if !plan.goal.is_balance() {
+            unmoved.extend_from_slice(&plan.damaged);
+        }
+        match unmoved.is_empty() {
+            true => Ok(()),
+            false => Err(BalanceError::Damaged(unmoved)),
+        }
     }
 
     /// Waits for the moves that `run` has started, removes its throttle and elects their preferred
@@ -106,7 +136,7 @@ impl Admin {
         &self,
         run: &mut Run,
         reporter: &mut Reporter<impl FnMut(Event)>,
-    ) -> Result<Vec<TopicPartition>, ClientError> {
+    ) -> Result<Vec<TopicPartition>, BalanceError> {
         let moves: Vec<_> = run.moves().cloned().collect();
         let ongoing = self.list_partition_reassignments().await?;
         if moves.iter().any(|change| is_active(change, &ongoing)) {
@@ -121,7 +151,7 @@ impl Admin {
     }
 
     /// Reverts the moves of `run` that are under way and removes its throttle. Moves that have
-    /// ended stay. Returns the reverted moves.
+    /// ended stay. A drained broker that still has replicas is open to new ones again. Returns the reverted moves.
     ///
     /// # Errors
     /// If a request fails, or [`BalanceError::Refused`] if no former replica of a partition is in
@@ -132,14 +162,23 @@ impl Admin {
         on_event: impl FnMut(Event),
     ) -> Result<Vec<Move>, BalanceError> {
         let moves = self.revert_wave(run).await?;
+        self.reopen_brokers(run).await?;
         self.end_run(run, &mut Reporter::new(&[], on_event)).await?;
         Ok(moves)
     }
 
     /// Reverts the moves of `run` that are under way, and returns them.
     pub(super) async fn revert_wave(&self, run: &Run) -> Result<Vec<Move>, BalanceError> {
+        let moves = run.moves().cloned().collect();
+        self.revert_moves(moves).await
+    }
+
+    /// Reverts those of `moves` that are under way, and returns them.
+    pub(super) async fn revert_moves(
+        &self,
+        mut moves: Vec<Move>,
+    ) -> Result<Vec<Move>, BalanceError> {
         let ongoing = self.list_partition_reassignments().await?;
-        let mut moves: Vec<_> = run.moves().cloned().collect();
         moves.retain(|change| is_active(change, &ongoing));
         let mut results = self.cancel_reassignments(&partitions_of(&moves)).await;
         moves.retain(|change| results.get(&change.partition).is_some_and(Result::is_ok));
@@ -190,14 +229,15 @@ impl Admin {
         let results = self.reassign_partitions(&targets, true).await;
         let refused = results.iter().filter(|(_, result)| result.is_err());
         let refused = Vec::from_iter(refused.map(|(partition, _)| partition.clone()));
-        let started = Vec::from_iter(
+        let mut started = Vec::from_iter(
             wave.iter()
                 .filter(|it| !refused.contains(&it.partition))
                 .cloned(),
         );
         self.await_moves(&started, reporter).await?;
         first_refusal(results)?;
-        self.expect_replicas(wave, |change| &change.to).await?;
+        started.retain(|it| !reporter.reverted.contains(&it.partition));
+        self.expect_replicas(&started, |change| &change.to).await?;
         self.expect_owner(run, wave).await?;
         self.unthrottle_replicas(run).await?;
         Ok(self.elect_preferred(&partitions_of(wave), reporter).await?)

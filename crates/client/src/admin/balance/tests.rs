@@ -2,6 +2,7 @@
 
 mod clusters;
 mod properties;
+mod restrictions;
 
 use ottla_types::TopicPartition;
 

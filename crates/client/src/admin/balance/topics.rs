@@ -26,6 +26,11 @@ impl Admin {
                         let unclean = value("unclean.leader.election.enable")
                             .is_some_and(|it| it.eq_ignore_ascii_case("true"));
                         settings.insert(name, (min_isr.unwrap_or(1), unclean));
+                        if value("remote.storage.enable")
+                            .is_some_and(|it| it.eq_ignore_ascii_case("true"))
+                        {
+                            layout.restrictions.remote_topics.insert(Arc::clone(name));
+                        }
                         (layout.tiered).extend(skips_uploaded(value).then(|| Arc::clone(name)));
                     }
                     Err(error) if is_deleted(&error) => {}

@@ -18,7 +18,7 @@ use super::{
     volumes::broker_layouts,
 };
 use crate::{
-    Admin, ClientError,
+    Admin,
     admin::{
         partitions::{Replica, requests::longer},
         tiering::{TieringReport, store_trouble},
@@ -38,6 +38,8 @@ const METADATA_LIMIT: Duration = Duration::from_secs(10);
 pub(super) struct Reporter<F> {
     /// The moves of the current wave do not count as done here.
     progress: Progress,
+    /// The partitions whose moves were reverted because of damaged records.
+    pub(super) reverted: Vec<TopicPartition>,
     on_event: F,
 }
 
@@ -48,7 +50,11 @@ impl<F: FnMut(Event)> Reporter<F> {
             bytes: moves.iter().map(Move::bytes_to_copy).sum(),
             ..Progress::default()
         };
-        Self { progress, on_event }
+        Self {
+            progress,
+            reverted: Vec::new(),
+            on_event,
+        }
     }
 
     pub(super) const fn set_tiered_moves(&mut self, has_tiered_moves: bool) {
@@ -95,12 +101,12 @@ impl Admin {
         Ok(())
     }
 
-    /// Waits until none of `moves` is under way.
+    /// Waits until none of `moves` is under way. Reverts those that damaged records block.
     pub(super) async fn await_moves(
         &self,
         moves: &[Move],
         reporter: &mut Reporter<impl FnMut(Event)>,
-    ) -> Result<(), ClientError> {
+    ) -> Result<(), BalanceError> {
         let mut pause = FIRST_PAUSE;
         let mut missed = BTreeSet::new();
         loop {
@@ -111,7 +117,7 @@ impl Admin {
                 let target = ongoing.get(&change.partition).map(|it| it.target());
                 if target.as_ref() == Some(&change.to) {
                     active.push(change);
-                } else {
+                } else if !reporter.reverted.contains(&change.partition) {
                     progress.moves_done += 1;
                     progress.bytes_done += change.bytes_to_copy();
                 }
@@ -122,6 +128,9 @@ impl Admin {
                 return Ok(());
             }
             let running = self.describe_partitions(&[]).await?.brokers;
+            let mut sources = BTreeSet::from_iter(active.iter().flat_map(|it| &it.from).copied());
+            sources.retain(|id| running.contains_key(id));
+            self.revert_blocked(&active, &sources, reporter).await?;
             // A move that only removes replicas waits until the others are in sync.
             let receivers = active.iter().flat_map(|it| {
                 if it.to.len() < it.from.len() {
@@ -144,6 +153,40 @@ impl Admin {
             sleep(pause).await;
             pause = longer(pause);
         }
+    }
+
+    /// Reverts the moves that would never end. `sources` are the running brokers that they copy from.
+    async fn revert_blocked(
+        &self,
+        moves: &[&Move],
+        sources: &BTreeSet<i32>,
+        reporter: &mut Reporter<impl FnMut(Event)>,
+    ) -> Result<(), BalanceError> {
+        // A broker that is restarting is asked again at the next poll.
+        let damage = match timeout(SIZE_LIMIT, self.damage_on(sources)).await {
+            Ok(Ok(damage)) => damage,
+            Ok(Err(error)) if error.code().is_some() => return Err(error.into()),
+            _ => return Ok(()),
+        };
+        let blocked = moves.iter().filter(|it| damage.blocks(it, sources));
+        let blocked = Vec::from_iter(blocked.map(|it| (*it).clone()));
+        if blocked.is_empty() {
+            return Ok(());
+        }
+        let reverted = match self.revert_moves(blocked).await {
+            Err(error @ BalanceError::Refused { .. }) => {
+                reporter.emit(Event::Warning(format!(
+                    "Damaged records block a move, which cannot be reverted yet. {error}"
+                )));
+                return Ok(());
+            }
+            result => result?,
+        };
+        for Move { partition, .. } in reverted {
+            reporter.emit(Event::Warning(format!("The move of {partition} was reverted, because its damaged records cannot be copied. See `ottla health`.")));
+            reporter.reverted.push(partition);
+        }
+        Ok(())
     }
 
     /// The size of the new replicas of `moves` on `brokers`. It serves only the progress report, so
@@ -244,6 +287,9 @@ pub(super) fn directories_for(
             let Ok(broker) = ids.binary_search(&id) else {
                 continue;
             };
+            if brokers[&id].is_closed {
+                return Err(BalanceError::Closed(id));
+            }
             if !space.fits(broker, change.size, Margin::Narrow) {
                 return Err(space.refusal(broker, id, change.size, Margin::Narrow));
             }

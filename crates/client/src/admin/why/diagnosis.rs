@@ -69,6 +69,12 @@ macro_rules! causes {
 causes! {
     /// A partition has no leader.
     NoLeader = "no-leader",
+    /// An internal topic that the group needs cannot be created.
+    NoCoordinatorTopic = "no-coordinator-topic",
+    /// The group stands still while the cluster has a fault that can stop consumers.
+    ClusterFault = "cluster-fault",
+    /// A share group's dead-letter topic is missing, or cannot take letters.
+    DeadLetterTopic = "dead-letter-topic",
     /// The group has no members.
     NoMembers = "no-members",
     /// The group is rebalancing.
@@ -79,7 +85,7 @@ causes! {
     OpenTransaction = "open-transaction",
     /// No member reads a partition in which the group has an offset.
     Unassigned = "unassigned",
-    /// A committed offset does not advance.
+    /// A committed offset does not advance, and its consumer is not busy with other partitions.
     Stalled = "stalled",
     /// A member has not committed any offset for its partition.
     NoCommits = "no-commits",
@@ -99,6 +105,8 @@ causes! {
     DiskFull = "disk-full",
     /// A follower's log does not grow.
     NotFetching = "not-fetching",
+    /// A follower cannot fetch past offsets that are lost.
+    BlockedByDamage = "blocked-by-damage",
     /// A replication throttle slows a follower.
     Throttled = "throttled",
     /// A reassignment is adding replicas.
@@ -299,6 +307,10 @@ impl Finding {
 pub(super) struct Skipped(Vec<String>);
 
 impl Skipped {
+    pub(super) const fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// The value of `result`. An error becomes a note about `subject`, a plural such as "Quotas".
     pub(super) fn note<T>(&mut self, subject: &str, result: Result<T, ClientError>) -> Option<T> {
         let note = |error: ClientError| {

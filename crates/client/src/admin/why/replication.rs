@@ -17,6 +17,7 @@ use super::diagnosis::{Diagnosis, Skipped};
 use crate::{
     Admin, ClientError, ConfigResource, PartitionMetadata,
     admin::{
+        balance::Damage,
         health::{Health, Monitor},
         partitions::{LogDir, OngoingReassignment},
     },
@@ -44,6 +45,7 @@ struct Facts {
     settings: BTreeMap<ConfigResource, BTreeMap<String, String>>,
     /// A sentence for each broker that has trouble with the object store.
     store_troubles: BTreeMap<i32, String>,
+    damage: Damage,
 }
 
 /// Explains why partitions are under-replicated or offline. It checks the [health](crate::admin::health) of the
@@ -90,6 +92,7 @@ pub async fn under_replicated_after(
         .iter()
         .filter_map(|id| Some((**id, health.store_trouble(**id)?)));
     facts.store_troubles = troubles.collect();
+    facts.damage = Damage::of(health);
     let mut skipped = Skipped::default();
     if !facts.partitions.is_empty() {
         gather(admin, &mut facts, interval, &mut skipped).await;

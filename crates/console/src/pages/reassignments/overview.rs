@@ -7,12 +7,12 @@ use std::{
 
 use askama::Template;
 use axum::{Extension, response::Response};
-use futures_util::future::join4;
+use futures_util::future::join5;
 use ottla_client::{
     Admin, ClusterMetadata, TopicPartition,
     admin::{
         balance::{
-            Run,
+            Damage, Run,
             auto::{Mode, Status},
         },
         health::{BrokerState, Health, PartitionState},
@@ -46,6 +46,9 @@ struct Page {
     moves: Result<Vec<MoveRow>>,
     move_count: usize,
     spread: Spread,
+    damage: Damage,
+    /// The reason why drained brokers are not marked.
+    drain_error: Option<Error>,
 }
 
 struct RunView {
@@ -80,6 +83,7 @@ struct Spread {
 struct BrokerRow {
     state: Option<BrokerState>,
     rack: Option<String>,
+    is_drained: bool,
     replicas: usize,
     leaders: usize,
     preferred: usize,
@@ -126,7 +130,7 @@ pub(super) async fn show(visit: Visit, Extension(runs): Extension<Arc<Runs>>) ->
     let admin = visit.admin();
     // Read first: a run that ends during the requests must not look interrupted.
     let (own, is_running_here) = (runs.report(owner(&visit)), runs.is_running());
-    let (metadata, ongoing, recorded, automatic) = join4(
+    let (metadata, ongoing, recorded, automatic, drained) = join5(
         admin.describe_all_partitions(),
         async {
             visit.check_controller()?;
@@ -134,13 +138,19 @@ pub(super) async fn show(visit: Visit, Extension(runs): Extension<Arc<Runs>>) ->
         },
         admin.unfinished_run(),
         admin.automatic_status(),
+        admin.drained_brokers(),
     )
     .await;
     let metadata = metadata?;
     let mut list = visit.listing("name");
-    let spread = Spread::of(&metadata, &*visit.health().await, |it| {
+    let health = visit.health().await;
+    let mut spread = Spread::of(&metadata, &health, |it| {
         ongoing.as_ref().is_ok_and(|all| all.contains_key(it))
     });
+    for id in drained.iter().flatten() {
+        let row = spread.brokers.entry(*id).or_default();
+        (row.is_drained, row.state) = (true, health.brokers.get(id).copied());
+    }
     let move_count = ongoing.as_ref().map_or(0, BTreeMap::len);
     let moves = match ongoing {
         Ok(ongoing) => {
@@ -174,6 +184,8 @@ pub(super) async fn show(visit: Visit, Extension(runs): Extension<Arc<Runs>>) ->
         moves,
         move_count,
         spread,
+        damage: Damage::of(&health),
+        drain_error: drained.err().map(Error::from),
     })
 }
 

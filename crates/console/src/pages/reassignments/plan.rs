@@ -61,6 +61,10 @@ impl Proposal<'_> {
     }
 }
 
+fn has_effect(plan: &Plan) -> bool {
+    !plan.is_empty() || plan.closing_note().is_some()
+}
+
 fn goal(fields: &Fields) -> Result<Goal> {
     let topics = fields.text("topics").split([',', ' ']);
     let goal = Goal::drain(parse_brokers(fields.text("drain"))?)
@@ -129,7 +133,7 @@ pub(super) async fn show(visit: Visit, Extension(runs): Extension<Arc<Runs>>) ->
         .as_ref()
         .map_err(Clone::clone)
         .map(|(plan, throttle)| {
-            if !visit.settings.read_only && !plan.is_empty() {
+            if !visit.settings.read_only && has_effect(plan) {
                 runs.offer(&id, owner(&visit), plan.clone());
             }
             let mut moves: Vec<_> = plan
@@ -282,6 +286,25 @@ pub(super) async fn cancel(
             format::plural(reverted, "move")
         );
         Ok(Done::new(message, PATH))
+    };
+    change.run(&visit, &form, action).await
+}
+
+/// Undoes the drain of a broker.
+pub(super) async fn reopen(visit: Visit, form: Fields) -> Result<Response> {
+    let [id] = parse_brokers(form.text("broker"))?[..] else {
+        return Err(Error::invalid("Name one broker."));
+    };
+    let change = Change::new(Section::Reassignments, "Reopen broker", PATH)
+        .fact("Broker", id.to_string())
+        .warning("New topics and the next balance put replicas on it again.")
+        .command(command(&visit, &Goal::drain([id])).arg("--undo"));
+    let action = async {
+        visit.admin().undo_drain(id).await?;
+        Ok(Done::new(
+            format!("Broker {id} is no longer drained."),
+            PATH,
+        ))
     };
     change.run(&visit, &form, action).await
 }

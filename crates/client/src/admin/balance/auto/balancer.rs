@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, Saturate};
 use tokio::time::Instant;
 
 use super::{
@@ -14,7 +14,10 @@ use super::{
 use crate::{
     Admin,
     admin::{
-        balance::{BalanceError, Goal, Plan, Run, journal, journal::Owner, planner::Obstacles},
+        balance::{
+            BalanceError, Goal, Plan, Run, drained::mark_of, journal, journal::Owner,
+            planner::Obstacles,
+        },
         health::Monitor,
         why::text::{counted, listed, named, roughly},
     },
@@ -31,11 +34,15 @@ const SHORT_PAUSE: Duration = Duration::from_secs(5);
 const LONG_PAUSE: Duration = Duration::from_mins(1);
 /// The longest time between two checks for skew. Each one describes all partitions.
 const SKEW_INTERVAL: Duration = Duration::from_mins(5);
+/// The difference between the wall clock and the monotonic clock from which the former counts as set.
+const CLOCK_STEP_MS: u64 = 2000;
 
 /// One broker's part in the automatic mode. It keeps only timers; all else is in the cluster.
 #[derive(Debug)]
 pub struct Balancer {
     started: Instant,
+    /// The wall time of `started`, on the clock to which the stored times refer.
+    started_ms: i64,
     /// The time since which no broker has acted.
     vacant_since: Option<Instant>,
     /// The end of the pause after a failed request.
@@ -52,6 +59,7 @@ impl Default for Balancer {
         let now = Instant::now();
         Self {
             started: now,
+            started_ms: clock::wall_ms(),
             vacant_since: None,
             retry_at: now,
             plan_at: now,
@@ -124,6 +132,32 @@ impl Balancer {
         }
     }
 
+    /// The time in ms since the Unix epoch. It advances with the monotonic clock.
+    fn now_ms(&self) -> i64 {
+        self.started_ms
+            .saturating_add(self.started.elapsed().as_millis().saturate())
+    }
+
+    /// Moves the stored times along with a wall clock that was set, so that the delays keep their length for the next
+    /// owner too.
+    async fn follow_wall_clock(
+        &mut self,
+        turn: &mut Turn<'_, impl Host>,
+    ) -> Result<(), BalanceError> {
+        let step = clock::wall_ms() - self.now_ms();
+        if step.unsigned_abs() < CLOCK_STEP_MS {
+            return Ok(());
+        }
+        let former = turn.state.clone();
+        turn.state.adjust_times(|it| it.saturating_add(step));
+        let saved = turn.save().await;
+        match saved {
+            Ok(()) => self.started_ms += step,
+            Err(_) => turn.state = former,
+        }
+        saved
+    }
+
     fn warn(&mut self, host: &impl Host, text: String) {
         if self.warning != text {
             host.warn(&text);
@@ -161,6 +195,7 @@ impl Balancer {
         if turn.admin.read_record(state::NAME, None).await? != turn.stored {
             return Ok(());
         }
+        self.started_ms += clock::wall_ms() - self.now_ms();
         turn.state.owner = owner;
         turn.state.activity = format!("Broker {} is taking charge.", owner.node);
         let text = turn.state.encode();
@@ -171,10 +206,12 @@ impl Balancer {
     }
 
     async fn act(&mut self, turn: &mut Turn<'_, impl Host>) -> Result<(), BalanceError> {
+        self.follow_wall_clock(turn).await?;
         // The journal is read first: if it has no run, the holders reflect all moves of the last one.
         let recorded = turn.host.subscription(journal::NAME);
         let (settings, holders) = (turn.view.settings, turn.host.brokers_with_replicas());
-        turn.state.observe(&turn.view, &holders, clock::wall_ms());
+        turn.state.observe(&turn.view, &holders, self.now_ms());
+        turn.state.forget(&closed_brokers(turn));
         let recorded = recorded.as_deref().map(Run::decode).transpose()?;
         if recorded.as_ref().is_some_and(Run::is_automatic) {
             turn.state.holders.clear();
@@ -209,7 +246,7 @@ impl Balancer {
         }
         match turn
             .state
-            .due(&turn.view, clock::wall_ms(), self.started.elapsed())
+            .due(&turn.view, self.now_ms(), self.started.elapsed())
         {
             Due::Wait(reason) => turn.report(&reason).await,
             Due::CheckSkew if settings.skew_delay.is_none() => turn.report("Nothing to do.").await,
@@ -230,6 +267,9 @@ impl Balancer {
             _ => Goal::balance(),
         };
         let goal = goal.excluding(turn.state.drained(&turn.view, holders));
+        let closed = closed_brokers(turn).into_iter();
+        let goal =
+            goal.excluding(closed.filter(|id| turn.view.is_running(*id) && !holders.contains(id)));
         if let Some(reason) = turn.obstacle(&goal).await? {
             self.plan_at = clock::after(SHORT_PAUSE);
             return turn.report(&reason).await;
@@ -238,11 +278,12 @@ impl Balancer {
         let purpose = match due {
             Due::Repair(gone) if plan.moves.is_empty() => {
                 self.plan_at = clock::after(LONG_PAUSE);
+                let left = [plan.skipped, plan.damaged].concat();
                 let text = format!(
-                    "Cannot restore {} of {}, for lack of a leader, a further broker or disk space: {}.",
-                    counted(plan.skipped.len(), "partition"),
+                    "Cannot restore {} of {}, for lack of a leader, an intact copy, a further broker or disk space: {}.",
+                    counted(left.len(), "partition"),
                     named("broker", gone),
-                    listed(&plan.skipped)
+                    listed(&left)
                 );
                 return turn.report(&text).await;
             }
@@ -275,13 +316,16 @@ impl Balancer {
         is_skewed: bool,
         plan: &Plan,
     ) -> Option<String> {
-        let (settings, now) = (turn.view.settings, clock::wall_ms());
+        let (settings, now) = (turn.view.settings, self.now_ms());
         let delay = settings.skew_delay.unwrap_or(Duration::MAX);
         self.plan_at = clock::after((delay / 6).clamp(SHORT_PAUSE, SKEW_INTERVAL));
         if !is_skewed {
             turn.state.skewed_since = None;
-            let problem =
-                plan.lacks_space || !plan.pinned.is_empty() || plan.traffic_error.is_some();
+            let problem = plan.lacks_space
+                || !plan.pinned.is_empty()
+                || !plan.damaged.is_empty()
+                || !plan.restriction_warnings.is_empty()
+                || plan.traffic_error.is_some();
             let warnings = if problem { plan.warnings() } else { Vec::new() };
             let drained = Vec::from_iter(plan.goal.excluded.iter().copied());
             let drained = (!drained.is_empty())
@@ -298,6 +342,13 @@ impl Balancer {
             format!("A broker is skewed by more than {percent}%. A balance starts when that has lasted for {delay}.")
         })
     }
+}
+
+/// The registered brokers that a drain has closed.
+fn closed_brokers(turn: &Turn<'_, impl Host>) -> Vec<i32> {
+    let ids = turn.view.brokers.keys().copied();
+    ids.filter(|id| turn.host.subscription(&mark_of(*id)).is_some())
+        .collect()
 }
 
 fn is_denied(error: &BalanceError) -> bool {

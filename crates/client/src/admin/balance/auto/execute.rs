@@ -15,10 +15,13 @@ use crate::{
     Admin,
     admin::{
         balance::{
-            BalanceError, Event, Goal, Plan, Run, journal::Rate, run::waves, wave::Reporter,
+            BalanceError, Damage, Event, Goal, Plan, Run,
+            journal::{self, Rate},
+            run::waves,
+            wave::Reporter,
         },
-        health::Monitor,
-        why::text::{counted, size},
+        health::{Health, Monitor},
+        why::text::{counted, listed, size},
     },
     clock,
 };
@@ -114,12 +117,16 @@ impl<H: Host> Turn<'_, H> {
 
     /// The reason why no moves for `goal` may start now, if there is one (A2).
     pub(super) async fn obstacle(&self, goal: &Goal) -> Result<Option<String>, BalanceError> {
-        if let Some(reason) = self.ill_health(goal).await {
+        let health = self.monitor.check().await;
+        if let Some(reason) = self.ill_health(&health, goal) {
             return Ok(Some(format!(
                 "Waiting for the cluster to be healthy. {reason}"
             )));
         }
-        let others = self.admin.list_partition_reassignments().await?;
+        let mut others = self.admin.list_partition_reassignments().await?;
+        // A reassignment cannot copy past lost offsets, so its end is not awaited.
+        let damage = Damage::of(&health);
+        others.retain(|partition, _| !damage.is_lost(partition));
         let mut topics = Vec::from_iter(others.keys().map(|it| Arc::clone(&it.topic)));
         topics.dedup();
         let metadata = self.admin.describe_partitions(&topics).await?;
@@ -135,12 +142,21 @@ impl<H: Host> Turn<'_, H> {
             .then(|| "Waiting for an operator's reassignments to end.".to_owned()))
     }
 
-    async fn ill_health(&self, goal: &Goal) -> Option<String> {
-        let health = self.monitor.check().await;
+    fn ill_health(&self, health: &Health, goal: &Goal) -> Option<String> {
         let holders = self.host.brokers_with_replicas();
-        let idle = health.brokers.keys().filter(|id| !holders.contains(id));
+        let view = self.host.view().unwrap_or_else(|| self.view.clone());
+        let idle = health
+            .brokers
+            .keys()
+            .filter(|id| !holders.contains(id) && !view.is_running(**id));
         let absent: BTreeSet<_> = idle.chain(&goal.drained).copied().collect();
-        gate::obstacle(&health, &absent, !goal.drained.is_empty())
+        let run = self.host.subscription(journal::NAME);
+        let run = match run.as_deref().map(Run::decode).transpose() {
+            Ok(run) => run.unwrap_or_default(),
+            Err(error) => return Some(error.to_string()),
+        };
+        let moving = Vec::from_iter(run.moves().map(|it| it.partition.clone()));
+        gate::obstacle(health, &absent, &moving, !goal.drained.is_empty())
     }
 
     /// Carries out `plan`. Returns whether all of it was done.
@@ -197,8 +213,15 @@ impl<H: Host> Turn<'_, H> {
             Err(error) => Some(Stop::Revert(error.to_string())),
             Ok(stop) => stop,
         };
-        let is_done = stop.is_none();
-        self.conclude(stop, &format!("Moved {work}.")).await?;
+        let is_done = stop.is_none() && reporter.reverted.is_empty();
+        let success = match reporter.reverted.as_slice() {
+            [] => format!("Moved {work}."),
+            reverted => format!(
+                "Moved {work}, except {}, because of damaged records.",
+                listed(reverted)
+            ),
+        };
+        self.conclude(stop, &success).await?;
         Ok(is_done)
     }
 
@@ -262,7 +285,7 @@ impl<H: Host> Turn<'_, H> {
         let mut healthy_at = Instant::now();
         loop {
             sleep(HEALTH_INTERVAL).await;
-            match self.ill_health(goal).await {
+            match self.ill_health(&self.monitor.check().await, goal) {
                 None => healthy_at = Instant::now(),
                 Some(reason) if healthy_at.elapsed() >= PATIENCE => return Stop::Revert(reason),
                 Some(_) => {}
@@ -343,6 +366,7 @@ fn log_events(host: &impl Host) -> impl FnMut(Event) {
                 ));
             }
             Event::Progress(_) | Event::RateLeft(_) => return,
+            Event::Warning(text) => text,
             Event::RateKept { broker, rate } => format!(
                 "Broker {broker} keeps its replication throttle of {rate} bytes/s, which also limits these moves."
             ),

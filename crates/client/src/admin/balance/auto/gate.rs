@@ -2,9 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use ottla_types::TopicPartition;
+
 use crate::admin::{
-    balance::Plan,
+    balance::{Damage, Plan},
     health::{Check, Health},
+    scrub::ScrubCounts,
     why::{Cause, Finding},
 };
 
@@ -13,10 +16,31 @@ const LEAST_IMPROVEMENT: u32 = 5;
 
 /// The reason why the cluster is not healthy enough for moves, if it is not.
 ///
-/// `absent` are the brokers that may be down: those without replicas, and those of a repair.
-pub(super) fn obstacle(health: &Health, absent: &BTreeSet<i32>, is_repair: bool) -> Option<String> {
-    let mut findings = health.diagnosis.findings.iter();
-    if let Some(finding) = findings.find(|it| !is_harmless(it, absent, is_repair)) {
+/// `absent` are the fenced brokers that no move needs: those without replicas, and those of a repair. `moving` are the
+/// partitions of the current wave.
+pub(super) fn obstacle(
+    health: &Health,
+    absent: &BTreeSet<i32>,
+    moving: &[TopicPartition],
+    is_repair: bool,
+) -> Option<String> {
+    let is_lag_explained = lags_only_behind_damage(health, absent, moving);
+    let has_unnamed = |id: &i32| {
+        health
+            .scrub_report(*id)
+            .is_some_and(|it| it.omitted != ScrubCounts::default())
+    };
+    let blocks = |finding: &&Finding| match finding.cause {
+        Cause::UnderReplicated | Cause::UnderMinIsr | Cause::BrokenLink if is_lag_explained => {
+            false
+        }
+        // A plan leaves out the partitions that the reports name. A repair removes no replica of a running broker.
+        Cause::RecordsLost | Cause::RecordsDamaged | Cause::RecordsSetAside => {
+            !is_repair && finding.nodes.iter().any(has_unnamed)
+        }
+        _ => !is_harmless(finding, absent, is_repair),
+    };
+    if let Some(finding) = health.diagnosis.findings.iter().find(blocks) {
         // The first sentence names the cause. Later ones have remedies, and times that change with each check.
         return finding.text.split_inclusive(". ").next().map(str::to_owned);
     }
@@ -27,29 +51,52 @@ pub(super) fn obstacle(health: &Health, absent: &BTreeSet<i32>, is_repair: bool)
     skipped.or_else(|| health.is_stale.then(|| health.headline().to_owned()))
 }
 
+/// Whether followers are out of sync, but only behind leaders with damaged records, which they cannot fetch.
+fn lags_only_behind_damage(
+    health: &Health,
+    absent: &BTreeSet<i32>,
+    moving: &[TopicPartition],
+) -> bool {
+    let damage = Damage::of(health);
+    let all = health.partition_metadata().into_iter().flatten();
+    let mut lagging = all
+        .filter(|(id, it)| {
+            let lags = |broker| !it.isr.contains(broker) && !absent.contains(broker);
+            it.replicas.iter().any(lags) && !moving.contains(id)
+        })
+        .peekable();
+    lagging.peek().is_some() && lagging.all(|(id, it)| damage.is_damaged_on(id, it.leader))
+}
+
+/// Whether moves are safe in spite of `finding`. They need the quorum, brokers, disks, replication and the object store.
 pub(super) fn is_harmless(finding: &Finding, absent: &BTreeSet<i32>, is_repair: bool) -> bool {
     let is_about_absent = finding.nodes.iter().all(|id| absent.contains(id));
     match finding.cause {
-        Cause::BrokerDown | Cause::VoterDown => is_about_absent,
+        Cause::NoBroker
+        | Cause::QuorumLost
+        | Cause::BrokenLink
+        | Cause::DeadLeader
+        | Cause::WritesFail
+        | Cause::ReplicasLost => false,
+        // A fenced broker may still answer, and report faults of its own.
+        Cause::BrokerDown
+        | Cause::BrokerUnreachable
+        | Cause::BrokerCutOff
+        | Cause::VoterDown
+        | Cause::VoterBehind
+        | Cause::LogDirOffline
+        | Cause::DiskFull
+        | Cause::DiskStalled
+        | Cause::TieringOff
+        | Cause::StoreFailing
+        | Cause::CatalogueProblem
+        | Cause::CatalogueLoading => is_about_absent && !finding.nodes.is_empty(),
         // The consequences of the loss. A running follower that lags is among the finding's nodes.
         Cause::UnderReplicated | Cause::UnderMinIsr | Cause::NoLeader => {
             is_repair && is_about_absent
         }
-        // A move deletes the set-aside files with their replica, but a repair moves only those of absent brokers.
-        Cause::RecordsSetAside => is_repair,
-        // Moves do not make these worse, and they relieve a disk.
-        Cause::Reassignment
-        | Cause::DiskNearlyFull
-        | Cause::HangingTransaction
-        | Cause::CertificateExpiring
-        | Cause::StoreSlow
-        | Cause::TieredPartition
-        | Cause::ObjectFault
-        | Cause::Restoring
-        | Cause::UploadOverdue
-        | Cause::BackupProblem
-        | Cause::BackupOverdue => true,
-        _ => false,
+        // Moves do not depend on other services, and a repair may be what they wait for.
+        _ => true,
     }
 }
 

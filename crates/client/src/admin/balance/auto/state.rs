@@ -104,6 +104,8 @@ impl State {
 
     /// Notes the brokers that have joined, failed or returned. `holders` are those with replicas.
     pub(super) fn observe(&mut self, view: &View, holders: &BTreeSet<i32>, now: i64) {
+        // The former owner's clock may have been ahead.
+        self.adjust_times(|time| time.min(now));
         let is_first = self.brokers.is_empty();
         let is_overdue =
             |since| (view.settings.repair_delay).is_some_and(|it| has_passed(since, now, it));
@@ -131,6 +133,22 @@ impl State {
             self.settle_new_brokers();
         }
         (self.rates_left).retain(|key, _| view.brokers.contains_key(&key.0));
+    }
+
+    /// Replaces each time at which a delay began.
+    pub(super) fn adjust_times(&mut self, adjusted: impl Fn(i64) -> i64) {
+        self.skewed_since = self.skewed_since.map(&adjusted);
+        for standing in self.brokers.values_mut() {
+            if let Standing::New(since) | Standing::Gone(since) = standing {
+                *since = adjusted(*since);
+            }
+        }
+    }
+
+    /// Forgets the empty brokers among those that a drain has `closed`. Each joins as a new one when it is reopened.
+    pub(super) fn forget(&mut self, closed: &[i32]) {
+        self.brokers
+            .retain(|id, _| !closed.contains(id) || self.holders.contains(id));
     }
 
     /// Notes that the new brokers need no further balance. Those with replicas become members at the next look.

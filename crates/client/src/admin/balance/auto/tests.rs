@@ -153,9 +153,12 @@ fn only_the_consequences_of_the_lost_broker_do_not_hold_up_its_repair() {
     assert!(!is_harmless(Cause::UnderReplicated, &[], false));
     assert!(!is_harmless(Cause::UnderReplicated, &[2], true));
     assert!(!is_harmless(Cause::VoterDown, &[2, 4], true));
-    for cause in [Cause::QuorumLost, Cause::BrokerCutOff, Cause::DiskStalled] {
-        assert!(!is_harmless(cause, &[4], true));
+    assert!(!is_harmless(Cause::QuorumLost, &[4], true));
+    for cause in [Cause::BrokerCutOff, Cause::DiskStalled, Cause::StoreFailing] {
+        assert!(is_harmless(cause, &[4], true));
+        assert!(!is_harmless(cause, &[2, 4], true) && !is_harmless(cause, &[], true));
     }
+    assert!(is_harmless(Cause::DeadLetters, &[2], false));
 }
 
 #[test]
@@ -173,4 +176,24 @@ fn skew_counts_only_if_the_plan_reduces_it() {
         Some("broker 3 is skewed (-40% disk)")
     );
     assert_eq!([skewed(20, 0), skewed(90, 88)], [None, None]);
+}
+
+#[test]
+fn a_time_in_the_future_does_not_put_off_a_repair() {
+    let state = &mut State::new(OWNER);
+    step(state, 3600, THREE, FOUR);
+    assert!(matches!(step(state, 0, THREE, FOUR), Due::Wait(_)));
+    assert_eq!(step(state, 60, THREE, FOUR), Due::Repair(vec![4]));
+}
+
+#[test]
+fn a_reopened_broker_is_filled_like_a_new_one() {
+    let state = &mut State::new(OWNER);
+    for (second, holders) in [(0, FOUR), (1, THREE), (50, THREE)] {
+        step(state, second, FOUR, holders);
+        state.forget(&[4]);
+        assert_eq!(state.due(&view(FOUR), 99_000, HOUR), Due::CheckSkew);
+    }
+    step(state, 60, FOUR, THREE);
+    assert_eq!(step(state, 70, FOUR, THREE), Due::Fill(vec![4]));
 }

@@ -30,6 +30,7 @@ pub(super) struct Brokers {
 impl Brokers {
     pub(super) fn of(layout: &Layout, goal: &Goal) -> Result<Self, BalanceError> {
         let mut ids: BTreeSet<i32> = layout.brokers.keys().copied().collect();
+        ids.extend(&layout.fenced);
         for partition in layout.partitions.values() {
             ids.extend(&partition.replicas);
             ids.extend(partition.removing.iter().flatten());
@@ -40,13 +41,17 @@ impl Brokers {
         }
         let mut running = layout.brokers.values();
         let has_racks = !goal.ignores_racks && running.any(|broker| broker.rack.is_some());
+        let unfit = layout.unfit_brokers(goal);
         let mut numbers = BTreeMap::new();
         let (mut roles, mut racks, mut capacities) = (Vec::new(), Vec::new(), Vec::new());
         for (number, id) in ids.iter().enumerate() {
             let broker = layout.brokers.get(id);
             let role = if goal.drained.contains(id) {
                 Role::Drained
-            } else if goal.excluded.contains(id) || broker.is_none_or(|it| it.is_closed) {
+            } else if goal.excluded.contains(id)
+                || unfit.contains(id)
+                || broker.is_none_or(|it| it.is_closed)
+            {
                 Role::Fixed
             } else {
                 Role::Open

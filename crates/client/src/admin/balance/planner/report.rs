@@ -27,6 +27,7 @@ impl Plan {
             goal: goal.clone(),
             traffic_error: layout.traffic_error.clone(),
             is_partial_view: layout.lacks_settings || !layout.with_hidden_replicas.is_empty(),
+            restriction_warnings: layout.restriction_warnings(goal),
             ..Self::default()
         };
         let mut loads = [(); 2].map(|()| vec![Load::default(); brokers.ids.len()]);
@@ -42,7 +43,13 @@ impl Plan {
                 let key = (partition.clone(), brokers.ids[*broker]);
                 plan.directories.extend(path.map(|it| (key, it.to_owned())));
             }
-            let leader = plan.add(partition, state, to, item.freedom);
+            let leader =
+                if goal.concerns(partition, state) && layout.damage.holds(partition, state, goal) {
+                    plan.damaged.push(partition.clone());
+                    state.leader
+                } else {
+                    plan.add(partition, state, to, item.freedom)
+                };
             let sides = [(&item.original, state.leader), (&order, leader)];
             for (loads, (replicas, leader)) in loads.iter_mut().zip(sides) {
                 for broker in replicas {

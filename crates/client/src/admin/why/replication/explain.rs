@@ -54,9 +54,12 @@ struct Throttle {
 pub(super) fn diagnose(health: &Health, facts: &Facts) -> Diagnosis {
     let mut findings = explain(facts);
     // A follower that is throttled or fetches has a working link.
-    let fetching = findings
-        .iter()
-        .filter(|it| matches!(it.cause, Cause::Throttled | Cause::CatchingUp));
+    let fetching = findings.iter().filter(|it| {
+        matches!(
+            it.cause,
+            Cause::Throttled | Cause::CatchingUp | Cause::BlockedByDamage
+        )
+    });
     let fetching = Vec::from_iter(fetching.flat_map(|it| it.nodes.clone()));
     let is_refuted = |it: &Finding| {
         it.cause == Cause::BrokenLink && it.nodes.iter().any(|id| fetching.contains(id))
@@ -150,7 +153,9 @@ impl View<'_> {
         let needs_store = tiering.is_some_and(|it| it.eq_ignore_ascii_case("true"))
             && self.facts.directories.contains_key(&broker)
             && size(&self.logs).is_none_or(|it| it == 0);
-        if needs_store && self.facts.store_troubles.contains_key(&broker) {
+        if self.facts.damage.is_lost(id) {
+            Cause::BlockedByDamage
+        } else if needs_store && self.facts.store_troubles.contains_key(&broker) {
             Cause::WaitingForStore
         } else if reassignment.is_some_and(|it| it.adding.contains(&broker)) {
             Cause::Reassignment
@@ -234,6 +239,11 @@ impl View<'_> {
                 "A reassignment is copying {names} to broker {broker}.{missing}"
             ))
             .step("List the reassignments", "reassign-partitions --list", &[]),
+            Cause::BlockedByDamage => about(format!(
+                "Broker {broker} cannot copy {names} past offsets that are lost. It stays out of sync, and a reassignment \
+                 does not end, until these records are restored or deleted."
+            ))
+            .step("List the offsets", "health", &[]),
             Cause::WaitingForStore => about(format!(
                 "Broker {broker} has copied nothing of {names}. An empty replica of a tiered topic first reads the \
                  producer state from the object store. {} It continues by itself when the store works.",
