@@ -74,6 +74,63 @@ impl Drop for Member {
 }
 
 #[test]
+fn an_offsets_topic_that_cannot_be_created_is_named() {
+    let cluster = Cluster::up_with("--nodes 1", "offsets.topic.replication.factor=3");
+    let answer = diagnosed(&cluster, "lag billing", &["no-coordinator-topic"]).to_string();
+    assert!(
+        answer.contains("offsets.topic.replication.factor is 3, but only 1 broker"),
+        "{answer}"
+    );
+}
+
+#[test]
+fn the_steps_for_an_unusable_dead_letter_topic_repair_it() {
+    let cluster = Cluster::start(1);
+    create(&cluster, "jobs", &[&[1]]);
+    produce(cluster.bootstrap(), ("jobs", 1), 1, |round| round < 3);
+    cluster
+        .run("features --bootstrap-server {B} upgrade --feature share.version=2")
+        .ok();
+    let settings = "errors.deadletterqueue.topic.name=dlq.jobs,share.auto.offset.reset=earliest";
+    tool(
+        &cluster,
+        &format!("configs --alter --group workers --add-config {settings}"),
+    )
+    .ok();
+    tool(
+        &cluster,
+        "console-share-consumer --topic jobs --group workers --reject --max-messages 1",
+    )
+    .ok();
+    let repair = |words: &str| {
+        let answer = diagnosed(
+            &cluster,
+            "lag workers",
+            &["dead-letter-topic", "no-members"],
+        );
+        assert!(
+            answer["findings"][0].to_string().contains(words),
+            "{answer}"
+        );
+        follow(&answer, 0, 0);
+        diagnosed(&cluster, "lag workers", &["no-members", "dead-letters"]);
+    };
+    cluster
+        .run_with_input(
+            "console-producer --bootstrap-server {B} --topic jobs",
+            "unread\n",
+        )
+        .ok();
+    repair("does not exist");
+    tool(
+        &cluster,
+        "configs --alter --topic dlq.jobs --delete-config errors.deadletterqueue.group.enable",
+    )
+    .ok();
+    repair("does not accept");
+}
+
+#[test]
 fn lag_is_explained() {
     let cluster = Cluster::start(1);
     create(&cluster, "orders", &[&[1]]);

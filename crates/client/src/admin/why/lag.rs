@@ -4,8 +4,10 @@ use ottla_types::text::Quoted;
 
 mod explain;
 mod mirror;
+mod progress;
 #[cfg(test)]
 mod tests;
+mod topics;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -15,13 +17,14 @@ use std::{
 use ottla_types::{ErrorCode, TopicPartition};
 use tokio::time::{Instant, sleep};
 
-use super::diagnosis::{Diagnosis, Skipped};
+use super::diagnosis::{Cause, Diagnosis, Finding, Skipped};
 use crate::{
     Admin, ClientError, Isolation,
     admin::{
-        ConfigResource, OffsetQuery,
-        groups::{GroupKind, GroupLag},
-        health::Health,
+        OffsetQuery,
+        coordinator_topics::{OFFSETS, SHARE_STATE},
+        groups::{GroupKind, GroupLag, PartitionLag},
+        health::{Health, Monitor, Status},
         quotas::Quotas,
         transactions::{ProducerState, TransactionFilter},
     },
@@ -29,6 +32,19 @@ use crate::{
 
 /// A time to watch a group for. It is longer than the default `auto.commit.interval.ms`.
 pub const LAG_INTERVAL: Duration = Duration::from_secs(6);
+
+/// The time without an answer from the coordinator after which its topic is examined.
+const COORDINATOR_PATIENCE: Duration = Duration::from_secs(1);
+
+/// The findings of a health check that can stop fetches or commits, although the cluster is not failing.
+const DISRUPTIONS: [Cause; 6] = [
+    Cause::BrokerUnreachable,
+    Cause::BrokerCutOff,
+    Cause::LogDirOffline,
+    Cause::DiskFull,
+    Cause::DiskStalled,
+    Cause::RecordsDamaged,
+];
 
 /// The state of a group and of its partitions.
 #[derive(Debug)]
@@ -47,6 +63,12 @@ struct Facts {
     quotas: Vec<Quotas>,
     /// The dead-letter topic of a share group.
     dead_letter_topic: Option<String>,
+    /// A fault of a share group's state topic or dead-letter topic.
+    topic_fault: Option<Finding>,
+    /// The headline of a health check that has found a fault which can stop consumers.
+    cluster_fault: Option<String>,
+    /// Whether every check was made, and the cluster was healthy after the watch.
+    is_cluster_sound: bool,
 }
 
 /// Explains why `group` is behind.
@@ -81,7 +103,12 @@ async fn watch(
     interval: Duration,
 ) -> Result<Diagnosis, ClientError> {
     let absent = &health.map(Health::absent_brokers).unwrap_or_default();
-    let (mut now, mut earlier) = (find(admin, absent, group).await?, None);
+    let mut now = tokio::select! {
+        found = find(admin, absent, group) => found?,
+        // Without that diagnosis, the coordinator's own error is the answer.
+        Ok(Some(diagnosis)) = without_coordinator(admin, group) => return Ok(diagnosis),
+    };
+    let mut earlier = None;
     if now.is_mirror() {
         return Ok(mirror::explain(&now).completed(admin, Skipped::default()));
     }
@@ -94,14 +121,44 @@ async fn watch(
     }
     let mut skipped = Skipped::default();
     let mut facts = gather(admin, now, earlier, &mut skipped).await;
+    if facts.now.group.kind == GroupKind::Share {
+        gather_share_topics(admin, &mut facts, &mut skipped).await;
+    }
+    if facts.progress_over(facts.now.partitions.keys()).waiting > 0 {
+        // A fault may have begun during the watch.
+        facts.is_cluster_sound = skipped.is_empty();
+        facts.add_health(&Monitor::new(admin).check().await);
+    }
     if let Some(health) = health {
-        let partitions = health.partition_metadata().into_iter().flatten();
-        let read = partitions.filter(|(id, _)| facts.local_starts.contains_key(id));
-        let troubles =
-            read.filter_map(|(id, it)| Some((id.clone(), health.store_trouble(it.leader)?)));
-        facts.store_troubles = troubles.collect();
+        facts.add_health(health);
     }
     Ok(explain::explain(&facts).completed(admin, skipped))
+}
+
+/// The diagnosis for a cluster that cannot create the offsets topic.
+async fn without_coordinator(admin: &Admin, group: &str) -> Result<Option<Diagnosis>, ClientError> {
+    sleep(COORDINATOR_PATIENCE).await;
+    let mut skipped = Skipped::default();
+    let finding = topics::uncreatable(admin, OFFSETS, &mut skipped).await?;
+    let summary = format!("Group {} has no coordinator.", Quoted(group));
+    Ok(finding.map(|it| Diagnosis::new(summary, vec![it]).completed(admin, skipped)))
+}
+
+async fn gather_share_topics(admin: &Admin, facts: &mut Facts, skipped: &mut Skipped) {
+    let group = &facts.now.group;
+    if facts.now.total().is_none() {
+        let fault = topics::uncreatable(admin, SHARE_STATE, skipped).await;
+        facts.topic_fault = skipped.note("Internal topics", fault).flatten();
+    }
+    if facts.topic_fault.is_some() || facts.now.partitions.values().all(|it| it.lag == Some(0)) {
+        return;
+    }
+    let topic = topics::dead_letter_topic(admin, &group.id).await;
+    facts.dead_letter_topic = skipped.note("The group's settings", topic).flatten();
+    if let Some(topic) = &facts.dead_letter_topic {
+        let fault = topics::dead_letter_fault(admin, group, topic, skipped).await;
+        facts.topic_fault = skipped.note("Dead letters", fault).flatten();
+    }
 }
 
 /// The lag of a group of any kind. Listing the groups instead would need every broker to answer.
@@ -179,19 +236,6 @@ async fn gather(
             .log_starts
             .extend(start.map(|it| (partition, it.offset)));
     }
-    if facts.now.group.kind == GroupKind::Share && !behind.is_empty() {
-        let group = [ConfigResource::new(
-            ConfigResource::GROUP,
-            &facts.now.group.id,
-        )];
-        let described = skipped.note("The group's settings", admin.describe_configs(&group).await);
-        let mut entries = described
-            .into_iter()
-            .flatten()
-            .flat_map(|(_, entries)| entries);
-        let topic = entries.find(|it| it.name == "errors.deadletterqueue.topic.name");
-        facts.dead_letter_topic = topic.and_then(|it| it.value).filter(|it| !it.is_empty());
-    }
     if facts.now.group.members.is_empty() {
         return facts;
     }
@@ -248,6 +292,26 @@ impl Facts {
             transactional_ids: None,
             quotas: Vec::new(),
             dead_letter_topic: None,
+            topic_fault: None,
+            cluster_fault: None,
+            is_cluster_sound: false,
+        }
+    }
+
+    fn before(&self, partition: &TopicPartition) -> Option<&PartitionLag> {
+        self.earlier.as_ref()?.0.partitions.get(partition)
+    }
+
+    fn add_health(&mut self, health: &Health) {
+        let partitions = health.partition_metadata().into_iter().flatten();
+        let read = partitions.filter(|(id, _)| self.local_starts.contains_key(id));
+        let troubles =
+            read.filter_map(|(id, it)| Some((id.clone(), health.store_trouble(it.leader)?)));
+        self.store_troubles.extend(troubles);
+        self.is_cluster_sound &= health.status == Status::Healthy;
+        let mut findings = health.diagnosis.findings.iter();
+        if health.status == Status::Failing || findings.any(|it| DISRUPTIONS.contains(&it.cause)) {
+            self.cluster_fault = Some(health.headline().to_owned());
         }
     }
 }

@@ -7,7 +7,7 @@ use ottla_types::{
     text::{Escaped, Quoted},
 };
 
-use super::Facts;
+use super::{Facts, progress::Progress};
 use crate::admin::{
     groups::{GroupKind, GroupMember, GroupState, PartitionLag},
     quotas::{EntityType, Quotas},
@@ -18,31 +18,47 @@ use crate::admin::{
     },
 };
 
+/// The seconds in which a working consumer is expected to commit. Kafka Streams commits every 30 by default.
+const LONG_WATCH: f64 = 35.0;
+
 /// A partition in which the group is behind.
 struct Behind<'a> {
     id: &'a TopicPartition,
     position: &'a PartitionLag,
     member: Option<&'a GroupMember>,
+    /// The progress of that member in all its partitions.
+    progress: Progress,
 }
 
 pub(super) fn explain(facts: &Facts) -> Diagnosis {
     let group = &facts.now.group;
     let members = group.members.iter();
-    let owners = members.flat_map(|member| member.assignment.iter().map(move |id| (id, member)));
+    let owners = members.flat_map(|member| {
+        let progress = facts.progress_over(&member.assignment);
+        member
+            .assignment
+            .iter()
+            .map(move |id| (id, (member, progress)))
+    });
     let owners = BTreeMap::from_iter(owners);
     let mut causes: BTreeMap<Cause, Vec<Behind<'_>>> = BTreeMap::new();
     for (id, position) in &facts.now.partitions {
-        let member = owners.get(id).copied();
+        let (member, progress) = owners.get(id).copied().unzip();
         let partition = Behind {
             id,
             position,
             member,
+            progress: progress.unwrap_or_default(),
         };
         if let Some(cause) = facts.cause_of(&partition) {
             causes.entry(cause).or_default().push(partition);
         }
     }
-    let mut findings = Vec::new();
+    let mut findings = Vec::from_iter(facts.topic_fault.clone());
+    if facts.topic_fault.is_some() {
+        causes
+            .retain(|it, _| !matches!(it, Cause::Stalled | Cause::NoCommits | Cause::ClusterFault));
+    }
     for (cause, partitions) in &mut causes {
         partitions.sort_by_key(|it| std::cmp::Reverse(it.position.lag));
         if let Some(worst) = partitions.first() {
@@ -52,7 +68,11 @@ pub(super) fn explain(facts: &Facts) -> Diagnosis {
     let stands_still = [Cause::Stalled, Cause::RemoteRead, Cause::NoMembers]
         .iter()
         .any(|it| causes.contains_key(it));
-    if let Some(topic) = facts.dead_letter_topic.as_ref().filter(|_| stands_still) {
+    if let Some(topic) = facts
+        .dead_letter_topic
+        .as_ref()
+        .filter(|_| stands_still && facts.topic_fault.is_none())
+    {
         let text = format!(
             "The group has the dead-letter topic {}. If its letters cannot be written, their records count as lag, and \
              deliveries stop although the consumers are healthy. The brokers then log the cause, and \
@@ -62,7 +82,14 @@ pub(super) fn explain(facts: &Facts) -> Diagnosis {
         let finding = Finding::new(Cause::DeadLetters, text);
         findings.push(finding.step("Check the topic", "topics --describe --topic {}", &[topic]));
     }
-    let slow = [Cause::Stalled, Cause::RemoteRead, Cause::Behind].into_iter();
+    let slow = [
+        Cause::Stalled,
+        Cause::RemoteRead,
+        Cause::Behind,
+        Cause::TooSlow,
+        Cause::CatchingUp,
+    ]
+    .into_iter();
     let slow = slow.filter_map(|cause| causes.get(&cause)).flatten();
     findings.extend(facts.quota(&slow.filter_map(|it| Some(&*it.member?.client_id)).collect()));
     Diagnosis::new(facts.summary(), findings)
@@ -98,7 +125,7 @@ impl Facts {
         )
     }
 
-    /// The cause of the lag in one partition. [`Cause::Behind`] stands for every cause that depends on rates.
+    /// The cause of the lag in one partition.
     fn cause_of(&self, partition: &Behind<'_>) -> Option<Cause> {
         let (group, position) = (&self.now.group, partition.position);
         if let Some(error) = &position.error {
@@ -110,8 +137,6 @@ impl Facts {
             .committed
             .filter(|_| group.kind != GroupKind::Share);
         let unread = position.end.zip(start).map(|(end, start)| end - start);
-        let before = self.before(partition.id);
-        let is_remote = self.remote_offset(partition).is_some();
         Some(if position.lag.or(unread).is_none_or(|lag| lag == 0) {
             return None;
         } else if committed.is_some() && (committed < start || committed > position.end) {
@@ -124,25 +149,33 @@ impl Facts {
             Cause::Unassigned
         } else if self.blocker(partition).is_some() {
             Cause::OpenTransaction
-        } else if position.committed.is_none() {
-            match is_remote && self.store_troubles.contains_key(partition.id) {
-                true => Cause::RemoteRead,
-                false => Cause::NoCommits,
-            }
         } else if position.lag == Some(1) && self.ends_with_marker(partition.id) {
             Cause::TransactionMarker
-        } else if before.is_some_and(|it| it.committed == position.committed && it.lag > Some(0)) {
-            match is_remote {
-                true => Cause::RemoteRead,
-                false => Cause::Stalled,
-            }
         } else {
-            Cause::Behind
+            self.cause_by_progress(partition)
         })
     }
 
-    fn before(&self, partition: &TopicPartition) -> Option<&PartitionLag> {
-        self.earlier.as_ref()?.0.partitions.get(partition)
+    /// The cause of the lag in a partition that its member is free to read.
+    fn cause_by_progress(&self, partition: &Behind<'_>) -> Cause {
+        let own = self.progress_in(partition.id);
+        let is_uncommitted = partition.position.committed.is_none();
+        let is_remote = self.remote_offset(partition).is_some();
+        if !is_uncommitted && own.is_none_or(|it| it.waiting == 0) {
+            own.map_or(Cause::Behind, |_| partition.progress.pace())
+        } else if is_remote && self.store_troubles.contains_key(partition.id) {
+            Cause::RemoteRead
+        } else if partition.progress.busy > 0 {
+            partition.progress.pace()
+        } else if self.cluster_fault.is_some() {
+            Cause::ClusterFault
+        } else if is_uncommitted {
+            Cause::NoCommits
+        } else if is_remote {
+            Cause::RemoteRead
+        } else {
+            Cause::Stalled
+        }
     }
 
     /// The offset at which the group stands and the first local one, if the former is only in the object store.
@@ -186,6 +219,15 @@ impl Facts {
         format!("{tool} --group {{}} {rest}")
     }
 
+    /// The command that previews a reset of one partition to `target`.
+    fn reset(&self, target: &str) -> String {
+        let option = match self.now.group.kind {
+            GroupKind::Streams => "--input-topic",
+            _ => "--topic",
+        };
+        self.command(&format!("--reset-offsets {option} {{}} {target} --dry-run"))
+    }
+
     fn finding(&self, cause: Cause, worst: &Behind<'_>, all: &[Behind<'_>]) -> Finding {
         let (group, names) = (&*self.now.group.id, listed(all.iter().map(|it| it.id)));
         let (topic, scope) = (
@@ -195,12 +237,6 @@ impl Facts {
         let about = |text: String| Finding::new(cause, text);
         let show = |finding: Finding, purpose, options| {
             finding.step(purpose, &self.command(options), &[group])
-        };
-        let reset = |target: &str| match self.now.group.kind {
-            GroupKind::Streams => self.command(&format!(
-                "--reset-offsets --input-topic {{}} {target} --dry-run"
-            )),
-            _ => self.command(&format!("--reset-offsets --topic {{}} {target} --dry-run")),
         };
         match cause {
             Cause::NoLeader => about(format!("No consumer can read {names}, for lack of a leader."))
@@ -218,9 +254,12 @@ impl Facts {
                 "--describe",
             ),
             Cause::Rebalancing => show(about(self.rebalance()), "List the members", "--describe --members"),
+            // The ends of the log may come from a leader that is out of date.
+            Cause::OffsetOutOfRange if self.cluster_fault.is_some() => about(self.out_of_range(worst, &names))
+                .step("Repair the cluster before any reset", "health", &[]),
             Cause::OffsetOutOfRange => about(self.out_of_range(worst, &names)).step(
                 "Preview a reset, once the consumers are stopped",
-                &reset("--to-earliest"),
+                &self.reset("--to-earliest"),
                 &[group, &scope],
             ),
             Cause::Unassigned => about(format!(
@@ -249,40 +288,73 @@ impl Facts {
                 "The one offset that remains in {names} is probably a transaction marker, which consumers never \
                  receive. No action is needed."
             )),
-            Cause::Stalled => {
-                let offset = worst.position.committed.unwrap_or_default().to_string();
-                let finding = about(format!(
-                    "The offset has not advanced for {} in {names}. Partition {} stands at offset {offset}, and \
-                     belongs to {}. That consumer is blocked, fails on a record, or commits less often than this.",
-                    roughly(self.seconds()),
-                    worst.id,
-                    who(worst)
-                ))
-                .step(
-                    "Read the next record",
-                    "console-consumer --topic {} --partition {} --offset {} --max-messages 1",
-                    &[topic, &worst.id.partition.to_string(), &offset],
-                );
-                let finding = match self.now.group.kind {
-                    GroupKind::Share => finding,
-                    _ => finding.step(
-                        "Preview skipping it, once the consumers are stopped",
-                        &reset("--shift-by 1"),
-                        &[group, &scope],
-                    ),
-                };
-                // Kafka Streams commits every 30 seconds by default.
-                match self.seconds() < 35.0 {
-                    true => finding.step(
-                        "Watch for longer, if the consumer commits rarely",
-                        "why lag --interval-ms 35000 {connection} -- {}",
-                        &[group],
-                    ),
-                    false => finding,
-                }
-            }
-            _ => self.pace(worst, all, &names),
+            Cause::ClusterFault => about(format!(
+                "The group does not advance in {names}, and the cluster has a fault that can stop fetches or commits. \
+                 {} The consumers may be sound, so do not skip records. Ask again after the repair.",
+                self.cluster_fault.as_deref().unwrap_or_default()
+            ))
+            .step("Show the fault", "health", &[]),
+            Cause::Stalled => self.stalled(worst, &names, &scope),
+            Cause::Behind => about(format!(
+                "The group is behind in {names}. The largest lag is in {}, which belongs to {}.",
+                worst.id,
+                who(worst)
+            ))
+            .step("Measure its progress", "why lag {connection} -- {}", &[group]),
+            _ => self.pace(cause, worst, all, &names),
         }
+    }
+
+    fn stalled(&self, worst: &Behind<'_>, names: &str, scope: &str) -> Finding {
+        let group = &*self.now.group.id;
+        let offset = worst.position.committed.unwrap_or_default().to_string();
+        let verdict = match worst.progress.consumed > 0.0 {
+            true => {
+                "keeps up in other partitions, so it may have paused this one, or fail on a record"
+            }
+            false => {
+                "has advanced in no partition: it is blocked, fails on a record, or needs longer for a batch or a commit"
+            }
+        };
+        let text = format!(
+            "The offset has not advanced for {} in {names}. Partition {} stands at offset {offset}, and belongs to {}. \
+             That consumer {verdict}. Read its log.",
+            roughly(self.seconds()),
+            worst.id,
+            who(worst)
+        );
+        let finding = Finding::new(Cause::Stalled, text).step(
+            "Read the next record",
+            "console-consumer --topic {} --partition {} --offset {} --max-messages 1",
+            &[&worst.id.topic, &worst.id.partition.to_string(), &offset],
+        );
+        if self.seconds() < LONG_WATCH {
+            finding.step(
+                "Watch for longer, if the consumer commits rarely",
+                "why lag --interval-ms 35000 {connection} -- {}",
+                &[group],
+            )
+        } else if self.points_to_record(worst) {
+            finding.step(
+                "If its log names this record, stop the consumers and preview skipping it",
+                &self.reset("--shift-by 1"),
+                &[group, scope],
+            )
+        } else {
+            finding
+        }
+    }
+
+    /// Whether a stall is specific to one partition: the cluster is sound, and the same member has had the partition
+    /// throughout, and keeps up in all its others.
+    fn points_to_record(&self, stalled: &Behind<'_>) -> bool {
+        let mut former = self.earlier.iter().flat_map(|it| &it.0.group.members);
+        let owner = former.find(|it| it.assignment.contains(stalled.id));
+        self.is_cluster_sound
+            && self.now.group.kind != GroupKind::Share
+            && owner.map(|it| &it.id) == stalled.member.map(|it| &it.id)
+            && stalled.progress.consumed > 0.0
+            && stalled.progress.waiting == 1
     }
 
     fn seconds(&self) -> f64 {
@@ -395,54 +467,34 @@ impl Facts {
         )
     }
 
-    /// Compares the rates of consumption and production in the partitions that advance.
-    fn pace(&self, worst: &Behind<'_>, all: &[Behind<'_>], names: &str) -> Finding {
+    /// The finding for the members whose pace is `cause`.
+    fn pace(&self, cause: Cause, worst: &Behind<'_>, all: &[Behind<'_>], names: &str) -> Finding {
         let group = &self.now.group;
         let describe = self.command("--describe");
-        let pairs = || {
-            all.iter()
-                .filter_map(|it| Some((self.before(it.id)?, it.position)))
-        };
-        if pairs().next().is_none() {
-            let text = format!(
-                "The group is behind in {names}. The largest lag is in {}, which belongs to {}.",
-                worst.id,
-                who(worst)
-            );
-            return Finding::new(Cause::Behind, text).step(
-                "Measure its progress",
-                "why lag {connection} -- {}",
-                &[&group.id],
-            );
-        }
-        let growth = |field: fn(&PartitionLag) -> Option<i64>| {
-            let changes = pairs().filter_map(|(before, now)| Some(field(now)? - field(before)?));
-            changes.sum::<i64>() as f64 / self.seconds()
-        };
-        let (produced, gained) = (growth(|it| it.end), -growth(|it| it.lag));
-        let rates = format!(
-            "In {names}, the group consumes {:.1} records/s, and {produced:.1} records/s arrive.",
-            (produced + gained).max(0.0)
-        );
-        let lag = all.iter().filter_map(|it| it.position.lag).sum::<i64>() as f64;
-        // The commits of a consumer that keeps up trail by one commit interval.
-        if pairs().all(|(before, now)| now.committed >= before.end) {
+        let rates = self.rates(cause, all, names);
+        if cause == Cause::KeepingUp {
             let text = format!(
                 "{rates} It keeps up: the lag consists of records that arrived in the last {}.",
                 roughly(self.seconds())
             );
-            return Finding::new(Cause::KeepingUp, text);
+            return Finding::new(cause, text);
         }
-        if gained > 0.0 {
-            let text = format!(
-                "{rates} At this pace it catches up in about {}.",
-                roughly(lag / gained)
-            );
-            return Finding::new(Cause::CatchingUp, text).step(
-                "Watch the lag",
-                &describe,
-                &[&group.id],
-            );
+        let waiting = all.iter().map(|it| it.id);
+        let waiting =
+            listed(waiting.filter(|id| self.progress_in(id).is_some_and(|it| it.waiting > 0)));
+        let remark = match waiting.is_empty() {
+            true => String::new(),
+            false => format!(
+                " The consumers were busy with other partitions, and did not advance in {waiting}."
+            ),
+        };
+        if cause == Cause::CatchingUp {
+            let watches = all
+                .iter()
+                .map(|it| it.progress.lag / (it.progress.consumed - it.progress.arrived));
+            let time = roughly(watches.fold(0.0, f64::max) * self.seconds());
+            let text = format!("{rates} At this pace it catches up in about {time}.{remark}");
+            return Finding::new(cause, text).step("Watch the lag", &describe, &[&group.id]);
         }
         let owned = worst.member.map_or(0, |it| it.assignment.len());
         let advice = if group.kind == GroupKind::Share || owned > 1 {
@@ -461,9 +513,24 @@ impl Facts {
         };
         Finding::new(
             Cause::TooSlow,
-            format!("{rates} It does not catch up. {advice}"),
+            format!("{rates} It is too slow to catch up. {advice}{remark}"),
         )
         .step("Show the lag of each partition", &describe, &[&group.id])
+    }
+
+    /// A sentence with the rates of the members that read `all`. Those of a busy member cover all its partitions.
+    fn rates(&self, cause: Cause, all: &[Behind<'_>], names: &str) -> String {
+        let mut partitions = BTreeSet::from_iter(all.iter().map(|it| it.id));
+        if cause != Cause::KeepingUp {
+            let members = all.iter().filter_map(|it| it.member);
+            let members = BTreeMap::from_iter(members.map(|it| (&it.id, &it.assignment)));
+            partitions.extend(members.into_values().flatten());
+        }
+        let sum = self.progress_over(partitions);
+        let [consumed, arrived] = [sum.consumed, sum.arrived].map(|it| it / self.seconds());
+        format!(
+            "The group is behind in {names}. Its consumers there take {consumed:.1} records/s, and {arrived:.1} records/s arrive."
+        )
     }
 
     /// The fetch quotas that may apply to members with these client ids. Coordinators do not report principals.

@@ -92,20 +92,71 @@ fn rates_tell_a_slow_group_from_one_that_recovers() {
     check(
         &two,
         &[Cause::TooSlow],
-        "2.0 records/s, and 20.0 records/s arrive. It does not catch up. Add consumers",
+        "2.0 records/s, and 20.0 records/s arrive. It is too slow to catch up. Add consumers",
     );
     let unwatched = Facts::new(group(&[(0, 9)]), None);
     check(&unwatched, &[Cause::Behind], "ottla why lag -- '-g 1'");
 }
 
 #[test]
-fn one_stalled_partition_is_named_beside_those_that_advance() {
-    let facts = watched(&[(0, 900), (7, 50)], &[(500, 900), (7, 60)]);
+fn a_member_that_reads_one_partition_after_another_is_judged_as_a_whole() {
+    let mut slow = watched(&[(0, 500); 3], &[(50, 520), (0, 520), (0, 520)]);
+    let rates = "5.0 records/s, and 6.0 records/s arrive";
+    check(&slow, &[Cause::TooSlow], rates);
+    check(&slow, &[Cause::TooSlow], "did not advance in t-1, t-2");
+    // A new group has no offsets in the partitions that it has not reached.
+    for sample in [&mut slow.now, &mut slow.earlier.as_mut().unwrap().0] {
+        let position = sample.partitions.get_mut(&id(2)).unwrap();
+        (position.committed, position.lag) = (None, None);
+    }
+    slow.log_starts.insert(id(2), 0);
+    check(&slow, &[Cause::TooSlow], rates);
+    let fast = watched(&[(0, 500); 3], &[(500, 500), (250, 500), (0, 500)]);
+    check(&fast, &[Cause::CatchingUp], "in about 10 s");
+}
+
+#[test]
+fn a_fast_member_hides_neither_a_slow_nor_a_stuck_one() {
+    let mut facts = watched(&[(0, 900); 3], &[(800, 900), (1, 910), (0, 900)]);
+    let member = |index: i32| GroupMember {
+        id: index.to_string(),
+        assignment: vec![id(index)],
+        ..GroupMember::default()
+    };
+    facts.now.group.members = (0..3).map(member).collect();
+    let causes = [Cause::Stalled, Cause::TooSlow, Cause::CatchingUp];
+    check(&facts, &causes, "has advanced in no partition");
+}
+
+#[test]
+fn a_skip_needs_evidence_against_one_record() {
+    let skips = |change: fn(&mut Facts)| {
+        let mut facts = watched(&[(9, 9), (7, 50), (3, 4)], &[(20, 20), (7, 60), (4, 4)]);
+        facts.earlier.as_mut().unwrap().1 = Duration::from_secs(35);
+        facts.is_cluster_sound = true;
+        change(&mut facts);
+        let text = explain(&facts).to_string();
+        text.contains("'--group=-g 1' --reset-offsets --topic t:1 --shift-by 1")
+    };
+    assert!(skips(|_| {}));
+    assert!(!skips(|it| it.is_cluster_sound = false));
+    assert!(!skips(|it| it.earlier.as_mut().unwrap().1 = LAG_INTERVAL));
+    assert!(!skips(|it| it.now.group.members[0].id = "new".into()));
+    assert!(!skips(|it| it.now = group(&[(9, 9), (7, 60)])));
+    assert!(!skips(|it| it.now = group(&[(20, 20), (7, 60), (3, 4)])));
+    assert!(!skips(|it| it.local_starts.extend([(id(1), 8)])));
+}
+
+#[test]
+fn no_offset_is_to_be_reset_during_a_fault_of_the_cluster() {
+    let mut facts = watched(&[(7, 50), (9, 5)], &[(7, 60), (9, 5)]);
+    facts.cluster_fault = Some("Failing: no quorum.".to_owned());
     check(
         &facts,
-        &[Cause::Stalled, Cause::CatchingUp],
-        "'--group=-g 1' --reset-offsets --topic t:1 --shift-by 1",
+        &[Cause::ClusterFault, Cause::OffsetOutOfRange],
+        "no quorum",
     );
+    assert!(!explain(&facts).to_string().contains("--reset-offsets"));
 }
 
 #[test]
@@ -249,7 +300,7 @@ fn dead_letters_may_be_why_a_share_group_stands_still() {
 fn a_record_that_is_only_in_the_store_is_never_to_be_skipped() {
     let mut facts = watched(&[(7, 50)], &[(7, 60)]);
     facts.local_starts.insert(id(0), 7);
-    check(&facts, &[Cause::Stalled], "--shift-by");
+    check(&facts, &[Cause::Stalled], "offset 7");
     facts.local_starts.insert(id(0), 8);
     check(&facts, &[Cause::RemoteRead], "first local offset is 8. If");
     assert!(!explain(&facts).to_string().contains("--shift-by"));
