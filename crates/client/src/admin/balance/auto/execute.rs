@@ -16,6 +16,7 @@ use crate::{
     admin::{
         balance::{
             BalanceError, Damage, Event, Goal, Plan, Run,
+            drained::mark_of,
             journal::{self, Rate},
             run::waves,
             wave::Reporter,
@@ -145,10 +146,11 @@ impl<H: Host> Turn<'_, H> {
     fn ill_health(&self, health: &Health, goal: &Goal) -> Option<String> {
         let holders = self.host.brokers_with_replicas();
         let view = self.host.view().unwrap_or_else(|| self.view.clone());
+        let is_closed = |id| !view.is_running(id) || self.host.subscription(&mark_of(id)).is_some();
         let idle = health
             .brokers
             .keys()
-            .filter(|id| !holders.contains(id) && !view.is_running(**id));
+            .filter(|id| !holders.contains(id) && is_closed(**id));
         let absent: BTreeSet<_> = idle.chain(&goal.drained).copied().collect();
         let run = self.host.subscription(journal::NAME);
         let run = match run.as_deref().map(Run::decode).transpose() {

@@ -16,8 +16,8 @@ const LEAST_IMPROVEMENT: u32 = 5;
 
 /// The reason why the cluster is not healthy enough for moves, if it is not.
 ///
-/// `absent` are the fenced brokers that no move needs: those without replicas, and those of a repair. `moving` are the
-/// partitions of the current wave.
+/// `absent` are the brokers that no move needs: those of a repair, and empty ones that are fenced or drained. `moving`
+/// are the partitions of the current wave.
 pub(super) fn obstacle(
     health: &Health,
     absent: &BTreeSet<i32>,
@@ -78,7 +78,7 @@ pub(super) fn is_harmless(finding: &Finding, absent: &BTreeSet<i32>, is_repair: 
         | Cause::DeadLeader
         | Cause::WritesFail
         | Cause::ReplicasLost => false,
-        // A fenced broker may still answer, and report faults of its own.
+        // Such a broker may still answer, and report faults of its own.
         Cause::BrokerDown
         | Cause::BrokerUnreachable
         | Cause::BrokerCutOff

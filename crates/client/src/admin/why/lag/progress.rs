@@ -60,7 +60,7 @@ impl Facts {
         });
         let (from, to, old_end, end) = (from?, to?, before.end?, now.end?);
         let distance = |from: i64, to: i64| to.saturating_sub(from).max(0) as f64;
-        let has_advanced = before.committed != now.committed || self.has_acknowledged(id);
+        let has_advanced = now.committed > before.committed || self.has_acknowledged(id);
         Some(Progress {
             consumed: if has_advanced {
                 distance(from, to)
