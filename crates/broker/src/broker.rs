@@ -149,9 +149,7 @@ impl Broker {
         obstacles.into_iter().next().map_or(Ok(()), Err)?;
         let policy_agent = opa::load(config, clock)?;
         if owns_process {
-            thread_limit::probe(thread_limit::needed(config))?;
-            descriptors::raise_limit();
-            fs.open_files().limit_to(usize::MAX);
+            prepare_process(config, &*fs)?;
         }
         let descriptors = Descriptors::of_process(Arc::clone(&fs));
         let runtime = NodeRuntime::start(owns_process)?;
@@ -316,6 +314,14 @@ impl Broker {
     pub(crate) const fn failure(&self) -> &Failure {
         &self.running.dispatch.failed
     }
+}
+
+/// Checks the limit of threads and raises that of open files, for a node that owns its process.
+fn prepare_process(config: &BrokerConfig, fs: &dyn FileSystem) -> Result<(), StartError> {
+    thread_limit::probe(thread_limit::needed(config))?;
+    descriptors::raise_limit();
+    fs.open_files().limit_to(usize::MAX);
+    Ok(())
 }
 
 /// Starts the threads of a node, waits until it is unfenced, and serves its listeners. Returns the addresses of the
