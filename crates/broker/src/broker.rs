@@ -40,6 +40,7 @@ use crate::{
     },
     running::{Ending, Running},
     runtime::NodeRuntime,
+    thread_limit,
     threads::{
         Threads, cleaner,
         disks::DiskThreads,
@@ -148,8 +149,7 @@ impl Broker {
         let fs = TimedFileSystem::wrap(fs, &metrics, clock);
         let (sasl, tls, providers) = load_security(config, clock)?;
         if owns_process {
-            descriptors::raise_limit();
-            fs.open_files().limit_to(usize::MAX);
+            prepare_process(config, &*fs)?;
         }
         let descriptors = Descriptors::of_process(Arc::clone(&fs));
         let runtime = NodeRuntime::start(owns_process)?;
@@ -339,6 +339,14 @@ fn load_security(
         clock,
     };
     Ok((sasl, tls, providers))
+}
+
+/// Checks the limit of threads and raises that of open files, for a node that owns its process.
+fn prepare_process(config: &BrokerConfig, fs: &dyn FileSystem) -> Result<(), StartError> {
+    thread_limit::probe(thread_limit::needed(config))?;
+    descriptors::raise_limit();
+    fs.open_files().limit_to(usize::MAX);
+    Ok(())
 }
 
 /// Starts the threads of a node, waits until it is unfenced, and serves its listeners. Returns the addresses of the

@@ -4,6 +4,7 @@ pub mod acls;
 pub mod balance;
 pub mod cluster;
 mod configs;
+mod coordinator_topics;
 pub mod credentials;
 pub mod groups;
 pub mod health;
