@@ -233,7 +233,7 @@ impl Coordinator {
         self.journal.reply_when_committed(call.token, reply);
     }
 
-    /// LeaveGroup of classic members.
+    /// LeaveGroup of a classic member, or of an administrator who removes members of either protocol.
     pub(crate) fn leave_consumer_group(
         &mut self,
         incoming: IncomingCall<'_>,
@@ -254,9 +254,7 @@ impl Coordinator {
                 let holder = instance.and_then(|instance| state.static_members.get(instance));
                 let found = match holder.filter(|_| member.member_id.is_empty()) {
                     Some(holder) => Ok(holder),
-                    None => state
-                        .find_classic_member(&member.member_id, instance)
-                        .map(|(id, _)| id),
+                    None => state.find_member(&member.member_id, instance),
                 };
                 let code = match found {
                     Ok(id) if members.contains(id) => ErrorCode::UNKNOWN_MEMBER_ID,

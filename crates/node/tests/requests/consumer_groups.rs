@@ -4,7 +4,8 @@ use std::{sync::Arc, time::Duration};
 
 use ottla_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatRequest,
-    ConsumerGroupHeartbeatResponse, consumer_group_heartbeat_request::TopicPartitions,
+    ConsumerGroupHeartbeatResponse, LeaveGroupRequest, LeaveGroupResponse,
+    consumer_group_heartbeat_request::TopicPartitions, leave_group_request::MemberIdentity,
 };
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_testkit::{TestNode, config};
@@ -149,5 +150,29 @@ fn a_group_can_have_a_session_timeout_of_its_own() {
     node.advance(Duration::from_secs(47));
     assert_eq!(member.beat(&mut node), OK);
     node.advance(Duration::from_secs(51));
+    assert_eq!(member.beat(&mut node), ErrorCode::UNKNOWN_MEMBER_ID);
+}
+
+#[test]
+fn an_administrator_removes_a_member_by_its_id() {
+    let (_, mut node) = node();
+    let mut member = Member::new("a");
+    assert_eq!(member.beat(&mut node), OK);
+    let members = vec![MemberIdentity {
+        member_id: "a".into(),
+        ..MemberIdentity::default()
+    }];
+    let response = node.ask(
+        3,
+        &LeaveGroupRequest {
+            group_id: "g".into(),
+            members,
+            ..LeaveGroupRequest::default()
+        },
+    );
+    assert_eq!(
+        response.read(LeaveGroupResponse::decode).members[0].error_code,
+        OK
+    );
     assert_eq!(member.beat(&mut node), ErrorCode::UNKNOWN_MEMBER_ID);
 }
