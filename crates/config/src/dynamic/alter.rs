@@ -2,7 +2,7 @@
 //!
 //! Spec: KIP-339 (IncrementalAlterConfigs).
 
-use std::fmt;
+use std::{collections::BTreeSet, fmt};
 
 use crate::{
     error::ConfigError,
@@ -83,12 +83,12 @@ fn altered_list(key: &Key, current: Option<&String>, op: AlterOp, items: &str) -
     };
     let current = current.map_or(default, String::as_str);
     let mut list: Vec<&str> = current.split(',').filter(|item| !item.is_empty()).collect();
-    for item in items.split(',') {
-        match op {
-            AlterOp::Subtract => list.retain(|old| *old != item),
-            _ if list.contains(&item) => {}
-            _ => list.push(item),
-        }
+    if op == AlterOp::Subtract {
+        let removed: BTreeSet<_> = items.split(',').collect();
+        list.retain(|old| !removed.contains(old));
+    } else {
+        let mut known: BTreeSet<_> = list.iter().copied().collect();
+        list.extend(items.split(',').filter(|item| known.insert(*item)));
     }
     list.join(",")
 }

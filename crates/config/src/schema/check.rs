@@ -48,13 +48,14 @@ impl Check {
                 Self::Items | Self::SomeItems | Self::AnyOf(_) | Self::SomeOf(_),
                 Value::List(items),
             ) => {
-                let mut kept: Vec<String> = Vec::with_capacity(items.len());
-                for item in items {
-                    if !kept.contains(&item) {
-                        kept.push(item);
-                    }
-                }
-                Value::List(kept)
+                let mut seen = std::collections::BTreeSet::new();
+                Value::List(
+                    items
+                        .iter()
+                        .filter(|item| seen.insert(*item))
+                        .cloned()
+                        .collect(),
+                )
             }
             (_, value) => value,
         }

@@ -16,8 +16,26 @@ type Set = u128;
 /// The reason why a pattern is refused.
 type Error = &'static str;
 
-/// Compiles a pattern that has to match a whole topic name.
-pub fn compile(pattern: &str) -> Result<Regex, Error> {
+/// The most nested groups of a new pattern. Each takes up to four of the library's 250 levels.
+const MAX_DEPTH: usize = 50;
+/// The largest size of a new pattern with its repetitions written out, in characters. It compiles to less than the
+/// library's 10 MiB.
+const MAX_SIZE: usize = 40_000;
+/// The length of a translated character.
+const CHARACTER_LEN: usize = 15;
+
+const TOO_LARGE: Error = "the expression is too large or too deeply nested";
+
+/// Checks that a pattern can be compiled. Unlike [`compile`], this is fast enough for a coordinator's lock.
+pub(crate) fn check(pattern: &str) -> Result<(), Error> {
+    let parser = parse(pattern)?;
+    if parser.size > MAX_SIZE || parser.depth + parser.stacked > MAX_DEPTH {
+        return Err(TOO_LARGE);
+    }
+    Ok(())
+}
+
+fn parse(pattern: &str) -> Result<Parser<'_>, Error> {
     let mut parser = Parser {
         rest: pattern,
         ..Parser::default()
@@ -28,11 +46,17 @@ pub fn compile(pattern: &str) -> Result<Regex, Error> {
     if !parser.open_groups.is_empty() {
         return Err("missing closing )");
     }
+    Ok(parser)
+}
+
+/// Compiles a pattern that has to match a whole topic name.
+pub fn compile(pattern: &str) -> Result<Regex, Error> {
+    let parser = parse(pattern)?;
     let built = RegexBuilder::new(&format!(r"\A(?:{})\z", parser.output))
         .unicode(false)
         .build();
     // The translation is always valid, so only the limits remain: 250 levels, and 10 MiB when compiled.
-    built.map_err(|_| "the expression is too large or too deeply nested")
+    built.map_err(|_| TOO_LARGE)
 }
 
 #[derive(Default)]
@@ -40,11 +64,18 @@ struct Parser<'a> {
     rest: &'a str,
     output: String,
     ignores_case: bool,
-    /// The value of `ignores_case` outside each open group.
-    open_groups: Vec<bool>,
+    /// The value of `ignores_case` outside each open group, and of `size` at its start.
+    open_groups: Vec<(bool, usize)>,
     names: BTreeSet<&'a str>,
     /// Whether there is an expression to repeat.
     has_operand: bool,
+    /// The size of the output with its repetitions written out, and the part of it before the last operand.
+    size: usize,
+    operand_start: usize,
+    /// The deepest nesting of groups.
+    depth: usize,
+    /// The number of repetitions of a repetition, as in `a*(?i)*`. These nest without a group.
+    stacked: usize,
 }
 
 impl<'a> Parser<'a> {
@@ -72,9 +103,12 @@ impl<'a> Parser<'a> {
     fn emit(&mut self, text: &str, is_operand: bool) {
         self.output.push_str(text);
         self.has_operand = is_operand;
+        self.operand_start = self.size;
+        self.size = self.size.saturating_add(1);
     }
 
     fn emit_set(&mut self, mut set: Set) {
+        let start = self.output.len();
         // No name has the byte 0x80. It keeps the class from being empty.
         self.output.push_str(r"[\x80");
         while set != 0 {
@@ -85,6 +119,8 @@ impl<'a> Parser<'a> {
             set &= !range(first, last);
         }
         self.emit("]", true);
+        let further = (self.output.len() - start - 1) / CHARACTER_LEN;
+        self.size = self.size.saturating_add(further);
     }
 
     fn emit_literal(&mut self, code: u32) {
@@ -102,7 +138,7 @@ impl<'a> Parser<'a> {
     }
 
     fn item(&mut self) -> Result<(), Error> {
-        if let Some(repetition) = self.repetition()? {
+        if let Some((repetition, copies)) = self.repetition()? {
             // Laziness does not change whether a whole name matches.
             self.eat("?");
             if !self.has_operand {
@@ -111,7 +147,13 @@ impl<'a> Parser<'a> {
             if self.repetition()?.is_some() {
                 return Err("invalid nested repetition operator");
             }
-            self.emit(&repetition, true);
+            self.stacked += usize::from(self.output.ends_with('}'));
+            self.output.push_str(&repetition);
+            let repeated = (self.size - self.operand_start).saturating_mul(copies.max(1));
+            self.size = self
+                .operand_start
+                .saturating_add(repeated)
+                .saturating_add(1);
         } else if let Some(anchor) = ["^", "$", r"\A", r"\z", r"\b", r"\B"]
             .into_iter()
             .find(|it| self.eat(it))
@@ -125,8 +167,9 @@ impl<'a> Parser<'a> {
         } else if self.eat("(") {
             self.group()?;
         } else if self.eat(")") {
-            self.ignores_case = self.open_groups.pop().ok_or("unexpected )")?;
+            let outside = self.open_groups.pop().ok_or("unexpected )")?;
             self.emit(")", true);
+            (self.ignores_case, self.operand_start) = outside;
         } else if self.eat("|") {
             self.emit("|", false);
         } else if self.eat(".") {
@@ -143,11 +186,12 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    /// Consumes a repetition operator, and returns it as `{min,max}`. A `{` that starts none is a literal.
-    fn repetition(&mut self) -> Result<Option<String>, Error> {
+    /// Consumes a repetition operator, and returns it as `{min,max}` with the copies that it compiles to. A `{` that starts
+    /// none is a literal.
+    fn repetition(&mut self) -> Result<Option<(String, usize)>, Error> {
         for (operator, counts) in [("*", "{0,}"), ("+", "{1,}"), ("?", "{0,1}")] {
             if self.eat(operator) {
-                return Ok(Some(counts.to_owned()));
+                return Ok(Some((counts.to_owned(), 1)));
             }
         }
         let Some(inner) = self.rest.strip_prefix('{') else {
@@ -171,7 +215,8 @@ impl<'a> Parser<'a> {
             return Err("invalid repeat count");
         }
         self.rest = &after[1..];
-        Ok(Some(format!("{{{min},{max}}}")))
+        let copies = number(if max.is_empty() { min } else { max });
+        Ok(Some((format!("{{{min},{max}}}"), copies as usize)))
     }
 
     /// The start of a group, or flags, after `(`.
@@ -205,7 +250,8 @@ impl<'a> Parser<'a> {
                 }
             }
         }
-        self.open_groups.push(outside);
+        self.open_groups.push((outside, self.size));
+        self.depth = self.depth.max(self.open_groups.len());
         self.emit("(?:", false);
         Ok(())
     }
@@ -377,6 +423,29 @@ fn unicode_class(name: &str) -> Option<Set> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_largest_patterns_that_pass_the_check_compile() {
+        let nested = |depth| format!("{}a{}", "(x|y".repeat(depth), ")*".repeat(depth));
+        for pattern in [
+            "(.{0,1000}){39}",
+            r"(\w{0,1000}){13}",
+            "((|){0,1000}){13}",
+            &"a".repeat(32_767),
+            &nested(MAX_DEPTH),
+        ] {
+            assert_eq!(check(pattern), Ok(()), "{pattern}");
+            assert!(compile(pattern).is_ok(), "{pattern}");
+        }
+        for pattern in [
+            "(.{0,1000}){40}",
+            "a{1000}(?i){1000}",
+            &nested(MAX_DEPTH + 1),
+            &format!("a{}", "*(?i)".repeat(300)),
+        ] {
+            assert_eq!(check(pattern), Err(TOO_LARGE), "{pattern}");
+        }
+    }
 
     #[test]
     fn patterns_mean_what_they_do_in_re2() {

@@ -12,7 +12,11 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use ottla_types::{ErrorCode, Now, Offset, RequestToken, Saturate};
 
 use super::{
-    Change, TopicFilter, change::ConsumerChange, edit::Edit, re2::compile, state::MatchedTopics,
+    Change, TopicFilter,
+    change::ConsumerChange,
+    edit::Edit,
+    re2::{self, compile},
+    state::MatchedTopics,
 };
 use crate::{
     coordinator::Coordinator,
@@ -161,9 +165,9 @@ impl Edit<'_> {
     }
 }
 
-/// Checks the syntax of a regular expression.
+/// Checks the syntax and the size of a regular expression.
 pub(super) fn check(regex: &str) -> Result<(), Refusal> {
-    compile(regex).map(|_| ()).map_err(|error| {
+    re2::check(regex).map_err(|error| {
         let message = format!("{regex} is not a valid regular expression: {error}");
         Refusal::new(ErrorCode::INVALID_REGULAR_EXPRESSION, message)
     })

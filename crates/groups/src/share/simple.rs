@@ -61,7 +61,9 @@ fn distribute(
     let mut rooms = Vec::new();
     for (rank, &at) in subscribers.iter().enumerate() {
         let size = share_end(rank + 1) - share_end(rank);
-        let previous = members[at].previous.iter();
+        let previous = members[at]
+            .previous
+            .range(partitions[0]..=partitions[partitions.len() - 1]);
         let mut kept: Vec<_> = previous
             .filter_map(|p| partitions.binary_search(p).ok())
             .collect();

@@ -16,6 +16,9 @@ use std::{
 use super::topology::{InternalTopic, Topology};
 use crate::topics::{Topic, Topics};
 
+/// The most tasks of a topology. Their number is the product of subtopologies and partitions.
+const MAX_TASKS: i64 = 50_000;
+
 /// A topology together with the topics that exist.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Configuration {
@@ -86,6 +89,12 @@ fn count_tasks(topology: &Topology, topics: &Topics) -> Result<TaskCounts, Topic
             internal.insert(Arc::clone(name), needed);
         }
     }
+    let tasks: i64 = configured.tasks.values().copied().map(i64::from).sum();
+    if tasks > MAX_TASKS {
+        return Err(TopicFault::Mismatch(format!(
+            "the topology has {tasks} tasks, and the limit is {MAX_TASKS}"
+        )));
+    }
     let mut missing = BTreeMap::new();
     for (name, needed) in internal {
         let partition_count = needed.partition_count;
@@ -107,8 +116,8 @@ fn count_tasks(topology: &Topology, topics: &Topics) -> Result<TaskCounts, Topic
     }
 }
 
-/// Adds the partition counts of repartition topics. Each may depend on others, so they are gone through until
-/// no new one is found.
+/// Adds the partition counts of repartition topics. Each may depend on others, so a subtopology is visited once
+/// the counts of all its inputs are known.
 fn count_repartition_topics(
     topology: &Topology,
     counts: &mut BTreeMap<Arc<str>, i32>,
@@ -118,27 +127,50 @@ fn count_repartition_topics(
     let (fixed, mut open): (Vec<_>, Vec<_>) = topics.partition(|(_, t)| t.partition_count > 0);
     let fixed = fixed.into_iter();
     counts.extend(fixed.map(|(name, topic)| (Arc::clone(name), topic.partition_count)));
-    while !open.is_empty() {
-        let found = open.iter().filter_map(|(name, _)| {
-            let writers = parts().filter(|part| part.repartition_sinks.contains(*name));
-            let inputs = writers.flat_map(|part| part.input_topics());
-            // `None` as long as one of them is open.
-            let inputs = inputs.map(|input| counts.get(input).copied());
-            let largest = inputs.collect::<Option<Vec<_>>>()?.into_iter().max()?;
-            Some((Arc::clone(name), largest))
-        });
-        let found: BTreeMap<_, _> = found.collect();
-        if found.is_empty() {
-            let names: Vec<_> = open.iter().map(|(name, _)| &***name).collect();
-            let names = names.join(", ");
-            return Err(TopicFault::Mismatch(format!(
-                "the number of partitions of {names} does not follow from any source topic"
-            )));
+    // For each open topic: the number of its unvisited writers, and the largest input of the visited ones.
+    let mut pending: BTreeMap<_, (usize, Option<i32>)> =
+        open.iter().map(|(name, _)| (*name, (0, None))).collect();
+    let parts = Vec::from_iter(parts());
+    let mut readers = BTreeMap::<_, Vec<usize>>::new();
+    let mut unknown_inputs = vec![0usize; parts.len()];
+    for (at, part) in parts.iter().enumerate() {
+        for input in part.input_topics().filter(|it| !counts.contains_key(*it)) {
+            readers.entry(input).or_default().push(at);
+            unknown_inputs[at] += 1;
         }
-        open.retain(|(name, _)| !found.contains_key(*name));
-        counts.extend(found);
+        for sink in &part.repartition_sinks {
+            pending.entry(sink).and_modify(|(writers, _)| *writers += 1);
+        }
     }
-    Ok(())
+    let mut ready = Vec::from_iter((0..parts.len()).filter(|at| unknown_inputs[*at] == 0));
+    while let Some(at) = ready.pop() {
+        let input = parts[at]
+            .input_topics()
+            .filter_map(|it| counts.get(it))
+            .max()
+            .copied();
+        for sink in &parts[at].repartition_sinks {
+            let Some(state) = pending.get_mut(sink) else {
+                continue;
+            };
+            *state = (state.0 - 1, state.1.max(input));
+            let (0, Some(count)) = *state else { continue };
+            pending.remove(sink);
+            counts.insert(Arc::clone(sink), count);
+            for reader in readers.remove(sink).unwrap_or_default() {
+                unknown_inputs[reader] -= 1;
+                ready.extend((unknown_inputs[reader] == 0).then_some(reader));
+            }
+        }
+    }
+    open.retain(|(name, _)| pending.contains_key(*name));
+    if open.is_empty() {
+        return Ok(());
+    }
+    let names = Vec::from_iter(open.iter().map(|(name, _)| &***name)).join(", ");
+    Err(TopicFault::Mismatch(format!(
+        "the number of partitions of {names} does not follow from any source topic"
+    )))
 }
 
 /// Gives the topics of each copartition group one number of partitions. Only repartition topics without a

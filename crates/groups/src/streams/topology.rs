@@ -165,15 +165,16 @@ impl Subtopology {
             let topics = topics.iter().map(|(name, topic)| topic.to_record(name));
             topics.collect()
         };
-        let groups = self.copartition_groups.iter().map(|group| {
-            let sources = self.source_topics.iter();
-            let internal = self.repartition_sources.keys();
-            CopartitionGroup {
-                source_topics: indexes_in(sources, group),
-                repartition_source_topics: indexes_in(internal, group),
+        let sources = Vec::from_iter(&self.source_topics);
+        let internal = Vec::from_iter(self.repartition_sources.keys());
+        let groups = self
+            .copartition_groups
+            .iter()
+            .map(|group| CopartitionGroup {
+                source_topics: indexes_in(&sources, group),
+                repartition_source_topics: indexes_in(&internal, group),
                 ..CopartitionGroup::default()
-            }
-        });
+            });
         StoredSubtopology {
             subtopology_id: id.to_owned().into(),
             source_topics: names(&self.source_topics),
@@ -235,11 +236,10 @@ fn stored_topics(topics: &[request::TopicInfo<'_>]) -> Vec<TopicInfo<'static>> {
     topics.collect()
 }
 
-/// The indexes in a list of those names that are in `group`.
-fn indexes_in<'a>(
-    names: impl Iterator<Item = &'a Arc<str>>,
-    group: &BTreeSet<Arc<str>>,
-) -> Vec<i16> {
-    let found = names.enumerate().filter(|(_, name)| group.contains(*name));
-    found.map(|(at, _)| at.saturate()).collect()
+/// The indexes in a sorted list of those names that are in `group`.
+fn indexes_in(names: &[&Arc<str>], group: &BTreeSet<Arc<str>>) -> Vec<i16> {
+    let found = group
+        .iter()
+        .filter_map(|name| names.binary_search(&name).ok());
+    found.map(|at| at.saturate()).collect()
 }

@@ -2,17 +2,20 @@
 //!
 //! Spec: KIP-140, KIP-801 (ACLs in the metadata log).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_protocol::metadata::{MetadataRecord, RemoveAccessControlEntryRecord};
-use ottla_security::acl::{Acl, AclFilter, AddressRange};
-use ottla_types::ErrorCode;
+use ottla_security::acl::{Acl, AclFilter, AddressRange, PatternType};
+use ottla_types::{ErrorCode, Uuid};
 
 use super::{Command, Controller, Draft, MAX_RECORDS_PER_DECISION};
 use crate::{MetadataVersion, Refusal, VersionedRecord, image::acl_record};
 
 /// Most ACLs in the reply to one [`DeleteAcls`], counted once for each filter that matches.
 const MAX_MATCHES: usize = 10 * MAX_RECORDS_PER_DECISION;
+
+/// Most comparisons of a filter with an ACL in one [`DeleteAcls`].
+const MAX_COMPARISONS: usize = 10_000_000;
 
 /// Creates ACLs. Each is created or refused on its own; one that exists is not an error.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -84,9 +87,17 @@ impl Command for DeleteAcls {
         let stored = controller.image.acls().iter();
         let stored: Vec<_> = stored.map(|(id, entry)| (*id, entry.to_acl())).collect();
         let (mut outcomes, mut deleted, mut matches) = (Vec::new(), BTreeSet::new(), 0);
+        let index = Candidates::new(&stored);
+        if self.0.iter().map(|it| index.of(it).len()).sum::<usize>() > MAX_COMPARISONS {
+            let message = "Too many filters without an exact resource name or principal. Send fewer in each request.";
+            return vec![Err(invalid(message)); self.0.len()];
+        }
         for filter in &self.0 {
             outcomes.push(filter.validate().map_err(invalid).map(|()| {
-                let matching = stored.iter().filter(|(_, acl)| filter.matches(acl));
+                let matching = index
+                    .of(filter)
+                    .iter()
+                    .filter(|(_, acl)| filter.matches(acl));
                 let matching = matching.inspect(|(id, _)| _ = deleted.insert(*id));
                 let matching: Vec<_> = matching.map(|(_, acl)| acl.clone()).collect();
                 matches += matching.len();
@@ -107,6 +118,54 @@ impl Command for DeleteAcls {
             VersionedRecord::new(MetadataRecord::RemoveAccessControlEntryRecord(record), 0)
         }));
         outcomes
+    }
+}
+
+/// The stored ACLs by the fields that a filter can name exactly.
+#[derive(Default)]
+struct Candidates<'a> {
+    all: Vec<&'a (Uuid, Acl)>,
+    by_name: BTreeMap<&'a str, Vec<&'a (Uuid, Acl)>>,
+    by_principal: BTreeMap<&'a str, Vec<&'a (Uuid, Acl)>>,
+}
+
+impl<'a> Candidates<'a> {
+    fn new(stored: &'a [(Uuid, Acl)]) -> Self {
+        let mut index = Self::default();
+        for entry @ (_, acl) in stored {
+            index.all.push(entry);
+            index
+                .by_name
+                .entry(&acl.resource_name)
+                .or_default()
+                .push(entry);
+            index
+                .by_principal
+                .entry(&acl.principal)
+                .or_default()
+                .push(entry);
+        }
+        index
+    }
+
+    /// The shortest list that has all matches of a filter.
+    fn of(&self, filter: &AclFilter) -> &[&'a (Uuid, Acl)] {
+        let name = filter
+            .resource_name
+            .as_deref()
+            .filter(|_| filter.pattern_type != PatternType::MATCH);
+        let lists = [
+            name.map(|it| self.by_name.get(it)),
+            filter
+                .principal
+                .as_deref()
+                .map(|it| self.by_principal.get(it)),
+        ];
+        let lists = lists
+            .into_iter()
+            .flatten()
+            .map(|list| list.map_or(&[][..], Vec::as_slice));
+        lists.min_by_key(|list| list.len()).unwrap_or(&self.all)
     }
 }
 

@@ -139,6 +139,9 @@ fn with_refused(
     refused.chain(decided).collect()
 }
 
+/// The most brokers in one request. The check of each covers its whole configuration.
+const MAX_BROKER_RESOURCES: usize = 1000;
+
 /// Decides for each resource that is named once, and refuses the others.
 fn each_resource<C>(
     resources: Vec<(ConfigResource, C)>,
@@ -146,6 +149,20 @@ fn each_resource<C>(
     draft: &mut Draft,
     decide: impl Fn(&ConfigResource, C) -> Result<Vec<VersionedRecord>, Refusal>,
 ) -> Vec<(ConfigResource, Result<(), Refusal>)> {
+    // Resources that change nothing cost as much as others, but have no records to count.
+    let brokers = resources
+        .iter()
+        .filter(|(it, _)| it.kind == ConfigKind::BROKER);
+    if resources.len() > super::MAX_RECORDS_PER_DECISION || brokers.count() > MAX_BROKER_RESOURCES {
+        let refusal = Refusal::new(
+            ErrorCode::POLICY_VIOLATION,
+            "Excessively large number of resources per request.",
+        );
+        return resources
+            .into_iter()
+            .map(|(it, _)| (it, Err(refusal.clone())))
+            .collect();
+    }
     let mut times: BTreeMap<ConfigResource, usize> = BTreeMap::new();
     for (resource, _) in &resources {
         *times.entry(resource.clone()).or_default() += 1;

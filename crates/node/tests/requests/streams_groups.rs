@@ -130,3 +130,28 @@ fn version_1_tells_a_member_the_settings_of_its_group() {
     );
     assert_eq!(told, (60_000, 10_000));
 }
+
+#[test]
+fn the_tasks_of_a_long_chain_of_subtopologies_are_counted_and_limited() {
+    let link = |index: i32| Subtopology {
+        subtopology_id: format!("subtopology-{index}").into(),
+        repartition_source_topics: vec![TopicInfo {
+            name: format!("repartition-{index}").into(),
+            partitions: if index == 0 { 11 } else { 0 },
+            ..TopicInfo::default()
+        }],
+        repartition_sink_topics: vec![format!("repartition-{}", index + 1).into()],
+        ..Subtopology::default()
+    };
+    let topology = Topology {
+        subtopologies: (0..5_000).map(link).collect(),
+        ..Topology::default()
+    };
+    let statuses = beat(&mut node(), 0, Some(topology)).statuses;
+    assert!(
+        statuses
+            .iter()
+            .any(|(_, text)| text.contains("55000 tasks")),
+        "{statuses:?}"
+    );
+}
