@@ -113,6 +113,7 @@ impl Quorum {
             self.links.close(Purpose::Heartbeats, &former);
             if replaces_silent {
                 self.links.close(Purpose::Commands, &former);
+                self.links.close(Purpose::Envelopes, &former);
             }
         }
     }

@@ -153,7 +153,12 @@ impl Quorum {
         {
             for pending in std::mem::take(&mut self.pending_commands) {
                 did_any = true;
-                self.send_command(now, (Purpose::Commands, &address), pending);
+                let purpose = if pending.envelope.is_some() {
+                    Purpose::Envelopes
+                } else {
+                    Purpose::Commands
+                };
+                self.send_command(now, (purpose, &address), pending);
             }
         }
         Ok(did_any)

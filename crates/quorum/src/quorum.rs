@@ -147,6 +147,8 @@ pub(crate) enum Purpose {
     Heartbeats,
     /// Commands for the controller.
     Commands,
+    /// Forwarded requests of clients, which must not delay ISR changes.
+    Envelopes,
     /// The active controller's test whether a broker is alive.
     Probe,
 }

@@ -1,15 +1,18 @@
 //! The thread that runs this node's member of the metadata quorum.
 
+mod backlog;
+
 use std::{sync::Arc, thread::JoinHandle, time::Duration};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use ottla_links::{LinkEvent, LinkId, LinkOrder};
 use ottla_node::Node;
 use ottla_quorum::{MetadataLogError, MetadataRequest, Quorum, QuorumOutput};
-use ottla_types::{Mono, Saturate, Uuid};
+use ottla_types::{ErrorCode, Mono, Saturate, Uuid};
 use tokio::runtime::Handle;
 use tracing::error;
 
+use self::backlog::{Backlog, Next};
 use super::{dispatch::Dispatch, publisher::Publisher};
 use crate::{
     clock::Clock,
@@ -108,6 +111,7 @@ impl MetadataThread {
                 ),
             dispatch,
             publisher: publisher_handle,
+            backlog: Backlog::new(),
             has_started: false,
             is_shutting_down: false,
             must_end: false,
@@ -141,6 +145,7 @@ struct QuorumThread {
     publisher: Publisher,
     peers: Peers,
     observer: QuorumObserver,
+    backlog: Backlog<MetadataRequest>,
     has_started: bool,
     is_shutting_down: bool,
     must_end: bool,
@@ -222,31 +227,77 @@ impl QuorumThread {
                 }
             }
             let due = [self.quorum.next_deadline(), self.ends_at, self.register_by];
-            let wait = self.clock.until(due.into_iter().flatten().min(), MAX_SLEEP);
+            let wait = if self.backlog.is_empty() {
+                self.clock.until(due.into_iter().flatten().min(), MAX_SLEEP)
+            } else {
+                Duration::ZERO
+            };
             let received = messages.recv_timeout(wait);
             woken_at = self.clock.mono();
             match received {
                 Ok(message) => {
-                    let more = messages.try_iter().take(MAX_BATCH);
-                    for message in std::iter::once(message).chain(more) {
-                        self.handle(message)?;
-                    }
+                    self.handle(message)?;
+                    self.handle_arrived(messages)?;
                 }
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return Ok(()),
             }
+            self.work_on_backlog(messages)?;
         }
+        Ok(())
+    }
+
+    /// Handles the messages that have arrived, without waiting.
+    fn handle_arrived(
+        &mut self,
+        messages: &Receiver<MetadataMessage>,
+    ) -> Result<(), MetadataLogError> {
+        messages
+            .try_iter()
+            .take(MAX_BATCH)
+            .try_for_each(|message| self.handle(message))
+    }
+
+    /// Submits the commands of clients for a limited time.
+    fn work_on_backlog(
+        &mut self,
+        messages: &Receiver<MetadataMessage>,
+    ) -> Result<(), MetadataLogError> {
+        if self.backlog.is_empty() || self.must_end {
+            return Ok(());
+        }
+        // The answers to other nodes leave before a command can delay them.
+        self.turn()?;
+        let (began, mut out) = (self.clock.mono(), Vec::new());
+        while let Some(next) = self.backlog.next(began, self.clock.mono()) {
+            match next {
+                Next::Submit(request, queued) => self.submit(request, queued)?,
+                Next::Refuse(request) => {
+                    let reply = request.command.refuse(ErrorCode::REQUEST_TIMED_OUT);
+                    self.node
+                        .controller_replied(self.clock.now(), request.token, reply, &mut out);
+                }
+            }
+        }
+        self.dispatch.carry_out(out);
+        // The heartbeats that have arrived meanwhile count before the next turn looks for silent nodes.
+        self.handle_arrived(messages)
+    }
+
+    fn submit(&mut self, request: MetadataRequest, queued: Mono) -> Result<(), MetadataLogError> {
+        let now = self.clock.now();
+        self.quorum.submit(now, request)?;
+        self.observer.handled(queued, now.mono, self.clock.mono());
         Ok(())
     }
 
     fn handle(&mut self, message: MetadataMessage) -> Result<(), MetadataLogError> {
         match message {
-            MetadataMessage::Request(request, queued) => {
-                let now = self.clock.now();
-                self.quorum.submit(now, request)?;
-                self.observer.handled(queued, now.mono, self.clock.mono());
+            MetadataMessage::Request(request, queued) if request.command.enveloped().is_some() => {
+                self.backlog.push(request, queued);
                 Ok(())
             }
+            MetadataMessage::Request(request, queued) => self.submit(request, queued),
             MetadataMessage::DirectoryFailed(id) => {
                 self.quorum.directory_failed(self.clock.now(), id);
                 Ok(())
