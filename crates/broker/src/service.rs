@@ -1,5 +1,7 @@
 //! Connects [`Node`] with `ottla-net`: passes the requests of connections to the node, with the time.
 
+mod history;
+
 use std::{
     any::Any,
     sync::{Arc, OnceLock},
@@ -12,8 +14,9 @@ use ottla_net::{
 };
 use ottla_node::{ConnectionFacts, Early, LoginReply, Node, Parked, Reply, SLOW_REQUEST, Session};
 use ottla_protocol::{ApiKey, Frame};
-use ottla_types::{Mono, RequestToken};
+use ottla_types::{Mono, RequestToken, effort};
 
+use self::history::History;
 use crate::{
     clock::Clock,
     metrics::{self, ConnectionMetrics},
@@ -41,6 +44,15 @@ pub(crate) struct Client {
     metrics: ConnectionMetrics,
     /// When the node was last called. Recording the times of requests with it saves a reading of the clock.
     handled_at: Mono,
+    history: History,
+}
+
+impl Client {
+    /// Waits for a turn if the last requests of this kind were expensive. Returns false if the connection has to be closed.
+    fn takes_turn(&self, frame: &[u8]) -> bool {
+        let expected = self.history.expected(frame);
+        expected.is_none_or(|work| self.node.facts().takes_turn(frame, work))
+    }
 }
 
 /// A request whose answer is not sent yet.
@@ -206,6 +218,7 @@ impl Service for NodeService {
             node,
             metrics: self.dispatch.metrics.listeners().open(peer, now),
             handled_at: now,
+            history: History::default(),
         }
     }
 
@@ -237,11 +250,15 @@ impl Service for NodeService {
     ) {
         self.report_memory();
         let (mut out, mut decided) = (Vec::new(), Vec::new());
-        let now = self.clock.now();
         let mut requests = requests.peekable();
         let Some(&(token, first)) = requests.peek() else {
             return;
         };
+        if !connection.session.takes_turn(first) {
+            replies.push(NetReply::Close);
+            return;
+        }
+        let (now, began) = (self.clock.now(), connection.session.history.begin());
         connection.session.metrics.inspect(first);
         connection.session.handled_at = now.mono;
         if first.starts_with(&ApiKey::SASL_HANDSHAKE.0.to_be_bytes()) {
@@ -254,7 +271,11 @@ impl Service for NodeService {
             let held = connection.login_bytes();
             let copies = connection.session.node.kept_login_copies();
             connection.set_login_bytes(held.map(|bytes| bytes + copies * first.len()));
-            replies.push(self.login_reply(connection, reply));
+            // Clients give up after a failed login, but reconnect after a close.
+            replies.push(match effort::check() {
+                Ok(()) => self.login_reply(connection, reply),
+                Err(_) => NetReply::Close,
+            });
             return;
         }
         let mut dispatch_early = |outputs, why| match why {
@@ -273,6 +294,8 @@ impl Service for NodeService {
             &mut dispatch_early,
         );
         let took = self.clock.mono().since(now.mono);
+        effort::finish();
+        connection.session.history.end(first, began, took);
         if took >= SLOW_REQUEST {
             connection.session.node.facts().handled_slowly(first, took);
         }

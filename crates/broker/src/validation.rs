@@ -2,7 +2,13 @@
 
 mod check;
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
+    time::Duration,
+};
 
 use ottla_config::SchemaValidation;
 use ottla_net::Wakers;
@@ -10,13 +16,15 @@ use ottla_node::{CatchUp, RecordValidator, SchemaFault, SchemaValidator};
 use ottla_records::RecordView;
 use ottla_registry::Catalog;
 use ottla_schemas::{Schema, SchemaError, subjects::Stored, wire::SchemaId};
-use ottla_types::Mono;
+use ottla_types::{Mono, effort};
 
 use self::check::{BatchCheck, Lookup};
 use crate::{clock::Clock, threads::dispatch::Dispatch};
 
-/// The time after which the check of a batch's data ends. The limits of schemas bound only the time for one record.
-const DATA_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
+/// The usual time for checking a byte of data.
+const NANOS_PER_BYTE: u64 = 4;
+/// The interval at which a check that is slower than usual reports to the scheduler, which measures its time.
+const REPORT_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Lets the node check records against `catalog`. That causes no read until a topic with validation gets a record.
 pub(crate) fn attach(dispatch: &Dispatch, catalog: Catalog) {
@@ -24,6 +32,8 @@ pub(crate) fn attach(dispatch: &Dispatch, catalog: Catalog) {
         catalog,
         wakers: dispatch.wakers.clone(),
         clock: dispatch.clock,
+        checks: AtomicUsize::new(0),
+        processors: std::thread::available_parallelism().map_or(1, usize::from),
     }));
 }
 
@@ -32,6 +42,9 @@ struct Validator {
     catalog: Catalog,
     wakers: Wakers,
     clock: Clock,
+    /// The number of batches whose data is being checked.
+    checks: AtomicUsize,
+    processors: usize,
 }
 
 impl SchemaValidator for Validator {
@@ -45,10 +58,17 @@ impl SchemaValidator for Validator {
         if !rules.any(|rule| rule.checks_data) {
             return Box::new(check);
         }
-        Box::new(Timed {
+        // The cost of a record shows only afterwards. Checks that pile up are slow ones, so further ones take turns at once.
+        let is_crowded = self.checks.fetch_add(1, Relaxed) >= self.processors;
+        Box::new(Metered {
             check,
             clock: self.clock,
-            deadline: self.clock.mono() + DATA_CHECK_TIMEOUT,
+            checks: &self.checks,
+            report_at: if is_crowded {
+                Mono(0)
+            } else {
+                self.clock.mono() + REPORT_INTERVAL
+            },
         })
     }
 
@@ -73,22 +93,42 @@ impl Lookup for Catalog {
     }
 }
 
-/// A check that gives up at a deadline.
-struct Timed<C> {
+/// A check that announces its work, and gives up when its request is interrupted. The limits of schemas bound the time
+/// for one record.
+struct Metered<'a, C> {
     check: C,
     clock: Clock,
-    deadline: Mono,
+    checks: &'a AtomicUsize,
+    report_at: Mono,
 }
 
-impl<C: RecordValidator> RecordValidator for Timed<C> {
+impl<C: RecordValidator> RecordValidator for Metered<'_, C> {
     fn check(&mut self, record: &RecordView<'_>) -> Result<(), SchemaFault> {
-        if self.clock.mono() >= self.deadline {
-            return Err(SchemaFault::Unchecked(format!(
-                "Checking its data takes more than {} seconds. Send smaller batches",
-                DATA_CHECK_TIMEOUT.as_secs()
-            )));
-        }
+        let work = effort::estimate(record.size_in_bytes, NANOS_PER_BYTE) + self.unreported();
+        effort::spend(work).map_err(|reason| {
+            SchemaFault::Unchecked(format!("The check was given up, since {reason}"))
+        })?;
         self.check.check(record)
+    }
+}
+
+impl<C> Metered<'_, C> {
+    /// Enough work to reach the scheduler, if a report is due.
+    fn unreported(&mut self) -> Duration {
+        let now = self.clock.mono();
+        if now < self.report_at {
+            return Duration::ZERO;
+        }
+        self.report_at = now + REPORT_INTERVAL;
+        effort::QUANTUM
+    }
+}
+
+impl<C> Drop for Metered<'_, C> {
+    fn drop(&mut self) {
+        self.checks.fetch_sub(1, Relaxed);
+        // The last record counts towards the next batch of the request.
+        effort::defer(self.unreported());
     }
 }
 
@@ -107,8 +147,18 @@ mod tests {
         }
     }
 
+    struct Exhausted;
+
+    impl effort::Scheduler for Exhausted {
+        fn admit(&mut self, _: effort::Demand) -> Result<(), effort::Interrupted> {
+            Err(effort::Interrupted::TimeLimit)
+        }
+
+        fn release(&mut self) {}
+    }
+
     #[test]
-    fn a_record_after_the_deadline_is_unchecked() {
+    fn a_record_after_the_time_limit_is_unchecked() {
         let record = RecordView {
             offset: Offset(0),
             timestamp: 0,
@@ -118,11 +168,13 @@ mod tests {
             size_in_bytes: 0,
             attributes: 0,
         };
-        let check = |deadline| {
-            let mut timed = Timed {
+        effort::set_scheduler(Box::new(Exhausted));
+        let check = |report_at| {
+            let mut timed = Metered {
                 check: Accept,
                 clock: Clock::start(),
-                deadline,
+                checks: &AtomicUsize::new(1),
+                report_at,
             };
             timed.check(&record)
         };

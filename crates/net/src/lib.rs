@@ -115,3 +115,5 @@ pub use service::{ConnectionContext, Order, Peer, Reply, Resume, Service};
 pub use timeline::{Activity, RequestTimes};
 pub use wakers::Wakers;
 pub use workers::let_others_run;
+#[doc(hidden)]
+pub use workers::thread_time;

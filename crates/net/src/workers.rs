@@ -1,4 +1,4 @@
-//! Keeps connections served while some worker threads of the runtime wait for a disk.
+//! Keeps connections served while some worker threads of the runtime wait for a disk or compute.
 //!
 //! A service may wait for a disk within a call. Its worker thread then serves no other connections, and it
 //! may be the one that polls the sockets. The runtime can replace a worker before a call (`block_in_place`),
@@ -13,9 +13,11 @@
 //! W4  while a call of a worker hangs, other workers run the tasks in that worker's queue
 //! W5  once no call has waited for a disk for [`IDLE`] rounds, only as many workers are active as there are
 //!     processors, and at least [`FREE`]
+//! W6  a call that computes for long counts as hanging. If it announces its work, it also takes turns in [`lanes`]
 //!
 //! A separate thread, the watcher, detects calls that hang. It sleeps while there are no calls.
 
+mod lanes;
 mod resting;
 mod waiting;
 
@@ -34,11 +36,16 @@ use std::{
     time::Duration,
 };
 
-use ottla_types::sharded::{Permit, Permits};
+use ottla_types::{
+    effort,
+    sharded::{Permit, Permits},
+};
 use parking_lot::Mutex;
 use tokio::runtime::{Handle, Id, RuntimeFlavor};
 
+pub use self::lanes::thread_time;
 use self::{
+    lanes::{Lanes, Turns},
     resting::Resting,
     waiting::{Callers, WaitsFor},
 };
@@ -89,6 +96,7 @@ struct Calls {
     is_asleep: AtomicBool,
     watcher: OnceLock<Thread>,
     callers: Callers,
+    lanes: Arc<Lanes>,
 }
 
 /// The calls on each runtime. Several servers may share one.
@@ -101,6 +109,7 @@ struct Call<'a> {
 
 impl Drop for Call<'_> {
     fn drop(&mut self) {
+        effort::finish();
         Callers::end();
     }
 }
@@ -211,12 +220,17 @@ impl Calls {
             is_asleep: AtomicBool::new(false),
             watcher: OnceLock::new(),
             callers: Callers::default(),
+            lanes: Arc::new(Lanes::new(
+                thread::available_parallelism().map_or(1, usize::from),
+            )),
         }
     }
 
     /// Begins a call. Also returns whether it keeps its worker.
     fn begin(&self) -> (Call<'_>, bool) {
-        self.callers.begin(self.round.load(SeqCst));
+        self.callers.begin(self.round.load(SeqCst), || {
+            effort::set_scheduler(Box::new(Turns::new(Arc::clone(&self.lanes))));
+        });
         let kept = self.kept.try_acquire(self.may_keep.load(SeqCst));
         let keeps = kept.is_some();
         let permit = kept.unwrap_or_else(|| self.replaced.acquire());
@@ -266,7 +280,9 @@ impl Calls {
 /// Result of the watcher's last check of the calls.
 #[derive(Debug, Default)]
 struct Seen {
-    /// Whether a call that is not known to hang waits for another thread or a disk.
+    /// Whether any call has lasted since the previous check. Its worker may be the one that polled the sockets.
+    is_late: bool,
+    /// Whether a call that is not known to hang waits for another thread or a disk, or computes for long.
     waits: bool,
     /// Number of checks in a row that found such a call.
     doubts: usize,
@@ -281,12 +297,13 @@ impl Seen {
     fn look(&mut self, calls: &Calls, awake: usize) {
         let round = calls.round.fetch_add(1, SeqCst);
         let late = calls.callers.late(round);
-        self.waits = matches!(late.others, Some(WaitsFor::Thread | WaitsFor::Disk));
+        self.is_late = late.hang || late.others.is_some();
+        self.waits = late.others.is_some_and(|it| it != WaitsFor::Processor);
         self.doubts = if self.waits { self.doubts + 1 } else { 0 };
-        let limit = if late.others == Some(WaitsFor::Disk) {
-            1
-        } else {
-            LONG
+        let limit = match late.others {
+            Some(WaitsFor::Computation) => 0,
+            Some(WaitsFor::Disk) => 1,
+            _ => LONG,
         };
         // If all active workers are in calls, another one takes no processor from them.
         self.has_more = self.waits && (self.doubts > limit || calls.keep_all(awake));
@@ -314,7 +331,8 @@ fn watch(calls: &Weak<Calls>, runtime: &Handle) {
         seen.look(&watched, awake);
         let hangs = seen.hanging_rounds > 0;
         calm_rounds += 1;
-        if seen.hanging_rounds > 2 || hangs && watched.keep_all(awake) {
+        let takes_turns = watched.lanes.take_used();
+        if takes_turns || seen.hanging_rounds > 2 || hangs && watched.keep_all(awake) {
             resting.rouse();
             (awake, calm_rounds) = (all, 0);
         } else if calm_rounds >= IDLE {
@@ -327,7 +345,7 @@ fn watch(calls: &Weak<Calls>, runtime: &Handle) {
         } else if steady_rounds == STEADY {
             watched.may_keep.store(most_kept(runtime), SeqCst);
         }
-        if resting.has_more() || seen.waits {
+        if resting.has_more() || seen.is_late {
             // An empty task wakes a worker if all free ones sleep; that worker then polls the sockets.
             drop(runtime.spawn(async {}));
         }
@@ -443,12 +461,58 @@ mod tests {
 
     #[test]
     #[cfg(all(target_os = "linux", not(feature = "portable")))]
-    fn a_call_that_works_for_long_does_not_hang() {
+    fn a_call_hangs_once_it_has_computed_for_long() {
         let (calls, mut seen) = (Calls::new(8), Seen::default());
         let _working = calls.begin();
-        for _ in 0..2 * LONG {
-            seen.look(&calls, 8);
-            assert!(!seen.waits && !seen.has_more);
+        seen.look(&calls, 8);
+        seen.look(&calls, 8);
+        assert!(
+            seen.is_late && !seen.has_more,
+            "it may only lack a processor"
+        );
+        let end = thread_time() + Duration::from_millis(50);
+        while thread_time() < end {}
+        seen.look(&calls, 8);
+        assert!(seen.has_more);
+    }
+
+    #[test]
+    fn sockets_are_polled_while_more_calls_compute_than_there_are_workers() {
+        for announced in [Duration::ZERO, effort::QUANTUM, effort::TIME_LIMIT] {
+            let count = thread::available_parallelism().map_or(1, usize::from) + 8;
+            let runtime = tokio::runtime::Builder::new_multi_thread()
+                .worker_threads(count)
+                .enable_all()
+                .build()
+                .unwrap();
+            let listener = runtime
+                .block_on(tokio::net::TcpListener::bind("127.0.0.1:0"))
+                .unwrap();
+            let address = listener.local_addr().unwrap();
+            let (began, has_begun) = std::sync::mpsc::channel();
+            let is_over = Arc::new(AtomicBool::new(false));
+            let ends = Arc::clone(&is_over);
+            drop(runtime.spawn(async move {
+                let workers = Workers::of_runtime(drop);
+                while listener.accept().await.is_ok() {
+                    let (workers, began, ends) =
+                        (workers.clone(), began.clone(), Arc::clone(&ends));
+                    let compute = move || {
+                        began.send(()).unwrap();
+                        let has_turn = effort::spend(announced).is_ok();
+                        while has_turn && !ends.load(SeqCst) {
+                            std::hint::spin_loop();
+                        }
+                    };
+                    drop(tokio::spawn(async move { workers.call(compute) }));
+                }
+            }));
+            let are_served = (0..count + 4).all(|_| {
+                let client = std::net::TcpStream::connect(address);
+                client.is_ok() && has_begun.recv_timeout(Duration::from_secs(20)).is_ok()
+            });
+            is_over.store(true, SeqCst);
+            assert!(are_served);
         }
     }
 

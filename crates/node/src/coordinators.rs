@@ -30,8 +30,10 @@ use std::{
     time::Duration,
 };
 
+pub(crate) use load::{Loaded, Unreadable};
 use ottla_types::{
     ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, RequestToken, Saturate, SplitMix64,
+    effort,
 };
 use parking_lot::{Mutex, RwLock};
 use tracing::{info, warn};
@@ -52,8 +54,6 @@ use crate::{
         Alarm, BatchFormat, CommitWait, InternalRecords, Output, Partition, ProducerMarker,
     },
 };
-
-pub(crate) use load::{Loaded, Unreadable};
 
 /// A state machine that keeps its state in one partition of an internal topic.
 pub(crate) trait Machine: fmt::Debug + Send + Sized + 'static {
@@ -195,6 +195,9 @@ struct PendingReplies<M: Machine> {
     waiting: BTreeMap<CallId, RequestToken>,
     replies: BTreeMap<CallId, M::Reply>,
 }
+
+/// How long an expensive request waits for the lock of a state machine.
+const EXPENSIVE_WAIT: Duration = Duration::from_millis(500);
 
 /// How long a scrape waits for the lock of a state machine.
 const SUMMARY_WAIT: Duration = Duration::from_millis(2);
@@ -378,7 +381,13 @@ impl<M: Machine> Coordinators<M> {
     ) -> PendingCall<M> {
         let call_id = CallId(self.next_call_id.fetch_add(1, Ordering::Relaxed));
         coordinator.pending.lock().waiting.insert(call_id, token);
-        if let Some(mut state) = coordinator.state.try_lock() {
+        // An expensive request keeps its turn: as a task, it would delay the cheap ones of all coordinators.
+        let waits = || effort::has_turn() && !matches!(out.last(), Some(Output::Coordinator(_)));
+        let lock = &coordinator.state;
+        let state = lock
+            .try_lock()
+            .or_else(|| waits().then(|| lock.try_lock_for(EXPENSIVE_WAIT))?);
+        if let Some(mut state) = state {
             state.handle(now, call_id, request);
             coordinator.process_outputs(now, &mut state, Some(call_id), out);
         } else {

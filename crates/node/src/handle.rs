@@ -177,7 +177,9 @@ impl Node {
         connection.client_id.get_or_init(|| (&*client_id).into());
         match admitted {
             Ok(context) if context.api.key == ApiKey::PRODUCE => {
+                RequestContext::limit_data_request(&mut body);
                 match ProduceRequest::decode(&mut body, context.version) {
+                    Ok(_) if !context.admits_entries(connection, &body) => ParsedRequest::Close,
                     Ok(request) => ParsedRequest::Produce(context, client_id, request),
                     Err(fault) => {
                         connection.closing(format_args!(

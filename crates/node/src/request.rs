@@ -17,6 +17,7 @@ mod mutations;
 mod parked;
 mod refusal;
 mod reply;
+mod size;
 mod slow;
 mod verification;
 

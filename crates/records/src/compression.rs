@@ -157,6 +157,9 @@ pub enum CompressionError {
     /// The codec's library failed to compress.
     #[error("{codec}: cannot compress", codec = .0.name())]
     Encode(Compression),
+    /// The broker has interrupted the request that reads the batch. The bytes may be valid.
+    #[error("the request was interrupted")]
+    Interrupted,
 }
 
 /// Size of the pieces in which gzip and Zstandard are decompressed, in bytes. The other codecs

@@ -18,7 +18,7 @@
 //!
 //! Spec: KIP-32 (timestamps), KIP-98 (v2), KIP-110 (zstd), KIP-467 (per-record errors), KIP-937.
 
-use ottla_types::{Offset, Saturate, WallMs};
+use ottla_types::{Offset, Saturate, WallMs, effort};
 
 use crate::{
     BatchBuilder, BatchError, BatchHeader, BatchView, Compression, Decompressor, HEADER_LEN,
@@ -536,15 +536,27 @@ fn rebuild<'a>(
     if rules.timestamp_type == TimestampType::LogAppendTime {
         builder = builder.log_append_time(now.0);
     }
+    let mut plain_bytes = 0usize;
     for (record, offset) in records.zip(0..) {
+        let record = record?;
+        plain_bytes = plain_bytes.saturating_add(record.size_in_bytes);
         // The records get consecutive offsets, which those of an uncompressed batch need not have
         // had.
         builder.append_view(&RecordView {
             offset: Offset(offset),
-            ..record?
+            ..record
         });
     }
-    let bytes = builder.build().map_err(|_| Refusal::Rebuild)?;
+    let nanos_per_byte = match (codec, level) {
+        (Compression::Zstd, Some(10..)) => 100,
+        (Compression::Gzip, _) => 15,
+        _ => 2,
+    };
+    effort::report(effort::estimate(plain_bytes, nanos_per_byte), false)
+        .map_err(|_| Refusal::Rebuild)?;
+    let mut bytes = builder.build().map_err(|_| Refusal::Rebuild)?;
+    // The buffer may have room for the decompressed records, and a request keeps all its batches until the append.
+    bytes.shrink_to(bytes.len().saturating_mul(2));
     let header = *bytes.first_chunk().ok_or(Refusal::Rebuild)?;
     let fields = BatchHeader::parse(&bytes).map_err(|_| Refusal::Rebuild)?;
     Ok(ValidatedBatch {

@@ -18,6 +18,9 @@
 //! ```
 
 mod cast;
+// Shared by the crates of this workspace, and not part of the public API.
+#[doc(hidden)]
+pub mod effort;
 mod error_code;
 mod ids;
 pub mod java;

@@ -85,6 +85,9 @@ pub enum DecodeErrorKind {
     /// A text does not have the form that its field requires.
     #[error("text is not of the expected form")]
     InvalidText,
+    /// The arrays of a request have more elements than a broker accepts.
+    #[error("the request has more than {0} entries. Send smaller requests")]
+    TooManyEntries(usize),
 }
 
 /// A value that cannot be encoded in the requested version.

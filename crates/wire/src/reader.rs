@@ -56,6 +56,9 @@ pub struct Reader<'a> {
     rest: &'a [u8],
     length: usize,
     budget: usize,
+    entries: usize,
+    max_entries: usize,
+    longest_string: usize,
     tag_rules: TagRules,
 }
 
@@ -70,6 +73,9 @@ impl<'a> Reader<'a> {
             rest: bytes,
             length: bytes.len(),
             budget: budget.saturating_add(DECODE_BUDGET_BASE),
+            entries: 0,
+            max_entries: usize::MAX,
+            longest_string: 0,
             tag_rules: TagRules::Strict,
         }
     }
@@ -84,8 +90,34 @@ impl<'a> Reader<'a> {
             rest: bytes,
             length: bytes.len(),
             budget: usize::MAX,
+            entries: 0,
+            max_entries: usize::MAX,
+            longest_string: 0,
             tag_rules: TagRules::Lenient,
         }
+    }
+
+    /// Limits the number of elements in all arrays together.
+    #[doc(hidden)]
+    #[inline]
+    pub fn limit_entries(&mut self, limit: usize) {
+        self.max_entries = limit;
+    }
+
+    /// The number of elements in the arrays that were read.
+    #[doc(hidden)]
+    #[inline]
+    #[must_use]
+    pub fn entries(&self) -> usize {
+        self.entries
+    }
+
+    /// The size of the longest string that was read.
+    #[doc(hidden)]
+    #[inline]
+    #[must_use]
+    pub fn longest_string(&self) -> usize {
+        self.longest_string
     }
 
     /// Number of bytes that have not been read yet.
@@ -190,6 +222,10 @@ impl<'a> Reader<'a> {
     pub fn reserve<T>(&mut self, count: usize) -> Result<Vec<T>, DecodeError> {
         if count > self.rest.len() {
             return Err(self.truncated("array", count));
+        }
+        self.entries = self.entries.saturating_add(count);
+        if self.entries > self.max_entries {
+            return Err(self.error("array", DecodeErrorKind::TooManyEntries(self.max_entries)));
         }
         self.charge(count.saturating_mul(size_of::<T>()))?;
         Ok(Vec::with_capacity(count))
@@ -349,6 +385,7 @@ impl<'a> Reader<'a> {
             return Ok(None);
         };
         let bytes = self.take_for("string", length)?;
+        self.longest_string = self.longest_string.max(length);
         let text = text(bytes);
         if let Cow::Owned(replaced) = &text {
             self.charge(replaced.len())?;

@@ -71,6 +71,8 @@ pub(crate) struct DirectoryThreads {
     pub(crate) flushers: WorkerPool<Dispatch, Arc<Partition>>,
     pub(crate) loaders: WorkerPool<Dispatch, Arc<Partition>>,
     pub(crate) coordinators: WorkerPool<Dispatch, CoordinatorTask>,
+    /// Matches subscription patterns against topics, which must not delay heartbeats and commits.
+    pub(crate) matchers: WorkerPool<Dispatch, CoordinatorTask>,
     /// Starts writeback of logs whose appends wait for no sync.
     pub(crate) writeback: WorkerPool<Dispatch, CoordinatorTask>,
     pub(crate) housekeeper: WorkerPool<Dispatch, HousekeepingTask>,
@@ -118,6 +120,7 @@ impl DiskThreads {
             threads.log_creator.stop();
             threads.housekeeper.stop();
             threads.loaders.stop();
+            threads.matchers.stop();
             threads.coordinators.stop();
             threads.writeback.stop();
             threads.committer.stop();
@@ -166,6 +169,7 @@ impl DirectoryThreads {
             flushers: WorkerPool::new(name("flusher"), FLUSHERS, flush),
             loaders: WorkerPool::new(name("group-loader"), LOADERS, load_coordinator),
             coordinators: WorkerPool::new(name("coordinator"), COORDINATORS, run_coordinator_task),
+            matchers: WorkerPool::new(name("matcher"), COORDINATORS, run_coordinator_task),
             writeback: WorkerPool::new(name("writeback"), 1, run_coordinator_task),
             housekeeper: WorkerPool::new(name("housekeeper"), 1, HousekeepingTask::run),
             failing_tasks: Mutex::default(),

@@ -97,6 +97,8 @@ impl Dispatch {
                     self.with_directory_threads(task.partition().directory(), |threads| {
                         if task.is_writeback() {
                             threads.writeback.submit(self, task);
+                        } else if task.is_computation() {
+                            threads.matchers.submit(self, task);
                         } else {
                             threads.coordinators.submit(self, task);
                         }

@@ -1,20 +1,24 @@
 //! Flow control: when a connection may read more bytes, and start further requests.
 
+use std::time::Duration;
+
 use super::{Connection, Intake};
 use crate::{
     inbox::Head,
     service::{Order, Service},
 };
 
-/// Frames and bytes that a connection handles before others of the same worker get their turn.
+/// Frames, bytes and time in calls that a connection gets before others of the same worker get their turn.
 const TURN_FRAMES: usize = 32;
 const TURN_BYTES: usize = 256 * 1024;
+const TURN_TIME: Duration = Duration::from_millis(2);
 
 /// Frames and bytes that a connection has handled since its task was last scheduled.
 #[derive(Debug, Default)]
 pub(super) struct Turn {
     frames: usize,
     bytes: usize,
+    pub(super) time: Duration,
 }
 
 impl Turn {
@@ -24,7 +28,7 @@ impl Turn {
     }
 
     pub(super) fn is_over(&self) -> bool {
-        self.frames >= TURN_FRAMES || self.bytes >= TURN_BYTES
+        self.frames >= TURN_FRAMES || self.bytes >= TURN_BYTES || self.time >= TURN_TIME
     }
 }
 

@@ -43,7 +43,9 @@ impl<S: Service> Connection<S> {
             self.service
                 .handle_each(&mut self.context, requests, replies);
         });
-        let times = self.timeline.called(called_at, self.service.now());
+        let returned_at = self.service.now();
+        turn.time += returned_at.since(called_at);
+        let times = self.timeline.called(called_at, returned_at);
         for reply in replies.drain(..) {
             let Head::Frame(length) = self.inbox.head() else {
                 break;

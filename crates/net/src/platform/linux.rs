@@ -91,6 +91,14 @@ pub(crate) fn thread_state(thread: &str) -> Option<char> {
     fields.chars().next()
 }
 
+/// The processor time of a thread, in ticks of 10 ms.
+pub(crate) fn thread_ticks(thread: &str) -> Option<u64> {
+    let stat = fs::read_to_string(format!("/proc/self/task/{thread}/stat")).ok()?;
+    // The times in user and in kernel mode are the 12th and 13th field after the name.
+    let times = stat.rsplit_once(") ")?.1.split(' ').skip(11).take(2);
+    times.map(|ticks| ticks.parse::<u64>().ok()).sum()
+}
+
 /// Whether every thread that wants a processor has one.
 pub(crate) fn has_free_processor() -> bool {
     let processors = thread::available_parallelism().map_or(1, usize::from);

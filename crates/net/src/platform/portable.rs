@@ -35,6 +35,10 @@ pub(crate) fn thread_state(_thread: &str) -> Option<char> {
     None
 }
 
+pub(crate) fn thread_ticks(_thread: &str) -> Option<u64> {
+    None
+}
+
 pub(crate) fn has_free_processor() -> bool {
     true
 }

@@ -1,4 +1,4 @@
-//! Distinguishes calls that wait for a disk from calls that wait for a processor.
+//! Distinguishes calls that wait for a disk, or compute for long, from calls that wait for a processor.
 //!
 //! On a busy machine a call can take long without waiting for a disk. More active workers would then make the
 //! machine busier, and the calls slower still. The state of each thread in `/proc` shows what it waits for.
@@ -15,6 +15,9 @@ use parking_lot::Mutex;
 
 use crate::platform;
 
+/// The ticks of processor time from which a call computes for long. A single tick can fall into any call.
+const LONG_TICKS: u64 = 2;
+
 /// The reason why a call takes long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum WaitsFor {
@@ -24,6 +27,8 @@ pub(super) enum WaitsFor {
     Thread,
     /// A disk.
     Disk,
+    /// The end of its own long computation.
+    Computation,
 }
 
 /// The threads that make calls.
@@ -37,6 +42,8 @@ struct Caller {
     began: AtomicUsize,
     /// The value of `began` of the last call that was found to hang.
     hangs: AtomicUsize,
+    /// The value of `began` of the last call that was found running, and the thread's ticks then.
+    first_seen: Mutex<(usize, u64)>,
 }
 
 /// Calls that take long.
@@ -53,10 +60,13 @@ thread_local! {
 }
 
 impl Callers {
-    /// Notes that this thread begins a call.
-    pub(super) fn begin(&self, round: usize) {
+    /// Notes that this thread begins a call. Before its first one, `on_first` runs.
+    pub(super) fn begin(&self, round: usize, on_first: impl FnOnce()) {
         OWN.with(|own| {
-            let own = own.get_or_init(|| self.join());
+            let own = own.get_or_init(|| {
+                on_first();
+                self.join()
+            });
             own.began.store(round.wrapping_add(1), Relaxed);
         });
     }
@@ -66,6 +76,15 @@ impl Callers {
         OWN.with(|own| {
             if let Some(own) = own.get() {
                 own.began.store(0, Relaxed);
+            }
+        });
+    }
+
+    /// Notes that the call of this thread will take long.
+    pub(super) fn note_own_hanging() {
+        OWN.with(|own| {
+            if let Some(own) = own.get() {
+                own.hangs.store(own.began.load(Relaxed), Relaxed);
             }
         });
     }
@@ -98,6 +117,7 @@ impl Callers {
             thread: platform::own_thread(),
             began: AtomicUsize::new(0),
             hangs: AtomicUsize::new(0),
+            first_seen: Mutex::default(),
         });
         self.0.lock().push(Arc::downgrade(&caller));
         caller
@@ -111,6 +131,17 @@ impl Caller {
         began != 0 && began != round.wrapping_add(1)
     }
 
+    /// Whether its call has used much processor time since the first time that this was asked.
+    fn computes(&self) -> bool {
+        let began = self.began.load(Relaxed);
+        let ticks = platform::thread_ticks(&self.thread).unwrap_or_default();
+        let mut first = self.first_seen.lock();
+        if first.0 != began {
+            *first = (began, ticks);
+        }
+        began != 0 && ticks >= first.1 + LONG_TICKS
+    }
+
     /// Whether its call was found to hang.
     fn is_known(&self) -> bool {
         self.hangs.load(Relaxed) == self.began.load(Relaxed)
@@ -122,9 +153,11 @@ fn reason(callers: &[Arc<Caller>]) -> Option<WaitsFor> {
     let mut reason = None;
     for caller in callers {
         match platform::thread_state(&caller.thread) {
+            Some('R') if caller.computes() => return Some(WaitsFor::Computation),
             // Calls that sleep may wait for a lock that this thread holds.
-            Some('R') => return Some(WaitsFor::Processor),
-            Some('S') => reason = Some(WaitsFor::Thread),
+            Some('R') => reason = Some(WaitsFor::Processor),
+            Some('S') => reason = reason.or(Some(WaitsFor::Thread)),
+            _ if reason == Some(WaitsFor::Processor) => {}
             _ => return Some(WaitsFor::Disk),
         }
     }
@@ -144,7 +177,7 @@ mod tests {
     #[test]
     fn a_call_that_works_waits_for_a_processor_at_most() {
         let callers = Callers::default();
-        callers.begin(4);
+        callers.begin(4, || ());
         assert_eq!(callers.late(5).others, Some(WaitsFor::Processor));
         Callers::end();
         assert_eq!(callers.late(5).others, None);
@@ -157,7 +190,7 @@ mod tests {
         thread::scope(|scope| {
             let callers = &callers;
             scope.spawn(move || {
-                callers.begin(4);
+                callers.begin(4, || ());
                 sleeper.recv().unwrap_err();
                 Callers::end();
             });

@@ -14,7 +14,7 @@ use ottla_protocol::messages::{
         DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym,
     },
 };
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, effort};
 
 use crate::{
     admission::Admitted,
@@ -26,6 +26,9 @@ use crate::{
 /// Maximum number of configuration entries in a response, which is some dozen megabytes with synonyms and
 /// documentation. Without it, a small request could cause a response that is thousands of times larger.
 const MAX_CONFIGS: usize = 100_000;
+/// The bytes of a value that count as one further entry.
+const BYTES_PER_CONFIG: usize = 512;
+const NANOS_PER_RESOURCE: u64 = 50_000;
 
 pub(crate) fn handle(call: &mut Call<'_>, request: DescribeConfigsRequest<'_>) -> Reply {
     let image = call.node.image();
@@ -39,8 +42,12 @@ pub(crate) fn handle(call: &mut Call<'_>, request: DescribeConfigsRequest<'_>) -
         if left == 0 {
             return Err(Refusal::bare(ErrorCode::POLICY_VIOLATION));
         }
+        effort::spend(effort::estimate(1, NANOS_PER_RESOURCE))
+            .map_err(|reason| Refusal::new(ErrorCode::REQUEST_TIMED_OUT, reason.to_string()))?;
         let described = describe(call.node, &image, admitted)?;
-        left = left.saturating_sub(described.len());
+        let values = described.iter().filter_map(|it| it.value.as_ref());
+        let long_values: usize = values.map(|it| it.len() / BYTES_PER_CONFIG).sum();
+        left = left.saturating_sub(described.len() + long_values);
         Ok(described)
     };
     let results = request

@@ -18,9 +18,7 @@ use crate::{
 };
 
 pub(crate) fn handle(call: &mut Call<'_>, request: DescribeTransactionsRequest<'_>) -> Reply {
-    let ids: Vec<String> = request
-        .transactional_ids
-        .iter()
+    let ids: Vec<String> = super::groups::once_each(&request.transactional_ids)
         .map(ToString::to_string)
         .collect();
     let requests = ids.iter().map(|id| {

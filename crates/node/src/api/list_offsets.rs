@@ -10,7 +10,7 @@ use ottla_protocol::messages::{
     list_offsets_request::ListOffsetsPartition,
     list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse},
 };
-use ottla_types::{ErrorCode, Mono, RequestToken, Saturate};
+use ottla_types::{ErrorCode, Mono, RequestToken, Saturate, effort};
 
 use crate::{
     admission::{Admitted, TopicKey},
@@ -184,8 +184,9 @@ impl Question {
             (self.query, bound, self.current_leader_epoch),
         );
         let remote = call.node.remote();
+        let search = || remote.list_offset(call.now.mono, &self.partition, query, call.token);
         Some(
-            match remote.list_offset(call.now.mono, &self.partition, query, call.token) {
+            match effort::metered_later(search).unwrap_or(Err(ErrorCode::REQUEST_TIMED_OUT)) {
                 Ok(Poll::Pending) => return None,
                 Ok(Poll::Ready(found)) => answered(index, &found, call.version()),
                 Err(ErrorCode::OFFSET_NOT_AVAILABLE) if call.version() < 5 => {

@@ -9,7 +9,7 @@ use ottla_protocol::messages::{
 };
 use ottla_transactions::{Listed, Reply as Answer, Request};
 use ottla_types::{ErrorCode, ProducerId};
-use regex::Regex;
+use regex::{Regex, RegexBuilder};
 
 use crate::request::{Call, Reply, answer_when_complete};
 
@@ -25,6 +25,14 @@ const STATES: [&str; 8] = [
     "PrepareEpochFence",
 ];
 
+/// The limits of a pattern that is cheap to compile and to match: the size of its text, and its compiled size.
+const SMALL_TEXT: usize = 256;
+const SMALL_COMPILED: usize = 256 << 10;
+/// The time for compiling a larger pattern, up to the library's limit of 10 MiB.
+const LARGE_PATTERN_NANOS: u64 = 50_000_000;
+/// The longest id that a larger pattern is matched against. One match takes up to the product of both sizes.
+const MAX_ID_FOR_LARGE: usize = 1024;
+
 /// The filter of a ListTransactions request.
 #[derive(Debug)]
 struct Filter {
@@ -36,6 +44,7 @@ struct Filter {
     duration_ms: i64,
     /// The pattern must match the whole transactional id.
     pattern: Option<Regex>,
+    is_large: bool,
 }
 
 impl Filter {
@@ -56,12 +65,21 @@ impl Filter {
 pub(crate) fn handle(call: &mut Call<'_>, request: ListTransactionsRequest<'_>) -> Reply {
     let pattern = request.transactional_id_pattern.as_deref();
     let pattern = pattern.filter(|pattern| !pattern.is_empty());
-    let pattern = pattern.map(|pattern| Regex::new(&format!("^(?:{pattern})$")));
+    let whole = pattern.map(|pattern| format!("^(?:{pattern})$"));
+    let small = whole.as_ref().filter(|it| it.len() <= SMALL_TEXT);
+    let small = small.and_then(|it| {
+        RegexBuilder::new(it)
+            .size_limit(SMALL_COMPILED)
+            .build()
+            .ok()
+    });
+    let is_large = whole.is_some() && small.is_none();
+    if is_large && !call.may_compute(1, LARGE_PATTERN_NANOS) {
+        return Reply::Close;
+    }
+    let pattern = whole.map(|whole| small.map_or_else(|| Regex::new(&whole), Ok));
     let Ok(pattern) = pattern.transpose() else {
-        return call.respond(ListTransactionsResponse {
-            error_code: ErrorCode::INVALID_REGULAR_EXPRESSION,
-            ..ListTransactionsResponse::default()
-        });
+        return refuse_pattern(call);
     };
     let has_states = !request.state_filters.is_empty();
     let states = request.state_filters.iter().map(ToString::to_string);
@@ -73,6 +91,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: ListTransactionsRequest<'_>) 
         producers: producers.collect(),
         duration_ms: request.duration_filter,
         pattern,
+        is_large,
     };
     let coordinators = &call.node.coordinators().transactions;
     let calls = coordinators.all().into_iter().map(|coordinator| {
@@ -81,6 +100,13 @@ pub(crate) fn handle(call: &mut Call<'_>, request: ListTransactionsRequest<'_>) 
     let calls = calls.collect();
     answer_when_complete(call, calls, move |call, answers| {
         respond(call, &filter, unknown, answers)
+    })
+}
+
+fn refuse_pattern(call: &Call<'_>) -> Reply {
+    call.respond(ListTransactionsResponse {
+        error_code: ErrorCode::INVALID_REGULAR_EXPRESSION,
+        ..ListTransactionsResponse::default()
     })
 }
 
@@ -97,8 +123,18 @@ fn respond(
     for answer in answers {
         match answer {
             Answer::Listed(listed) => {
-                let shown = listed.iter().filter(|it| filter.shows(call.now.wall.0, it));
-                let visible = shown.filter(|it| {
+                let mut shown = Vec::new();
+                for it in &listed {
+                    let length = it.transactional_id.len();
+                    if filter.is_large && length > MAX_ID_FOR_LARGE {
+                        return refuse_pattern(call);
+                    }
+                    if !call.may_compute(length, if filter.is_large { 1_000 } else { 30 }) {
+                        return Reply::Close;
+                    }
+                    shown.extend(filter.shows(call.now.wall.0, it).then_some(it));
+                }
+                let visible = shown.into_iter().filter(|it| {
                     call.access()
                         .probing()
                         .transactional_id(&it.transactional_id)

@@ -28,6 +28,10 @@ pub(crate) fn handle(call: &mut Call<'_>, request: MetadataRequest<'_>) -> Reply
     {
         return refuse(call, asked, error_code);
     }
+    let named = request.topics.as_deref().filter(|_| !all);
+    if !call.may_compute(count_partitions(&image, named), NANOS_PER_PARTITION) {
+        return Reply::Close;
+    }
     let topics = match &request.topics {
         Some(asked) if !all => once_each(asked)
             .into_iter()
@@ -66,6 +70,23 @@ pub(crate) fn handle(call: &mut Call<'_>, request: MetadataRequest<'_>) -> Reply
         ..MetadataResponse::default()
     };
     call.respond(response)
+}
+
+/// The time for describing and encoding a partition.
+const NANOS_PER_PARTITION: u64 = 400;
+
+/// The number of partitions in the response for these topics, or for all.
+fn count_partitions(image: &Image, named: Option<&[MetadataRequestTopic<'_>]>) -> usize {
+    let topics = image.topics();
+    let Some(named) = named else {
+        return topics.iter().map(|it| it.partitions.len()).sum();
+    };
+    let found = named.iter().filter_map(|it| {
+        topics
+            .by_id(it.topic_id)
+            .or_else(|| topics.by_name(it.name.as_deref()?))
+    });
+    found.map(|it| it.partitions.len()).sum()
 }
 
 /// First version that supports topic ids. The two versions before it have the field, but do not support it.

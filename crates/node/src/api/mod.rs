@@ -93,8 +93,12 @@ macro_rules! apis {
         /// Decodes the body of a request and calls the handler of its API. If the body cannot be decoded, the
         /// connection is closed, as in Apache Kafka.
         pub(crate) fn dispatch(call: &mut Call<'_>, body: &mut Reader<'_>) -> Reply {
+            if !call.admits_body(body) {
+                return Reply::Close;
+            }
             match call.context.api.key {
                 $($(ApiKey::$key => match messages::$($request)::+::decode(body, call.version()) {
+                    Ok(_) if !call.context.admits_entries(call.connection, body) => Reply::Close,
                     Ok(request) => call_handler!(call, request, $handler $(, $refuse)?),
                     Err(fault) => {
                         let key = call.context.api.key;

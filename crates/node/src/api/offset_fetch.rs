@@ -3,7 +3,10 @@
 //! KIPs: 320 (leader epochs), 447 (stable offsets), 516 (topic ids), 709 (several groups), 848. Up to version
 //! 7 a request has one group, in the top-level fields.
 
-use std::{borrow::Cow, collections::BTreeSet};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use ottla_groups::{GroupReply, GroupRequest};
 use ottla_metadata::Image;
@@ -47,7 +50,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: OffsetFetchRequest<'_>) -> Re
         asked: Vec::new(),
     };
     let require_stable = request.require_stable;
-    let groups = if call.version() >= GROUPS {
+    let mut groups = if call.version() >= GROUPS {
         // Removes repeated requests for all offsets of a group. Otherwise a small request could cause a very
         // large response.
         let mut wholes = BTreeSet::new();
@@ -60,6 +63,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: OffsetFetchRequest<'_>) -> Re
     } else {
         vec![only_group(call.version(), request, &mut shape)]
     };
+    remove_repeated_partitions(&mut groups);
     let mut requests = Vec::new();
     for mut group in groups {
         let mut refused = Vec::new();
@@ -79,6 +83,19 @@ pub(crate) fn handle(call: &mut Call<'_>, request: OffsetFetchRequest<'_>) -> Re
     ask(call, requests, |call, replies| {
         respond(call, replies, shape)
     })
+}
+
+/// Keeps the first mention of each partition of a group. Each answer can have kilobytes of metadata.
+fn remove_repeated_partitions(groups: &mut [OffsetFetchRequestGroup<'static>]) {
+    let mut known = BTreeMap::<_, BTreeSet<i32>>::new();
+    for group in groups {
+        for topic in group.topics.iter_mut().flatten() {
+            let known = known
+                .entry((&*group.group_id, &*topic.name, topic.topic_id))
+                .or_default();
+            topic.partition_indexes.retain(|index| known.insert(*index));
+        }
+    }
 }
 
 fn only_group(

@@ -32,7 +32,7 @@ use ottla_protocol::{
 };
 use ottla_records::Decompressor;
 use ottla_tiering::METADATA_TOPIC;
-use ottla_types::{ErrorCode, Mono, Now, RequestToken, Saturate, TopicId};
+use ottla_types::{ErrorCode, Mono, Now, RequestToken, Saturate, TopicId, effort};
 pub(crate) use state::ProduceState;
 
 use self::{
@@ -205,6 +205,13 @@ impl<'a> ProduceRequests<'a> {
         replies: &mut Vec<Reply>,
         dispatch_early: &mut dyn FnMut(Vec<Output>, Early),
     ) {
+        if !self.requests.is_empty() {
+            if effort::has_turn() {
+                // The buffers of a large batch must not outlast its turn.
+                self.decompressor = Decompressor::with_limit(self.node.context().output_limit());
+            }
+            effort::finish();
+        }
         self.append(out, dispatch_early);
         self.append_restores(out);
         if out.iter().any(|output| matches!(output, Output::Sync(_))) {
@@ -330,15 +337,20 @@ impl<'a> ProduceRequests<'a> {
         if is_internal_topic(partition.topic()) && origin.client_id != ADMIN_CLIENT_ID {
             return Err(bare(ErrorCode::INVALID_TOPIC_EXCEPTION));
         }
-        let (batch, schemas) = partition
-            .check(
+        effort::check().map_err(interrupted)?;
+        let check = || {
+            partition.check(
                 self.now,
                 version,
                 bytes_of(data),
                 findings.schemas,
                 &mut self.decompressor,
             )
-            .map_err(|refusal| refused_by(&partition, refusal))?;
+        };
+        let (batch, schemas) = effort::metered(check).map_err(|refusal| match effort::check() {
+            Ok(()) => refused_by(&partition, refusal),
+            Err(reason) => interrupted(reason),
+        })?;
         if partition.topic() == METADATA_TOPIC {
             request_checks::check_catalogue_records(bytes_of(data), &mut self.decompressor)
                 .map_err(|refusal| refused_by(&partition, refusal))?;
@@ -429,6 +441,17 @@ impl Findings<'_> {
         }
         None
     }
+}
+
+/// The response for a batch that was not validated. Every client retries after this code, and knows that nothing was
+/// appended.
+#[cold]
+fn interrupted(reason: effort::Interrupted) -> PartitionProduceResponse<'static> {
+    let refusal = ProduceRefusal {
+        message: Some(format!("The batch was not validated, since {reason}.")),
+        ..ProduceRefusal::bare(ErrorCode::NOT_ENOUGH_REPLICAS)
+    };
+    refused(refusal, None)
 }
 
 fn refuse_topic<'a>(

@@ -324,12 +324,20 @@ fn respond(call: &Call<'_>, state: ShareFetchState) -> Reply {
         acquisition_lock_timeout_ms: state.lock_ms,
         ..ShareFetchResponse::default()
     };
-    let mut outcomes: Vec<_> = state.acknowledged.outcomes().collect();
+    let mut outcomes: Vec<_> = state.acknowledged.outcomes().map(Some).collect();
+    // In reverse, so that the first outcome of a partition counts.
+    let places = outcomes
+        .iter()
+        .enumerate()
+        .rev()
+        .filter_map(|(at, it)| Some((it.as_ref()?.0, at)));
+    let places: std::collections::BTreeMap<_, _> = places.collect();
     let mut data = Vec::new();
     for partition in state.partitions {
         let place = partition.place;
-        let at = outcomes.iter().position(|(of, ..)| *of == place);
-        let outcome = at.map(|at| outcomes.remove(at));
+        let outcome = places
+            .get(&place)
+            .and_then(|at| outcomes.get_mut(*at)?.take());
         let has_news =
             outcome.is_some() || partition.acquired.is_some() || !partition.error.is_none();
         if state.is_new || has_news {
@@ -338,7 +346,7 @@ fn respond(call: &Call<'_>, state: ShareFetchState) -> Reply {
         }
     }
     // Partitions that are no longer in the session.
-    data.extend(outcomes.into_iter().map(|(place, code, leader)| {
+    data.extend(outcomes.into_iter().flatten().map(|(place, code, leader)| {
         let partition = PartitionState {
             place,
             shared: None,

@@ -34,6 +34,19 @@ const ASSIGNOR: &str = "sticky";
 /// The status of a topology description that was requested, but is not stored.
 const NOT_STORED: i8 = 1;
 
+/// The time for assigning and storing a task.
+const NANOS_PER_TASK: u64 = 2_000;
+
+/// An estimate of the number of tasks in the topology of a member that joins.
+fn source_partitions(call: &Call<'_>, request: &StreamsGroupHeartbeatRequest<'_>) -> usize {
+    let image = call.node.image();
+    let parts = request.topology.iter().flat_map(|it| &it.subtopologies);
+    let sources = parts.flat_map(|part| &part.source_topics);
+    sources
+        .filter_map(|name| Some(image.topics().by_name(name)?.partitions.len()))
+        .sum()
+}
+
 pub(crate) fn heartbeat(call: &mut Call<'_>, request: StreamsGroupHeartbeatRequest<'_>) -> Reply {
     let parts = request.topology.iter().flat_map(|it| &it.subtopologies);
     let topics = parts.flat_map(|part| {
@@ -55,6 +68,9 @@ pub(crate) fn heartbeat(call: &mut Call<'_>, request: StreamsGroupHeartbeatReque
         }
         group => group,
     };
+    if group.is_ok() && !call.may_compute(source_partitions(call, &request), NANOS_PER_TASK) {
+        return Reply::Close;
+    }
     let settings = MemberSettings::of(call, &request.group_id);
     let request = GroupRequest::StreamsGroupHeartbeat(request.into_owned());
     let coordinator = match group.and_then(|group| coordinator_of(call.node, &group)) {

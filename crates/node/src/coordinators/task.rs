@@ -44,6 +44,10 @@ impl<M: Machine> Task for MachineTask<M> {
         &self.coordinator.partition
     }
 
+    fn is_computation(&self) -> bool {
+        matches!(self.kind, TaskKind::Job(_))
+    }
+
     fn run(self: Box<Self>, now: Now, out: &mut Vec<Output>) {
         let kind = match self.kind {
             TaskKind::Job(job) => TaskKind::Event((job.0)()),

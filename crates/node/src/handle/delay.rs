@@ -1,11 +1,18 @@
-//! The requests that may wait while unsent responses use too much memory.
+//! The requests that may wait while unsent responses use too much memory, or for a turn to compute.
 //!
 //! These are the requests of clients whose response can be much larger than the request. Replication, the metadata
 //! quorum, producers, heartbeats and offset commits never wait.
 
-use ottla_protocol::{ApiKey, messages::FetchRequest, parse_request};
+use std::time::Duration;
 
-use crate::{admission::ConnectionFacts, api::fetch, request::Parked};
+use ottla_protocol::{ApiKey, messages::FetchRequest, parse_request};
+use ottla_types::effort;
+
+use crate::{
+    admission::ConnectionFacts,
+    api::{self, fetch},
+    request::{Parked, RequestContext},
+};
 
 /// The APIs with large responses, other than Fetch.
 const LARGE_RESPONSES: &[ApiKey] = &[
@@ -43,10 +50,28 @@ impl ConnectionFacts {
         };
         let (key, version) = (ApiKey(header.request_api_key), header.request_api_version);
         if key == ApiKey::FETCH && !self.is_controller {
+            RequestContext::limit_data_request(&mut body);
             let request = FetchRequest::decode(&mut body, version);
             return request.is_ok_and(|request| fetch::replica_id(&request, version) < 0);
         }
         LARGE_RESPONSES.contains(&key)
+    }
+
+    /// Waits for the turn of a request that is expected to take `work`, unless it is a request between nodes. Returns false
+    /// if the connection has to be closed.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn takes_turn(&self, frame: &[u8], work: Duration) -> bool {
+        let key = frame
+            .first_chunk()
+            .map(|key| ApiKey(i16::from_be_bytes(*key)));
+        let api = key.and_then(|key| api::row(key, self.is_controller));
+        if api.is_none_or(|api| api.is_between_nodes() && !self.may_delay(frame)) {
+            return true;
+        }
+        effort::spend(work)
+            .inspect_err(|reason| self.closing(reason))
+            .is_ok()
     }
 }
 

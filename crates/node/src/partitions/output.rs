@@ -118,6 +118,11 @@ impl DiskTask {
 pub(crate) trait Task: fmt::Debug + Send {
     fn partition(&self) -> &Arc<Partition>;
 
+    /// Whether the task computes for long before it needs its coordinator.
+    fn is_computation(&self) -> bool {
+        false
+    }
+
     fn run(self: Box<Self>, now: Now, out: &mut Vec<Output>);
 }
 
@@ -140,6 +145,13 @@ impl CoordinatorTask {
     #[must_use]
     pub fn is_writeback(&self) -> bool {
         matches!(&self.0, Work::Disk(task) if task.is_background)
+    }
+
+    /// Whether the task may compute for long, so that other tasks should not queue behind it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_computation(&self) -> bool {
+        matches!(&self.0, Work::Task(task) if task.is_computation())
     }
 
     pub(crate) fn run(self, hosted: &HostedPartitions, now: Now, out: &mut Vec<Output>) {

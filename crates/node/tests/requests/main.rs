@@ -9,6 +9,7 @@ mod checkpoints;
 mod cluster_admin;
 mod consumer_groups;
 mod directories;
+mod expensive;
 mod faults;
 mod fetch;
 mod groups;

@@ -2,6 +2,8 @@
 
 use std::{fmt, ops::Range};
 
+use ottla_types::effort;
+
 use super::{
     Compression, CompressionError, OutputLimit, gzip::Gzip, lz4::Lz4, snappy::Snappy,
     zstandard::Zstandard,
@@ -122,6 +124,7 @@ impl Decompressor {
             out: &mut self.chunk,
             ready: 0..0,
             produced: 0,
+            compressed: bytes.len(),
             limit: self.limit,
         })
     }
@@ -137,6 +140,17 @@ impl fmt::Debug for Decompressor {
 
 /// Largest capacity, in bytes, with which an output buffer is kept for the next batch.
 const KEPT: usize = 1 << 20;
+
+/// The compression ratio up to which the size of a request explains its work.
+const ORDINARY_RATIO: usize = 4;
+/// The output below which no work is reported.
+const MIN_METERED: usize = 32 << 10;
+/// The compression ratio and the output above which a batch counts as large.
+const LARGE_RATIO: usize = 16;
+const MIN_LARGE: usize = 2 << 20;
+/// The output above which a batch is large at any ratio.
+const MAX_UNMETERED: usize = 16 << 20;
+const NANOS_PER_BYTE: u64 = 1;
 
 enum Active<'d> {
     Plain,
@@ -154,6 +168,8 @@ pub(crate) struct Stream<'d> {
     ready: Range<usize>,
     /// Number of bytes decompressed so far, with those in `ready`.
     produced: usize,
+    /// The size of the whole input.
+    compressed: usize,
     limit: OutputLimit,
 }
 
@@ -182,7 +198,26 @@ impl Stream<'_> {
         if self.produced > self.limit.0 {
             return Err(CompressionError::Limit(self.limit));
         }
+        if self.produced
+            > self
+                .compressed
+                .saturating_mul(ORDINARY_RATIO)
+                .clamp(MIN_METERED, MAX_UNMETERED)
+        {
+            self.report_piece()?;
+        }
         Ok(!self.ready.is_empty())
+    }
+
+    /// Reports the work for the current piece. The output counts as memory even if it is only skimmed, since the window of
+    /// Zstandard may hold all of it.
+    fn report_piece(&self) -> Result<(), CompressionError> {
+        let large = self
+            .compressed
+            .saturating_mul(LARGE_RATIO)
+            .clamp(MIN_LARGE, MAX_UNMETERED);
+        let work = effort::estimate(self.ready.len(), NANOS_PER_BYTE);
+        effort::report(work, self.produced > large).map_err(|_| CompressionError::Interrupted)
     }
 }
 

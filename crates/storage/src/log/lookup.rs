@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use ottla_records::Decompressor;
+use ottla_records::{BatchError, CompressionError, Decompressor};
 use ottla_types::{LeaderEpoch, Offset, ProducerId, WallMs};
 
 use super::{
@@ -58,7 +58,7 @@ impl Log {
                 }
                 let size = view.size_of(index);
                 let position = segment.position_before(timestamp, start).map_err(fail)?;
-                let found = segment.find(position, size, |record| {
+                let found = segment.find(position, size, timestamp, |record| {
                     record.timestamp >= timestamp && record.offset >= start
                 });
                 if let Some(found) = found.map_err(fail)? {
@@ -86,7 +86,7 @@ impl Log {
             let fail = |error| scan_failed(segment, error);
             let from = Offset(segment.base());
             let position = segment.position_before(timestamp, from).map_err(fail)?;
-            let found = segment.find(position, view.size_of(index), |record| {
+            let found = segment.find(position, view.size_of(index), timestamp, |record| {
                 record.timestamp == timestamp
             });
             found.map_err(fail)
@@ -290,10 +290,12 @@ impl Segment {
         Ok(self.floor_position(offset.max(start.0))?)
     }
 
+    /// The first wanted record. Batches whose records are all older than `timestamp` are not decompressed.
     fn find(
         &self,
         position: u64,
         end: u64,
+        timestamp: i64,
         is_wanted: impl Fn(&ottla_records::RecordView<'_>) -> bool,
     ) -> Result<Option<TimestampedOffset>, ScanError> {
         let file = self.log()?;
@@ -305,11 +307,19 @@ impl Segment {
                 error,
             };
             let batch = scan.whole(&found)?;
+            if matches!(&batch, ottla_records::AnyBatch::V2(it) if it.max_timestamp() < timestamp) {
+                continue;
+            }
             let leader_epoch = match &batch {
                 ottla_records::AnyBatch::V2(batch) => batch.partition_leader_epoch(),
                 ottla_records::AnyBatch::Legacy(_) => LeaderEpoch::NONE,
             };
-            for record in batch.records(&mut decompressor).map_err(bad)? {
+            let records = match batch.records(&mut decompressor) {
+                // An error would mark the segment as damaged. `effort::metered_later` discards this result.
+                Err(BatchError::Compression(CompressionError::Interrupted)) => return Ok(None),
+                records => records.map_err(bad)?,
+            };
+            for record in records {
                 let record = record.map_err(bad)?;
                 if is_wanted(&record) {
                     return Ok(Some(TimestampedOffset {

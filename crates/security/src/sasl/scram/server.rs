@@ -3,7 +3,7 @@
 //! An unknown name gets a [made-up salt](super::decoy), and fails at the proof like a wrong password.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use ottla_types::WallMs;
+use ottla_types::{WallMs, effort};
 use subtle::ConstantTimeEq as _;
 
 use super::{
@@ -139,6 +139,8 @@ impl Verifier {
         let key = self.token_key.as_ref()?.expose().as_bytes();
         let token = accounts.delegation_token(&state.user)?;
         let password = Secret::new(STANDARD.encode(delegation_token_hmac(key, &state.user)));
+        // A token has no stored keys, so each login hashes. The connection of an interrupted login is closed.
+        effort::spend(effort::QUANTUM * 4).ok()?;
         let salted = hash.salted_password(password.expose().as_bytes(), &state.salt, iterations);
         let keys = Credential::from_salted_password(hash, &salted, &state.salt, iterations);
         let identity = Identity::new(token.owner, Authentication::DelegationToken(mechanism));
