@@ -44,8 +44,8 @@ def run(apache: Apache, ottla: Path | None, work: Path, duration_s: int, table: 
         after = cluster.quorum()
         if after.epoch != before.epoch:
             raise Failure(f"the quorum's epoch rose from {before.epoch} to {after.epoch}")
-        if changes := _changes(cluster, ottla, after.leader, range(before.high_watermark, after.high_watermark)):
-            raise Failure(f"the metadata log has {len(changes)} changes, first{process.last_lines(chr(10).join(changes[:6]))}")
+        if found := changes(cluster, ottla, after.leader, range(before.high_watermark, after.high_watermark)):
+            raise Failure(f"the metadata log has {len(found)} changes, first{process.last_lines(chr(10).join(found[:6]))}")
         if not all(written := _written(cluster)):
             raise Failure(f"some partitions got no records: {written}")
         if busy < MIN_BUSY:
@@ -98,7 +98,7 @@ def _written(cluster: Cluster) -> list[int]:
     return [count(index) for index in range(len(LAYOUT))]
 
 
-def _changes(cluster: Cluster, ottla: Path, id: int, offsets: range) -> list[str]:
+def changes(cluster: Cluster, ottla: Path, id: int, offsets: range) -> list[str]:
     """The records among `offsets` of a node's metadata log that are not harmless. Polling could miss a brief change."""
     segments = sorted((cluster.metadata_directory(id) / "__cluster_metadata-0").glob("*.log"))
     argv = [ottla, "dump-log", "--cluster-metadata-decoder", "--files", ",".join(map(str, segments))]

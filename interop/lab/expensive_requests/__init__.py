@@ -1,0 +1,1 @@
+"""The most expensive legal requests, and their effect on other clients."""
