@@ -15,7 +15,9 @@ use crate::{MetadataVersion, Refusal, VersionedRecord, image::acl_record};
 const MAX_MATCHES: usize = 10 * MAX_RECORDS_PER_DECISION;
 
 /// Most comparisons of a filter with an ACL in one [`DeleteAcls`].
-const MAX_COMPARISONS: usize = 10_000_000;
+const MAX_COMPARISONS: usize = 1_000_000;
+/// The number of filters that may be compared with all ACLs, however many there are.
+const MIN_SCANS: usize = 10;
 
 /// Creates ACLs. Each is created or refused on its own; one that exists is not an error.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -88,7 +90,9 @@ impl Command for DeleteAcls {
         let stored: Vec<_> = stored.map(|(id, entry)| (*id, entry.to_acl())).collect();
         let (mut outcomes, mut deleted, mut matches) = (Vec::new(), BTreeSet::new(), 0);
         let index = Candidates::new(&stored);
-        if self.0.iter().map(|it| index.of(it).len()).sum::<usize>() > MAX_COMPARISONS {
+        if self.0.iter().map(|it| index.of(it).len()).sum::<usize>()
+            > MAX_COMPARISONS.max(MIN_SCANS * stored.len())
+        {
             let message = "Too many filters without an exact resource name or principal. Send fewer in each request.";
             return vec![Err(invalid(message)); self.0.len()];
         }

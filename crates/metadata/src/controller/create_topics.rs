@@ -141,7 +141,8 @@ impl Controller {
     fn requested_partitions(&self, topics: &[&NewTopic]) -> usize {
         let of = |topic: &&NewTopic| match (topic.assignments.len(), topic.num_partitions) {
             (0, -1) => self.effective.topics.num_partitions.saturate(),
-            (0, count) => usize::try_from(count).unwrap_or(0),
+            // A topic with an invalid count is checked too, so it counts.
+            (0, count) => usize::try_from(count).unwrap_or(0).max(1),
             (assigned, _) => assigned,
         };
         topics.iter().map(of).fold(0, usize::saturating_add)

@@ -23,6 +23,9 @@ use crate::{
 /// First version that knows `THROTTLING_QUOTA_EXCEEDED`.
 const STRICT_QUOTA: i16 = 6;
 
+/// The time for listing the configuration of a new topic.
+const NANOS_PER_RESULT: u64 = 20_000;
+
 const METADATA_TOPIC: &str = "__cluster_metadata";
 
 pub(crate) fn handle(call: &mut Call<'_>, request: CreateTopicsRequest<'_>) -> Reply {
@@ -51,6 +54,11 @@ pub(crate) fn handle(call: &mut Call<'_>, request: CreateTopicsRequest<'_>) -> R
     call.forward_and_merge(request, command, timeout_ms, |call, outcome| {
         let mut response = match outcome {
             Outcome::Relayed(response) => response,
+            Outcome::Decided(MetadataReply::CreateTopics(outcomes))
+                if !call.may_compute(outcomes.len(), NANOS_PER_RESULT) =>
+            {
+                return Reply::Close;
+            }
             Outcome::Decided(MetadataReply::CreateTopics(outcomes)) => CreateTopicsResponse {
                 topics: outcomes.into_iter().map(|it| result(call, it)).collect(),
                 ..CreateTopicsResponse::default()
