@@ -259,6 +259,10 @@ impl Service for NodeService {
             return;
         }
         let (now, began) = (self.clock.now(), connection.session.history.begin());
+        // `now` includes the wait for that turn.
+        if connection.session.history.expected(first).is_some() {
+            effort::take_delay();
+        }
         connection.session.metrics.inspect(first);
         connection.session.handled_at = now.mono;
         if first.starts_with(&ApiKey::SASL_HANDSHAKE.0.to_be_bytes()) {

@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use crate::Saturate;
+use crate::{Now, Saturate};
 
 /// The announced work between two calls of the scheduler.
 pub const QUANTUM: Duration = Duration::from_millis(1);
@@ -50,6 +50,11 @@ pub trait Scheduler {
     /// # Errors
     /// When the request has to end.
     fn admit(&mut self, demand: Demand) -> Result<(), Interrupted>;
+
+    /// The time since the request first asked for a turn, or since the last call.
+    fn take_delay(&mut self) -> Duration {
+        Duration::ZERO
+    }
 
     /// Ends the turn of the request.
     fn release(&mut self);
@@ -122,6 +127,24 @@ pub fn check() -> Result<(), Interrupted> {
 #[must_use]
 pub fn has_turn() -> bool {
     ACCOUNT.get().is_some_and(|it| it.admitted != NOTHING) && SCHEDULER.with_borrow(Option::is_some)
+}
+
+/// Advances the time of a request by its waits and its expensive work, so that the deadlines which it sets are not early.
+pub fn advance(now: &mut Now) {
+    let delay = take_delay();
+    now.mono = now.mono + delay;
+    now.wall.0 = now
+        .wall
+        .0
+        .saturating_add(i64::try_from(delay.as_millis()).unwrap_or(i64::MAX));
+}
+
+/// Takes the delay that [`advance`] would add.
+pub fn take_delay() -> Duration {
+    if !has_turn() {
+        return Duration::ZERO;
+    }
+    SCHEDULER.with_borrow_mut(|it| it.as_mut().map_or(Duration::ZERO, |it| it.take_delay()))
 }
 
 /// Ends the computation of a request, and frees its turn.

@@ -20,6 +20,7 @@ use std::{
 use ottla_types::effort::{Demand, Interrupted, Scheduler, TIME_LIMIT};
 use parking_lot::{Condvar, Mutex};
 use rustix::time::{ClockId, clock_gettime};
+use tokio::time::Instant;
 
 use super::{give_tasks_away, waiting::Callers};
 use crate::platform;
@@ -90,6 +91,8 @@ pub(super) struct Turns {
     slot: Option<(Class, Ticket)>,
     /// The thread's processor time at the first turn of its request.
     began: Option<Duration>,
+    /// The start of the delay that the request has not taken yet.
+    delayed_since: Option<Instant>,
 }
 
 impl Turns {
@@ -99,6 +102,7 @@ impl Turns {
             thread: platform::own_thread().into(),
             slot: None,
             began: None,
+            delayed_since: None,
         }
     }
 
@@ -146,14 +150,22 @@ impl Turns {
 
 impl Scheduler for Turns {
     fn admit(&mut self, demand: Demand) -> Result<(), Interrupted> {
+        self.delayed_since.get_or_insert_with(Instant::now);
         let now = thread_time();
         let used = now.saturating_sub(*self.began.get_or_insert(now));
         self.admit_after(used, demand.work, demand.is_large)
     }
 
+    fn take_delay(&mut self) -> Duration {
+        let now = Instant::now();
+        self.delayed_since
+            .replace(now)
+            .map_or(Duration::ZERO, |since| now - since)
+    }
+
     fn release(&mut self) {
         self.leave();
-        self.began = None;
+        (self.began, self.delayed_since) = (None, None);
     }
 }
 

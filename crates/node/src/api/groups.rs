@@ -14,7 +14,7 @@ use ottla_protocol::messages::{
     JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest, ListGroupsResponse, SyncGroupRequest,
     v4_4,
 };
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, effort};
 
 use crate::{
     admission::{Admitted, Resource},
@@ -191,6 +191,7 @@ pub(crate) fn call_coordinator(
         details,
         rights: call.topic_rights(),
     }));
+    effort::advance(&mut call.now);
     let coordinators = &call.node.coordinators().groups;
     coordinators.ask(coordinator, call.now, call.token, request, call.out)
 }

@@ -64,6 +64,7 @@ pub(crate) mod write_txn_markers;
 use std::ops::RangeInclusive;
 
 use ottla_protocol::{ApiKey, messages};
+use ottla_types::effort;
 use ottla_wire::Reader;
 
 use crate::{
@@ -99,7 +100,10 @@ macro_rules! apis {
             match call.context.api.key {
                 $($(ApiKey::$key => match messages::$($request)::+::decode(body, call.version()) {
                     Ok(_) if !call.context.admits_entries(call.connection, body) => Reply::Close,
-                    Ok(request) => call_handler!(call, request, $handler $(, $refuse)?),
+                    Ok(request) => {
+                        effort::advance(&mut call.now);
+                        call_handler!(call, request, $handler $(, $refuse)?)
+                    }
                     Err(fault) => {
                         let key = call.context.api.key;
                         call.connection.closing(format_args!("its {key}({}) request cannot be read: {fault}", key.0));

@@ -207,6 +207,7 @@ impl<'a> ProduceRequests<'a> {
     ) {
         if !self.requests.is_empty() {
             if effort::has_turn() {
+                effort::advance(&mut self.now);
                 // The buffers of a large batch must not outlast its turn.
                 self.decompressor = Decompressor::with_limit(self.node.context().output_limit());
             }

@@ -1,12 +1,13 @@
 //! Requests whose work is far larger than their size announce it, end when they are interrupted, and have limits.
 
-use std::{cell::Cell, rc::Rc, sync::Arc};
+use std::{cell::Cell, rc::Rc, sync::Arc, time::Duration};
 
 use ottla_protocol::{
     Request,
     messages::{
-        CreateAclsRequest, DeleteAclsRequest, DeleteAclsResponse, DescribeGroupsRequest,
-        DescribeTransactionsRequest, DescribeTransactionsResponse, IncrementalAlterConfigsRequest,
+        ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, CreateAclsRequest,
+        DeleteAclsRequest, DeleteAclsResponse, DescribeGroupsRequest, DescribeTransactionsRequest,
+        DescribeTransactionsResponse, IncrementalAlterConfigsRequest,
         IncrementalAlterConfigsResponse, ListOffsetsRequest, ListOffsetsResponse,
         ListTransactionsRequest, MetadataRequest, OffsetFetchRequest, OffsetFetchResponse,
         ProduceResponse,
@@ -36,6 +37,10 @@ impl Scheduler for Fixed {
     fn admit(&mut self, demand: Demand) -> Result<(), Interrupted> {
         self.1.set(Some(demand));
         self.0
+    }
+
+    fn take_delay(&mut self) -> Duration {
+        Duration::from_secs(10)
     }
 
     fn release(&mut self) {}
@@ -294,4 +299,31 @@ fn only_acl_filters_that_scan_all_acls_are_limited() {
             expected
         );
     }
+}
+
+#[test]
+fn a_session_begins_after_the_wait_for_a_turn() {
+    let mut node = node(&[]);
+    node.find_coordinator("g");
+    let mut request = ConsumerGroupHeartbeatRequest {
+        group_id: "g".into(),
+        member_id: "m".into(),
+        rebalance_timeout_ms: 60_000,
+        subscribed_topic_names: Some(vec!["topic".into(); 2_000]),
+        topic_partitions: Some(Vec::new()),
+        ..Default::default()
+    };
+    schedule(Ok(()));
+    request.member_epoch = node
+        .ask(1, &request)
+        .read(ConsumerGroupHeartbeatResponse::decode)
+        .member_epoch;
+    assert!(request.member_epoch > 0);
+    node.advance(Duration::from_secs(50));
+    assert_eq!(
+        node.ask(1, &request)
+            .read(ConsumerGroupHeartbeatResponse::decode)
+            .error_code,
+        OK
+    );
 }
