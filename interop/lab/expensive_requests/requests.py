@@ -129,7 +129,7 @@ KINDS: dict[str, Callable[[str], Request]] = {
     "DescribeConfigs": lambda _: Request(32, 3, array([b"\2" + string(WIDE) + _int(-1)] * 3000) + b"\1\1"),
     "OffsetFetch": lambda group: Request(9, 5, string(group) + array([string(WIDE) + array(map(_int, range(ENTRIES)))])),
     "DescribeGroups": lambda _: Request(15, 2, array(map(string, _names(SERIAL_ENTRIES)))),
-    "DeleteAcls": lambda _: Request(31, 1, array([b"\2" + string("name-unknown") + b"\2\xff\xff\xff\xff\1\1"] * RECORDS)),
+    "DeleteAcls": lambda _: Request(31, 1, array([b"\2" + string("name-unknown") + b"\2\xff\xff\xff\xff\1\1"] * 1000)),
     "CreateTopics": lambda _: _create_topics(),
     "CreatePartitions": lambda _: Request(37, 1, array([string(WIDE) + _int(RECORDS) + _int(-1)]) + _int(30_000) + b"\1"),
     "IncrementalAlterConfigs": lambda _: _alter_configs(),

@@ -33,6 +33,8 @@ CONNECTIONS = 2 * (max(os.cpu_count() or 1, 4) + 8)
 # Each connection sends requests for this time. The measurement goes on until the last one has ended.
 LOAD_S = 3
 UNANSWERED_S, TARGET_MS = 10, 100
+# ListTransactions and the heartbeats of groups, whose responses have an error code after the throttle time.
+WITH_TOP_ERROR = (66, 68, 76, 88)
 SETTINGS = [
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users=User:ANONYMOUS",
@@ -50,10 +52,11 @@ def run(apache: Apache, ottla: Path | None, work: Path, table: Table) -> None:
     }
     with closing(Cluster(apache, ottla, work, places, SETTINGS)) as cluster:
         target = None
-        with table.row(NAME, "set-up"):
+        with table.row(NAME, "no load") as shown:
             cluster.create()
             leader = cluster.quorum().leader
             target = Target(cluster, leader, registries[leader])
+            shown.append(target.measure(None))
         if target is None:
             return
         for kind, build in requests.KINDS.items():
@@ -68,6 +71,9 @@ def run(apache: Apache, ottla: Path | None, work: Path, table: Table) -> None:
                 records = changes(cluster, ottla, after.leader, range(before.high_watermark, after.high_watermark))
                 if faults := [it for it in records if "BROKER" in it or "PARTITION_CHANGE" in it]:
                     raise Failure(f"a broker, a leader or an ISR has changed: {faults[0]}")
+                continue
+            # After a failure, the node may no longer lead the partitions and groups of the other kinds.
+            break
 
 
 class Target:
@@ -97,7 +103,7 @@ class Target:
             self._commit = requests.commit(next(self.groups), ORDINARY)
             process.wait_until(lambda: _call(connection, self._commit).endswith(b"\0\0"), PATIENCE_S, "offsets can be committed")
 
-    def measure(self, request: Request) -> str:
+    def measure(self, request: Request | None) -> str:
         """Runs the load beside ordinary clients, and describes their latency."""
         is_over, end = threading.Event(), time.monotonic() + LOAD_S
         with closing(Broker(self._address, UNANSWERED_S)) as producer, ThreadPoolExecutor(CONNECTIONS + 3) as pool:
@@ -108,11 +114,12 @@ class Target:
             }
             probes = {name: pool.submit(_p99_ms, name, client, is_over) for name, client in clients.items()}
             try:
-                answered = sum(pool.map(lambda _: self._load(request, end), range(CONNECTIONS)))
+                answered = sum(pool.map(lambda _: self._load(request, end), range(CONNECTIONS))) if request else 0
+                time.sleep(max(0, end - time.monotonic()))
             finally:
                 is_over.set()
             p99 = {name: probe.result() for name, probe in probes.items()}
-        if not answered:
+        if request and not answered:
             raise Failure("no expensive request was answered")
         verdict = "" if max(p99.values()) < TARGET_MS else f" (above the target of {TARGET_MS} ms)"
         return f"{answered} answered; p99 of others: " + ", ".join(f"{name} {ms:.0f} ms" for name, ms in p99.items()) + verdict
@@ -123,7 +130,9 @@ class Target:
         try:
             with self._connect(PATIENCE_S) as connection:
                 while time.monotonic() < end:
-                    _call(connection, request)
+                    error = int.from_bytes(_call(connection, request)[9:11], "big")
+                    if error and request.key in WITH_TOP_ERROR:
+                        raise Failure(f"the expensive request has the error {error}")
                     answered += 1
         except ConnectionError:
             return answered
