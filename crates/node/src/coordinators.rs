@@ -33,6 +33,7 @@ use std::{
 pub(crate) use load::{Loaded, Unreadable};
 use ottla_types::{
     ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, RequestToken, Saturate, SplitMix64,
+    effort,
 };
 use parking_lot::{Mutex, RwLock};
 use tracing::{info, warn};
@@ -196,6 +197,9 @@ struct PendingReplies<M: Machine> {
     waiting: BTreeMap<CallId, RequestToken>,
     replies: BTreeMap<CallId, M::Reply>,
 }
+
+/// How long an expensive request waits for the lock of a state machine.
+const EXPENSIVE_WAIT: Duration = Duration::from_millis(500);
 
 /// How long a scrape waits for the lock of a state machine.
 const SUMMARY_WAIT: Duration = Duration::from_millis(2);
@@ -390,7 +394,13 @@ impl<M: Machine> Coordinators<M> {
     ) -> PendingCall<M> {
         let call_id = CallId(self.next_call_id.fetch_add(1, Ordering::Relaxed));
         coordinator.pending.lock().waiting.insert(call_id, token);
-        if let Some(mut state) = coordinator.state.try_lock() {
+        // An expensive request keeps its turn: as a task, it would delay the cheap ones of all coordinators.
+        let waits = || effort::has_turn() && !matches!(out.last(), Some(Output::Coordinator(_)));
+        let lock = &coordinator.state;
+        let state = lock
+            .try_lock()
+            .or_else(|| waits().then(|| lock.try_lock_for(EXPENSIVE_WAIT))?);
+        if let Some(mut state) = state {
             state.handle(now, call_id, request);
             coordinator.process_outputs(now, &mut state, Some(call_id), out);
         } else {

@@ -64,6 +64,7 @@ pub(crate) mod write_txn_markers;
 use std::ops::RangeInclusive;
 
 use ottla_protocol::{ApiKey, messages};
+use ottla_types::effort;
 use ottla_wire::Reader;
 
 use crate::{
@@ -93,9 +94,16 @@ macro_rules! apis {
         /// Decodes the body of a request and calls the handler of its API. If the body cannot be decoded, the
         /// connection is closed, as in Apache Kafka.
         pub(crate) fn dispatch(call: &mut Call<'_>, body: &mut Reader<'_>) -> Reply {
+            if !call.admits_body(body) {
+                return Reply::Close;
+            }
             match call.context.api.key {
                 $($(ApiKey::$key => match messages::$($request)::+::decode(body, call.version()) {
-                    Ok(request) => call_handler!(call, request, $handler $(, $refuse)?),
+                    Ok(_) if !call.context.admits_entries(call.connection, body) => Reply::Close,
+                    Ok(request) => {
+                        effort::advance(&mut call.now);
+                        call_handler!(call, request, $handler $(, $refuse)?)
+                    }
                     Err(fault) => {
                         let key = call.context.api.key;
                         call.connection.closing(format_args!("its {key}({}) request cannot be read: {fault}", key.0));
