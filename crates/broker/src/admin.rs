@@ -241,6 +241,8 @@ impl AdminListener {
 
     pub(crate) fn attach(&self, node: &Arc<Node>) {
         self.shared.node.get_or_init(|| Arc::downgrade(node));
+        #[cfg(feature = "schemas")]
+        node.add_health_source(Arc::new(registry::Health(Arc::downgrade(&self.shared))));
     }
 
     pub(crate) fn set_serving(&self) {

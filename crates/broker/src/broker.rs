@@ -203,6 +203,7 @@ impl Broker {
         };
         #[cfg(feature = "schemas")]
         crate::validation::attach(&dispatch, admin.catalog());
+        crate::health::attach(&dispatch, providers);
         let inboxes = Inboxes {
             timers: TimerInbox {
                 deadlines: deadline_receiver,

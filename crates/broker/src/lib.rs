@@ -52,6 +52,7 @@ mod dry_run;
 mod entropy;
 mod error;
 mod failure;
+mod health;
 mod listeners;
 mod metrics;
 mod network;

@@ -144,7 +144,6 @@ fn no_other_operation_on_a_system_topic_breaks_its_feature() {
 }
 
 #[test]
-#[ignore = "needs the brokers' health reports to include the deviations of system topics"]
 fn health_names_the_harmful_settings_that_kafka_allows() {
     let mut features = Features::start();
     let topics = features.system_topics();

@@ -11,8 +11,9 @@ use axum::{
 };
 use ottla_config::BrokerConfig;
 use ottla_http::Peer;
+use ottla_node::health::{HealthSource, Problem, Severity};
 use ottla_registry::{Access, Catalog, Compatibility, Registry, Settings};
-use ottla_types::text::Escaped;
+use ottla_types::{Mono, text::Escaped};
 use tokio::task::spawn_blocking;
 use tower::ServiceExt as _;
 use tracing::{info, warn};
@@ -65,6 +66,26 @@ impl Schemas {
         if self.registry.is_some() {
             self.catalog.start();
         }
+    }
+}
+
+/// The registry's part of the health report.
+#[derive(Debug)]
+pub(super) struct Health(pub(super) Weak<Shared>);
+
+impl HealthSource for Health {
+    fn report(&self, _: Mono, problems: &mut Vec<Problem>) {
+        let found = self
+            .0
+            .upgrade()
+            .and_then(|shared| shared.schemas.catalog.problem());
+        problems.extend(found.map(|it| {
+            Problem::new(
+                Severity::Degraded,
+                "the schema registry has a problem with its topic",
+                it.to_string(),
+            )
+        }));
     }
 }
 

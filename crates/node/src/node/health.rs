@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use ottla_metadata::system_topics;
 use ottla_types::Mono;
 
 use super::{Node, lasting_errors::LastingErrors, state_machines::StateMachines};
 use crate::{
-    health::{HealthSource, Problem, ProblemBoard, Severity},
+    health::{HealthSource, Problem, ProblemBoard, Severity, Subject},
     support::Summary,
 };
 
@@ -95,6 +96,14 @@ impl Node {
         let (mut problems, outside) = (Vec::new(), health_sources.lock().clone());
         self.report_missing_topics(now, &mut problems);
         self.report_missing_listeners(&mut problems);
+        for it in system_topics::deviations(&self.image(), &self.config()) {
+            let problem = Problem::new(
+                Severity::Degraded,
+                "a system topic has the wrong shape",
+                format!("{} {}", it.problem, it.remedy),
+            );
+            problems.push(problem.naming([Subject::Topic(it.topic.into())]));
+        }
         let own: [&dyn HealthSource; _] = [context.problems(), partitions, lasting_errors];
         for source in own.into_iter().chain(outside.iter().map(|it| &**it)) {
             source.report(now, &mut problems);

@@ -6,7 +6,7 @@ use std::{
 };
 
 use ottla_protocol::health_report::HealthReport;
-use ottla_types::{ErrorCode, TopicPartition};
+use ottla_types::{ErrorCode, TopicPartition, system_topics::TRANSACTION_TOPIC};
 
 use super::{BrokerState, Expiring, PartitionState, probe::Outcome};
 use crate::{
@@ -19,8 +19,6 @@ use crate::{
         transactions::HangingTransaction,
     },
 };
-
-pub(super) const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
 #[derive(Clone, Debug)]
 pub(super) struct Observations {
@@ -224,7 +222,7 @@ impl Observations {
     pub(super) fn check_coordinators(&self) -> Result<(), ClientError> {
         let all = self.partitions().iter();
         let mut parts = all
-            .filter(|it| &*it.id.topic == TRANSACTIONS_TOPIC)
+            .filter(|it| &*it.id.topic == TRANSACTION_TOPIC)
             .peekable();
         let all_run = match parts.peek() {
             Some(_) => parts.all(|it| self.is_running(it.metadata.leader)),

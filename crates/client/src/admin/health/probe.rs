@@ -13,10 +13,13 @@ use ottla_protocol::{
     messages::{FetchResponse, fetch_request::FetchPartition},
 };
 use ottla_records::{BatchBuilder, Decompressor, RecordDraft, any_batches};
-use ottla_types::{ErrorCode, TopicPartition, Uuid, WallMs};
+use ottla_types::{
+    ErrorCode, TopicPartition, Uuid, WallMs,
+    system_topics::{OFFSETS_TOPIC, PROBE_TOPIC, TRANSACTION_TOPIC},
+};
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::observations::{Observations, TRANSACTIONS_TOPIC};
+use super::observations::Observations;
 use crate::{
     Admin, ClientError, Connector, Isolation, PartitionMetadata, ProduceRecord, Producer,
     ProducerConfig, TransactionConfig,
@@ -27,8 +30,7 @@ use crate::{
 };
 
 /// The probe's topic, and the prefix of its groups and transactional ids.
-const TOPIC: &str = "__ottla_probe";
-const OFFSETS_TOPIC: &str = "__consumer_offsets";
+const TOPIC: &str = PROBE_TOPIC;
 /// The shortest time limit of a step. The first probe of a cluster may have to wait for the internal topics.
 const MIN_LIMIT: Duration = Duration::from_secs(10);
 const FETCH_BYTES: i32 = 1 << 16;
@@ -309,7 +311,7 @@ impl Probe {
         let cluster = self.admin.cluster();
         let any = Coordinator::of_transactions(cluster, TOPIC);
         let mut transactions =
-            TransactionConfig::new(self.coordinated_id(TRANSACTIONS_TOPIC, any).await?);
+            TransactionConfig::new(self.coordinated_id(TRANSACTION_TOPIC, any).await?);
         // The transaction of a killed probe must end before the next probe gives up.
         transactions.timeout = self.limit / 2;
         let config = ProducerConfig {
