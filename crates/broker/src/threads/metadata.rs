@@ -226,12 +226,13 @@ impl QuorumThread {
                     Some(_) => {}
                 }
             }
-            let due = [self.quorum.next_deadline(), self.ends_at, self.register_by];
-            let wait = if self.backlog.is_empty() {
-                self.clock.until(due.into_iter().flatten().min(), MAX_SLEEP)
-            } else {
-                Duration::ZERO
-            };
+            let due = [
+                self.quorum.next_deadline(),
+                self.ends_at,
+                self.register_by,
+                self.backlog.due(),
+            ];
+            let wait = self.clock.until(due.into_iter().flatten().min(), MAX_SLEEP);
             let received = messages.recv_timeout(wait);
             woken_at = self.clock.mono();
             match received {
@@ -263,7 +264,7 @@ impl QuorumThread {
         &mut self,
         messages: &Receiver<MetadataMessage>,
     ) -> Result<(), MetadataLogError> {
-        if self.backlog.is_empty() || self.must_end {
+        if self.backlog.due().is_none_or(|due| due > self.clock.mono()) || self.must_end {
             return Ok(());
         }
         // The answers to other nodes leave before a command can delay them.

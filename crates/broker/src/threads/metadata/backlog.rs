@@ -6,11 +6,17 @@ use ottla_types::Mono;
 
 /// The time after which a turn starts no further command of a client.
 const SLICE: Duration = Duration::from_millis(10);
+/// The longest pause after a full slice. A commit takes several turns, and each would otherwise wait for a slow command.
+const MAX_PAUSE: Duration = Duration::from_millis(500);
 /// The time after which a waiting command is refused: the default request timeout of clients.
 const MAX_WAIT: Duration = Duration::from_secs(30);
 
 /// Commands in the order of their arrival, each with its time.
-pub(super) struct Backlog<C>(VecDeque<(C, Mono)>);
+pub(super) struct Backlog<C> {
+    commands: VecDeque<(C, Mono)>,
+    /// The end of the pause after a full slice.
+    resumes_at: Mono,
+}
 
 /// The treatment of the oldest command.
 #[derive(Debug, PartialEq, Eq)]
@@ -21,23 +27,28 @@ pub(super) enum Next<C> {
 
 impl<C> Backlog<C> {
     pub(super) const fn new() -> Self {
-        Self(VecDeque::new())
+        Self {
+            commands: VecDeque::new(),
+            resumes_at: Mono(0),
+        }
     }
 
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+    /// The time from which the next command may be submitted, if there is one.
+    pub(super) fn due(&self) -> Option<Mono> {
+        self.commands.front().map(|_| self.resumes_at)
     }
 
     pub(super) fn push(&mut self, command: C, queued: Mono) {
-        self.0.push_back((command, queued));
+        self.commands.push_back((command, queued));
     }
 
     /// The next command for a turn that has worked on the backlog since `began`.
     pub(super) fn next(&mut self, began: Mono, now: Mono) -> Option<Next<C>> {
         if now.since(began) >= SLICE {
+            self.resumes_at = now + now.since(began).min(MAX_PAUSE);
             return None;
         }
-        let (command, queued) = self.0.pop_front()?;
+        let (command, queued) = self.commands.pop_front()?;
         Some(if now.since(queued) >= MAX_WAIT {
             Next::Refuse(command)
         } else {
@@ -57,6 +68,7 @@ mod tests {
         assert_eq!(backlog.next(start, start), Some(Next::Submit(1, start)));
         let (later, late) = (start + SLICE, start + MAX_WAIT);
         assert_eq!(backlog.next(start, later), None);
+        assert_eq!(backlog.due(), Some(later + SLICE));
         assert_eq!(backlog.next(later, later), Some(Next::Submit(2, start)));
         assert_eq!(backlog.next(late, late), Some(Next::Refuse(3)));
     }
