@@ -38,6 +38,36 @@ pub const RESTORE_IN_PROGRESS: &str = "ottla.restore.in.progress";
 /// The setting with the origin of a restored topic.
 pub const RESTORE_SOURCE: &str = "ottla.restore.source";
 
+/// A topic that coordinators create on first use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CoordinatorTopic {
+    /// The name of the topic.
+    pub name: &'static str,
+    /// The broker setting with its replication factor.
+    pub factor_key: &'static str,
+    /// The feature that needs it, as a plural that starts a sentence.
+    pub users: &'static str,
+}
+
+/// The topics of groups, transactions and share groups, in this order.
+pub const COORDINATOR_TOPICS: [CoordinatorTopic; 3] = [
+    CoordinatorTopic {
+        name: OFFSETS_TOPIC,
+        factor_key: "offsets.topic.replication.factor",
+        users: "Consumer groups",
+    },
+    CoordinatorTopic {
+        name: TRANSACTION_TOPIC,
+        factor_key: "transaction.state.log.replication.factor",
+        users: "Transactions",
+    },
+    CoordinatorTopic {
+        name: SHARE_STATE_TOPIC,
+        factor_key: "share.coordinator.state.topic.replication.factor",
+        users: "Share groups",
+    },
+];
+
 /// The changes of a system topic that the cluster refuses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Protection {

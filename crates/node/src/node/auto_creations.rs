@@ -9,7 +9,11 @@ use ottla_config::{ConfigSource, describe_broker};
 use ottla_metadata::{CreateTopics, NewTopic, Refusal};
 use ottla_quorum::{ForwardedClient, MetadataCommand, MetadataRequest};
 use ottla_tiering::METADATA_TOPIC;
-use ottla_types::{ErrorCode, Mono, Saturate, system_topics::SystemTopic, text::Quoted};
+use ottla_types::{
+    ErrorCode, Mono, Saturate,
+    system_topics::{COORDINATOR_TOPICS, SystemTopic},
+    text::Quoted,
+};
 use parking_lot::Mutex;
 use tracing::{info, warn};
 
@@ -52,14 +56,9 @@ impl AutoCreations {
         else {
             return;
         };
-        let (users, setting) = match name {
-            OFFSETS_TOPIC => ("Consumer groups", "offsets.topic.replication.factor"),
-            TRANSACTION_TOPIC => ("Transactions", "transaction.state.log.replication.factor"),
-            SHARE_STATE_TOPIC => (
-                "Share groups",
-                "share.coordinator.state.topic.replication.factor",
-            ),
-            METADATA_TOPIC => (
+        let (users, setting) = match COORDINATOR_TOPICS.iter().find(|it| it.name == name) {
+            Some(row) => (row.users, row.factor_key),
+            None if name == METADATA_TOPIC => (
                 "Tiered storage and its clients",
                 "rlmm.config.remote.log.metadata.topic.replication.factor",
             ),

@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use ottla_metadata::Refusal;
 use ottla_types::{
     ErrorCode, Mono, Saturate,
+    system_topics::COORDINATOR_TOPICS,
     text::{Escaped, Quoted},
 };
 use parking_lot::Mutex;
@@ -12,7 +13,7 @@ use parking_lot::Mutex;
 use super::Node;
 use crate::{
     health::{Problem, Severity, Subject},
-    topics::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC, is_internal_topic},
+    topics::is_internal_topic,
 };
 
 /// The time for which a refusal counts. A client that still waits causes another one sooner.
@@ -57,33 +58,20 @@ impl Node {
         let brokers: i16 = image
             .cluster()
             .brokers()
-            .filter(|it| !it.is_cordoned())
+            .filter(|it| !it.is_cordoned() && !image.configs().is_drained(it.id))
             .count()
             .saturate();
         // Nearly every cluster has consumer groups, but many never see a transaction or a share group.
-        for (topic, users, setting, factor, if_untried) in [
+        let factors = [
+            (config.offsets.topic_replication_factor, Severity::Degraded),
             (
-                OFFSETS_TOPIC,
-                "consumer groups",
-                "offsets.topic.replication.factor",
-                config.offsets.topic_replication_factor,
-                Severity::Degraded,
-            ),
-            (
-                TRANSACTION_TOPIC,
-                "transactions",
-                "transaction.state.log.replication.factor",
                 config.transactions.topic_replication_factor,
                 Severity::Notice,
             ),
-            (
-                SHARE_STATE_TOPIC,
-                "share groups",
-                "share.coordinator.state.topic.replication.factor",
-                config.shares.topic_replication_factor,
-                Severity::Notice,
-            ),
-        ] {
+            (config.shares.topic_replication_factor, Severity::Notice),
+        ];
+        for (row, (factor, if_untried)) in COORDINATOR_TOPICS.iter().zip(factors) {
+            let (topic, setting, users) = (row.name, row.factor_key, row.users.to_lowercase());
             let refusal = refused.remove(topic);
             let severity = if refusal.is_some() {
                 Severity::Failing

@@ -1,29 +1,12 @@
 //! The comparison of the internal topics' replication factors with the number of brokers.
 
+use ottla_types::system_topics::COORDINATOR_TOPICS;
+
 use super::{
     node::Node,
     report::{Kind, Report},
     stored::Stored,
 };
-
-/// Each topic, the key of its replication factor, and the feature that needs it.
-const TOPICS: [(&str, &str, &str); 3] = [
-    (
-        "__consumer_offsets",
-        "offsets.topic.replication.factor",
-        "Consumer groups",
-    ),
-    (
-        "__transaction_state",
-        "transaction.state.log.replication.factor",
-        "Transactions",
-    ),
-    (
-        "__share_group_state",
-        "share.coordinator.state.topic.replication.factor",
-        "Share groups",
-    ),
-];
 
 /// Warns about each topic that cannot be created yet. That is no obstacle, since further brokers may join.
 pub(super) fn check(node: &Node, stored: Option<&Stored>, report: &mut Report) {
@@ -34,7 +17,7 @@ pub(super) fn check(node: &Node, stored: Option<&Stored>, report: &mut Report) {
         None if node.run.is_sole_voter == Some(true) => 1,
         None => return,
     };
-    for (topic, key, feature) in TOPICS {
+    for (topic, key, feature) in COORDINATOR_TOPICS.map(|it| (it.name, it.factor_key, it.users)) {
         let exists = stored.is_some_and(|it| it.topics.contains_key(topic));
         let factor = node
             .config

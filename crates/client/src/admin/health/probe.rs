@@ -82,6 +82,9 @@ pub(super) async fn run(
     connector.config.bootstrap = running
         .map(|(_, it)| (it.node.host.clone(), it.node.port.try_into().unwrap_or(0)))
         .collect();
+    if connector.config.bootstrap.is_empty() {
+        return Vec::new();
+    }
     let prepared = topic::prepare(&Admin::new(connector.clone()), seen, limit).await;
     let probes = prepared.into_iter().map(|(broker, prepared)| {
         let probe = Probe {

@@ -26,9 +26,12 @@ pub(super) async fn prepare(
     seen: &Observations,
     limit: Duration,
 ) -> BTreeMap<i32, Result<(), ClientError>> {
-    let is_cordoned = |id: i32| {
+    // If the marks cannot be read, the controller's refusal of the topic names a drained broker.
+    let drained = admin.drained_brokers().await.unwrap_or_default();
+    let is_closed = |id: i32| {
         let all = seen.directories(id);
-        !all.is_empty() && all.iter().all(|it| it.is_cordoned || it.error.is_some())
+        drained.contains(&id)
+            || !all.is_empty() && all.iter().all(|it| it.is_cordoned || it.error.is_some())
     };
     let leads = |id: i32| seen.partitions().iter().any(|it| it.metadata.leader == id);
     let running = seen
@@ -36,14 +39,13 @@ pub(super) async fn prepare(
         .keys()
         .copied()
         .filter(|id| seen.is_running(*id));
-    let brokers = Vec::from_iter(running.filter(|id| !is_cordoned(*id) || leads(*id)));
-    let hosts = Vec::from_iter(brokers.iter().copied().filter(|id| !is_cordoned(*id)));
-    if brokers.is_empty() {
-        return BTreeMap::new();
-    }
+    let brokers = Vec::from_iter(running.filter(|id| !is_closed(*id) || leads(*id)));
+    let hosts = Vec::from_iter(brokers.iter().copied().filter(|id| !is_closed(*id)));
+
     let is_replaced = AtomicBool::new(false);
     let arranged = repeat(limit, || arrange(admin, &hosts, &is_replaced)).await;
-    let cordoned = ClientError::Config("Its log directories are cordoned.".into());
+    let cordoned =
+        ClientError::Config("It is drained or cordoned, but still leads partitions.".into());
     let (leaders, reason) = match arranged {
         Ok(leaders) => (leaders, cordoned),
         // The topic may still serve for some of the brokers.

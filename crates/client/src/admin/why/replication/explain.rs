@@ -17,7 +17,10 @@ use crate::{
 };
 
 /// The findings of a health check that say nothing about replication, or that the followers' progress replaces.
-const LEFT_OUT: [Cause; 12] = [
+const LEFT_OUT: [Cause; 15] = [
+    Cause::ServiceFault,
+    Cause::RequestsFail,
+    Cause::ClockSkew,
     Cause::VoterDown,
     Cause::VoterBehind,
     Cause::UnderReplicated,
