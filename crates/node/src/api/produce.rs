@@ -338,7 +338,11 @@ impl<'a> ProduceRequests<'a> {
         if is_internal_topic(partition.topic()) && origin.client_id != ADMIN_CLIENT_ID {
             return Err(bare(ErrorCode::INVALID_TOPIC_EXCEPTION));
         }
-        effort::check().map_err(interrupted)?;
+        let postpone = |reason| {
+            partition.postpone(bytes_of(data));
+            interrupted(reason)
+        };
+        effort::check().map_err(postpone)?;
         let check = || {
             partition.check(
                 self.now,
@@ -350,7 +354,7 @@ impl<'a> ProduceRequests<'a> {
         };
         let (batch, schemas) = effort::metered(check).map_err(|refusal| match effort::check() {
             Ok(()) => refused_by(&partition, refusal),
-            Err(reason) => interrupted(reason),
+            Err(reason) => postpone(reason),
         })?;
         if partition.topic() == METADATA_TOPIC {
             request_checks::check_catalogue_records(bytes_of(data), &mut self.decompressor)
@@ -365,10 +369,20 @@ impl<'a> ProduceRequests<'a> {
                 return Err(bare(ErrorCode::REQUEST_TIMED_OUT));
             }
             SchemaOutcome::Refused(refusal) => {
+                if refusal.code.is_retriable() {
+                    partition.postpone(bytes_of(data));
+                }
                 findings.schema_refusals.push((partition, refusal.code));
                 return Err(refused(*refusal, None));
             }
         };
+        if !partition.admit_in_order(batch.header()) {
+            let refusal = ProduceRefusal::by_log(
+                ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
+                partition.log().log_start_offset(),
+            );
+            return Err(refused_by(&partition, refusal));
+        }
         let verification = findings
             .transaction
             .add(self.node, self.now, version, &partition, batch.header())

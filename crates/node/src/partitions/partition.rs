@@ -26,6 +26,7 @@ mod directory_space;
 mod following;
 mod in_sync;
 mod metrics;
+mod postponed;
 mod produce;
 mod produce_refusal;
 mod progress;
@@ -143,6 +144,7 @@ pub struct Partition {
     commit_watch: stalls::CommitWatch,
     leader_epoch: AtomicI32,
     leader: AtomicI32,
+    postponed: postponed::Postponed,
     /// Whether a change of the role waits for the end of an append.
     has_next_role: AtomicBool,
     sync_turn: SyncTurn,
@@ -196,6 +198,7 @@ impl Partition {
             append_lock: Mutex::new(()),
             high_watermark: AtomicI64::new(role.high_watermark().0),
             commit_watch: stalls::CommitWatch::default(),
+            postponed: postponed::Postponed::default(),
             log_end: AtomicI64::new(role.log_end().0),
             leader_epoch: AtomicI32::new(role.leader_epoch().0),
             leader: AtomicI32::new(leader_and_isr.leader.0),

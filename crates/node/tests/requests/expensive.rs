@@ -22,7 +22,7 @@ use ottla_records::{BatchBuilder, Compression, RecordDraft};
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_testkit::{Answer, TestNode, config, produce_request};
 use ottla_types::{
-    ErrorCode, WallMs,
+    ErrorCode, ProducerEpoch, ProducerId, WallMs,
     effort::{self, Demand, Interrupted, Scheduler},
 };
 
@@ -112,6 +112,27 @@ fn an_interrupted_produce_request_keeps_its_earlier_batches_and_can_be_retried()
             offset
         );
         assert!(demand.get().expect("a turn").is_large);
+    }
+}
+
+#[test]
+fn no_batch_overtakes_the_interrupted_first_one_of_its_producer() {
+    let mut node = node(&[]);
+    for (sequence, size, answer, expected) in [
+        (0, LARGE, REFUSED, ErrorCode::NOT_ENOUGH_REPLICAS),
+        (1, 1, Ok(()), ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER),
+        (0, LARGE, Ok(()), OK),
+        (1, 1, Ok(()), OK),
+    ] {
+        let mut batch = BatchBuilder::new().compression(Compression::Zstd).producer(
+            ProducerId(7),
+            ProducerEpoch(0),
+            sequence,
+        );
+        batch.append(&RecordDraft::new(WallMs(1), None, Some(&vec![0; size])));
+        schedule(answer);
+        let response = node.produce("t", 0, batch.build().expect("a batch"));
+        assert_eq!(response.error_code, expected);
     }
 }
 

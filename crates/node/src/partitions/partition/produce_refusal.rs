@@ -51,7 +51,7 @@ impl ProduceRefusal {
     }
 
     /// The error of an append. As in Apache Kafka, some error codes come without the start of the log.
-    pub(super) fn by_log(code: ErrorCode, log_start_offset: Offset) -> Self {
+    pub(crate) fn by_log(code: ErrorCode, log_start_offset: Offset) -> Self {
         let tells_no_start = matches!(
             code,
             ErrorCode::CORRUPT_MESSAGE
