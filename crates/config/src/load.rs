@@ -120,6 +120,9 @@ impl Sources {
         let file = self.file.as_ref().unwrap_or(&none);
         let mut given = file.to_map();
         warnings.extend(Warning::overridden_file(&given, &keys, &variables));
+        for error in bitnami::conflicts(&given, &keys, &variables) {
+            errors.add(None, error)?;
+        }
         let is_old_container = standalone::is_before_kraft(&keys);
         // Variables that name the roles must be complete, as in Apache Kafka's image.
         let may_lack_keys = self.file.is_none() && !keys.contains_key("process.roles");

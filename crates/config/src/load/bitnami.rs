@@ -2,8 +2,9 @@
 
 use super::{Warning, environment, standalone};
 use crate::{
+    error::ConfigError,
     node::listeners::{PROTOCOL_MAP, split_endpoint},
-    schema::value::split_list,
+    schema::{table::base_name, value::split_list},
     terms::ConfigMap,
 };
 
@@ -47,6 +48,26 @@ pub(super) fn tls_keys(name: &str) -> Option<Vec<String>> {
         }
     };
     Some(keys.iter().map(|it| (*it).to_owned()).collect())
+}
+
+/// An error for each TLS variable that contradicts the file. The image ignores it there, so it must not weaken the file.
+pub(super) fn conflicts(
+    file: &ConfigMap,
+    keys: &ConfigMap,
+    variables: &ConfigMap,
+) -> Vec<ConfigError> {
+    let of_tls = variables
+        .iter()
+        .filter(|(_, name)| tls_keys(name).is_some());
+    let conflict = |(key, name): (&String, &String)| {
+        // A listener inherits the key without a prefix.
+        let written = file.get(key).or_else(|| file.get(base_name(key)))?;
+        (written.trim() != keys.get(key)?.trim()).then(|| ConfigError::Variable {
+name: name.clone(),
+reason: format!("it gives {key} another value than the configuration file does. Set it only in the file"),
+})
+    };
+    of_tls.filter_map(conflict).collect()
 }
 
 /// Whether the variables were written for this image. Beside a file, they must define the listeners for that.

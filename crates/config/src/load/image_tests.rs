@@ -1,7 +1,7 @@
 //! The security variables and defaults of container images.
 
 use super::{Loaded, Sources, parse_override};
-use crate::{error::ConfigError, terms::ConfigMap};
+use crate::{error::ConfigError, properties::Properties, terms::ConfigMap};
 
 const NODE: &str = "~NODE_ID=0 ~PROCESS_ROLES=controller,broker ~CONTROLLER_LISTENER_NAMES=C \
     ~LISTENERS=PLAINTEXT://:9092,C://:9093";
@@ -59,6 +59,26 @@ fn client_certificates_are_required_as_in_bitnamis_image() {
         "KAFKA_CONTROLLER_LISTENER_NAMES=C",
     ]);
     assert_eq!(of_apache.config.text("ssl.client.auth").unwrap(), "none");
+}
+
+#[test]
+fn a_tls_variable_does_not_override_the_file() {
+    for (variable, is_refused) in [
+        ("KAFKA_TLS_CLIENT_AUTH=none", true),
+        ("KAFKA_TLS_MY_TLS_CLIENT_AUTH=none", true),
+        ("KAFKA_TLS_CLIENT_AUTH=required", false),
+    ] {
+        let mut sources = sources(&[
+            NODE,
+            SECURE,
+            STORES,
+            "~CONTROLLER_QUORUM_VOTERS=0@a:1",
+            variable,
+        ]);
+        sources.file = Some(Properties::parse(b"ssl.client.auth=required").unwrap());
+        let error = sources.load().err();
+        assert_eq!(error.is_some(), is_refused, "{variable}: {error:?}");
+    }
 }
 
 #[test]
