@@ -38,11 +38,7 @@ pub(crate) fn send(request: &HttpRequest, settings: &Settings) -> io::Result<Str
             None => begun.elapsed().saturating_add(backoff) > request.retry_for,
         };
         if !may_pass || is_last {
-            let kind = match error {
-                ureq::Error::StatusCode(401 | 403) => io::ErrorKind::PermissionDenied,
-                ureq::Error::StatusCode(400 | 422) => io::ErrorKind::InvalidInput,
-                _ => io::ErrorKind::Other,
-            };
+            let kind = kind_of(&error, reason.as_deref());
             return Err(match reason {
                 Some(reason) => {
                     io::Error::new(kind, format!("{error}; the provider says {reason}"))
@@ -59,6 +55,19 @@ pub(crate) fn send(request: &HttpRequest, settings: &Settings) -> io::Result<Str
             Some(left) => *left -= 1,
             None => backoff = backoff.saturating_mul(2),
         }
+    }
+}
+
+/// The kind of a failure. A provider may also refuse the sender's credentials with the status 400 (RFC 6749, 5.2).
+fn kind_of(error: &ureq::Error, reason: Option<&str>) -> io::ErrorKind {
+    let code = reason.and_then(|it| it.trim_matches('"').split(':').next());
+    match (error, code) {
+        (ureq::Error::StatusCode(401 | 403), _)
+        | (ureq::Error::StatusCode(400), Some("invalid_client" | "unauthorized_client")) => {
+            io::ErrorKind::PermissionDenied
+        }
+        (ureq::Error::StatusCode(400 | 422), _) => io::ErrorKind::InvalidInput,
+        _ => io::ErrorKind::Other,
     }
 }
 
@@ -113,4 +122,24 @@ fn prepare<B>(
         .config()
         .timeout_connect(Some(request.connect_timeout));
     config.http_status_as_error(false).build()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refused_credentials_differ_from_a_refused_token() {
+        for (code, kind) in [
+            ("invalid_client", io::ErrorKind::PermissionDenied),
+            ("invalid_token", io::ErrorKind::InvalidInput),
+        ] {
+            let body = format!(r#"{{"error":"{code}","error_description":"No"}}"#);
+            let reason = HttpRequest::get("http://provider").refusal_reason(body.as_bytes());
+            assert_eq!(
+                kind_of(&ureq::Error::StatusCode(400), reason.as_deref()),
+                kind
+            );
+        }
+    }
 }
