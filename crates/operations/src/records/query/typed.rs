@@ -1,11 +1,28 @@
 //! Queries on Avro and Protobuf, whose names and values have several spellings in JSON.
 //!
 //! Each comparison sees the record in its own notation: `due=2027-01-15` sees dates as text, and `due=20833` as numbers.
-//! Trying all notations would not do, since a negation in a filter holds in each wrong one.
+//! Trying all notations would not do, since a negation in a filter holds in each wrong one. Within a filter, each field has
+//! the notation of the literal with which it is compared.
+
+use std::sync::LazyLock;
 
 use ottla_schemas::{Format, Notation, Numbers};
+use regex::Regex;
+use serde_json::Value;
 
 use super::{Comparison, Query, Reason, Seen, document::Document, literal::Literal};
+
+/// A comparison in a filter, in both directions. It captures the last `name` of the path, and the literal's `text` if that is quoted.
+static COMPARED: LazyLock<Vec<Regex>> = LazyLock::new(|| {
+    let path = r#"[@$][\w.\[\]'"-]*?(?<name>[A-Za-z_]\w*)(?:['"]\])?(?:\[-?\d+\])*"#;
+    let literal = r#"(?:['"](?<text>[^'"]*)['"]|-?\d)"#;
+    let operator = r"\s*(?:[=!]=|[<>]=?)\s*";
+    let patterns = [
+        format!("{path}{operator}{literal}"),
+        format!(r"{literal}{operator}{path}[\s&|),\]]"),
+    ];
+    patterns.iter().flat_map(|it| Regex::new(it)).collect()
+});
 
 impl Query {
     /// Like [`Self::matches`], for a record that `decode` converts to JSON.
@@ -22,8 +39,13 @@ impl Query {
                 None => Document::parse(decode(&notation)?.as_bytes())?,
             };
             document.has_times = notation.has_times_as_text;
+            let exceptions = exceptions(comparison, &notation);
+            for (name, notation) in &exceptions {
+                let other = Document::parse(decode(notation)?.as_bytes())?;
+                replace_members(&mut document.wrapped, other.wrapped, name);
+            }
             let result = comparison.evaluate(&document, &mut |_| {});
-            last = Some((notation, document));
+            last = exceptions.is_empty().then_some((notation, document));
             result
         };
         self.holds(seen, &mut |comparison| {
@@ -41,6 +63,51 @@ impl Query {
             }
             Ok(None)
         })
+    }
+}
+
+/// The fields that a filter compares in another notation than `common`.
+fn exceptions<'a>(comparison: &'a Comparison, common: &Notation) -> Vec<(&'a str, Notation)> {
+    if !comparison.path.has_filter()
+        || common.numbers == Numbers::Plain && !common.has_times_as_text
+    {
+        return Vec::new();
+    }
+    let compared = COMPARED
+        .iter()
+        .flat_map(|it| it.captures_iter(&comparison.name));
+    let fields = compared.filter_map(|found| {
+        let mut notation = common.clone();
+        match found.name("text") {
+            Some(text) => {
+                notation.numbers =
+                    Numbers::Places(Literal::quoted(text.as_str().to_owned()).places()?)
+            }
+            None => (notation.numbers, notation.has_times_as_text) = (Numbers::Plain, false),
+        }
+        Some((found.name("name")?.as_str(), notation))
+    });
+    fields.filter(|it| it.1 != *common).collect()
+}
+
+/// Takes the members called `name` from `other`, which is the same record in another notation.
+fn replace_members(value: &mut Value, other: Value, name: &str) {
+    match (value, other) {
+        (Value::Array(items), Value::Array(others)) => {
+            for (item, other) in items.iter_mut().zip(others) {
+                replace_members(item, other, name);
+            }
+        }
+        (Value::Object(members), Value::Object(others)) => {
+            for (key, other) in others {
+                match members.get_mut(&key) {
+                    Some(member) if key == name && !other.is_object() => *member = other,
+                    Some(member) => replace_members(member, other, name),
+                    None => {}
+                }
+            }
+        }
+        _ => {}
     }
 }
 
@@ -110,7 +177,9 @@ mod tests {
         let queries = "due=2027-01-15; due=20833; due.int=20833; NO due=2027-01-16; NO due!=2027-01-15; due>=2027-01;
             due>20000 and due<2027-02-01; at=2027-01-15; at>2027-01-15T10:00:00Z; at=2027-01-15T11:00:00.500+01:00; t=00:01;
             sum=120.5; sum=120.500; sum=1.205e2; sum>99; NO sum=120; NO v=1.1; v.string=1.10;
-            $[?@.sum>99]; $[?@.sum=='120.50']; $[?@.due=='2027-01-15']; NO $[?@.due!='2027-01-15']; $[?@.due.int==20833]";
+            $[?@.sum>99]; $[?@.sum=='120.50']; $[?@.due=='2027-01-15']; NO $[?@.due!='2027-01-15']; $[?@.due.int==20833];
+            $[?@.v=='1.10' && @.sum>99]; $[?@.v=='1.10' && 99<@['sum']]; NO $[?@.v=='1.10' && @.sum!=120.5];
+            $[?@.v!='7' && @.sum=='120.50']; $[?@.due=='2027-01-15' && @.t==60000]";
         check(Format::Avro, schema, json, queries);
     }
 
