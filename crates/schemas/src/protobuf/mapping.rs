@@ -4,6 +4,8 @@
 //! refuses can be read too. They form one proto3 file, in which packages are messages and each field states its presence.
 //! The library recurses and allocates without limits, so every input is checked first.
 
+use std::collections::BTreeSet;
+
 use prost_reflect::{
     DescriptorPool, DynamicMessage, MessageDescriptor,
     prost::Message as _,
@@ -13,6 +15,7 @@ use prost_reflect::{
         OneofDescriptorProto, field_descriptor_proto::Type,
     },
 };
+use serde_json::Value;
 
 use super::{
     ast::{Label, Scalar},
@@ -70,6 +73,10 @@ impl Mapping {
         let message = DynamicMessage::deserialize(self.descriptor(node)?, &mut deserializer);
         let message = message.map_err(failed)?;
         deserializer.end().map_err(failed)?;
+        refuse_changes(
+            &self.descriptor(node)?,
+            &serde_json::from_str(json).map_err(failed)?,
+        )?;
         if let Some(quoted) = quote_rounded(json)? {
             let mut deserializer = serde_json::Deserializer::from_str(&quoted);
             DynamicMessage::deserialize(self.descriptor(node)?, &mut deserializer).map_err(|error| {
@@ -180,6 +187,55 @@ fn describe_enum(node: &Node, name: &str) -> EnumDescriptorProto {
         }),
         ..EnumDescriptorProto::default()
     }
+}
+
+/// Refuses input that the library changes silently: a field under both its names, and a quoted number that overflows to infinity.
+fn refuse_changes(message: &MessageDescriptor, json: &Value) -> Result<(), DataError> {
+    use prost_reflect::Kind::{Double, Float, Message};
+    // The members of a well-known type are not its fields.
+    let members = json
+        .as_object()
+        .filter(|_| !message.full_name().starts_with("google.protobuf."));
+    let mut seen = BTreeSet::new();
+    for (name, value) in members.into_iter().flatten() {
+        let Some(field) = message
+            .get_field_by_json_name(name)
+            .or_else(|| message.get_field_by_name(name))
+        else {
+            continue;
+        };
+        let refuse = |fault| {
+            Err(DataError::new(format!(
+                "The field {} {fault}",
+                field.name()
+            )))
+        };
+        if !seen.insert(field.number()) {
+            return refuse("is given under both of its names");
+        }
+        let (kind, items) = match (field.kind(), value) {
+            (Message(entry), Value::Object(map)) if field.is_map() => {
+                (entry.map_entry_value_field().kind(), map.values().collect())
+            }
+            (kind, Value::Array(items)) => (kind, items.iter().collect()),
+            (kind, _) => (kind, vec![value]),
+        };
+        for item in items {
+            let digits = item
+                .as_str()
+                .filter(|it| it.ends_with(|c: char| c.is_ascii_digit()));
+            let overflows = match (&kind, digits) {
+                (Message(inner), _) => refuse_changes(inner, item).map(|()| false)?,
+                (Float, Some(text)) => text.parse().is_ok_and(f32::is_infinite),
+                (Double, Some(text)) => text.parse().is_ok_and(f64::is_infinite),
+                _ => false,
+            };
+            if overflows {
+                return refuse("has a number beyond the range of its type");
+            }
+        }
+    }
+    Ok(())
 }
 
 /// `json` with quotes around the numbers that the library would round into an integer field, if there are any. In quotes, such

@@ -323,3 +323,16 @@ proptest! {
         prop_assert!(schema.check(&[], &data).is_err() || schema.decode(&[], &data).is_ok());
     }
 }
+
+#[test]
+fn a_field_under_both_names_and_a_quoted_overflow_are_refused() {
+    let text = "syntax = 'proto3'; message M { int32 a_b = 1; repeated float f = 2; map<string, M> m = 3; }";
+    let schema = Schema::parse(Format::Protobuf, text, &[]).unwrap();
+    for (json, is_valid) in [
+        (r#"{"m":{"k":{"a_b":1,"aB":2}}}"#, false),
+        (r#"{"f":["1e40"]}"#, false),
+        (r#"{"f":["Infinity","1e30"],"m":{"a_b":{},"aB":{}}}"#, true),
+    ] {
+        assert_eq!(schema.encode(&[], json).is_ok(), is_valid, "{json}");
+    }
+}
