@@ -1,30 +1,28 @@
 //! Keeps copies out of the target's system topics, and the target's registry out of a copy of the source's.
 //!
-//! Two registries give out the same ids. So a registry's topic is copied only into one without schemas of the target's
-//! registry. The copy is marked, which makes that registry read-only.
+//! Two registries give out the same ids. So a registry's topic is copied only into one without schemas of another
+//! registry. The copy is marked, which makes the target's registry read-only.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+mod contents;
 
-use ottla_client::{
-    AlterConfig, AutoOffsetReset, ClientError, ConfigResource, Consumer, ConsumerConfig,
-    Decompressor, ErrorCode, Isolation, OffsetSpec, PartitionBatches, TopicPartition,
-};
-use ottla_records::{AnyBatch, BatchError};
+use std::{collections::BTreeMap, sync::Arc};
+
+use ottla_client::{AlterConfig, ClientError, ConfigResource};
 use ottla_types::system_topics::{
     DEFAULT_REGISTRY_TOPIC, HIGHEST_SCHEMA_ID, Identity, OWNER, REGISTRY, REGISTRY_COPY,
-    SystemTopic, is_registry_noop, is_registry_producer,
+    SystemTopic,
 };
-use tokio::time::timeout;
 
+use self::contents::Contents;
 use super::{Shared, internal::is_mark_refused};
-
-const POLL_LIMIT: Duration = Duration::from_millis(200);
 
 /// The reason why a topic is not copied.
 #[derive(Debug)]
 pub(super) enum Objection {
     /// The remote topic holds this state of the target.
     Owned(&'static str),
+    /// Another flow would copy a registry's topic to the same one.
+    Contested,
     /// The owner of the remote topic is unknown.
     Unchecked(ClientError),
 }
@@ -41,6 +39,10 @@ impl Objection {
             Self::Owned(holds) => format!(
                 "It is not copied, since the target's topic {remote} holds {holds}. Add it to topics.exclude. Schemas can be \
                  copied with `ottla schemas import`, which reports conflicting ids."
+            ),
+            Self::Contested => format!(
+                "It is not copied, since another flow also selects {remote} for this target, and two registries give out \
+                 the same ids. Add it to topics.exclude in all flows but one."
             ),
             Self::Unchecked(error) => {
                 format!("The owner of the remote topic {remote} cannot be checked: {error}")
@@ -65,13 +67,15 @@ pub(super) async fn check(
             name == remote && matches!(row.identity, Identity::Mark(REGISTRY | REGISTRY_COPY))
         };
         let result = match rows {
-            (_, Ok(Some(row))) if row.identity == Identity::Mark(REGISTRY_COPY) => Ok(()),
+            (_, Ok(Some(row))) if row.identity == Identity::Mark(REGISTRY_COPY) => {
+                reserve(shared, name, remote, true).await
+            }
             (_, Ok(Some(row))) => Err(Objection::Owned(row.holds)),
             (Err(error), _) | (_, Err(error)) => Err(error.into()),
             (Ok(source), Ok(None))
                 if &**remote == DEFAULT_REGISTRY_TOPIC || source.is_some_and(is_registry) =>
             {
-                reserve(shared, remote).await
+                reserve(shared, name, remote, false).await
             }
             _ => Ok(()),
         };
@@ -80,8 +84,13 @@ pub(super) async fn check(
     results
 }
 
-/// Marks `remote` as the copy of a registry's topic, unless the target's registry has used it.
-async fn reserve(shared: &Shared, remote: &str) -> Result<(), Objection> {
+/// Marks `remote` as the copy of the registry's topic `name`, unless another registry has used it. With `is_copy`, it has the mark.
+async fn reserve(
+    shared: &Shared,
+    name: &str,
+    remote: &str,
+    is_copy: bool,
+) -> Result<(), Objection> {
     let topic = [ConfigResource::topic(remote)];
     let mut keys = Vec::new();
     for entries in shared
@@ -92,17 +101,25 @@ async fn reserve(shared: &Shared, remote: &str) -> Result<(), Objection> {
         keys.extend(entries?.into_iter().map(|it| it.name));
     }
     let has = |key| keys.iter().any(|it| it == key);
-    let patience = shared.target.cluster().config().api_timeout;
-    let late = |_| ClientError::Timeout(format!("Timed out reading {remote}.").into());
+    let flow = &shared.context.flow;
+    let target = Contents::read(&shared.target, &flow.target, remote).await?;
     // On Apache Kafka the topic has neither setting, and only its records show their writer.
-    if has(HIGHEST_SCHEMA_ID)
-        || timeout(patience, has_own_schemas(shared, remote))
-            .await
-            .map_err(late)??
-    {
+    if !is_copy && (has(HIGHEST_SCHEMA_ID) || target.has_own_change) {
         return Err(Objection::Owned(
             "the ids of the target's own schema registry",
         ));
+    }
+    let has_rival = has_earlier_flow(shared, remote);
+    if target.has_schemas() {
+        // The source is read last, so that it has all that was copied from it.
+        let source = Contents::read(&shared.source, &flow.source, name).await?;
+        // A known copy may still have versions that the source has deleted and compacted away.
+        if target.conflicts_with(&source) || (!is_copy || has_rival) && !target.is_part_of(&source)
+        {
+            return Err(Objection::Owned("the schemas of another registry"));
+        }
+    } else if has_rival {
+        return Err(Objection::Contested);
     }
     if has(OWNER) {
         return Ok(());
@@ -120,52 +137,13 @@ async fn reserve(shared: &Shared, remote: &str) -> Result<(), Objection> {
     }
 }
 
-/// Whether Ottla's registry has written a change to `remote`.
-async fn has_own_schemas(shared: &Shared, remote: &str) -> Result<bool, ClientError> {
-    let partition = [TopicPartition::new(remote, 0)];
-    let ends = shared
-        .target
-        .list_offsets(&partition, OffsetSpec::Latest, Isolation::ReadUncommitted)
-        .await?;
-    let end = *ends
-        .get(&partition[0])
-        .ok_or_else(|| ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE))?;
-    let config = ConsumerConfig {
-        auto_offset_reset: AutoOffsetReset::Earliest,
-        isolation: Isolation::ReadUncommitted,
-        allow_auto_create: false,
-        ..ConsumerConfig::default()
-    };
-    let mut consumer = Consumer::new(
-        shared.context.flow.target.consumer.connector.clone(),
-        config,
-    );
-    consumer.assign(partition.clone());
-    let corrupt = |error: BatchError| {
-        ClientError::api_with(ErrorCode::CORRUPT_MESSAGE, Some(&error.to_string()))
-    };
-    while consumer.position(&partition[0]).unwrap_or(0) < end {
-        for batches in consumer.poll(POLL_LIMIT).await? {
-            if has_own_change(&batches).map_err(corrupt)? {
-                return Ok(true);
-            }
-        }
-    }
-    Ok(false)
-}
-
-fn has_own_change(batches: &PartitionBatches) -> Result<bool, BatchError> {
-    let mut decompressor = Decompressor::new();
-    for batch in batches.batches() {
-        if let (AnyBatch::V2(batch), _) = batch?
-            && is_registry_producer(batch.producer_id().0)
-        {
-            for record in batch.records(&mut decompressor)? {
-                if !record?.key.is_some_and(is_registry_noop) {
-                    return Ok(true);
-                }
-            }
-        }
-    }
-    Ok(false)
+/// Whether the first flow of the file that copies a topic to `remote` is another one. Both would find it empty.
+fn has_earlier_flow(shared: &Shared, remote: &str) -> bool {
+    let own = &shared.context.flow;
+    let mut flows = shared.context.enabled_flows.iter();
+    flows
+        .find(|it| {
+            it.target() == own.target() && it.copies(remote) && it.remote_topic(remote) == remote
+        })
+        .is_some_and(|it| it.source() != own.source())
 }
