@@ -90,7 +90,8 @@ impl TopicSettings {
 
     /// Whether the topic comes from a backup or from a mirror, and its ids have no gap yet.
     pub(super) fn needs_gap(&self, view: &View) -> bool {
-        let was_mirrored = self.value(OWNER) == Some(REGISTRY)
+        // An operator ends a copy by giving it to the registry, or by releasing it.
+        let was_mirrored = self.value(OWNER).is_some()
             && self.highest_id().is_none()
             && !view.is_ours
             && view.subjects.version_count() > 0;

@@ -183,7 +183,13 @@ async fn create(connections: &Connections, name: &str) -> Result<(), Failure> {
         Err(error) if error.is_retriable() => return Err(error.into()),
         Err(_) => connections.admin.describe_cluster(false).await?,
     };
-    let replicas: i16 = cluster.nodes.len().clamp(1, 3).saturate();
+    let drained = match connections.admin.drained_brokers().await {
+        Err(error) if error.is_retriable() => return Err(error.into()),
+        // If the marks may not be read, the controller's refusal of the topic names a drained broker.
+        result => result.unwrap_or_default(),
+    };
+    let open = cluster.nodes.iter().filter(|it| !drained.contains(&it.id));
+    let replicas: i16 = open.count().clamp(1, 3).saturate();
     let topic = NewTopic::new(name)
         .partitions(1)
         .replication_factor(replicas)

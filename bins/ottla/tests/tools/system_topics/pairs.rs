@@ -152,6 +152,32 @@ fn a_mirrored_registry_is_read_only_until_it_takes_over_after_a_gap() {
 }
 
 #[test]
+fn a_copy_takes_no_schemas_of_a_second_source_and_has_a_gap_after_its_release() {
+    let [first, second, target] = [(); 3].map(|()| Site::start(Broker::builder()));
+    first.register("a", "age");
+    second.register("a", "cents");
+    first.mirror_to(&target, IDENTITY, |_| {
+        target.await_output("schemas show --id 1", "age")
+    });
+    for _ in 0..2 {
+        second.mirror_to(&target, IDENTITY, |mirror| {
+            until("the refusal", || {
+                format!("{:?}", mirror.status()).contains("another registry")
+            });
+        });
+        target.ok(RELEASE);
+    }
+    assert_eq!(target.register("b", "b"), 10_002);
+}
+
+#[test]
+fn the_registry_creates_its_topic_beside_a_drained_broker() {
+    let site = Site::start(Broker::builder().nodes(2));
+    site.ok("drain 2 --execute");
+    assert_eq!(site.register("a", "a"), 1);
+}
+
+#[test]
 fn a_mirror_copies_neither_validation_nor_the_state_of_a_restore() {
     let source = Site::start(Broker::builder().topic("t", 1));
     let target = Site::start(Broker::builder());
