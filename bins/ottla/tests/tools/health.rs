@@ -196,3 +196,22 @@ fn the_probe_follows_the_brokers_and_finds_a_fault_that_no_rule_knows() {
         4
     );
 }
+
+#[test]
+fn the_probe_neither_blocks_a_drain_nor_undoes_it() {
+    let cluster = Cluster::up_with(
+        "--nodes 2",
+        "offsets.topic.num.partitions=1\noffsets.topic.replication.factor=1\ntransaction.state.log.num.partitions=1\n\
+         transaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\nmin.insync.replicas=1",
+    );
+    verdict(cluster.bootstrap(), "--probe", "Healthy.");
+    tool(&cluster, "drain 2 --execute").ok();
+    let (_, after) = verdict(cluster.bootstrap(), "--probe", "Healthy.");
+    assert!(
+        after["checks"][8]["detail"]
+            .as_str()
+            .unwrap()
+            .ends_with("1 of 1 broker"),
+        "{after:#}"
+    );
+}

@@ -11,7 +11,10 @@ mod search;
 
 use std::collections::BTreeSet;
 
-use ottla_types::TopicPartition;
+use ottla_types::{
+    TopicPartition,
+    system_topics::{Protection, SystemTopic},
+};
 
 use self::{
     brokers::Brokers,
@@ -188,7 +191,18 @@ impl Layout {
             id if goal.excluded.contains(id) && !goal.drained.contains(id) => Condition::Excluded,
             _ => Condition::InSync,
         };
-        match model.resize(index, factor, &condition) {
+        let is_disposable = SystemTopic::named(&partition.topic)
+            .is_some_and(|it| it.protection == Protection::Disposable);
+        let resized = match model.resize(index, factor, &condition) {
+            // Records without value must not keep a broker in the cluster.
+            Err(Obstacle::Brokers(possible @ 1..))
+                if is_disposable && goal.replication_factor.is_none() =>
+            {
+                model.resize(index, possible, &condition)
+            }
+            result => result,
+        };
+        match resized {
             Ok(()) => {
                 let Item {
                     original, current, ..
