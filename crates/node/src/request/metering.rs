@@ -49,12 +49,32 @@ impl Node {
         if !self.quotas().is_any_set() {
             return;
         }
+        if self.is_own_client(caller, client_id, *context) {
+            self.start_timing(now, caller, None);
+            return;
+        }
         let (client, bytes) = (caller.as_client(client_id), context.request_bytes as f64);
         let for_bytes = self.quotas().produce.charge(now, client, bytes);
         let for_time = self.start_timing(now, caller, has_response.then_some(client_id));
         context
             .metering
             .throttle(now, caller, for_bytes.max(for_time));
+    }
+
+    /// Whether a request is from a broker's own client, such as that of the schema registry or of dead letters. A default quota
+    /// for applications must not stall these.
+    fn is_own_client(&self, caller: Caller<'_>, client_id: &str, context: RequestContext) -> bool {
+        let name = client_id
+            .strip_prefix("broker-")
+            .and_then(|it| it.split_once('-'));
+        (client_id == "ottla-schema-registry"
+            || matches!(name, Some((_, "messenger" | "remote-log-manager"))))
+            && *caller.facts.listener == *self.static_config().listeners.inter_broker
+            && self
+                .access(caller, context.api.key, &context.api.rights)
+                .with_header(context.header(client_id))
+                .probing()
+                .allows(Operation::ClusterAction, Resource::Cluster)
     }
 
     /// Charges the connection's time to `client_id` from now on. Returns the throttle time for its past requests.
@@ -110,6 +130,10 @@ impl Call<'_> {
     }
 
     fn open_metering(&mut self, is_exempt: bool) {
+        let is_exempt = is_exempt
+            || self
+                .node
+                .is_own_client(self.connection, self.client_id, self.context);
         let (now, client_id) = (self.now.mono, (!is_exempt).then_some(self.client_id));
         let throttle = self.node.start_timing(now, self.connection, client_id);
         self.context.metering.is_open = !is_exempt;

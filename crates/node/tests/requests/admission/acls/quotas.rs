@@ -319,3 +319,27 @@ fn listeners_pause_at_their_own_rate_and_that_of_the_broker() {
     assert_eq!(last_pause(node, 41, false), 250);
     assert_eq!(last_pause(node, 50, false), 1000);
 }
+
+#[test]
+fn only_a_broker_is_exempt_under_the_names_of_its_own_clients() {
+    let node = &mut start(&[]);
+    set(node, "user", PRODUCE, 1000.0);
+    set(node, "user", FETCH, 1000.0);
+    for name in [
+        "broker-1-messenger",
+        "broker-1-remote-log-manager",
+        "ottla-schema-registry",
+    ] {
+        node.set_client_id(name);
+        log_in(node, "admin");
+        assert_eq!(
+            [
+                produce(node, 50_000),
+                fetch(node, &fetch_request("t", 0, 0)).1
+            ],
+            [0, 0]
+        );
+        log_in(node, "alice");
+        assert!(produce(node, 50_000) > 0);
+    }
+}
