@@ -69,6 +69,7 @@ impl LetterFault {
         matches!(
             self,
             Self::Obsolete
+                | Self::Remote
                 | Self::NotCreatedYet(_)
                 | Self::NoLeader(_)
                 | Self::NoAnswer(_)
@@ -124,7 +125,7 @@ impl fmt::Display for LetterFault {
                 "The records cannot be read ({code}). Check the disk, or move the leadership to another replica"
             ),
             Self::Remote => f.write_str(
-                "The records are being read from the object store. If this lasts, run `ottla health`",
+                "The records are being read from the object store. If this lasts, check that store",
             ),
             Self::Unbuildable(reason) => {
                 write!(f, "The letters form no batch: {reason}. This is a bug")
@@ -138,13 +139,13 @@ impl fmt::Display for LetterFault {
                 if !message.is_empty() {
                     write!(f, " ({})", Escaped(message))?;
                 }
-                write!(f, ". {}", remedy(*code))
+                write!(f, ". {}", remedy(*code, message))
             }
         }
     }
 }
 
-const fn remedy(code: ErrorCode) -> &'static str {
+fn remedy(code: ErrorCode, message: &str) -> &'static str {
     match code {
         ErrorCode::TOPIC_AUTHORIZATION_FAILED => {
             "Allow the principal of this broker to write to the topic"
@@ -152,9 +153,11 @@ const fn remedy(code: ErrorCode) -> &'static str {
         ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE => {
             "Raise max.message.bytes of the topic"
         }
+        ErrorCode::INVALID_RECORD if message.contains("schema") => {
+            "Turn the schema validation of the topic off"
+        }
         ErrorCode::INVALID_RECORD => {
-            "A compacted topic refuses letters without a key, so set cleanup.policy=delete on it. Turn its schema \
-             validation off, if it has any"
+            "A compacted topic refuses letters without a key, so set cleanup.policy=delete on it"
         }
         ErrorCode::INVALID_TIMESTAMP => {
             "Check the clocks of the brokers, and the topic's limits on timestamps"

@@ -46,6 +46,8 @@ pub(super) struct Letters {
     failing_since: Option<Mono>,
     /// The report of a fault that lasts, or needs an operator.
     problem: Option<Raised>,
+    /// Whether the last failed attempt was waiting for the object store.
+    was_reading: bool,
     /// Whether a write to the share coordinator has failed, and has to be repeated.
     must_store: bool,
     /// Whether the share partition is in memory only for its letters (Q4).
@@ -269,7 +271,11 @@ impl SharePartitions {
             .letters
             .failing_since
             .is_some_and(|since| now.since(since) >= LASTING);
-        if is_lasting || !fault.is_transient() {
+        // Each attempt may begin with a remote read, which must not hide the fault that ends it.
+        let is_reading = matches!(fault, LetterFault::Remote);
+        let is_interlude =
+            !std::mem::replace(&mut state.letters.was_reading, is_reading) && is_reading;
+        if (is_lasting || !fault.is_transient()) && !is_interlude {
             let text = format!(
                 "Share group {} cannot write dead letters to topic {}. {fault}. {} records of {} wait for their \
                  letters, and the group gets at most {} records from the first of them on.",

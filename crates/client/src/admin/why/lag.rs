@@ -24,7 +24,7 @@ use crate::{
         OffsetQuery,
         coordinator_topics::{OFFSETS, SHARE_STATE},
         groups::{GroupKind, GroupLag, PartitionLag},
-        health::{Health, Monitor, Status},
+        health::{Check, Health, Monitor, Status},
         quotas::Quotas,
         transactions::{ProducerState, TransactionFilter},
     },
@@ -310,7 +310,14 @@ impl Facts {
         self.store_troubles.extend(troubles);
         self.is_cluster_sound &= health.status == Status::Healthy;
         let mut findings = health.diagnosis.findings.iter();
-        if health.status == Status::Failing || findings.any(|it| DISRUPTIONS.contains(&it.cause)) {
+        // A failed service may concern only another group. One that stops this group shows in failed requests too.
+        let is_failing = health
+            .checks
+            .iter()
+            .any(|it| it.status == Status::Failing && it.check != Check::Services);
+        if is_failing
+            || findings.any(|it| it.cause == Cause::RequestsFail || DISRUPTIONS.contains(&it.cause))
+        {
             self.cluster_fault = Some(health.headline().to_owned());
         }
     }
