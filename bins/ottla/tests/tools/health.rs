@@ -202,8 +202,9 @@ fn the_probe_neither_blocks_a_drain_nor_undoes_it() {
     let cluster = Cluster::up_with(
         "--nodes 2",
         "offsets.topic.num.partitions=1\noffsets.topic.replication.factor=1\ntransaction.state.log.num.partitions=1\n\
-         transaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\nmin.insync.replicas=1",
+         transaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\nmin.insync.replicas=1\ndelete.topic.enable=false",
     );
+    create(&cluster, "__ottla_probe", &[&[1, 2]]);
     verdict(cluster.bootstrap(), "--probe", "Healthy.");
     tool(&cluster, "drain 2 --execute").ok();
     let (_, after) = verdict(cluster.bootstrap(), "--probe", "Healthy.");

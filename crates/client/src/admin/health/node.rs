@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeSet, fmt};
 
+use ottla_types::system_topics::PROBE_TOPIC;
+
 use super::{
     BrokerState, Health,
     judge::reason,
@@ -217,7 +219,7 @@ impl Health {
 
     fn replicas_of(&self, node: i32) -> impl Iterator<Item = &Partition> {
         let all = self.observations.partitions().iter();
-        all.filter(move |it| it.metadata.replicas.contains(&node))
+        all.filter(move |it| it.metadata.replicas.contains(&node) && *it.id.topic != *PROBE_TOPIC)
     }
 
     fn lost_quorum(&self) -> Option<Finding> {

@@ -6,12 +6,15 @@ use std::{
     time::Duration,
 };
 
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, Saturate};
 
 use super::{TOPIC, not_yet, partitions_of, repeat};
-use crate::{Admin, ClientError, NewTopic, TopicResult, admin::health::observations::Observations};
+use crate::{
+    Admin, ClientError, NewPartitions, NewTopic, PartitionMetadata, TopicResult,
+    admin::health::observations::Observations,
+};
 
-/// The most replicas of a partition. With several, and an ISR of one, the topic never keeps a broker from stopping.
+/// The most replicas of a partition. With several, and an ISR of one, the topic stays writable when a broker stops.
 const MAX_REPLICAS: usize = 3;
 const SETTINGS: [(&str, &str); 4] = [
     ("cleanup.policy", "delete"),
@@ -46,15 +49,15 @@ pub(super) async fn prepare(
     let arranged = repeat(limit, || arrange(admin, &hosts, &is_replaced)).await;
     let cordoned =
         ClientError::Config("It is drained or cordoned, but still leads partitions.".into());
-    let (leaders, reason) = match arranged {
-        Ok(leaders) => (leaders, cordoned),
+    let (found, reason) = match arranged {
+        Ok(found) => (found, cordoned),
         // The topic may still serve for some of the brokers.
-        Err(error) => (leaders(admin).await.unwrap_or_default(), error),
+        Err(error) => (partitions(admin).await.unwrap_or_default(), error),
     };
     let outcome = |id| {
         (
             id,
-            if leaders.contains(&id) {
+            if found.iter().any(|it| it.leader == id) {
                 Ok(())
             } else {
                 Err(reason.clone())
@@ -64,52 +67,86 @@ pub(super) async fn prepare(
     brokers.into_iter().map(outcome).collect()
 }
 
-/// The leader of each partition. The list is empty if the topic does not exist.
-async fn leaders(admin: &Admin) -> Result<Vec<i32>, ClientError> {
+/// The partitions, of which a missing topic has none.
+async fn partitions(admin: &Admin) -> Result<Vec<PartitionMetadata>, ClientError> {
     match partitions_of(admin, TOPIC).await {
         Err(error) if error.code() == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => Ok(Vec::new()),
-        result => Ok(result?.iter().map(|it| it.leader).collect()),
+        result => result,
     }
 }
 
-/// Returns the leaders if all `hosts` are among them. Otherwise replaces the topic, but only once.
+/// Returns the partitions if all `hosts` lead one. Otherwise changes the topic, but deletes it only once.
 async fn arrange(
     admin: &Admin,
     hosts: &[i32],
     is_replaced: &AtomicBool,
-) -> Result<Vec<i32>, ClientError> {
-    let leaders = leaders(admin).await?;
-    if hosts.iter().all(|id| leaders.contains(id)) {
-        return Ok(leaders);
+) -> Result<Vec<PartitionMetadata>, ClientError> {
+    let found = partitions(admin).await?;
+    if hosts
+        .iter()
+        .all(|id| found.iter().any(|it| it.leader == *id))
+    {
+        return Ok(found);
     }
-    if !leaders.is_empty() && !is_replaced.load(Ordering::Relaxed) {
-        check(
+    let pending = Err(not_yet(
+        "The broker has not become the leader of its partition.",
+    ));
+    if !found.is_empty() && !is_replaced.load(Ordering::Relaxed) {
+        match check(
             admin.delete_topics(&[TOPIC.to_owned()]).await?,
             ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
-        )?;
+        ) {
+            Err(error) if error.code() == Some(ErrorCode::TOPIC_DELETION_DISABLED) => {
+                return extend(admin, hosts, &found).await.and(pending);
+            }
+            result => result?,
+        }
     }
     is_replaced.store(true, Ordering::Relaxed);
-    let replicas = |first| {
-        hosts
-            .iter()
-            .copied()
-            .cycle()
-            .skip(first)
-            .take(hosts.len().min(MAX_REPLICAS))
-            .collect()
-    };
-    let topic =
-        NewTopic::new(TOPIC).assignments((0..).zip((0..hosts.len()).map(replicas)).collect());
+    let assignments = (0..hosts.len()).map(|first| replicas(hosts, first, MAX_REPLICAS));
+    let topic = NewTopic::new(TOPIC).assignments((0..).zip(assignments).collect());
     let topic = SETTINGS
         .iter()
         .fold(topic, |topic, (key, value)| topic.config(*key, *value));
     check(
         admin.create_topics(&[topic]).await?,
         ErrorCode::TOPIC_ALREADY_EXISTS,
-    )?;
-    Err(not_yet(
-        "The broker has not become the leader of its partition.",
-    ))
+    )
+    .and(pending)
+}
+
+/// Adds a partition for each host that is the preferred leader of none. The controller elects the others by itself.
+async fn extend(
+    admin: &Admin,
+    hosts: &[i32],
+    found: &[PartitionMetadata],
+) -> Result<(), ClientError> {
+    let factor = found.first().map_or(1, |it| it.replicas.len());
+    let lacking =
+        (0..hosts.len()).filter(|at| found.iter().all(|it| it.replicas.first() != hosts.get(*at)));
+    let added = Vec::from_iter(lacking.map(|first| replicas(hosts, first, factor)));
+    if added.is_empty() {
+        return Ok(());
+    }
+    let more = NewPartitions {
+        topic: TOPIC.to_owned(),
+        total: (found.len() + added.len()).saturate(),
+        assignments: Some(added),
+    };
+    check(
+        admin.create_partitions(&[more]).await?,
+        ErrorCode::INVALID_PARTITIONS,
+    )
+}
+
+fn replicas(hosts: &[i32], first: usize, factor: usize) -> Vec<i32> {
+    hosts
+        .iter()
+        .copied()
+        .cycle()
+        .skip(first)
+        .take(factor.min(hosts.len()))
+        .collect()
 }
 
 /// Fails with any error but `harmless`, which means that another probe was faster.
