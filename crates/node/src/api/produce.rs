@@ -360,6 +360,15 @@ impl<'a> ProduceRequests<'a> {
             request_checks::check_catalogue_records(bytes_of(data), &mut self.decompressor)
                 .map_err(|refusal| refused_by(&partition, refusal))?;
         }
+        // A registry uses only partition 0 of a compacted topic, so other batches need no lookup.
+        if data.index == 0 && partition.config().cleanup.compact {
+            request_checks::check_registry_writer(
+                &self.node.image(),
+                partition.topic(),
+                batch.header().producer_id(),
+            )
+            .map_err(|refusal| refused_by(&partition, refusal))?;
+        }
         let is_repeated = match schemas {
             SchemaOutcome::Passed => false,
             SchemaOutcome::Repeated => true,

@@ -152,6 +152,24 @@ fn a_mirrored_registry_is_read_only_until_it_takes_over_after_a_gap() {
 }
 
 #[test]
+fn a_mirror_that_has_missed_the_takeover_overwrites_no_version() {
+    let [source, target] = [(); 2].map(|()| Site::start(Broker::builder()));
+    source.register("a", "age");
+    let settings = format!("{IDENTITY}\nrefresh.topics.enabled=false");
+    source.mirror_to(&target, &settings, |mirror| {
+        target.await_output("schemas show --id 1", "age");
+        target
+            .ok("configs --alter --topic _schemas --add-config ottla.topic.owner=schema-registry");
+        target.register("b", "cents");
+        source.register("b", "late");
+        until("the refusal", || {
+            format!("{:?}", mirror.status()).contains("topics.exclude")
+        });
+    });
+    assert!(target.ok("schemas show b --version 1").contains("cents"));
+}
+
+#[test]
 fn a_copy_takes_no_schemas_of_a_second_source_and_has_a_gap_after_its_release() {
     let [first, second, target] = [(); 3].map(|()| Site::start(Broker::builder()));
     first.register("a", "age");

@@ -10,7 +10,11 @@ use serde_json::json;
 use super::{Client, block_on, schema};
 
 fn start(policy: &str) -> EmbeddedCluster {
-    let topic = Topic::new("_schemas", 1).set("cleanup.policy", policy);
+    // A topic that the registry has claimed would refuse the other writer.
+    let topic = Topic::new("_schemas", 1)
+        .set("cleanup.policy", policy)
+        .set("ottla.topic.owner", "none")
+        .set("ottla.schema.registry.highest.id", 0);
     Broker::builder()
         .schema_registry()
         .topic_with(topic)

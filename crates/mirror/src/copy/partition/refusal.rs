@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use ottla_client::{ClientError, Compression, ErrorCode, relay::PreparedBatch};
+use ottla_types::system_topics::OWNER;
 use tokio::time::Instant;
 
 use crate::{
@@ -159,6 +160,10 @@ pub(super) fn remedy(flow: &Flow, error: &ClientError, topic: &str, size: usize)
         ErrorCode::INVALID_RECORD | ErrorCode::CORRUPT_MESSAGE => (
             format!("If the record has no key, remove compact from cleanup.policy of {topic}."),
             &["cleanup.policy"],
+        ),
+        ErrorCode::POLICY_VIOLATION if error.to_string().contains(OWNER) => (
+            "Copies would then overwrite the target's schemas, so add the topic to topics.exclude instead.".to_owned(),
+            &[],
         ),
         ErrorCode::UNSUPPORTED_FOR_MESSAGE_FORMAT => (
             format!("Raise message.format.version of {topic}."),
