@@ -76,7 +76,18 @@ async fn partitions(admin: &Admin, topic: &InternalTopic) -> Result<Option<i32>,
 
 /// Whether the cluster does not know the setting [`OWNER`], as Apache Kafka, or does not let the mirror set it.
 pub(super) fn is_mark_refused(error: &ClientError) -> bool {
-    !error.is_retriable() && !error.is_authentication_failure()
+    matches!(error, ClientError::UnsupportedApi(_))
+        || matches!(
+            error.code(),
+            Some(
+                ErrorCode::INVALID_CONFIG
+                    | ErrorCode::INVALID_REQUEST
+                    | ErrorCode::POLICY_VIOLATION
+                    | ErrorCode::UNSUPPORTED_VERSION
+                    | ErrorCode::TOPIC_AUTHORIZATION_FAILED
+                    | ErrorCode::CLUSTER_AUTHORIZATION_FAILED
+            )
+        )
 }
 
 /// Marks the flow's topics that MirrorMaker 2 or an earlier release has created.
@@ -155,4 +166,23 @@ fn explain(topic: &InternalTopic, kind: Kind, error: ClientError) -> ClientError
 /// The sentence that follows an `INVALID_REPLICATION_FACTOR` error.
 pub(super) fn factor_advice(setting: &str, factor: i16) -> String {
     format!(" Set {setting} (now {factor}) to at most the number of brokers.")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failure_of_the_request_is_no_refusal_of_the_mark() {
+        assert!(is_mark_refused(&ClientError::api(
+            ErrorCode::INVALID_CONFIG
+        )));
+        for error in [
+            ClientError::Timeout("late".into()),
+            ClientError::Disconnected,
+            ClientError::api(ErrorCode::UNKNOWN_SERVER_ERROR),
+        ] {
+            assert!(!is_mark_refused(&error), "{error}");
+        }
+    }
 }
