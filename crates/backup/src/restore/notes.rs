@@ -1,6 +1,6 @@
-//! The notes of a plan about what the backup does not know of a topic.
+//! The notes of a plan about what the backup does not know of a topic, and about a new name.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_types::text::joined;
 
@@ -66,6 +66,27 @@ pub(super) fn of_topic(listed: Option<(&Topic, &Backup)>) -> Vec<String> {
     notes
 }
 
+/// The notes for a topic that gets the new `name`, from which its schema validation derives other subjects.
+pub(super) fn of_new_name(name: &str, settings: &BTreeMap<String, String>) -> Vec<String> {
+    let value = |key: &str| settings.get(key).map_or("", |it| it.trim());
+    let notes = ["key", "value"].into_iter().filter_map(|part| {
+        let strategy = value(&format!("confluent.{part}.subject.name.strategy"));
+        let suffix = match strategy.rsplit('.').next() {
+            Some("RecordNameStrategy") => return None,
+            Some("TopicRecordNameStrategy") => "RECORD_NAME",
+            _ => part,
+        };
+        let keys = [format!("confluent.{part}.schema.validation"), format!("ottla.{part}.schema.data.validation")];
+        let enabled = keys.iter().filter(|it| value(it).eq_ignore_ascii_case("true"));
+        let options = String::from_iter(enabled.map(|it| format!(" --config {it}=false")));
+        (!options.is_empty()).then(|| format!(
+            "It keeps its schema validation, and refuses a new {part} unless its schema is registered under the subject \
+             {name}-{suffix}. Register the schemas there, or add{options}."
+        ))
+    });
+    notes.collect()
+}
+
 /// The notes about changes between the last state before the point in time and the one that is restored.
 fn changes(topic: &Topic, backup: &Backup) -> Option<Vec<String>> {
     let state = backup.before.as_ref()?;
@@ -96,6 +117,23 @@ fn changes(topic: &Topic, backup: &Backup) -> Option<Vec<String>> {
 mod tests {
     use super::*;
     use crate::testing::{self, full_state, map};
+
+    #[test]
+    fn a_new_name_gets_a_note_if_validation_depends_on_it() {
+        let on = ("ottla.value.schema.data.validation", "true");
+        let notes = of_new_name("new", &map(&[on])).concat();
+        assert!(
+            notes.contains("new-value") && notes.contains(on.0) && !notes.contains("new-key"),
+            "{notes}"
+        );
+        let by_record = (
+            "confluent.value.subject.name.strategy",
+            "io.confluent.kafka.serializers.subject.RecordNameStrategy",
+        );
+        for settings in [map(&[on, by_record]), map(&[(on.0, "false")])] {
+            assert!(of_new_name("new", &settings).is_empty());
+        }
+    }
 
     #[test]
     fn a_change_of_the_policy_after_the_point_in_time_names_the_backup_with_the_records() {

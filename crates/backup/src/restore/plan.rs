@@ -314,6 +314,9 @@ impl Planner<'_> {
                 "The source is not this cluster's topic of that name, but another one.".to_owned(),
             );
         }
+        if name != selected.name {
+            notes.extend(notes::of_new_name(name, &settings));
+        }
         let is_on = |it: &String| it.trim().eq_ignore_ascii_case("true");
         if !self.target.has_tiering && settings.remove(TIERED).is_some_and(|it| is_on(&it)) {
             notes.push(
