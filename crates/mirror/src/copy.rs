@@ -29,6 +29,7 @@ mod peers;
 mod plan;
 mod position;
 mod reader;
+mod replaced;
 mod report;
 mod slot;
 mod start_group;

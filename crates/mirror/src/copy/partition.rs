@@ -20,6 +20,7 @@ use super::{
     lag::Watched,
     plan::{self, End, Origin, Plan},
     position::{self, Cursor, Position},
+    replaced::{Examiner, Finding},
     store::Values,
     syncs::{Tracker, Waiting},
     wall_ms,
@@ -71,6 +72,8 @@ pub(super) struct Partition {
     served: Option<Instant>,
     retired_source: Retired,
     retired_target: Retired,
+    /// The latest new id of the target topic. Nothing is written to it until the position has that id.
+    pub(super) new_target: Uuid,
     /// The number of transactions in a row that have failed because of this partition.
     spoiled: u32,
     /// The offset up to which deleted records have been reported.
@@ -104,6 +107,7 @@ impl Partition {
             served: None,
             retired_source: Retired::default(),
             retired_target: Retired::default(),
+            new_target: Uuid::ZERO,
             spoiled: 0,
             lost_until: 0,
             target_end: 0,
@@ -198,19 +202,20 @@ impl Partition {
         self.fetched.is_some()
     }
 
-    /// Compares the id of the target topic with that of the position. Returns true if the topic was recreated, in which
-    /// case the copy starts over: otherwise the topic would lack records, and earlier offset syncs would be wrong.
-    pub(super) fn check_target(&mut self, metadata: &ClusterMetadata) -> bool {
+    pub(super) fn drop_fetched(&mut self) {
+        self.fetched = None;
+    }
+
+    /// Returns the id of the target topic, if the position has another one.
+    pub(super) fn check_target(&mut self, metadata: &ClusterMetadata) -> Option<Uuid> {
         let id = metadata
             .topics
             .get(&self.target.topic)
             .map(|topic| topic.id);
         let id = id.filter(|id| !id.is_zero() && !self.retired_target.is(*id));
-        let (Some(position), Some(id)) = (&mut self.position, id) else {
-            return false;
-        };
-        let old = std::mem::replace(&mut position.target_id, id);
-        if old.is_zero() {
+        let (position, id) = (self.position.as_mut()?, id?);
+        if position.target_id.is_zero() {
+            position.target_id = id;
             if self.initial.is_some() && self.committed == self.initial {
                 self.initial = self.initial.map(|it| Position {
                     target_id: id,
@@ -218,16 +223,75 @@ impl Partition {
                 });
                 self.committed = self.initial;
             }
-            return false;
         }
-        if old == id {
-            return false;
+        (position.target_id != id).then_some(id)
+    }
+
+    /// Moves the position to the topic [`Self::new_target`], or stops the partition. In a recreated topic the copy starts
+    /// over: otherwise the topic would lack records, and earlier offset syncs would be wrong.
+    pub(super) async fn follow_new_target(&mut self, examiner: &Examiner<'_>) {
+        let Some(old) = self.position else {
+            return;
+        };
+        let flow = Arc::clone(&self.shared.context.flow);
+        let (source, next) = (&self.source, old.cursor.next);
+        let target = format!("{} on {}", self.target, flow.target());
+        match examiner.examine(&self.target, old).await {
+            Err(error) => {
+                return self.pause(format!(
+                    "examining {target}, whose topic has a new id: {error}"
+                ));
+            }
+            Ok(Finding::Restoring) => {
+                return self.stop(
+                    next,
+                    &format!("{target} is being restored. Let `ottla restore` finish."),
+                );
+            }
+            // Repeated heartbeats do no harm.
+            Ok(Finding::Different(difference))
+                if self.shared.context.counts_as_lag(&source.topic) =>
+            {
+                let last_copy = old
+                    .last_copy
+                    .map(|(from, to)| format!(" Source offset {from} was copied to offset {to}."));
+                let cause = format!(
+                    "{target} was restored from a backup, and {difference}.{} Find the source offset N of its last \
+                     committed record, write {{\"offset\":N}} with the key {} to {}, and restart the mirror. If the source \
+                     still has all records, you can instead delete the remote topic before the restart.",
+                    last_copy.unwrap_or_default(),
+                    String::from_utf8_lossy(&self.key),
+                    flow.worker.positions.name,
+                );
+                self.health.is_blocked = true;
+                return self.stop(next, &cause);
+            }
+            Ok(Finding::Matching) => {
+                tracing::info!(
+                    "[{flow}] {target} was restored from a backup. {source} continues at offset {next}."
+                );
+                if let Some(pair) = old.last_copy {
+                    self.shared
+                        .syncs
+                        .add(source, RemoteId(self.new_target), Waiting::of(pair));
+                }
+            }
+            Ok(Finding::Recreated | Finding::Different(_)) => {
+                tracing::warn!(
+                    "[{flow}] The topic {} on {} was deleted and created again, or restored without its records. {source} is \
+                     copied from its beginning.",
+                    self.target.topic,
+                    flow.target(),
+                );
+                // The records that the source has deleted meanwhile were copied in time.
+                self.lost_until = self.lost_until.max(next);
+                self.restart();
+            }
         }
-        self.retired_target = Retired::new(old);
-        // The records that the source has deleted meanwhile were copied in time.
-        self.lost_until = self.lost_until.max(position.cursor.next);
-        self.restart();
-        true
+        self.retired_target = Retired::new(old.target_id);
+        if let Some(position) = &mut self.position {
+            position.target_id = self.new_target;
+        }
     }
 
     fn restart(&mut self) {

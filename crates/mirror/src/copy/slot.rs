@@ -18,6 +18,7 @@ use super::{
     partition::Partition,
     position::Position,
     reader::{Partitions, Reader},
+    replaced::Examiner,
     slot_of,
     store::Values,
     wall_ms,
@@ -262,23 +263,23 @@ impl Slot {
             self.refresh_at = Instant::now() + config.metadata_max_age.max(config.retry_backoff);
         }
         let metadata = self.producer.known_metadata();
+        let mut examiner = None;
         for partition in self.partitions.values_mut() {
-            if !partition.check_target(&metadata) {
+            let Some(id) = partition.check_target(&metadata) else {
                 continue;
-            }
-            if self.has_written {
+            };
+            if std::mem::replace(&mut partition.new_target, id) != id && self.has_written {
                 // The sequence numbers belong to the old topic. The next session finds the change again.
                 let text = format!("The topic {} has a new id.", partition.target.topic);
                 return Err(
                     ClientError::api_with(ErrorCode::INCONSISTENT_TOPIC_ID, Some(&text)).into(),
                 );
             }
-            tracing::warn!(
-                "[{flow}] The topic {} on {} was deleted and created again. {} is copied from its beginning.",
-                partition.target.topic,
-                flow.target(),
-                partition.source,
-            );
+            partition.drop_fetched();
+            if !partition.health.is_paused(Instant::now()) {
+                let examiner = examiner.get_or_insert_with(|| Examiner::new(&flow.target));
+                Box::pin(partition.follow_new_target(examiner)).await;
+            }
         }
         Ok(())
     }

@@ -6,7 +6,7 @@ use std::{
 };
 
 use ottla_client::{Admin, AlterConfig, ClientError, ConfigEntry, ConfigResource, ErrorCode};
-use ottla_types::system_topics::OwnSetting;
+use ottla_types::system_topics::{OwnSetting, RESTORE_SOURCE};
 use tokio::sync::Notify;
 
 use super::{
@@ -184,10 +184,24 @@ fn is_portable(key: &str) -> bool {
     OwnSetting::of(key).is_none_or(|it| it == OwnSetting::Portable)
 }
 
-/// The changes that give a topic with the settings `current` those in `wanted`.
+/// The changes that give a topic with the settings `current` those in `wanted`. The settings that a restore holds stay
+/// until `ottla restore --enable-retention`.
 fn changes<'a>(wanted: Vec<(&'a str, Option<&'a str>)>, current: &[ConfigEntry]) -> Settings<'a> {
     let own = current.iter().filter(|entry| entry.source == TOPIC_SOURCE);
     let own: BTreeMap<_, _> = own.map(|it| (&*it.name, it.value.as_deref())).collect();
     let differs = |(key, value): &(&str, Option<&str>)| own.get(key).copied().flatten() != *value;
-    wanted.into_iter().filter(differs).collect()
+    let origin = own
+        .get(RESTORE_SOURCE)
+        .copied()
+        .flatten()
+        .unwrap_or_default();
+    let held = BTreeSet::from_iter(
+        origin
+            .split(' ')
+            .filter_map(|it| Some(it.split_once('=')?.0)),
+    );
+    wanted
+        .into_iter()
+        .filter(|it| differs(it) && !held.contains(it.0))
+        .collect()
 }

@@ -5,6 +5,7 @@ mod lag;
 mod lost_responses;
 mod refusals;
 mod reports;
+mod restored;
 
 use std::{collections::BTreeMap, time::Duration};
 

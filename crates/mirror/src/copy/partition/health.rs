@@ -44,7 +44,7 @@ impl Health {
         }
     }
 
-    pub(super) fn is_paused(&self, now: Instant) -> bool {
+    pub(in crate::copy) fn is_paused(&self, now: Instant) -> bool {
         self.is_blocked || self.resume_at.is_some_and(|at| at > now)
     }
 

@@ -1,0 +1,139 @@
+//! The examination of a remote partition whose topic has another id than its position names.
+//!
+//! The topic was either created again, or restored. A restore keeps the offsets, but a backup has the records and the
+//! positions of different moments. So a position is valid only if its last copy is the last committed record.
+
+use std::{ops::Range, slice, time::Duration};
+
+use ottla_client::{
+    Admin, AutoOffsetReset, ClientError, ConfigResource, Consumer, ConsumerConfig, ErrorCode,
+    Isolation, OffsetSpec, TopicPartition,
+};
+use ottla_records::{AnyBatch, BatchHeader};
+use ottla_types::system_topics::{RESTORE_IN_PROGRESS, RESTORE_SOURCE};
+use tokio::time::timeout;
+
+use super::{lag::impatient, position::Position};
+use crate::config::Side;
+
+/// The lowest producer id of a restored batch. Such ids outlast the setting [`RESTORE_SOURCE`].
+const FIRST_RESTORED_PRODUCER: i64 = 1 << 62;
+const POLL_LIMIT: Duration = Duration::from_millis(200);
+/// The longest time for which one read holds up the other partitions of the slot.
+const READ_LIMIT: Duration = Duration::from_secs(15);
+
+/// The contents of the new remote partition.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Finding {
+    /// No restored records.
+    Recreated,
+    /// An unfinished restore.
+    Restoring,
+    /// Restored records that end at the position.
+    Matching,
+    /// Restored records that differ from the position in the stated way.
+    Different(&'static str),
+}
+
+pub(super) struct Examiner<'a> {
+    side: &'a Side,
+    admin: Admin,
+}
+
+impl<'a> Examiner<'a> {
+    pub(super) fn new(side: &'a Side) -> Self {
+        Self {
+            side,
+            admin: impatient(&side.admin),
+        }
+    }
+
+    pub(super) async fn examine(
+        &self,
+        remote: &TopicPartition,
+        position: Position,
+    ) -> Result<Finding, ClientError> {
+        let topic = [ConfigResource::topic(&*remote.topic)];
+        let keys = [RESTORE_SOURCE, RESTORE_IN_PROGRESS];
+        let entries = match self.admin.describe_config_keys(&topic, &keys).await.pop() {
+            // The producer ids still show a restore.
+            Some(Err(error)) if error.code() == Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => {
+                Vec::new()
+            }
+            described => described.transpose()?.unwrap_or_default(),
+        };
+        let value = |key| entries.iter().find(|it| it.name == key)?.value.as_deref();
+        if value(RESTORE_IN_PROGRESS) == Some("true") {
+            return Ok(Finding::Restoring);
+        }
+        let origin = value(RESTORE_SOURCE).filter(|it| !it.is_empty());
+        let start = self.offset(remote, OffsetSpec::Earliest).await?;
+        let end = self.offset(remote, OffsetSpec::Latest).await?;
+        let first = self.first_batch(remote, start..end).await?;
+        if first.is_none_or(|it| origin.is_none() && it.producer_id().0 < FIRST_RESTORED_PRODUCER) {
+            return Ok(Finding::Recreated);
+        }
+        let own = format!("topic={}", position.target_id);
+        if origin.is_some_and(|it| it.split(' ').all(|word| word != own)) {
+            return Ok(Finding::Different(
+                "comes from another topic than the position",
+            ));
+        }
+        let next = position
+            .last_copy
+            .map_or(0, |(_, last)| last.saturating_add(1));
+        let Some(last) = self.first_batch(remote, start.max(next - 1)..end).await? else {
+            return Ok(Finding::Different("lacks records before the position"));
+        };
+        if last.next_offset().0 != next || self.first_batch(remote, next..end).await?.is_some() {
+            return Ok(Finding::Different("has records after the position"));
+        }
+        Ok(Finding::Matching)
+    }
+
+    async fn offset(&self, remote: &TopicPartition, spec: OffsetSpec) -> Result<i64, ClientError> {
+        let offsets = self
+            .admin
+            .list_offsets(slice::from_ref(remote), spec, Isolation::ReadCommitted)
+            .await?;
+        offsets
+            .get(remote)
+            .copied()
+            .ok_or_else(|| ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE))
+    }
+
+    /// The first batch of committed records in `offsets`.
+    async fn first_batch(
+        &self,
+        remote: &TopicPartition,
+        offsets: Range<i64>,
+    ) -> Result<Option<BatchHeader>, ClientError> {
+        let config = ConsumerConfig {
+            auto_offset_reset: AutoOffsetReset::Earliest,
+            isolation: Isolation::ReadCommitted,
+            allow_auto_create: false,
+            ..ConsumerConfig::default()
+        };
+        let mut consumer = Consumer::new(self.side.consumer.connector.clone(), config);
+        consumer.assign([remote.clone()]);
+        consumer.seek(remote, offsets.start);
+        let read = async {
+            while consumer.position(remote).unwrap_or(offsets.start) < offsets.end {
+                for batches in consumer.poll(POLL_LIMIT).await? {
+                    for batch in batches.batches() {
+                        let batch = batch
+                            .map_err(|error| ClientError::Records(error.to_string().into()))?;
+                        if let (AnyBatch::V2(batch), true) = batch
+                            && batch.header().next_offset().0 > offsets.start
+                        {
+                            return Ok(Some(*batch.header()));
+                        }
+                    }
+                }
+            }
+            Ok(None)
+        };
+        let late = |_| ClientError::Timeout(format!("Timed out reading {remote}.").into());
+        timeout(READ_LIMIT, read).await.map_err(late)?
+    }
+}
