@@ -57,7 +57,11 @@ fn deviations_of(image: &Image, config: &BrokerConfig, topic: &Topic) -> Vec<Dev
         let value = value_in_effect(config, own, rule.key).filter(|it| !rule.allows(it))?;
         let is_configured = is_configurable(name, rule)
             && value == config.tiering().metadata_topic.retention_ms.to_string();
-        let remedy = format!("Run: {}", set_command(name, rule.key, rule.value));
+        let mut remedy = format!("Run: {}", set_command(name, rule.key, rule.value));
+        // Tiering cannot be turned off without this setting. It deletes nothing, since topics with a fixed name are never uploaded.
+        if rule.key == "remote.storage.enable" && SystemTopic::named(name).is_some() {
+            remedy += ",remote.log.delete.on.disable=true";
+        }
         (!is_configured).then(|| deviation(format!("{rule}, not '{}'", Escaped(&value)), remedy))
     }));
     let count = topic.partitions.len();

@@ -157,19 +157,17 @@ fn health_names_the_harmful_settings_that_kafka_allows() {
         if !harmed.is_empty() {
             features.site.cluster.restart().unwrap();
         }
-        for (topic, row) in harmed {
-            retry(|| {
-                let out = features.site.run("health --output json").out;
-                (out.contains(topic) && out.contains(key))
-                    .then_some(())
+        for (topic, _) in harmed {
+            let remedy = retry(|| {
+                let out = features.site.run("health").out;
+                let line = out
+                    .lines()
+                    .find(|it| it.contains(topic) && it.contains(key));
+                line.and_then(|it| Some(it.split_once("Run: ottla ")?.1.to_owned()))
                     .ok_or(out)
             });
-            let rule = row.rules().find(|it| it.key == key).unwrap();
-            assert!(try_alter(
-                &features.site,
-                topic,
-                AlterConfig::set(key, rule.value)
-            ));
+            features.site.ok(&remedy);
         }
     }
+    features.site.await_output("health", "Healthy.");
 }
