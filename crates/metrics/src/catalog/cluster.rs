@@ -9,7 +9,7 @@ declare! {
 
     /// 1 for the status that `ottla health` reports, and 0 for the others: `healthy`, `degraded`, `failing`, or `unknown` if nothing was found but a check could not be made.
     HEALTH_STATUS: Gauge ["status"] = Ottla "ottla_health_status";
-    /// 1 for the status of each check, and 0 for its other statuses. `check` is `quorum`, `brokers`, `disks`, `partitions`, `transactions`, `certificates` or `tiering`.
+    /// 1 for the status of each check, and 0 for its other statuses. `check` is `quorum`, `brokers`, `disks`, `partitions`, `transactions`, `certificates`, `tiering` or `services`.
     HEALTH_CHECK: Gauge ["check", "status"] = Ottla "ottla_health_check";
 
     /// Brokers that are not fenced.
