@@ -4,7 +4,7 @@ use ottla_broker::{Broker, Topic};
 use ottla_client::{AlterConfig, ConfigResource, TopicPartition};
 use ottla_registry::{Catalog, Settings};
 use ottla_test_wait::{retry, until};
-use ottla_types::system_topics::{HIGHEST_SCHEMA_ID, OWNER, PROBE_TOPIC};
+use ottla_types::system_topics::{COORDINATOR_TOPICS, HIGHEST_SCHEMA_ID, OWNER, PROBE_TOPIC};
 use tempfile::TempDir;
 
 use super::{
@@ -190,7 +190,10 @@ fn a_copy_takes_no_schemas_of_a_second_source_and_has_a_gap_after_its_release() 
 
 #[test]
 fn the_registry_creates_its_topic_beside_a_drained_broker() {
-    let site = Site::start(Broker::builder().nodes(2));
+    let factors = COORDINATOR_TOPICS.iter().map(|it| it.factor_key);
+    let site = Site::start(factors.fold(Broker::builder().nodes(2), |builder, key| {
+        builder.set(key, 1)
+    }));
     site.ok("drain 2 --execute");
     assert_eq!(site.register("a", "a"), 1);
 }
