@@ -175,7 +175,7 @@ impl Admin {
         self.plan_with(goal, Obstacles::Refuse).await
     }
 
-    /// Those of `ids` that `layout` lacks, although they are registered. New topics can still get replicas there.
+    /// The brokers in `ids` that `layout` lacks, although they are registered. New topics can still get replicas there.
     async fn fenced_among(
         &self,
         ids: &BTreeSet<i32>,
