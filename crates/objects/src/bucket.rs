@@ -13,6 +13,7 @@ use crate::{
     error::{StoreResult, corrupt, unavailable},
     keys::KeyRing,
     layout::sealed,
+    patience::Patience,
 };
 
 /// The largest object that [`Bucket::put`] writes and [`Bucket::get`] reads.
@@ -42,6 +43,7 @@ pub struct Bucket {
     url: Arc<str>,
     is_prefix_masked: bool,
     is_read_only: bool,
+    patience: Option<Arc<Patience>>,
 }
 
 impl Bucket {
@@ -62,6 +64,7 @@ impl Bucket {
             url: settings.place.url().into(),
             is_prefix_masked: settings.is_prefix_masked,
             is_read_only: false,
+            patience: None,
         })
     }
 
@@ -70,6 +73,22 @@ impl Bucket {
     pub const fn read_only(mut self) -> Self {
         self.is_read_only = true;
         self
+    }
+
+    /// The same bucket, but it repeats a request for up to five minutes while the store is overloaded or does not answer.
+    /// So do the [`Segments`](crate::Segments) on it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn patient(mut self) -> Self {
+        self.patience.get_or_insert_default();
+        self
+    }
+
+    /// The id of the key pair that [`Self::seal`] and new uploads use. `None` without encryption.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn key_pair_id(&self) -> Option<&str> {
+        self.keys.as_deref().map(KeyRing::active_id)
     }
 
     /// Whether encryption is configured.
@@ -87,7 +106,7 @@ impl Bucket {
         if contents.len() as u64 > MAX_OBJECT_BYTES {
             return Err(self.failure("write", &key, &unavailable("it is larger than 2 GiB")));
         }
-        self.write(&key, stream::iter([Ok(contents)]).boxed()).await
+        self.write_bytes(&key, &contents).await
     }
 
     /// Reads an object of at most 2 GiB.
@@ -98,25 +117,6 @@ impl Bucket {
         self.read(&self.full_key(key), MAX_OBJECT_BYTES).await
     }
 
-    /// Lists the objects whose keys begin with `prefix`, at any depth, in the order of their keys.
-    ///
-    /// # Errors
-    /// When the store fails or does not exist, or more than ten million objects match.
-    pub async fn list(&self, prefix: &str) -> Result<Vec<ObjectInfo>, StoreError> {
-        let prefix = self.full_key(prefix);
-        let listed = if is_valid_key(&format!("{prefix}x")) {
-            self.backend.list(&prefix).await
-        } else {
-            Err(corrupt("the prefix is not valid"))
-        };
-        let mut objects = listed.map_err(|error| self.failure("list", &prefix, &error))?;
-        for object in &mut objects {
-            object.key.drain(..self.prefix.len());
-        }
-        objects.sort_unstable_by(|left, right| left.key.cmp(&right.key));
-        Ok(objects)
-    }
-
     /// Deletes an object. A missing object is no error.
     ///
     /// # Errors
@@ -125,7 +125,7 @@ impl Bucket {
         let key = self.full_key(key);
         let request = async {
             self.check_writable()?;
-            self.backend.delete(&key).await
+            self.attempt(|| self.backend.delete(&key)).await
         };
         self.request("delete", &key, request).await
     }
@@ -143,8 +143,12 @@ impl Bucket {
     /// # Errors
     /// `Corrupt` if the object is damaged, has an unknown version or needs a key pair that is not configured.
     pub fn unseal(&self, stored: Bytes) -> Result<Bytes, StoreError> {
-        sealed::unseal(self.keys.as_deref(), stored)
-            .map_err(|error| corrupt(format_args!("Cannot decrypt the object: {error}")))
+        sealed::unseal(self.keys.as_deref(), stored).map_err(|error| {
+            StoreError::because(
+                error.reason(),
+                format_args!("Cannot decrypt the object: {error}"),
+            )
+        })
     }
 }
 
@@ -154,6 +158,23 @@ impl Bucket {
         format!("{}{key}", self.prefix)
     }
 
+    /// Sends `request` once, or until it has a lasting result if the bucket is [patient](Self::patient).
+    pub(crate) async fn attempt<T, F>(&self, request: impl Fn() -> F) -> StoreResult<T>
+    where
+        F: Future<Output = StoreResult<T>>,
+    {
+        match &self.patience {
+            Some(patience) => patience.run(request).await,
+            None => request().await,
+        }
+    }
+
+    pub(crate) async fn write_bytes(&self, key: &str, contents: &Bytes) -> StoreResult<()> {
+        self.attempt(|| self.write(key, stream::iter([Ok(contents.clone())]).boxed()))
+            .await
+    }
+
+    /// Makes one attempt, since the pieces can be read only once.
     pub(crate) async fn write(&self, key: &str, pieces: Pieces<'_>) -> StoreResult<()> {
         let request = async {
             self.check_writable()?;
@@ -163,7 +184,7 @@ impl Bucket {
     }
 
     pub(crate) async fn read(&self, key: &str, limit: u64) -> StoreResult<Bytes> {
-        self.request("read", key, async { self.backend.get(key, limit).await })
+        self.request("read", key, self.attempt(|| self.backend.get(key, limit)))
             .await
     }
 
@@ -171,14 +192,16 @@ impl Bucket {
         if range.is_empty() {
             return Ok(Bytes::new());
         }
-        self.request("read", key, async {
-            self.backend.get_range(key, range).await
-        })
+        self.request(
+            "read",
+            key,
+            self.attempt(|| self.backend.get_range(key, range.clone())),
+        )
         .await
     }
 
     pub(crate) async fn size(&self, key: &str) -> StoreResult<u64> {
-        self.request("read", key, async { self.backend.size(key).await })
+        self.request("read", key, self.attempt(|| self.backend.size(key)))
             .await
     }
 
@@ -218,8 +241,8 @@ impl Bucket {
                 detail = detail.replace(&form, "<prefix>/");
             }
         }
-        StoreError::new(
-            error.kind(),
+        StoreError::because(
+            error.reason(),
             format_args!("Cannot {verb} {}/{detail}", Escaped(&self.url)),
         )
     }

@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, fmt, fs::File, io::Read, path::Path};
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use base64::{Engine, prelude::BASE64_STANDARD};
+use ottla_tiering::{StoreCause, StoreError};
 use ottla_types::text::{Escaped, Quoted};
 use rsa::{
     PrivateKey, PublicKey,
@@ -65,12 +66,19 @@ impl KeyRing {
         Ok(ring)
     }
 
+    pub(crate) fn active_id(&self) -> &str {
+        &self.active
+    }
+
     fn pair(&self, id: &str) -> StoreResult<&PrivateKey> {
         self.pairs.get(id).ok_or_else(|| {
-            corrupt(format_args!(
-                "it needs the key pair {}, which is not in rsm.config.encryption.key.pairs",
-                Quoted(id)
-            ))
+            StoreError::because(
+                StoreCause::KeyPair,
+                format_args!(
+                    "it needs the key pair {}, which is not in rsm.config.encryption.key.pairs",
+                    Quoted(id)
+                ),
+            )
         })
     }
 
@@ -91,17 +99,21 @@ impl KeyRing {
     pub(crate) fn open_key(ring: Option<&Self>, wrapped: &WrappedKey) -> StoreResult<DataKey> {
         let id = Quoted(&wrapped.pair_id);
         let ring = ring.ok_or_else(|| {
-            corrupt(format_args!(
-                "it needs the key pair {id}, but rsm.config.encryption.enabled is false"
-            ))
+            StoreError::because(
+                StoreCause::KeyPair,
+                format_args!(
+                    "it needs the key pair {id}, but rsm.config.encryption.enabled is false"
+                ),
+            )
         })?;
         let key = ring
             .pair(&wrapped.pair_id)?
             .oaep_decrypt::<Sha3_512>(&wrapped.key);
         let key = key.map_err(|_| {
-            corrupt(format_args!(
-                "the key pair {id} does not decrypt its data key"
-            ))
+            StoreError::because(
+                StoreCause::KeyPair,
+                format_args!("the key pair {id} does not decrypt its data key"),
+            )
         })?;
         DataKey::new(&Zeroizing::new(key), &wrapped.aad)
     }

@@ -10,6 +10,8 @@ mod bucket;
 mod error;
 mod keys;
 mod layout;
+mod listing;
+mod patience;
 mod segments;
 mod settings;
 #[cfg(test)]
@@ -19,6 +21,8 @@ mod threads;
 pub use bucket::{Bucket, ObjectInfo};
 pub use error::SettingsError;
 pub use layout::name::{ObjectKind, ObjectName};
+#[doc(hidden)]
+pub use listing::Listing;
 pub use segments::{CacheStatistics, Segments};
 pub use settings::StoreSettings;
 #[doc(hidden)]

@@ -35,6 +35,8 @@ pub use remote_log::{RemoteLog, Span};
 pub use report::{BackupReport, PartitionReport, ReportError, TieringReport};
 pub use retention::retained_start;
 pub use segment::{RemoteSegment, SegmentState};
+#[doc(hidden)]
+pub use store::StoreCause;
 pub use store::{SegmentData, SegmentIndexes, SegmentStore, StoreError, StoreErrorKind};
 
 /// The topic that lists the remote segments of all partitions.

@@ -45,11 +45,46 @@ pub enum StoreErrorKind {
     Local,
 }
 
+/// The reason for a [`StoreError`], in more detail than its [`StoreErrorKind`].
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum StoreCause {
+    /// The store has answered that the object does not exist.
+    Missing,
+    /// The object has invalid contents.
+    Damaged,
+    /// The object needs a key pair that is not configured, or another one than is configured under that id.
+    KeyPair,
+    /// A later release has written the object.
+    UnknownVersion,
+    /// The store denies the request: a permission is missing, or the object is archived, locked or under a disabled key.
+    Refused,
+    /// The store has answered that it is overloaded, or has had an internal error.
+    Busy,
+    /// The connection has failed or timed out.
+    NoAnswer,
+    /// The location is not the expected bucket.
+    WrongBucket,
+    /// The store cannot be used for another reason, such as invalid credentials.
+    Unusable,
+    /// The local segment could not be read.
+    Local,
+}
+
+impl StoreCause {
+    /// Whether the same request may succeed later without an operator.
+    #[must_use]
+    pub const fn is_transient(self) -> bool {
+        matches!(self, Self::Busy | Self::NoAnswer)
+    }
+}
+
 /// A failed operation of a store. The message contains no credentials.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct StoreError {
-    kind: StoreErrorKind,
+    cause: StoreCause,
     message: Arc<str>,
 }
 
@@ -57,8 +92,21 @@ impl StoreError {
     /// Creates an error.
     #[must_use]
     pub fn new(kind: StoreErrorKind, message: impl fmt::Display) -> Self {
+        let cause = match kind {
+            StoreErrorKind::NotFound => StoreCause::Missing,
+            StoreErrorKind::Corrupt => StoreCause::Damaged,
+            StoreErrorKind::Unavailable => StoreCause::Unusable,
+            StoreErrorKind::Local => StoreCause::Local,
+        };
+        Self::because(cause, message)
+    }
+
+    /// Creates an error whose kind follows from `cause`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn because(cause: StoreCause, message: impl fmt::Display) -> Self {
         Self {
-            kind,
+            cause,
             message: message.to_string().into(),
         }
     }
@@ -66,7 +114,25 @@ impl StoreError {
     /// The class of the error.
     #[must_use]
     pub const fn kind(&self) -> StoreErrorKind {
-        self.kind
+        match self.cause {
+            StoreCause::Missing => StoreErrorKind::NotFound,
+            StoreCause::Damaged | StoreCause::KeyPair | StoreCause::UnknownVersion => {
+                StoreErrorKind::Corrupt
+            }
+            StoreCause::Refused
+            | StoreCause::Busy
+            | StoreCause::NoAnswer
+            | StoreCause::WrongBucket
+            | StoreCause::Unusable => StoreErrorKind::Unavailable,
+            StoreCause::Local => StoreErrorKind::Local,
+        }
+    }
+
+    /// The reason for the error.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn reason(&self) -> StoreCause {
+        self.cause
     }
 }
 

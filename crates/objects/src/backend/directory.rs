@@ -15,12 +15,12 @@ use std::{
 
 use bytes::Bytes;
 use futures_util::TryStreamExt;
-use ottla_tiering::{StoreError, StoreErrorKind};
+use ottla_tiering::{StoreCause, StoreError, StoreErrorKind};
 use ottla_types::{Saturate, Uuid, WallMs, text::Escaped};
 
-use super::{Backend, Pieces, Reply, add_listed, parent, timed_out, too_large, too_short};
+use super::{Backend, ListQuery, Page, Pieces, Reply, parent, timed_out, too_large, too_short};
 use crate::{
-    ObjectInfo,
+    Listing, ObjectInfo,
     error::{StoreResult, unavailable},
     keys::random,
     threads::{DIRECTORY_THREADS, ThreadLimit},
@@ -108,8 +108,15 @@ impl Backend for Directory {
         Box::pin(self.run(key, TIMEOUT, |root, key| Ok(root.open(key)?.1)))
     }
 
-    fn list<'a>(&'a self, prefix: &'a str) -> Reply<'a, Vec<ObjectInfo>> {
-        Box::pin(self.run(prefix, LIST_TIMEOUT, Root::list))
+    fn list<'a>(&'a self, query: &'a ListQuery, _: Option<String>) -> Reply<'a, Page> {
+        let query = query.clone();
+        Box::pin(self.run("", LIST_TIMEOUT, move |root, _| {
+            Ok(Page {
+                entries: root.list(&query)?,
+                next: None,
+                is_ordered: true,
+            })
+        }))
     }
 
     fn delete<'a>(&'a self, key: &'a str) -> Reply<'a, ()> {
@@ -143,7 +150,14 @@ impl Root {
             {
                 self.check().map(|()| None)
             }
-            Err(error) => Err(unavailable(error)),
+            Err(error) => {
+                let cause = match error.kind() {
+                    ErrorKind::PermissionDenied => StoreCause::Refused,
+                    ErrorKind::TimedOut | ErrorKind::StaleNetworkFileHandle => StoreCause::NoAnswer,
+                    _ => StoreCause::Unusable,
+                };
+                Err(StoreError::because(cause, error))
+            }
         }
     }
 
@@ -239,34 +253,53 @@ impl Root {
         self.sync_directories(key)
     }
 
-    fn list(&self, prefix: &str) -> StoreResult<Vec<ObjectInfo>> {
-        let mut objects = Vec::new();
-        let mut pending = vec![parent(prefix).to_owned()];
-        while let Some(directory) = pending.pop() {
-            let slash = if directory.is_empty() { "" } else { "/" };
-            for entry in self
-                .found(fs::read_dir(self.0.join(&directory)))?
-                .into_iter()
-                .flatten()
-            {
-                let entry = entry.map_err(unavailable)?;
-                let name = entry.file_name();
-                let key = format!("{directory}{slash}{}", name.to_string_lossy());
-                // A file system keeps `lost+found` at its top, and only root may read it.
-                if !key.starts_with(prefix)
-                    || key.ends_with(TEMPORARY_SUFFIX)
-                    || key == "lost+found"
-                {
-                    continue;
+    fn list(&self, query: &ListQuery) -> StoreResult<Listing> {
+        let mut listing = Listing::default();
+        let mut pending = self.children(parent(&query.prefix), query)?;
+        while listing.count() < query.limit
+            && let Some(key) = pending.pop()
+        {
+            if !key.ends_with('/') {
+                if let Some(metadata) = self.found(fs::metadata(self.0.join(&key)))? {
+                    listing.objects.push(describe(key, &metadata)?);
                 }
-                match self.found(fs::metadata(entry.path()))? {
-                    Some(metadata) if metadata.is_dir() => pending.push(key),
-                    Some(metadata) => add_listed(&mut objects, describe(key, &metadata)?)?,
-                    None => {}
-                }
+            } else if query.is_one_level {
+                listing.folders.push(key);
+            } else {
+                pending.extend(self.children(&key, query)?);
             }
         }
-        Ok(objects)
+        Ok(listing)
+    }
+
+    /// The keys in `folder` that can match `query`, in descending order. The key of a directory ends with a slash.
+    fn children(&self, folder: &str, query: &ListQuery) -> StoreResult<Vec<String>> {
+        let mut keys = Vec::new();
+        let entries = self.found(fs::read_dir(self.0.join(folder)))?;
+        for entry in entries.into_iter().flatten() {
+            let entry = entry.map_err(unavailable)?;
+            let mut key = format!("{folder}{}", entry.file_name().to_string_lossy());
+            // A file system keeps `lost+found` at its top, and only root may read it.
+            if !key.starts_with(&query.prefix)
+                || key.ends_with(TEMPORARY_SUFFIX)
+                || key == "lost+found"
+            {
+                continue;
+            }
+            let is_folder = self
+                .found(entry.file_type())?
+                .is_some_and(|it| it.is_dir() || (it.is_symlink() && entry.path().is_dir()));
+            if is_folder {
+                key.push('/');
+            }
+            let has_start =
+                is_folder && query.after.as_ref().is_some_and(|it| it.starts_with(&key));
+            if has_start || query.matches(&key) {
+                keys.push(key);
+            }
+        }
+        keys.sort_unstable_by(|left, right| right.cmp(left));
+        Ok(keys)
     }
 }
 

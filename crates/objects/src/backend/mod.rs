@@ -8,21 +8,42 @@ use std::{fmt, ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use futures_util::{future::BoxFuture, stream::BoxStream};
-use ottla_tiering::StoreError;
+use ottla_tiering::{StoreCause, StoreError};
 
 use crate::{
-    ObjectInfo, SettingsError,
-    error::{StoreResult, corrupt, unavailable},
+    Listing, SettingsError,
+    error::{StoreResult, corrupt},
     settings::Place,
 };
 
 /// The limit of S3, Google Cloud Storage and Azure.
 const MAX_KEY_BYTES: usize = 1024;
-/// The most objects in one listing, which is held in memory.
-const MAX_LISTED: usize = 10_000_000;
 
 pub(crate) type Reply<'a, T> = BoxFuture<'a, StoreResult<T>>;
 pub(crate) type Pieces<'a> = BoxStream<'a, StoreResult<Bytes>>;
+
+#[derive(Clone, Debug)]
+pub(crate) struct ListQuery {
+    pub(crate) prefix: String,
+    pub(crate) after: Option<String>,
+    pub(crate) is_one_level: bool,
+    /// The number of entries that the caller needs. A store may return more.
+    pub(crate) limit: usize,
+}
+
+impl ListQuery {
+    fn matches(&self, key: &str) -> bool {
+        key.starts_with(&self.prefix) && self.after.as_deref().is_none_or(|after| key > after)
+    }
+}
+
+pub(crate) struct Page {
+    pub(crate) entries: Listing,
+    /// The token of the next page.
+    pub(crate) next: Option<String>,
+    /// Whether later pages have only greater keys.
+    pub(crate) is_ordered: bool,
+}
 
 /// A store of objects. Keys include the prefix and are [valid](is_valid_key). Each request ends in bounded time.
 pub(crate) trait Backend: fmt::Debug + Send + Sync {
@@ -38,8 +59,8 @@ pub(crate) trait Backend: fmt::Debug + Send + Sync {
 
     fn size<'a>(&'a self, key: &'a str) -> Reply<'a, u64>;
 
-    /// The objects whose keys begin with `prefix`, in any order.
-    fn list<'a>(&'a self, prefix: &'a str) -> Reply<'a, Vec<ObjectInfo>>;
+    /// A page of the entries that match `query`. `token` comes from the previous page.
+    fn list<'a>(&'a self, query: &'a ListQuery, token: Option<String>) -> Reply<'a, Page>;
 
     /// A missing object is no error.
     fn delete<'a>(&'a self, key: &'a str) -> Reply<'a, ()>;
@@ -66,19 +87,9 @@ pub(crate) fn is_valid_key(key: &str) -> bool {
         && key.split('/').all(|part| !matches!(part, "" | "." | ".."))
 }
 
-/// The part of `prefix` before its last slash.
+/// The part of `prefix` up to and including its last slash.
 fn parent(prefix: &str) -> &str {
-    prefix.rsplit_once('/').map_or("", |(parent, _)| parent)
-}
-
-fn add_listed(objects: &mut Vec<ObjectInfo>, object: ObjectInfo) -> StoreResult<()> {
-    if objects.len() == MAX_LISTED {
-        return Err(unavailable(format_args!(
-            "there are more than {MAX_LISTED} objects"
-        )));
-    }
-    objects.push(object);
-    Ok(())
+    prefix.trim_end_matches(|it| it != '/')
 }
 
 fn too_large(size: u64, limit: u64) -> StoreError {
@@ -95,5 +106,8 @@ fn too_short(size: u64, range: &Range<u64>) -> StoreError {
 }
 
 fn timed_out(limit: std::time::Duration) -> StoreError {
-    unavailable(format_args!("no answer within {} ms", limit.as_millis()))
+    StoreError::because(
+        StoreCause::NoAnswer,
+        format_args!("no answer within {} ms", limit.as_millis()),
+    )
 }

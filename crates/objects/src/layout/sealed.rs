@@ -4,6 +4,7 @@
 //! after a big-endian length of two bytes; and the contents as one encrypted chunk.
 
 use bytes::Bytes;
+use ottla_tiering::{StoreCause, StoreError};
 
 use crate::{
     error::{StoreResult, corrupt},
@@ -37,7 +38,8 @@ pub(crate) fn unseal(keys: Option<&KeyRing>, stored: Bytes) -> StoreResult<Bytes
         return Ok(stored);
     };
     if rest.split_off_first() != Some(&VERSION) {
-        return Err(corrupt(
+        return Err(StoreError::because(
+            StoreCause::UnknownVersion,
             "it has an unknown version. A later release may have written it",
         ));
     }

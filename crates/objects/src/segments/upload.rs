@@ -91,7 +91,10 @@ impl Uploads {
         let (source, encryption, (stored_indexes, indexes)) =
             local(&self.threads, prepare).await.map_err(failed)?;
 
-        let sizes = self.write_log(&log_key, &source).await?;
+        let sizes = self
+            .bucket
+            .attempt(|| self.write_log(&log_key, &source))
+            .await?;
         let sizes = source.is_compressed.then_some(sizes.as_slice());
         let chunks =
             ChunkIndex::new(chunk_size, size, encryption.is_some(), sizes).map_err(failed)?;
@@ -110,9 +113,7 @@ impl Uploads {
         for (key, contents) in [(indexes_key, stored_indexes), (manifest_key, manifest)] {
             total += contents.len() as u64;
             self.throttle(contents.len()).await;
-            self.bucket
-                .write(&key, stream::iter([Ok(contents)]).boxed())
-                .await?;
+            self.bucket.write_bytes(&key, &contents).await?;
         }
         Ok(self.custom_fields.encode(total, &self.bucket.prefix, &stem))
     }

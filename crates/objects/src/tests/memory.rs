@@ -9,8 +9,8 @@ use ottla_types::Saturate;
 use parking_lot::Mutex;
 
 use crate::{
-    Bucket, ObjectInfo, Segments,
-    backend::{Backend, Pieces, Reply},
+    Bucket, Segments,
+    backend::{Backend, ListQuery, Page, Pieces, Reply},
     error::{StoreResult, unavailable},
 };
 
@@ -101,7 +101,7 @@ impl Backend for Memory {
         Box::pin(async move { Ok(self.request(key, 0..0).await?.len() as u64) })
     }
 
-    fn list<'a>(&'a self, _: &'a str) -> Reply<'a, Vec<ObjectInfo>> {
+    fn list<'a>(&'a self, _: &'a ListQuery, _: Option<String>) -> Reply<'a, Page> {
         unreachable!("segments are never listed")
     }
 

@@ -13,8 +13,8 @@ use super::{
     memory::LATENCY, parse, upload, variable,
 };
 use crate::{
-    ObjectInfo, ObjectKind, Segments,
-    backend::{Backend, Pieces, Reply},
+    ObjectKind, Segments,
+    backend::{Backend, ListQuery, Page, Pieces, Reply},
 };
 
 fn s3(secret: &str) -> String {
@@ -95,8 +95,8 @@ impl Backend for Distant {
         self.0.size(key)
     }
 
-    fn list<'a>(&'a self, prefix: &'a str) -> Reply<'a, Vec<ObjectInfo>> {
-        self.0.list(prefix)
+    fn list<'a>(&'a self, query: &'a ListQuery, token: Option<String>) -> Reply<'a, Page> {
+        self.0.list(query, token)
     }
 
     fn delete<'a>(&'a self, key: &'a str) -> Reply<'a, ()> {

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, net::Ipv4Addr, str::FromStr, sync::Arc, time::Duration};
 
 use object_store::{
-    BackoffConfig, ClientConfigKey, ObjectStore, RetryConfig, StaticCredentialProvider,
+    BackoffConfig, ClientConfigKey, RetryConfig, StaticCredentialProvider,
     aws::{AmazonS3Builder, AmazonS3ConfigKey, AwsCredential, Checksum},
     azure::{AzureConfigKey, MicrosoftAzureBuilder},
     gcp::{GcpCredential, GoogleCloudStorageBuilder, GoogleConfigKey},
@@ -11,7 +11,7 @@ use object_store::{
 use ottla_config::Properties;
 use serde_json::Value;
 
-use super::{reloaded::Reloaded, summary};
+use super::{Client, errors::summary, reloaded::Reloaded};
 use crate::{
     SettingsError,
     keys::read_secret_file,
@@ -24,7 +24,7 @@ use crate::{
 /// The environment variables that are not empty.
 pub(crate) type Environment = BTreeMap<String, String>;
 
-/// The retries are few, since the node repeats a failed call with its own backoff.
+/// The retries are few, since the node and a patient bucket repeat a failed call with their own backoff.
 const RETRY: RetryConfig = RetryConfig {
     backoff: BackoffConfig {
         init_backoff: Duration::from_millis(50),
@@ -47,7 +47,7 @@ const AWS_CONTAINER: &str = "AWS_CONTAINER_";
 pub(super) fn build(
     settings: &CloudSettings,
     environment: &Environment,
-) -> Result<Arc<dyn ObjectStore>, SettingsError> {
+) -> Result<Arc<dyn Client>, SettingsError> {
     let failed = |error| {
         SettingsError::new(format_args!(
             "Cannot set up the object store: {}",

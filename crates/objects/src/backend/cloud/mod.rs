@@ -1,26 +1,36 @@
 //! [`Cloud`]: a store behind a client of `object_store`.
 
 mod clients;
+mod errors;
+mod listing;
 mod reloaded;
 mod upload;
 
-use std::{error::Error as _, fmt, ops::Range, sync::Arc, time::Duration};
+use std::{fmt, ops::Range, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use futures_util::TryStreamExt;
-use object_store::{Attribute, Attributes, GetOptions, ObjectStore, ObjectStoreExt, path::Path};
+use object_store::{
+    Attribute, Attributes, GetOptions, ObjectStore, ObjectStoreExt, list::PaginatedListStore,
+    path::Path,
+};
 use ottla_tiering::{StoreError, StoreErrorKind};
-use ottla_types::{Saturate, WallMs, text::Escaped};
+use ottla_types::Saturate;
 
-use super::{Backend, Pieces, Reply, add_listed, parent, timed_out, too_large, too_short};
+use self::{errors::convert, listing::Dialect};
+use super::{Backend, ListQuery, Page, Pieces, Reply, timed_out, too_large, too_short};
 use crate::{
-    ObjectInfo, SettingsError,
+    SettingsError,
     error::{StoreResult, unavailable},
     settings::cloud::{CloudSettings, Service},
 };
 
+trait Client: ObjectStore + PaginatedListStore {}
+
+impl<T: ObjectStore + PaginatedListStore> Client for T {}
+
 pub(crate) struct Cloud {
-    client: Arc<dyn ObjectStore>,
+    client: Arc<dyn Client>,
+    dialect: Dialect,
     /// The attributes of new objects.
     attributes: Attributes,
     part_size: usize,
@@ -55,6 +65,7 @@ impl Cloud {
         }
         Ok(Self {
             client: clients::build(settings, environment)?,
+            dialect: Dialect::of(settings),
             attributes,
             part_size: settings.part_size.saturate(),
             timeout: settings.call_timeout,
@@ -99,25 +110,8 @@ impl Backend for Cloud {
         })
     }
 
-    fn list<'a>(&'a self, prefix: &'a str) -> Reply<'a, Vec<ObjectInfo>> {
-        Box::pin(async move {
-            let mut listing = self.client.list(Some(&path(parent(prefix))?));
-            let mut objects = Vec::new();
-            while let Some(object) = call(self.timeout, listing.try_next())
-                .await
-                .map_err(unavailable)?
-            {
-                let object = ObjectInfo {
-                    key: object.location.into(),
-                    size: object.size,
-                    modified: WallMs(object.last_modified.timestamp_millis()),
-                };
-                if object.key.starts_with(prefix) {
-                    add_listed(&mut objects, object)?;
-                }
-            }
-            Ok(objects)
-        })
+    fn list<'a>(&'a self, query: &'a ListQuery, token: Option<String>) -> Reply<'a, Page> {
+        Box::pin(listing::page(self, query, token))
     }
 
     fn delete<'a>(&'a self, key: &'a str) -> Reply<'a, ()> {
@@ -151,61 +145,4 @@ async fn call<T>(
         .await
         .map_err(|_| timed_out(limit))?;
     result.map_err(|error| convert(&error))
-}
-
-fn convert(error: &object_store::Error) -> StoreError {
-    let message = summary(error);
-    // A missing bucket has the same status as a missing object, but says nothing about the object.
-    let is_bucket_missing = ["NoSuchBucket", "ContainerNotFound"]
-        .iter()
-        .any(|code| message.contains(code));
-    match error {
-        object_store::Error::NotFound { .. } if !is_bucket_missing => {
-            StoreError::new(StoreErrorKind::NotFound, "it does not exist")
-        }
-        _ => unavailable(message),
-    }
-}
-
-/// The error on one line, with its root cause. Of an XML response only the code and the message remain, since the other
-/// elements can repeat the request's key id and session token.
-fn summary(error: &object_store::Error) -> String {
-    let mut text = error.to_string();
-    if let Some(short) = without_request_details(&text) {
-        text = short;
-    }
-    let cause = std::iter::successors(error.source(), |&it| it.source()).last();
-    if let Some(cause) = cause
-        .map(ToString::to_string)
-        .filter(|it| !text.contains(it))
-    {
-        text = format!("{text}: {cause}");
-    }
-    if let Some(start) = text.find('<') {
-        let body = text.split_off(start);
-        let element = |name| {
-            let (_, rest) = body.split_once(&format!("<{name}>"))?;
-            rest.split(['<', '\n']).next()
-        };
-        let elements: Vec<_> = ["Code", "Message", "title"]
-            .into_iter()
-            .filter_map(element)
-            .collect();
-        text = format!(
-            "{} {}",
-            text.trim_end_matches([' ', '\u{feff}']),
-            elements.join(": ")
-        );
-    }
-    text.truncate(text.floor_char_boundary(1000));
-    Escaped(text.trim_end()).to_string()
-}
-
-/// The method, the server and the cause of a failed request. The callers name the object.
-fn without_request_details(text: &str) -> Option<String> {
-    let (request, cause) = text.split_once("Error performing ")?.1.split_once(" - ")?;
-    let (method, url) = request.split_once(' ')?;
-    let (scheme, rest) = url.split_once("://")?;
-    let server = rest.split(['/', '?', ' ']).next()?;
-    Some(format!("{method} {scheme}://{server}: {cause}"))
 }

@@ -7,7 +7,7 @@ use futures_util::TryStreamExt;
 use object_store::{MultipartUpload, PutMultipartOptions, PutOptions, PutPayload, path::Path};
 use tokio::{runtime::Handle, task::JoinSet};
 
-use super::{Cloud, call};
+use super::{Cloud, call, errors::not_about_object};
 use crate::{
     backend::Pieces,
     error::{StoreResult, unavailable},
@@ -25,7 +25,6 @@ pub(super) async fn put(cloud: &Cloud, path: &Path, pieces: Pieces<'_>) -> Store
     };
     let first = parts.next().await?;
     let attributes = cloud.attributes.clone();
-    // A write that finds no bucket or no upload has failed like any other, hence `unavailable`.
     if parts.is_at_end {
         let options = PutOptions {
             attributes,
@@ -35,7 +34,7 @@ pub(super) async fn put(cloud: &Cloud, path: &Path, pieces: Pieces<'_>) -> Store
         return call(cloud.timeout, request)
             .await
             .map(drop)
-            .map_err(unavailable);
+            .map_err(not_about_object);
     }
     let options = PutMultipartOptions {
         attributes,
@@ -50,7 +49,7 @@ pub(super) async fn put(cloud: &Cloud, path: &Path, pieces: Pieces<'_>) -> Store
         upload: None,
         timeout: cloud.timeout,
     };
-    let upload = open.upload.insert(upload.map_err(unavailable)?);
+    let upload = open.upload.insert(upload.map_err(not_about_object)?);
     let result = send(upload.as_mut(), first, parts, cloud.timeout).await;
     if let Some(upload) = open.upload.take().filter(|_| result.is_err()) {
         abort(upload, cloud.timeout).await;
@@ -71,13 +70,13 @@ async fn send(
         while requests.len() > allowed
             && let Some(result) = requests.join_next().await
         {
-            result.map_err(unavailable)?.map_err(unavailable)?;
+            result.map_err(unavailable)?.map_err(not_about_object)?;
         }
         if is_complete {
             return call(timeout, upload.complete())
                 .await
                 .map(drop)
-                .map_err(unavailable);
+                .map_err(not_about_object);
         }
         requests.spawn(call(timeout, upload.put_part(part)));
         part = parts.next().await?;
