@@ -4,7 +4,7 @@ use std::{ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
-use ottla_tiering::{StoreError, StoreErrorKind};
+use ottla_tiering::{StoreCause, StoreError, StoreErrorKind};
 use ottla_types::{WallMs, text::Escaped};
 
 use crate::{
@@ -169,9 +169,29 @@ impl Bucket {
         }
     }
 
+    /// A store with an immutability policy refuses to replace an object. That is no error if it has these contents, as
+    /// after a write whose answer was lost.
     pub(crate) async fn write_bytes(&self, key: &str, contents: &Bytes) -> StoreResult<()> {
-        self.attempt(|| self.write(key, stream::iter([Ok(contents.clone())]).boxed()))
-            .await
+        let write = || self.write(key, stream::iter([Ok(contents.clone())]).boxed());
+        match self.attempt(write).await {
+            Err(error)
+                if error.reason() == StoreCause::Refused
+                    && self.has_contents(key, contents).await =>
+            {
+                Ok(())
+            }
+            result => result,
+        }
+    }
+
+    /// Sealed objects of the same contents and key pair have the same size, but different bytes.
+    async fn has_contents(&self, key: &str, contents: &Bytes) -> bool {
+        let Ok(stored) = self.read(key, contents.len() as u64).await else {
+            return false;
+        };
+        let plain = |bytes: &Bytes| self.unseal(bytes.clone()).ok();
+        sealed::pair_id(&stored) == sealed::pair_id(contents)
+            && plain(&stored).is_some_and(|it| Some(it) == plain(contents))
     }
 
     /// Makes one attempt, since the pieces can be read only once.

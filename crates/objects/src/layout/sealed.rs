@@ -48,6 +48,12 @@ pub(crate) fn unseal(keys: Option<&KeyRing>, stored: Bytes) -> StoreResult<Bytes
     Ok(Bytes::copy_from_slice(key.decrypt(&mut rest.to_vec())?))
 }
 
+/// The id of the key pair of a sealed object.
+pub(crate) fn pair_id(stored: &[u8]) -> Option<String> {
+    let mut rest = stored.strip_prefix(MAGIC)?.strip_prefix(&[VERSION])?;
+    Some(read_key(&mut rest)?.pair_id)
+}
+
 fn read_key(bytes: &mut &[u8]) -> Option<WrappedKey> {
     let mut field = || {
         let length = u16::from_be_bytes(bytes.split_off(..2)?.try_into().ok()?);

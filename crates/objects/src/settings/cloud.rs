@@ -49,7 +49,8 @@ pub(crate) struct S3Settings {
     pub(crate) is_from_url: bool,
     pub(crate) storage_class: Option<String>,
     pub(crate) checks_certificates: bool,
-    pub(crate) sends_checksums: bool,
+    /// `None` sends them unless the service rejects them.
+    pub(crate) sends_checksums: Option<bool>,
     pub(crate) credentials: AwsCredentials,
 }
 
@@ -166,14 +167,12 @@ pub(super) fn s3(
         checks_certificates: reader
             .flag("storage.aws.certificate.check.enabled")?
             .unwrap_or(true),
-        sends_checksums: reader
-            .flag("storage.aws.checksum.check.enabled")?
-            .unwrap_or(false),
+        sends_checksums: reader.flag("storage.aws.checksum.check.enabled")?,
         credentials: aws_credentials(reader)?,
     };
     reader.ignore(
         "storage.s3.legacy.md5.plugin.enabled",
-        "the requests need no newer checksums",
+        "uploads have SHA-256 checksums only where the store accepts them",
     );
     let part_size = reader.number(
         "storage.s3.multipart.upload.part.size",

@@ -44,11 +44,20 @@ const AWS_KEYS: [&str; 3] = [
 const AWS_WEB_IDENTITY: &str = "AWS_WEB_IDENTITY_TOKEN_FILE";
 const AWS_CONTAINER: &str = "AWS_CONTAINER_";
 
+const UNSUPPORTED_GCS_TYPE: &str = "The Google credentials have an unsupported type, such as external_account or \
+    impersonated_service_account. Use the key of a service account or the identity of the machine or pod, or let another \
+    program renew a file with an access_token, and name it in rsm.config.storage.gcs.credentials.path.";
+
 pub(super) fn build(
     settings: &CloudSettings,
     environment: &Environment,
 ) -> Result<Arc<dyn Client>, SettingsError> {
-    let failed = |error| {
+    let failed = |error: object_store::Error| {
+        if matches!(settings.service, Service::Gcs(_))
+            && error.to_string().contains("unknown variant")
+        {
+            return SettingsError::new(UNSUPPORTED_GCS_TYPE);
+        }
         SettingsError::new(format_args!(
             "Cannot set up the object store: {}",
             summary(&error)
@@ -133,7 +142,15 @@ fn s3(
         builder = builder.with_config(AmazonS3ConfigKey::Client(key), value);
     }
     let is_hosted = is_virtual_hosted(&settings.bucket, s3, endpoint.as_deref());
-    if let Some(mut url) = endpoint {
+    let region = builder.get_config_value(&AmazonS3ConfigKey::Region);
+    let regional = |service| regional_endpoint(service, region.as_deref()?);
+    if let (None, Some(url)) = (
+        builder.get_config_value(&AmazonS3ConfigKey::StsEndpoint),
+        regional("sts"),
+    ) {
+        builder = builder.with_config(AmazonS3ConfigKey::StsEndpoint, url);
+    }
+    if let Some(mut url) = endpoint.or_else(|| regional("s3")) {
         if is_hosted {
             url = url.replacen("://", &format!("://{}.", settings.bucket), 1);
         }
@@ -143,7 +160,10 @@ fn s3(
         let key = AmazonS3ConfigKey::Client(ClientConfigKey::AllowInvalidCertificates);
         builder = builder.with_config(key, "true");
     }
-    if s3.sends_checksums {
+    let has_algorithm = builder
+        .get_config_value(&AmazonS3ConfigKey::Checksum)
+        .is_some();
+    if s3.sends_checksums.unwrap_or(!has_algorithm) {
         builder = builder.with_checksum_algorithm(Checksum::SHA256);
     }
     // Objects are deleted one at a time, and not every service has the bulk request.
@@ -153,6 +173,13 @@ fn s3(
         .with_disable_bulk_delete(true)
         .with_retry(RETRY);
     with_aws_credentials(builder, &s3.credentials, environment)
+}
+
+/// The endpoint of a service in a region of China, whose domain the client does not know.
+fn regional_endpoint(service: &str, region: &str) -> Option<String> {
+    region
+        .starts_with("cn-")
+        .then(|| format!("https://{service}.{region}.amazonaws.com.cn"))
 }
 
 /// Whether the bucket is part of the host name. Without a URL, this follows the plugin's AWS SDK.
@@ -230,6 +257,22 @@ fn with_aws_credentials(
                  AWS_SECRET_ACCESS_KEY, or rsm.config.storage.aws.credentials.file.",
             ))
         }
+        AwsCredentials::Chain
+            if has(AWS_WEB_IDENTITY) && !(has_keys || has_identity || has_container) =>
+        {
+            Err(SettingsError::new(
+                "AWS_WEB_IDENTITY_TOKEN_FILE is set without AWS_ROLE_ARN. Set both or neither.",
+            ))
+        }
+        AwsCredentials::Chain
+            if has("AWS_CONTAINER_CREDENTIALS_FULL_URI")
+                && !(has_keys || has_identity || has_container) =>
+        {
+            Err(SettingsError::new(
+                "AWS_CONTAINER_CREDENTIALS_FULL_URI needs AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE. Set it to a file \
+                 with the token and no line break, or to /dev/null if the endpoint needs no token.",
+            ))
+        }
         _ => Ok(builder),
     }
 }
@@ -301,7 +344,8 @@ fn gcs(
                 builder.with_service_account_key(json.0.as_str())
             }
             Err(_) => {
-                let problem = "must be the key of a service account, or have an access_token";
+                let problem = "must be the key of a service account, or have an access_token. Other types, such as \
+                               external_account, are not supported";
                 return Err(SettingsError::of("storage.gcs.credentials.json", problem));
             }
         },
@@ -403,4 +447,40 @@ fn azure(
     Ok(builder
         .with_container_name(&settings.bucket)
         .with_retry(RETRY))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{StoreSettings, settings::Place};
+
+    /// No client is built, so nothing is sent.
+    #[test]
+    fn the_regions_of_china_have_their_own_domain() {
+        let settings = StoreSettings::parse(&[("url".into(), "s3://b".into())].into()).unwrap();
+        let Place::Cloud(cloud) = &settings.place else {
+            panic!()
+        };
+        let Service::S3(service) = &cloud.service else {
+            panic!()
+        };
+        let endpoints = |variable: &str, region: &str| {
+            let builder = s3(cloud, service, &[(variable.into(), region.into())].into()).unwrap();
+            [
+                AmazonS3ConfigKey::S3Endpoint,
+                AmazonS3ConfigKey::StsEndpoint,
+            ]
+            .map(|key| builder.get_config_value(&key).unwrap_or_default())
+        };
+        for variable in ["AWS_REGION", "AWS_DEFAULT_REGION"] {
+            assert_eq!(
+                endpoints(variable, "cn-north-1"),
+                [
+                    "https://b.s3.cn-north-1.amazonaws.com.cn",
+                    "https://sts.cn-north-1.amazonaws.com.cn"
+                ]
+            );
+            assert_eq!(endpoints(variable, "eu-west-1"), ["", ""]);
+        }
+    }
 }

@@ -1,5 +1,6 @@
 //! [`Cloud`]: a store behind a client of `object_store`.
 
+mod checksums;
 mod clients;
 mod errors;
 mod listing;
@@ -16,7 +17,7 @@ use object_store::{
 use ottla_tiering::{StoreError, StoreErrorKind};
 use ottla_types::Saturate;
 
-use self::{errors::convert, listing::Dialect};
+use self::{checksums::Fallback, errors::convert, listing::Dialect};
 use super::{Backend, ListQuery, Page, Pieces, Reply, timed_out, too_large, too_short};
 use crate::{
     SettingsError,
@@ -30,6 +31,7 @@ impl<T: ObjectStore + PaginatedListStore> Client for T {}
 
 pub(crate) struct Cloud {
     client: Arc<dyn Client>,
+    fallback: Option<Fallback>,
     dialect: Dialect,
     /// The attributes of new objects.
     attributes: Attributes,
@@ -65,6 +67,7 @@ impl Cloud {
         }
         Ok(Self {
             client: clients::build(settings, environment)?,
+            fallback: Fallback::of(settings, environment)?,
             dialect: Dialect::of(settings),
             attributes,
             part_size: settings.part_size.saturate(),
@@ -75,7 +78,12 @@ impl Cloud {
 
 impl Backend for Cloud {
     fn put<'a>(&'a self, key: &'a str, pieces: Pieces<'a>) -> Reply<'a, ()> {
-        Box::pin(async move { upload::put(self, &path(key)?, pieces).await })
+        Box::pin(async move {
+            match &self.fallback {
+                Some(fallback) => fallback.put(self, &path(key)?, pieces).await,
+                None => upload::put(self, &*self.client, &path(key)?, pieces).await,
+            }
+        })
     }
 
     fn get<'a>(&'a self, key: &'a str, limit: u64) -> Reply<'a, Bytes> {

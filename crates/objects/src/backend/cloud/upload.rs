@@ -7,7 +7,7 @@ use futures_util::TryStreamExt;
 use object_store::{MultipartUpload, PutMultipartOptions, PutOptions, PutPayload, path::Path};
 use tokio::{runtime::Handle, task::JoinSet};
 
-use super::{Cloud, call, errors::not_about_object};
+use super::{Client, Cloud, call, errors::not_about_object};
 use crate::{
     backend::Pieces,
     error::{StoreResult, unavailable},
@@ -16,7 +16,12 @@ use crate::{
 /// The parts that one upload sends at once, while it fills another.
 const PARTS_IN_FLIGHT: usize = 2;
 
-pub(super) async fn put(cloud: &Cloud, path: &Path, pieces: Pieces<'_>) -> StoreResult<()> {
+pub(super) async fn put(
+    cloud: &Cloud,
+    client: &dyn Client,
+    path: &Path,
+    pieces: Pieces<'_>,
+) -> StoreResult<()> {
     let mut parts = Parts {
         pieces,
         rest: Bytes::new(),
@@ -30,7 +35,7 @@ pub(super) async fn put(cloud: &Cloud, path: &Path, pieces: Pieces<'_>) -> Store
             attributes,
             ..PutOptions::default()
         };
-        let request = cloud.client.put_opts(path, first, options);
+        let request = client.put_opts(path, first, options);
         return call(cloud.timeout, request)
             .await
             .map(drop)
@@ -40,11 +45,7 @@ pub(super) async fn put(cloud: &Cloud, path: &Path, pieces: Pieces<'_>) -> Store
         attributes,
         ..PutMultipartOptions::default()
     };
-    let upload = call(
-        cloud.timeout,
-        cloud.client.put_multipart_opts(path, options),
-    )
-    .await;
+    let upload = call(cloud.timeout, client.put_multipart_opts(path, options)).await;
     let mut open = OpenUpload {
         upload: None,
         timeout: cloud.timeout,
