@@ -72,6 +72,8 @@ pub(crate) struct Parts {
     metrics: NodeMetrics,
     clock: Clock,
     failed: Failure,
+    #[cfg(feature = "backup")]
+    bucket_identity: Option<Arc<ottla_objects::identity::Identity>>,
 }
 
 impl Parts {
@@ -88,7 +90,16 @@ impl Parts {
             metrics: metrics.clone(),
             clock,
             failed: failed.clone(),
+            #[cfg(feature = "backup")]
+            bucket_identity: None,
         }
+    }
+
+    /// Lets the backup recognize the cluster's bucket.
+    #[cfg(feature = "backup")]
+    pub(crate) fn with_store(mut self, store: Option<&crate::tiering::StoreRuntime>) -> Self {
+        self.bucket_identity = store.map(|it| Arc::clone(&it.identity));
+        self
     }
 }
 

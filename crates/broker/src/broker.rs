@@ -157,6 +157,8 @@ impl Broker {
         providers.start(runtime.get(), &failed);
         let store = StoreRuntime::start(config, owns_process, &failed)?;
         let parts = admin::Parts::new(&sasl, &tls, &metrics, clock, &failed);
+        #[cfg(feature = "backup")]
+        let parts = parts.with_store(store.as_ref());
         let admin = AdminListener::start(config, defaults, parts)?;
         let (now, seed) = (clock.now().wall, entropy::number()?);
         let opened = open_storage(&fs, config, options.cluster_id.as_deref(), now, seed)?;

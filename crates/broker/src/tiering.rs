@@ -3,21 +3,24 @@
 //! Responsible for the runtime on which the calls to the store run, and for handing their replies to the node. Not
 //! responsible for the choice, number or rate of the calls, nor for the layout of the objects.
 //!
-//! S1  a start makes no request to the store, so a broker starts while its store is down
+//! S1  a start waits for no request to the store, so a broker starts while its store is down
 //! S2  each call gets exactly one reply, unless the node stops or halts first
-//! S3  the tasks of the calls never use the node, so a stop need not wait for them
+//! S3  the tasks of the calls hold the node only between two awaits, so a stop need not wait for the store
+
+mod cluster;
 
 use std::{fmt, sync::Arc, thread, time::Duration};
 
 use crossbeam_channel::{Receiver, Sender, unbounded};
 use ottla_config::BrokerConfig;
 use ottla_node::RemoteStore;
-use ottla_objects::{Bucket, Segments, StoreSettings};
+use ottla_objects::{Bucket, Segments, StoreSettings, identity::Identity};
 use ottla_tiering::{StoreCall, StoreReply};
 use ottla_types::text::Escaped;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tracing::{info, warn};
 
+use self::cluster::NodeView;
 use crate::{
     clock::Clock,
     error::StartError,
@@ -62,6 +65,9 @@ impl fmt::Debug for Tiering {
 #[derive(Debug)]
 pub(crate) struct StoreRuntime {
     pub(crate) tiering: Tiering,
+    view: Arc<NodeView>,
+    #[cfg(feature = "backup")]
+    pub(crate) identity: Arc<Identity>,
     /// Only a stop takes it out.
     runtime: Option<Runtime>,
     /// The thread that hands the replies to the node.
@@ -103,6 +109,9 @@ impl StoreRuntime {
         let Some((bucket, settings)) = open_bucket(config)? else {
             return Ok(None);
         };
+        let view = Arc::new(NodeView::new());
+        let identity = Arc::new(Identity::new(Arc::<NodeView>::clone(&view)));
+        let bucket = bucket.guarded(Arc::clone(&identity));
         let threads = match thread::available_parallelism() {
             Ok(cores) if owns_process => cores.get().clamp(MIN_THREADS, MAX_THREADS),
             _ => MIN_THREADS,
@@ -114,6 +123,7 @@ impl StoreRuntime {
             .enable_all()
             .build()
             .map_err(StartError::system("start the runtime of tiered storage"))?;
+        runtime.spawn(failure.catch_task(bucket.clone().watch()));
         info!("Tiered storage uses {}", Escaped(settings.location()));
         let tiering = Tiering {
             segments: Arc::new(Segments::new(bucket, &settings)),
@@ -122,6 +132,9 @@ impl StoreRuntime {
         };
         Ok(Some(Self {
             tiering,
+            view,
+            #[cfg(feature = "backup")]
+            identity,
             runtime: Some(runtime),
             replies: None,
         }))
@@ -130,9 +143,10 @@ impl StoreRuntime {
     /// Lets the node call the store. Must precede the node's first metadata image.
     pub(crate) fn attach(&mut self, dispatch: &Dispatch) -> Result<(), StartError> {
         let (replies, received) = unbounded();
+        let ids = self.view.attach(dispatch);
         let thread = |_, stopped| {
-            let (dispatch, received) = (dispatch.clone(), received.clone());
-            Ok(move || hand_over(&received, &stopped, &dispatch))
+            let (dispatch, received, ids) = (dispatch.clone(), received.clone(), ids.clone());
+            Ok(move || hand_over(&received, &ids, &stopped, &dispatch))
         };
         self.replies = Some(Threads::start("remote-reply", 1, &dispatch.failed, thread)?);
         dispatch.metrics.store().attach(&self.tiering.segments);
@@ -165,11 +179,22 @@ impl Drop for StoreRuntime {
     }
 }
 
-/// Hands the replies to the node until `stopped` is closed.
-fn hand_over(replies: &Receiver<StoreReply>, stopped: &Receiver<()>, dispatch: &Dispatch) {
+/// Hands the replies and the ids of the bucket to the node until `stopped` is closed.
+fn hand_over(
+    replies: &Receiver<StoreReply>,
+    ids: &Receiver<String>,
+    stopped: &Receiver<()>,
+    dispatch: &Dispatch,
+) {
     loop {
         crossbeam_channel::select_biased! {
             recv(stopped) -> _ => return,
+            recv(ids) -> id => {
+                let Ok(id) = id else { return };
+                let mut out = Vec::new();
+                dispatch.node.record_bucket_id(id, &mut out);
+                dispatch.carry_out(out);
+            }
             recv(replies) -> reply => {
                 let Ok(reply) = reply else { return };
                 let mut out = Vec::new();

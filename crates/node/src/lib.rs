@@ -63,6 +63,8 @@ pub use partitions::{
 };
 pub use peers::{Messenger, PeerClient, ReplicaFetchers};
 pub use publish::Publication;
+#[doc(hidden)]
+pub use remote::BucketUse;
 pub use remote::{RemoteCounts, RemoteStore, TieredPartition, TieringStatus};
 pub use request::{Early, Parked, Reply, SLOW_REQUEST};
 pub use session::{LoginReply, Session};

@@ -92,6 +92,7 @@ impl Node {
             .transactions
             .settings()
             .set_version(version);
+        self.remote().note_image(&image);
         let image = Arc::new(image);
         self.context().image_cell().store(Arc::clone(&image));
         self.partitions()

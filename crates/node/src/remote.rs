@@ -9,6 +9,7 @@
 //!
 //! Locks, outermost first: `catalogue`, `reads`, `calls`.
 
+mod bucket;
 mod calls;
 mod catalogue;
 mod events;
@@ -29,11 +30,13 @@ use parking_lot::{Mutex, RwLock};
 use tracing::error;
 
 use self::{
+    bucket::BucketState,
     calls::{CallKind, Calls},
     reads::Reads,
 };
 use crate::{context::NodeContext, messages::Message, partitions::Output};
 
+pub use bucket::BucketUse;
 pub(crate) use catalogue::{SharedCatalogue, history_of, uploaded_end};
 pub(crate) use events::Event;
 pub(crate) use reads::throttle_of;
@@ -57,6 +60,7 @@ pub(crate) struct RemoteLogs {
     catalogue: RwLock<SharedCatalogue>,
     reads: Mutex<Reads>,
     calls: Mutex<Calls>,
+    bucket: Mutex<BucketState>,
     /// Events for the background work, which the messenger runs.
     events: Mutex<Vec<Event>>,
     /// The replies for the replica fetchers.
@@ -73,6 +77,7 @@ impl RemoteLogs {
             store: OnceLock::new(),
             catalogue: RwLock::default(),
             calls: Mutex::default(),
+            bucket: Mutex::default(),
             events: Mutex::default(),
             follower_replies: Mutex::default(),
             reports: Mutex::default(),

@@ -11,6 +11,7 @@ use crate::{
     SettingsError, StoreSettings,
     backend::{self, Backend, Pieces, is_valid_key},
     error::{StoreResult, corrupt, unavailable},
+    identity::Guard,
     keys::KeyRing,
     layout::sealed,
     patience::Patience,
@@ -44,6 +45,7 @@ pub struct Bucket {
     is_prefix_masked: bool,
     is_read_only: bool,
     patience: Option<Arc<Patience>>,
+    pub(crate) guard: Option<Arc<Guard>>,
 }
 
 impl Bucket {
@@ -65,6 +67,7 @@ impl Bucket {
             is_prefix_masked: settings.is_prefix_masked,
             is_read_only: false,
             patience: None,
+            guard: None,
         })
     }
 
@@ -127,7 +130,9 @@ impl Bucket {
             self.check_writable()?;
             self.attempt(|| self.backend.delete(&key)).await
         };
-        self.request("delete", &key, request).await
+        self.confirm_recently().await?;
+        self.request("delete", &key, request).await?;
+        self.confirm_recently().await
     }
 
     /// Encrypts `contents` with a new key if encryption is configured, and otherwise returns it unchanged.
@@ -200,7 +205,9 @@ impl Bucket {
             self.check_writable()?;
             self.backend.put(key, pieces).await
         };
-        self.request("write", key, request).await
+        self.confirm_recently().await?;
+        self.request("write", key, request).await?;
+        self.confirm_recently().await
     }
 
     pub(crate) async fn read(&self, key: &str, limit: u64) -> StoreResult<Bytes> {
@@ -244,7 +251,27 @@ impl Bucket {
         } else {
             Err(corrupt("the key is not valid"))
         };
+        if result
+            .as_ref()
+            .is_err_and(|it| it.reason() == StoreCause::Missing)
+        {
+            self.confirm().await?;
+        }
         result.map_err(|error| self.failure(verb, key, &error))
+    }
+
+    /// The store and the key prefix, for messages.
+    pub(crate) fn location(&self) -> String {
+        let prefix = if self.is_prefix_masked {
+            "<prefix>/"
+        } else {
+            &self.prefix
+        };
+        format!("{}/{}", Escaped(&self.url), Escaped(prefix))
+    }
+
+    pub(crate) fn is_directory(&self) -> bool {
+        self.url.starts_with("file:")
     }
 
     /// Adds the action and the object to the message of `error`.

@@ -74,8 +74,10 @@ impl Bucket {
     }
 
     async fn listing(&self, query: &ListQuery) -> StoreResult<Listing> {
+        self.confirm_recently().await?;
         let pages = self.pages(query).await;
         let mut all = pages.map_err(|error| self.failure("list", &query.prefix, &error))?;
+        self.confirm_recently().await?;
         let keys = all.objects.iter_mut().map(|object| &mut object.key);
         for key in keys.chain(&mut all.folders) {
             key.drain(..self.prefix.len());

@@ -55,15 +55,16 @@ impl Thread {
     /// Starts the thread, if the node is a broker with `ottla.backup.enable`. The store is not contacted yet.
     pub(super) fn start(shared: &Arc<Shared>) -> Result<Option<Self>, StartError> {
         let config = &shared.config;
-        if !config.identity.roles.broker || !config.tiering().is_backup_enabled {
+        let identity = shared.parts.bucket_identity.clone();
+        let Some(identity) = identity.filter(|_| config.tiering().is_backup_enabled) else {
             return Ok(None);
-        }
+        };
         let settings = StoreSettings::parse(&config.remote_store_properties());
         let bucket = settings.and_then(|it| Bucket::open(&it));
         let bucket = bucket.map_err(|error| StartError::Tiering {
             reason: error.to_string(),
         })?;
-        let thread = Self::spawn(Arc::clone(shared), bucket);
+        let thread = Self::spawn(Arc::clone(shared), bucket.guarded(identity));
         let thread = thread.map_err(StartError::system("start the thread of the backup"))?;
         Ok(Some(thread))
     }
@@ -173,6 +174,8 @@ fn topics(shared: &Shared) -> Option<Vec<ListedTopic>> {
 struct Writer<'a> {
     shared: &'a Arc<Shared>,
     bucket: Bucket,
+    /// The id of the bucket in which the job knows its objects.
+    bucket_id: Option<String>,
     admin: PerCertificate<Admin>,
     job: Option<Job>,
     /// `Some` while this broker writes the backup.
@@ -188,6 +191,7 @@ impl<'a> Writer<'a> {
         Self {
             shared,
             bucket,
+            bucket_id: None,
             admin: PerCertificate::default(),
             job: None,
             report: None,
@@ -254,6 +258,16 @@ impl<'a> Writer<'a> {
     }
 
     async fn round(&mut self, view: &View) -> Result<Outcome, String> {
+        let bucket_id = self
+            .bucket
+            .confirmed_id()
+            .await
+            .map_err(|it| it.to_string())?;
+        if std::mem::replace(&mut self.bucket_id, bucket_id)
+            .is_some_and(|it| Some(it) != self.bucket_id)
+        {
+            self.job = view.id.clone().map(|id| Job::new(self.bucket.clone(), id));
+        }
         let shared = self.shared;
         let listener = &shared.config.listeners.inter_broker;
         let admin = self.admin.get(shared, listener, connect).await?;

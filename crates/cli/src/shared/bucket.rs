@@ -48,7 +48,7 @@ impl BucketOptions {
         }
         let bucket = Bucket::open(&settings);
         let bucket = bucket.map_err(|error| Exception::config(error.to_string()))?;
-        let bucket = bucket.read_only();
+        let bucket = bucket.read_only().patient();
         Ok(OpenBucket {
             segments: Segments::new(bucket.clone(), &settings),
             location: settings.location(),

@@ -78,6 +78,8 @@ impl Command<'_> {
         let (arguments, io) = (self.arguments, self.io);
         let store = arguments.bucket.open(&io.err)?;
         self.say(format_args!("Bucket: {}\n", Escaped(&store.location)));
+        let checked = store.bucket.check_used().await;
+        checked.map_err(|error| Exception::kafka(error.to_string()))?;
         let source = Source::new(store.bucket, store.segments);
         let options = arguments.options();
         let plan = Box::pin(Plan::make(source, &self.admin, &options));

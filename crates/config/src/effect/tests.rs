@@ -129,6 +129,7 @@ const DERIVED: &[(&str, &str)] = &[
         "follower.fetch.last.tiered.offset.enable",
         ".follower_starts_after_uploaded",
     ),
+    ("ottla.tiering.bucket.id", ".bucket_id"),
     ("ottla.tiering.max.upload.delay.ms", ".max_upload_delay"),
     ("ottla.backup.enable", ".is_backup_enabled"),
     // `ottla.restore.source` is a note that `ottla restore` keeps for itself.

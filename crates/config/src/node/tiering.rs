@@ -52,6 +52,9 @@ pub struct TieringConfig {
     /// `remote.log.storage.system.enable`, or `ottla.tiering.url`. A node that is only a controller then accepts
     /// tiered topics, but uses no store.
     pub is_enabled: bool,
+    /// `ottla.tiering.bucket.id`
+    #[doc(hidden)]
+    pub bucket_id: Option<String>,
     /// `remote.log.manager.task.interval.ms`
     pub task_interval: Duration,
     /// `remote.log.manager.task.retry.backoff.ms`
@@ -150,6 +153,7 @@ impl TieringConfig {
         };
         Self {
             is_enabled: values.get(ENABLE),
+            bucket_id: values.get("ottla.tiering.bucket.id"),
             task_interval: millis("remote.log.manager.task.interval.ms"),
             retry_backoff: millis("remote.log.manager.task.retry.backoff.ms"),
             retry_backoff_max: millis("remote.log.manager.task.retry.backoff.max.ms"),

@@ -8,7 +8,7 @@ use ottla_types::Now;
 use crate::{
     node::Node,
     partitions::Output,
-    remote::{RemoteLogs, RemoteStore, TieringStatus},
+    remote::{BucketUse, Event, RemoteLogs, RemoteStore, TieringStatus},
 };
 
 impl Node {
@@ -28,6 +28,25 @@ impl Node {
     pub fn tiering_status(&self, now: Now) -> Option<TieringStatus> {
         let is_on = self.context.serves_tiering();
         is_on.then(|| self.remote.status(now.mono))
+    }
+
+    /// The cluster's use of a bucket so far; `None` until enough of the catalogue is read.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn bucket_use(&self) -> Option<BucketUse> {
+        self.remote.bucket_use()
+    }
+
+    /// Asks the controller to set `ottla.tiering.bucket.id`. A refusal is logged.
+    #[doc(hidden)]
+    pub fn record_bucket_id(&self, id: String, out: &mut Vec<Output>) {
+        self.remote.notify(Event::BucketId(id), out);
+    }
+
+    /// Notes why the store's location is not the cluster's bucket, or that it is.
+    #[doc(hidden)]
+    pub fn report_bucket(&self, now: Now, problem: Option<String>) {
+        self.remote.report_bucket(now.mono, problem);
     }
 
     pub(crate) const fn remote(&self) -> &Arc<RemoteLogs> {

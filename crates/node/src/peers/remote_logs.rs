@@ -5,6 +5,7 @@
 //! | `reader.rs`, `writer.rs` | the topic `__remote_log_metadata` |
 //! | `replica.rs`, `upload.rs`, `retention.rs`, `lag.rs` | the steps of each tiered replica |
 //! | `deletions.rs`, `janitor.rs` | the removal of objects |
+//! | `bucket_id.rs` | the setting by which brokers recognize the cluster's bucket |
 //! | `tasks.rs` | the disk work, which the threads of the log directories do |
 //!
 //! Each step looks at the catalogue and the log, and does what is missing. So a lost record, a failed call or a new
@@ -18,6 +19,7 @@
 //! U4  an unfinished upload of another process is deleted only if it is an hour old and finished segments cover its
 //!     offsets, since it may finish at any time
 
+mod bucket_id;
 mod deletions;
 mod janitor;
 mod lag;
@@ -65,6 +67,7 @@ enum Purpose {
     Fetch,
     Produce,
     Query,
+    Setting,
 }
 
 /// The content of an unanswered request.
@@ -73,6 +76,7 @@ enum Sent {
     Reader(ReaderRequest),
     Records(BrokerId, Written),
     DescribeQuorum,
+    BucketId(String),
 }
 
 /// The part that waits for the reply to a store call.
@@ -312,6 +316,7 @@ impl RemoteLogManager {
                     Sent::Records(leader, written) => {
                         services.writer.on_answer(&turn, leader, written, &result);
                     }
+                    Sent::BucketId(id) => bucket_id::on_answer(&id, &result),
                     Sent::DescribeQuorum => self.janitor.on_answer(&turn, &result),
                 }
             }
@@ -340,6 +345,7 @@ impl RemoteLogManager {
 fn on_event(turn: &mut Turn<'_>, services: &mut Services, replicas: &mut Replicas, event: Event) {
     match event {
         Event::MetadataChanged => {}
+        Event::BucketId(id) => bucket_id::record(turn, id),
         Event::Maintained(id, segments) => replicas.tell(id, |it| it.maintained(segments)),
         Event::Sealed(id, sealed) => replicas.tell(id, |it| it.upload.sealed(turn, sealed)),
         Event::Replied(StoreReply { id, result, .. }) => match turn.outbox.callers.remove(&id) {

@@ -9,6 +9,8 @@ use super::PartitionId;
 pub(crate) enum Event {
     /// Partitions or settings have changed.
     MetadataChanged,
+    /// The value that `ottla.tiering.bucket.id` is to get.
+    BucketId(String),
     /// The reply to an upload, a check or a deletion.
     Replied(StoreReply),
     /// The local segments of a replica after its maintenance, or the error.

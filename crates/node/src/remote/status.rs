@@ -152,6 +152,11 @@ impl RemoteLogs {
         status.oldest_call = calls.oldest(now);
         let counts = calls.counts.iter();
         status.topics = counts.map(|(name, it)| (Arc::clone(name), *it)).collect();
+        drop(calls);
+        if let Some((since, problem)) = &self.bucket.lock().problem {
+            status.store_failure = Some((now.since(*since), problem.clone()));
+            status.is_object_fault = false;
+        }
         status
     }
 

@@ -87,12 +87,16 @@ impl SegmentStore for Segments {
         data: Arc<dyn SegmentData>,
         indexes: &SegmentIndexes,
     ) -> Result<Option<Bytes>, StoreError> {
-        self.uploads.copy(segment, data, indexes).await
+        let custom_metadata = self.uploads.copy(segment, data, indexes).await?;
+        self.bucket.confirm().await?;
+        Ok(custom_metadata)
     }
 
     async fn check(&self, segment: &RemoteSegment) -> Result<(), StoreError> {
+        self.bucket.confirm_recently().await?;
         let stored = StoredSegment::open(self.bucket.clone(), self.reads.decoders.clone(), segment);
-        Arc::new(stored.await?).check().await
+        Arc::new(stored.await?).check().await?;
+        self.bucket.confirm().await
     }
 
     async fn delete(&self, segment: &RemoteSegment) -> Result<(), StoreError> {
@@ -103,7 +107,7 @@ impl SegmentStore for Segments {
                 .await?;
         }
         self.forget(segment);
-        Ok(())
+        self.bucket.confirm().await
     }
 
     async fn indexes(&self, segment: &RemoteSegment) -> Result<SegmentIndexes, StoreError> {

@@ -81,6 +81,8 @@ rows! {
         "Time for which a broker must be gone before its replicas are restored on other brokers. -1 turns that off.";
     String "ottla.tiering.url" = null, Unchecked, Medium ReadOnly hidden,
         "The location of tiered storage, which this turns on: `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER/PREFIX` or `file:///DIRECTORY`. Must be the same on all brokers.";
+    String "ottla.tiering.bucket.id" = null, Unchecked, Low ClusterWide hidden,
+        "Written by the brokers: the id by which they recognize their bucket. Setting `new` makes them accept their present location, after the bucket is lost for good.";
     Long "ottla.tiering.cache.bytes" = "134217728", AtLeast(0), Medium ReadOnly hidden,
         "Memory for records and indexes that are read from remote storage.";
     Long "ottla.tiering.max.upload.delay.ms" = null, AtLeast(-1), Medium ClusterWide hidden,
