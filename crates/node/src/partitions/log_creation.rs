@@ -39,7 +39,7 @@ use super::{
     map::Partitions,
     output::Output,
     partition::{LeaderAndIsr, Partition, PartitionIdentity},
-    tiered::is_tiered,
+    tiered::Tiering,
     topic_changes::{TopicConfigs, update_of},
 };
 use crate::support::Summary;
@@ -128,7 +128,7 @@ pub(crate) struct Creation {
 pub(crate) struct TopicAtCreation {
     pub(crate) topic: Arc<Topic>,
     pub(crate) configs: TopicConfigs,
-    is_tiered: bool,
+    tiering: Tiering,
     /// Offset of the image.
     offset: Offset,
     /// Whether an earlier attempt has failed for lack of space.
@@ -321,7 +321,7 @@ impl HostedPartitions {
             let at_creation = Arc::new(TopicAtCreation {
                 topic: Arc::clone(topic),
                 configs: self.topic_configs(image, &topic.name),
-                is_tiered: is_tiered(image, &topic.name),
+                tiering: Tiering::of(image, &topic.name),
                 offset: image.position().offset,
                 is_retry,
             });
@@ -498,7 +498,7 @@ impl HostedPartitions {
             self.raise_min_isr(image, &[partition], out);
             self.follow_record(now, image, record, partition, out);
             let (config, log_config) = self.topic_configs(image, name);
-            partition.set_tiered(is_tiered(image, name));
+            partition.follow_tiering(Tiering::of(image, name));
             partition.reconfigure(config, log_config, out);
         }
     }
@@ -509,8 +509,16 @@ impl HostedPartitions {
         let record = &creation.record;
         let (config, log_config) = creation.image.configs.clone();
         let directories = &self.directories;
+        let name = TopicPartition {
+            topic: Arc::clone(&topic.name),
+            partition: index,
+        };
+        // Opening it as a plain log would raise its start past any remote segments, which would later be deleted.
+        let may_be_tiered = creation.image.tiering == Tiering::Unset
+            && self.context.serves_tiering()
+            && directories.has_log_start(creation.plan, &name);
         let replica = ReplicaState {
-            is_tiered: creation.image.is_tiered,
+            is_tiered: creation.image.tiering == Tiering::On || may_be_tiered,
             committed: Offset(0),
             syncs: config.acks_all_sync,
             leader_epoch: record.leader_epoch,
@@ -539,6 +547,9 @@ impl HostedPartitions {
         let start = (now, &assigned, opened.high_watermark);
         let partition = Partition::new(identity, opened.log, config, start, lag_time_max);
         partition.note_opened(opened.has_crashed);
+        if may_be_tiered {
+            partition.hold_remote_start();
+        }
         Ok(OpenedPartition {
             moving_to: self.find_move(topic, &partition),
             partition: Arc::new(partition),

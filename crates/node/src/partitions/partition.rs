@@ -152,6 +152,8 @@ pub struct Partition {
     has_sync_shortage: AtomicBool,
     writeback_mark: WritebackMark,
     stored_start: stored_start::StoredStart,
+    /// Whether the log is tiered only because its files say so, and not its topic's settings.
+    holds_remote_start: Mutex<bool>,
     /// Whether [`Output::WriteIndex`] was returned, and no thread has begun to write the index entries.
     index_write_requested: AtomicBool,
     /// Whether a sync of this process has covered records.
@@ -193,6 +195,7 @@ impl Partition {
             identity,
             writeback_mark: WritebackMark::new(log.log.size()),
             stored_start: stored_start::StoredStart::new(log.log.log_start_offset()),
+            holds_remote_start: Mutex::new(false),
             log: ArcSwap::from_pointee(log),
             config: ArcSwap::new(config),
             append_lock: Mutex::new(()),

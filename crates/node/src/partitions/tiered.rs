@@ -8,7 +8,7 @@
 use std::sync::Arc;
 
 use ottla_metadata::{ConfigKind, ConfigResource, Image, TopicChanges};
-use ottla_types::system_topics::SystemTopic;
+use ottla_types::system_topics::{CATALOGUE_TOPIC, SystemTopic};
 use tracing::error;
 
 use super::HostedPartitions;
@@ -23,6 +23,31 @@ pub(super) fn is_tiered(image: &Image, topic: &str) -> bool {
 /// Whether tiering of a topic was turned off with the consent to delete its remote segments (KIP-950).
 pub(crate) fn is_tiering_abandoned(image: &Image, topic: &str) -> bool {
     !is_tiered(image, topic) && is_set(image, topic, "remote.log.delete.on.disable")
+}
+
+/// The tiering of a topic according to the metadata.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Tiering {
+    On,
+    /// The topic can have no remote segments, or they may be deleted.
+    Off,
+    /// The topic is not tiered, but it may have been if the metadata comes from an older copy.
+    Unset,
+}
+
+impl Tiering {
+    pub(super) fn of(image: &Image, topic: &str) -> Self {
+        if is_tiered(image, topic) {
+            Self::On
+        } else if image.topics().by_name(CATALOGUE_TOPIC).is_none()
+            || SystemTopic::named(topic).is_some()
+            || is_tiering_abandoned(image, topic)
+        {
+            Self::Off
+        } else {
+            Self::Unset
+        }
+    }
 }
 
 fn is_set(image: &Image, topic: &str, key: &str) -> bool {

@@ -13,7 +13,7 @@ use super::{
     map::Partitions,
     output::Output,
     partition::{LeaderAndIsr, Partition},
-    tiered::is_tiered,
+    tiered::Tiering,
 };
 use crate::context::stored_config;
 
@@ -175,9 +175,9 @@ impl HostedPartitions {
             return;
         };
         let (config, log_config) = self.topic_configs(image, first.topic());
-        let is_tiered = is_tiered(image, first.topic());
+        let tiering = Tiering::of(image, first.topic());
         for partition in partitions {
-            partition.set_tiered(is_tiered);
+            partition.follow_tiering(tiering);
             partition.reconfigure(Arc::clone(&config), Arc::clone(&log_config), out);
         }
     }

@@ -10,9 +10,15 @@ mod configs;
 mod directories;
 mod producers;
 mod records;
+mod remote;
 mod topics;
 
-use std::{collections::BTreeMap, fmt::Display, io, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt::Display,
+    io,
+    sync::Arc,
+};
 
 use ottla_config::BrokerConfig;
 use ottla_metadata::Bootstrap;
@@ -20,6 +26,7 @@ use ottla_storage::{
     directory::{Identity, METADATA_LOG},
     snapshot::{self, BOOTSTRAP_FILE},
 };
+use ottla_types::{TopicId, system_topics::SystemTopic};
 
 use super::{
     failed,
@@ -115,9 +122,16 @@ impl Plan {
             let dirs = config.logs.dirs.join(", ");
             return Err(terse(format_args!("There are no partitions in {dirs}.")));
         }
+        let mut names = partitions.iter().map(|it| &*it.directory.partition.topic);
+        let is_all_described =
+            names.all(|it| described.contains_key(it) || SystemTopic::named(it).is_some());
+        let tiered = match remote::tiered_topics(&*directories.fs, &partitions) {
+            Err(_) if is_all_described => BTreeSet::new(),
+            read => read?,
+        };
         let found = topics::group(partitions).map_err(refused)?;
         let mut notes = Vec::new();
-        let topics = configure(config, found, described, &mut notes)?;
+        let topics = configure(config, found, described, &tiered, &mut notes)?;
         Ok(Self {
             bootstrap: records::bootstrap(identity.node_id, &topics, last_producer),
             directories,
@@ -199,6 +213,7 @@ fn configure(
     config: &BrokerConfig,
     found: BTreeMap<Arc<str>, FoundTopic>,
     described: &BTreeMap<String, DescribedTopic>,
+    tiered: &BTreeSet<TopicId>,
     notes: &mut Vec<String>,
 ) -> Result<BTreeMap<Arc<str>, AdoptedTopic>, ToolError> {
     let is_absent = |name: &&String| !found.contains_key(name.as_str());
@@ -215,7 +230,15 @@ fn configure(
             ));
         }
         match configs::choose(config, &name, described, notes) {
-            Ok(configs) => {
+            Ok(mut configs) => {
+                if id.is_some_and(|it| tiered.contains(&it))
+                    && let Err(problem) =
+                        configs::keep_tiering(config, &mut configs, described.is_some())
+                {
+                    problems.push(format!(
+                        "{name} has segments in tiered storage, but {problem}"
+                    ));
+                }
                 let id = id.map_or_else(random_uuid, Ok)?;
                 let topic = AdoptedTopic {
                     id,

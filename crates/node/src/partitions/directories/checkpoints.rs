@@ -161,11 +161,12 @@ impl Directory {
             let name = partition.name();
             let log = partition.log();
             let start = log.log_start_offset();
-            if start != partition.stored_start() {
-                starts.push((partition, start));
+            let is_tiered = log.is_tiered();
+            if start != partition.stored_start() || partition.lacks_tiered_entry() {
+                starts.push((partition, start, is_tiered));
             }
             // The start of a tiered log cannot be derived from its segments.
-            if log.is_tiered() || log.segments().first().is_none_or(|(base, _)| start > *base) {
+            if is_tiered || log.segments().first().is_none_or(|(base, _)| start > *base) {
                 log_starts.push((name.clone(), start));
             }
             recovery_points.push((name.clone(), log.recovery_point()));
@@ -185,7 +186,8 @@ impl Directory {
         } else {
             self.replace_checkpoints(&mut checkpoints, now)?;
         }
-        for (partition, start) in starts {
+        for (partition, start, is_tiered) in starts {
+            partition.note_tiered_entry(is_tiered);
             partition.note_stored_start(start);
         }
         Ok(())

@@ -21,6 +21,12 @@ pub(crate) struct OpenedLog {
 }
 
 impl Directories {
+    /// Whether the checkpoint files have the log start of an existing partition, as they do for every tiered one.
+    pub(crate) fn has_log_start(&self, plan: Plan, name: &TopicPartition) -> bool {
+        let mut planned = self.all.iter().filter(|it| it.id() == plan.directory);
+        !plan.is_new() && planned.any(|it| it.checkpoints.lock().log_starts.contains_key(name))
+    }
+
     /// Opens the log of a partition: the existing one with its topic id, or else a new one in the log directory
     /// that `plan` names.
     ///

@@ -17,6 +17,8 @@ pub(super) struct StoredStart {
     offset: AtomicI64,
     /// Whether a checkpoint is ordered, or has failed and is left to the periodic one.
     is_ordered: AtomicBool,
+    /// Whether a checkpoint has listed the log as tiered. That entry outlasts a loss of the topic's settings.
+    has_tiered_entry: AtomicBool,
 }
 
 impl StoredStart {
@@ -24,6 +26,7 @@ impl StoredStart {
         Self {
             offset: AtomicI64::new(offset.0),
             is_ordered: AtomicBool::new(false),
+            has_tiered_entry: AtomicBool::new(false),
         }
     }
 }
@@ -39,8 +42,19 @@ impl Partition {
         self.stored_start.is_ordered.store(false, Ordering::SeqCst);
     }
 
+    /// Whether the log is tiered, and the checkpoint file may not show that.
+    pub(crate) fn lacks_tiered_entry(&self) -> bool {
+        self.log().is_tiered() && !self.stored_start.has_tiered_entry.load(Ordering::SeqCst)
+    }
+
+    pub(crate) fn note_tiered_entry(&self, has_entry: bool) {
+        self.stored_start
+            .has_tiered_entry
+            .store(has_entry, Ordering::SeqCst);
+    }
+
     pub(crate) fn has_unstored_start(&self) -> bool {
-        self.stored_start() < self.log().log_start_offset()
+        self.stored_start() < self.log().log_start_offset() || self.lacks_tiered_entry()
     }
 
     /// Orders a checkpoint if the log start has risen. Returns whether it has.

@@ -10,7 +10,7 @@ use ottla_storage::{
 use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset};
 
 use super::{CopyError, Partition, is_journal_full, role::last_epoch};
-use crate::partitions::output::Output;
+use crate::partitions::{output::Output, tiered::Tiering};
 
 /// The disk work of a tiered replica. Each part has a condition, since the log may change before it runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -36,8 +36,39 @@ pub(crate) struct RemoteState<'a> {
 }
 
 impl Partition {
+    /// Applies the topic's settings.
+    pub(in crate::partitions) fn follow_tiering(&self, tiering: Tiering) {
+        let mut holds = self.holds_remote_start.lock();
+        if !*holds || tiering != Tiering::Unset {
+            *holds = false;
+            self.set_tiered(tiering == Tiering::On);
+        }
+    }
+
+    /// Keeps a log tiered whose topic is not, if it starts before its first segment. Otherwise turns tiering off.
+    pub(in crate::partitions) fn hold_remote_start(&self) {
+        let (mut holds, log) = (self.holds_remote_start.lock(), self.log());
+        *holds = log.log_start_offset() < log.local_start_offset();
+        self.set_tiered(*holds);
+    }
+
+    pub(crate) fn holds_remote_start(&self) -> bool {
+        *self.holds_remote_start.lock()
+    }
+
+    /// Ends [`Self::hold_remote_start`], unless the topic has become tiered meanwhile.
+    pub(crate) fn release_remote_start(&self) {
+        let mut holds = self.holds_remote_start.lock();
+        if std::mem::take(&mut *holds) {
+            self.set_tiered(false);
+        }
+    }
+
     /// Turns tiering on or off, also if the partition is moved to another log directory meanwhile.
-    pub(crate) fn set_tiered(&self, is_tiered: bool) {
+    fn set_tiered(&self, is_tiered: bool) {
+        if !is_tiered {
+            self.note_tiered_entry(false);
+        }
         loop {
             let log = self.log();
             log.set_tiered(is_tiered);
@@ -72,6 +103,9 @@ impl Partition {
         work: &Maintenance,
         out: &mut Vec<Output>,
     ) -> Result<Vec<SegmentSummary>, StorageError> {
+        if self.lacks_tiered_entry() {
+            self.store_start(out);
+        }
         let outcome = self.maintain_log(now, work);
         self.finish_role_change(now, out);
         self.note_failure(outcome, out)

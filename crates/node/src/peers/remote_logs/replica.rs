@@ -7,7 +7,7 @@ use std::{sync::Arc, time::Duration};
 
 use ottla_config::TopicTiering;
 use ottla_storage::SegmentSummary;
-use ottla_tiering::{History, RemoteLog};
+use ottla_tiering::{History, METADATA_TOPIC, RemoteLog};
 use ottla_types::{LeaderEpoch, Mono, Offset};
 use tracing::{info, warn};
 
@@ -174,6 +174,11 @@ impl Replica {
         let as_of = if role.1 { self.role_since } else { Mono(0) };
         let mut work = Maintenance::default();
         match config.tiering() {
+            _ if self.partition.holds_remote_start() => {
+                report.problem = self.review_hold(turn, catalogue, services);
+                self.publish(turn, report);
+                return Some(now + POLL);
+            }
             Some(tiering) if !config.cleanup.compact => {
                 if services.reader.is_current(catalogue, id, as_of) {
                     let is_waiting;
@@ -268,6 +273,29 @@ impl Replica {
             is_waiting |= retention::delete_unneeded(wall, &view, (epoch, own), deletions, report);
         }
         (work, is_waiting)
+    }
+
+    /// Decides about a log that starts before its first segment, although its topic is not tiered. Without remote segments,
+    /// its checkpoint was merely out of date. Returns the problem.
+    fn review_hold(
+        &self,
+        turn: &Turn<'_>,
+        catalogue: &SharedCatalogue,
+        services: &mut Services,
+    ) -> Option<String> {
+        let id = self.partition.id();
+        let has_catalogue = turn.image.topics().by_name(METADATA_TOPIC).is_some();
+        if has_catalogue && !services.reader.is_current(catalogue, id, Mono(0)) {
+            return Some("its part of the catalogue cannot be read".to_owned());
+        }
+        if catalogue.log(id).is_some_and(|it| it.finished_bytes() > 0) {
+            let problem = "it has remote segments, but its topic is not tiered, so nothing is uploaded or expired. Check the \
+                           topic's retention and set remote.storage.enable=true, or delete the segments with \
+                           remote.log.delete.on.disable=true";
+            return Some(problem.to_owned());
+        }
+        self.partition.release_remote_start();
+        None
     }
 
     fn new_report(&self) -> TieredPartition {

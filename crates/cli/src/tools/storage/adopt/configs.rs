@@ -102,6 +102,35 @@ fn keep_all(node: &BrokerConfig) -> Result<ConfigMap, ConfigError> {
     Ok(configs)
 }
 
+/// Keeps a topic with remote segments tiered. Otherwise its log would start after them.
+///
+/// # Errors
+/// The reason, when the node has no tiered storage, or the description is older than the topic's tiering.
+pub(super) fn keep_tiering(
+    node: &BrokerConfig,
+    configs: &mut ConfigMap,
+    is_described: bool,
+) -> Result<(), &'static str> {
+    let is_set = |key: &str| {
+        configs
+            .get(key)
+            .is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
+    };
+    if is_set("remote.storage.enable") || is_set("remote.log.delete.on.disable") {
+        return Ok(());
+    }
+    if !node.tiering().is_enabled {
+        return Err("the node's configuration does not turn tiered storage on");
+    }
+    if is_described {
+        return Err(
+            "its description lacks remote.storage.enable=true. Add that, and check its retention",
+        );
+    }
+    configs.extend(pairs(&[("remote.storage.enable", "true")]));
+    Ok(())
+}
+
 /// The settings that brokers give their internal topics.
 fn forced(node: &BrokerConfig, topic: &str) -> ConfigMap {
     let segment_bytes = |bytes: i32| ("segment.bytes".to_owned(), bytes.to_string());
