@@ -14,20 +14,20 @@ use parking_lot::Mutex;
 use super::{Local, MIB, contents, indexes, pairs, parse, segment};
 use crate::{Bucket, Segments, SettingsError, backend::cloud::Cloud, settings::Place};
 
-const S3: &str = "url=s3://b/p storage.s3.endpoint.url=SERVER storage.aws.access.key.id=id storage.aws.secret.access.key=hush";
+pub(super) const S3: &str = "url=s3://b/p storage.s3.endpoint.url=SERVER storage.aws.access.key.id=id storage.aws.secret.access.key=hush";
 const STARTED: &str =
     "<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>";
 
 /// Gives the status and the body for the head of a request.
 type Script = fn(&str) -> (u16, &'static str);
 
-struct Server {
+pub(super) struct Server {
     url: String,
-    heads: Arc<Mutex<Vec<String>>>,
+    pub(super) heads: Arc<Mutex<Vec<String>>>,
 }
 
 impl Server {
-    fn start(script: Script) -> Self {
+    pub(super) fn start(script: Script) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let heads = Arc::new(Mutex::new(Vec::new()));
@@ -42,14 +42,18 @@ impl Server {
     }
 
     /// `SERVER` stands for the URL. The environment of the process is not used.
-    fn open(&self, settings: &str, environment: &str) -> Result<(Bucket, Segments), SettingsError> {
+    pub(super) fn open(
+        &self,
+        settings: &str,
+        environment: &str,
+    ) -> Result<(Bucket, Segments), SettingsError> {
         open(
             &settings.replace("SERVER", &self.url),
             &environment.replace("SERVER", &self.url),
         )
     }
 
-    fn last(&self) -> String {
+    pub(super) fn last(&self) -> String {
         self.heads.lock().last().unwrap().clone()
     }
 }

@@ -3,12 +3,17 @@
 #[cfg(feature = "cloud")]
 mod cloud;
 mod directory;
+mod identity;
 mod layout;
+mod listing;
 mod memory;
+mod patience;
 mod plugin;
 mod reads;
 #[cfg(feature = "cloud")]
 mod servers;
+#[cfg(feature = "cloud")]
+mod services;
 mod settings;
 
 use std::{collections::BTreeMap, fs, io, path::Path, sync::Arc};
