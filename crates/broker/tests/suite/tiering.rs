@@ -3,7 +3,9 @@
 #[cfg(feature = "cloud")]
 mod damage;
 mod hanging_store;
+mod identity;
 mod losses;
+mod older_metadata;
 mod support;
 
 use std::fs;
