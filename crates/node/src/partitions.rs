@@ -74,7 +74,7 @@ pub(crate) use partition::{
 pub use partition::{LeaderMetrics, Partition, ReplicaMetrics};
 pub(crate) use scrub::{Fetchings, RepairId};
 pub use storage::{FormatError, OpenedStorage, open_storage};
-pub(crate) use tiered::is_tiering_abandoned;
+pub(crate) use tiered::{is_tiered, is_tiering_abandoned};
 
 use self::{
     assignments::DirectoryAssignments, cleaning::Cleaning, counters::ReplicaCounters,

@@ -93,6 +93,8 @@ impl Node {
             .settings()
             .set_version(version);
         self.remote().note_image(&image);
+        self.remote()
+            .note_removed(&old, &image, &changes.removed, out);
         let image = Arc::new(image);
         self.context().image_cell().store(Arc::clone(&image));
         self.partitions()

@@ -24,6 +24,7 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
+use ottla_metadata::{Image, Topic, deleted};
 use ottla_tiering::{RemoteSegment, StoreCall, StoreReply, StoreRequest};
 use ottla_types::{Mono, PartitionIndex, TopicId};
 use parking_lot::{Mutex, RwLock};
@@ -34,7 +35,11 @@ use self::{
     calls::{CallKind, Calls},
     reads::Reads,
 };
-use crate::{context::NodeContext, messages::Message, partitions::Output};
+use crate::{
+    context::NodeContext,
+    messages::Message,
+    partitions::{Output, is_tiered, is_tiering_abandoned},
+};
 
 pub use bucket::BucketUse;
 pub(crate) use catalogue::{SharedCatalogue, history_of, uploaded_end};
@@ -138,6 +143,25 @@ impl RemoteLogs {
         if self.context.serves_tiering() {
             self.events.lock().push(event);
             out.push(Output::Message(Message::remote_events()));
+        }
+    }
+
+    /// Tells the janitor of the tiered topics that `image` has removed without a note.
+    pub(crate) fn note_removed(
+        &self,
+        old: &Image,
+        image: &Image,
+        removed: &[Arc<Topic>],
+        out: &mut Vec<Output>,
+    ) {
+        for topic in removed {
+            let was_tiered = is_tiered(old, &topic.name) || is_tiering_abandoned(old, &topic.name);
+            if was_tiered
+                && image.topics().by_id(topic.id).is_none()
+                && !deleted::has_note(image, topic.id)
+            {
+                self.notify(Event::TopicRemoved(topic.id), out);
+            }
         }
     }
 

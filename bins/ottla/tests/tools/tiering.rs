@@ -1,5 +1,7 @@
 //! What operators see of tiered storage: `tiering audit`, `health`, plans, and the console's pages.
 
+mod evidence;
+
 use std::{
     fs,
     io::{Read as _, Write as _},

@@ -16,7 +16,7 @@ use crate::support::Summary;
 
 /// Whether a topic has `remote.storage.enable=true`, which internal topics ignore. The stored value decides, so that
 /// an invalid retention setting cannot turn tiering off.
-pub(super) fn is_tiered(image: &Image, topic: &str) -> bool {
+pub(crate) fn is_tiered(image: &Image, topic: &str) -> bool {
     is_set(image, topic, "remote.storage.enable") && SystemTopic::named(topic).is_none()
 }
 

@@ -15,7 +15,7 @@
 //!     broker has found them in its store
 //! U2  a leader uploads, expires and raises the log start only after it has read the catalogue to its end as the leader
 //! U3  a finished segment is deleted only if it ends before the log start of all live replicas, or if the controller's
-//!     current metadata shows that its topic is deleted or no longer tiered
+//!     current metadata shows that its topic is deleted for good or no longer tiered
 //! U4  an unfinished upload of another process is deleted only if it is an hour old and finished segments cover its
 //!     offsets, since it may finish at any time
 
@@ -303,7 +303,7 @@ impl RemoteLogManager {
         let mut must_review = self.next_review.is_none_or(|at| at <= now.mono);
         for event in node.remote().take_events() {
             must_review |= matches!(event, Event::MetadataChanged);
-            on_event(&mut turn, services, replicas, event);
+            on_event(&mut turn, services, replicas, &mut self.janitor, event);
         }
         if must_review {
             review(&mut turn, services, replicas, self.next_review.is_none());
@@ -342,9 +342,16 @@ impl RemoteLogManager {
     }
 }
 
-fn on_event(turn: &mut Turn<'_>, services: &mut Services, replicas: &mut Replicas, event: Event) {
+fn on_event(
+    turn: &mut Turn<'_>,
+    services: &mut Services,
+    replicas: &mut Replicas,
+    janitor: &mut Janitor,
+    event: Event,
+) {
     match event {
         Event::MetadataChanged => {}
+        Event::TopicRemoved(id) => janitor.removed.extend([id]),
         Event::BucketId(id) => bucket_id::record(turn, id),
         Event::Maintained(id, segments) => replicas.tell(id, |it| it.maintained(segments)),
         Event::Sealed(id, sealed) => replicas.tell(id, |it| it.upload.sealed(turn, sealed)),

@@ -2,6 +2,7 @@
 
 use ottla_storage::{SealedSegment, SegmentSummary};
 use ottla_tiering::StoreReply;
+use ottla_types::TopicId;
 
 use super::PartitionId;
 
@@ -9,6 +10,8 @@ use super::PartitionId;
 pub(crate) enum Event {
     /// Partitions or settings have changed.
     MetadataChanged,
+    /// A tiered topic was deleted by a controller that keeps no deleted topics.
+    TopicRemoved(TopicId),
     /// The value that `ottla.tiering.bucket.id` is to get.
     BucketId(String),
     /// The reply to an upload, a check or a deletion.

@@ -13,8 +13,9 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use jiff::Timestamp;
-use ottla_client::{Admin, ClientError, admin::OffsetQuery};
-use ottla_tiering::SegmentState;
+use ottla_client::{Admin, ClientError, ConfigResource, admin::OffsetQuery};
+use ottla_objects::identity::SETTING;
+use ottla_tiering::{SegmentState, StoreCause, StoreError};
 use tokio::time::sleep;
 
 use super::{
@@ -23,7 +24,7 @@ use super::{
     gaps::{self, Coverage},
     judge::{Evidence, judge},
     objects,
-    report::{Report, sentence},
+    report::{Check, Report, sentence},
     topics::{self, Topics},
 };
 use crate::{io::Sink, shared::bucket::OpenBucket};
@@ -40,10 +41,33 @@ pub(super) async fn run(
 ) -> Report {
     let mut report = Report::new(&store.location, Timestamp::now().as_millisecond());
     match collect(admin, store, options, err).await {
-        Ok(evidence) => judge(&evidence, options.grace_ms, &mut report),
+        Ok(evidence) => {
+            // Other failures of the store show in the listing.
+            if let Err(error) = check_identity(admin, store).await
+                && error.reason() == StoreCause::WrongBucket
+            {
+                report.skip(Check::Objects, sentence(&error));
+            }
+            judge(&evidence, options.grace_ms, &mut report);
+        }
         Err(reason) => report.skip_all(&reason),
     }
     report
+}
+
+/// Compares the location with the cluster's id of its bucket, if it has one that the user may read.
+async fn check_identity(admin: &Admin, store: &OpenBucket) -> Result<(), StoreError> {
+    let defaults = [ConfigResource::new(ConfigResource::BROKER, "")];
+    let described = admin.describe_config_keys(&defaults, &[SETTING]).await;
+    let entry = described
+        .into_iter()
+        .flatten()
+        .flatten()
+        .find(|it| it.name == SETTING);
+    store
+        .bucket
+        .check_marker(&entry.and_then(|it| it.value).unwrap_or_default())
+        .await
 }
 
 /// The error is a sentence.

@@ -94,8 +94,9 @@ const RETIRED: Cause = Cause {
     status: Status::Healthy,
     noun: "topic",
     state: "deleted or no longer tiered, with segments left",
-    advice: "That is normal shortly after the change. Ottla's brokers delete the segments in the background. Apache \
-             Kafka does not retry after a failure.",
+    advice: "Ottla's brokers delete the segments once the topic can no longer be undeleted. They keep those of a topic \
+             whose deletion is not recorded, as after a recovery from older metadata. `ottla restore` can recover \
+             these, and `ottla topics --purge --topic NAME:ID` deletes them. Apache Kafka does not retry after a failure.",
 };
 const UNKNOWN_TOPIC: Cause = Cause {
     name: "unknown-topic",
@@ -382,9 +383,17 @@ fn judge_retired(seen: &Evidence, report: &mut Report) {
             *bytes = bytes.saturating_add(total(log.segments().map(|(it, _)| it.size)).0);
         }
     }
-    report.add(RETIRED, &Vec::from_iter(topics), |((name, id), (count, bytes))| Item {
-        line: format!("{} with the id {id}: {}, {}", Escaped(name), counted(*count, "segment"), HumanBytes(*bytes)),
-        fields: json!({"topic": name, "topicId": id.to_string(), "segments": count, "bytes": bytes}),
+    report.add(RETIRED, &Vec::from_iter(topics), |((name, id), (count, bytes))| {
+        let expiry = seen.topics.kept.as_ref().map(|it| it.get(id).map(|it| it.0));
+        let remark = match expiry {
+            Some(Some(_)) => "; kept for an undelete",
+            Some(None) => "; not kept for an undelete",
+            None => "",
+        };
+        Item {
+            line: format!("{} with the id {id}: {}, {}{remark}", Escaped(name), counted(*count, "segment"), HumanBytes(*bytes)),
+            fields: json!({"topic": name, "topicId": id.to_string(), "segments": count, "bytes": bytes, "keptUntilMs": expiry}),
+        }
     });
 }
 

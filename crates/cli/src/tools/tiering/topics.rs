@@ -6,7 +6,8 @@ use std::{
 };
 
 use ottla_client::{Admin, ClientError, ConfigResource, ErrorCode, PartitionMetadata};
-use ottla_types::{TopicId, system_topics::SystemTopic};
+use ottla_operations::deleted::Listing;
+use ottla_types::{TopicId, WallMs, system_topics::SystemTopic};
 
 use super::catalogue::View;
 
@@ -17,6 +18,8 @@ pub(super) struct Topics {
     pub(super) described: BTreeMap<Arc<str>, Topic>,
     /// The topics that exist or may exist, but that were not described.
     pub(super) refused: BTreeMap<Arc<str>, ClientError>,
+    /// The deleted topics that can be undeleted, with their expiry. `None` if the brokers have not said.
+    pub(super) kept: Option<BTreeMap<TopicId, WallMs>>,
 }
 
 #[derive(Debug)]
@@ -82,6 +85,18 @@ impl Topics {
                     },
                 );
             }
+        }
+        let mut logs = view.catalogue.partitions();
+        if logs.any(|((id, _), log)| topics.is_retired(log.topic(), id)) {
+            // Apache Kafka has no such listing.
+            topics.kept = Listing::load(admin).await.ok().map(|listing| {
+                let kept = listing
+                    .topics
+                    .iter()
+                    .map(|it| &it.kept)
+                    .filter(|it| !it.is_purged);
+                kept.map(|it| (it.id, it.expires_at)).collect()
+            });
         }
         Ok(topics)
     }

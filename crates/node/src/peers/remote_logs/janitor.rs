@@ -5,16 +5,18 @@
 //!
 //! This broker's image may be older than the catalogue, and lack a new topic or setting. So the janitor first notes the
 //! segments, then asks the controller for the end of the metadata log, and decides when the image has reached it (U3).
+//!
+//! A topic's absence is no evidence of its deletion, since the metadata may come from an older copy.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use ottla_links::{OutgoingRequest, RequestResult};
-use ottla_metadata::Image;
+use ottla_metadata::{Image, deleted};
 use ottla_protocol::messages::{
     DescribeQuorumRequest, DescribeQuorumResponse,
     describe_quorum_request::{PartitionData, TopicData},
 };
-use ottla_tiering::RemoteSegment;
+use ottla_tiering::{RemoteSegment, SegmentState};
 use ottla_types::{ErrorCode, Mono, Offset, TopicId, text::Quoted};
 use tracing::{info, warn};
 
@@ -46,14 +48,21 @@ pub(super) struct Janitor {
     next_step: Option<Mono>,
     suspects: Vec<Arc<RemoteSegment>>,
     failures: u32,
+    /// The topics whose removal this process has seen, and about which the controller has written no note.
+    pub(super) removed: BTreeSet<TopicId>,
+    /// The unknown topics that the log has named.
+    reported: BTreeSet<TopicId>,
 }
 
-/// The reason to delete the segments of a topic, if the image gives one.
-fn reason_for(image: &Image, topic: TopicId) -> Option<Reason> {
-    match image.topics().by_id(topic) {
-        None => Some(Reason::Unneeded),
-        Some(topic) => is_tiering_abandoned(image, &topic.name).then_some(Reason::TieringOff),
-    }
+/// The fate of a topic's segments.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Verdict {
+    InUse,
+    /// The topic is deleted, and may be undeleted.
+    Kept,
+    /// Neither the topic nor its deletion is known.
+    Unknown,
+    Delete(Reason),
 }
 
 impl Janitor {
@@ -74,7 +83,7 @@ impl Janitor {
         let pause = turn.interval().max(POLL);
         (self.stage, self.next_step) = match self.stage {
             Stage::Searching => {
-                self.suspects = suspects(turn, catalogue, deletions);
+                self.suspects = self.suspects(turn, catalogue, deletions);
                 if self.suspects.is_empty() {
                     (Stage::Searching, Some(now + pause))
                 } else {
@@ -98,7 +107,7 @@ impl Janitor {
                     log.is_some_and(|log| log.state(it.id).is_some())
                 });
                 for segments in suspects.chunk_by(|a, b| a.topic_id == b.topic_id) {
-                    delete(turn.image, segments, deletions);
+                    self.decide(turn.image, segments, deletions);
                 }
                 (Stage::Searching, Some(now + pause))
             }
@@ -123,44 +132,87 @@ impl Janitor {
             }
         }
     }
-}
 
-fn suspects(
-    turn: &Turn<'_>,
-    catalogue: &SharedCatalogue,
-    deletions: &Deletions,
-) -> Vec<Arc<RemoteSegment>> {
-    let is_own =
-        |id| catalogue.place_of(id).and_then(|it| turn.leader_of(it)) == Some(turn.node.node_id());
-    let logs = catalogue.segments.partitions().filter(|(id, _)| {
-        reason_for(turn.image, id.0).is_some() && catalogue.is_complete(*id) && is_own(*id)
-    });
-    let segments = logs
-        .flat_map(|(_, log)| log.segments())
-        .map(|(segment, _)| segment);
-    segments
-        .filter(|it| !deletions.contains(it.id))
-        .cloned()
-        .collect()
-}
+    /// A purge is final, so no undelete can follow the verdict to delete.
+    fn verdict(&self, image: &Image, id: TopicId) -> Verdict {
+        match image.topics().by_id(id) {
+            Some(topic) if is_tiering_abandoned(image, &topic.name) => {
+                Verdict::Delete(Reason::TieringOff)
+            }
+            Some(_) => Verdict::InUse,
+            None if deleted::is_purged(image, id) => Verdict::Delete(Reason::Unneeded),
+            None if deleted::has_note(image, id) => Verdict::Kept,
+            None if self.removed.contains(&id) => Verdict::Delete(Reason::Unneeded),
+            None => Verdict::Unknown,
+        }
+    }
 
-/// Orders the deletion of the segments of one topic, if the image still gives a reason.
-fn delete(image: &Image, segments: &[Arc<RemoteSegment>], deletions: &mut Deletions) {
-    let Some((first, reason)) = segments
-        .first()
-        .and_then(|it| Some((it, reason_for(image, it.topic_id)?)))
-    else {
-        return;
-    };
-    let cause = if reason == Reason::TieringOff {
-        "is no longer tiered"
-    } else {
-        "was deleted"
-    };
-    let (count, topic) = (segments.len(), Quoted(&first.topic));
-    info!("Deleting {count} remote segment(s) of topic {topic}, which {cause}.");
-    for segment in segments {
-        deletions.add(Arc::clone(segment), reason);
+    /// The segments that need a decision. Also resumes the started deletions of topics that are gone.
+    fn suspects(
+        &self,
+        turn: &Turn<'_>,
+        catalogue: &SharedCatalogue,
+        deletions: &mut Deletions,
+    ) -> Vec<Arc<RemoteSegment>> {
+        let is_own = |id| {
+            catalogue.place_of(id).and_then(|it| turn.leader_of(it)) == Some(turn.node.node_id())
+        };
+        let mut suspects = Vec::new();
+        for (id, log) in catalogue.segments.partitions() {
+            let verdict = self.verdict(turn.image, id.0);
+            if verdict == Verdict::InUse || !catalogue.is_complete(id) || !is_own(id) {
+                continue;
+            }
+            if verdict == Verdict::Kept
+                || (verdict == Verdict::Unknown && self.reported.contains(&id.0))
+            {
+                for (segment, _) in log
+                    .unfinished()
+                    .filter(|it| it.1 == SegmentState::DeleteStarted)
+                {
+                    deletions.add(Arc::clone(segment), Reason::Unneeded);
+                }
+            } else {
+                let segments = log.segments().map(|(segment, _)| segment);
+                suspects.extend(segments.filter(|it| !deletions.contains(it.id)).cloned());
+            }
+        }
+        suspects
+    }
+
+    /// Orders the deletion of the segments of one topic, if the current image gives a reason.
+    fn decide(
+        &mut self,
+        image: &Image,
+        segments: &[Arc<RemoteSegment>],
+        deletions: &mut Deletions,
+    ) {
+        let Some(first) = segments.first() else {
+            return;
+        };
+        let (count, topic, id) = (segments.len(), Quoted(&first.topic), first.topic_id);
+        match self.verdict(image, id) {
+            Verdict::InUse | Verdict::Kept => {}
+            Verdict::Unknown => {
+                self.reported.insert(id);
+                warn!(
+                    "Keeping {count} remote segment(s) of topic {topic} with the id {id}, since the metadata has neither \
+                     that topic nor its deletion. `ottla restore` can recover the records, and `ottla topics --purge \
+                     --topic NAME:ID` deletes them."
+                );
+            }
+            Verdict::Delete(reason) => {
+                let cause = if reason == Reason::TieringOff {
+                    "is no longer tiered"
+                } else {
+                    "was deleted"
+                };
+                info!("Deleting {count} remote segment(s) of topic {topic}, which {cause}.");
+                for segment in segments {
+                    deletions.add(Arc::clone(segment), reason);
+                }
+            }
+        }
     }
 }
 
@@ -190,5 +242,23 @@ fn high_watermark(result: &RequestResult) -> Result<Offset, ErrorCode> {
         Some(partition) if !partition.error_code.is_none() => Err(partition.error_code),
         Some(partition) if partition.high_watermark <= 0 => Err(ErrorCode::OFFSET_NOT_AVAILABLE),
         Some(partition) => Ok(Offset(partition.high_watermark)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_types::Uuid;
+
+    use super::*;
+
+    #[test]
+    fn a_topic_without_a_note_counts_as_deleted_only_if_its_removal_was_seen() {
+        let (mut janitor, image, id) = (Janitor::default(), Image::default(), Uuid([7; 16]));
+        assert_eq!(janitor.verdict(&image, id), Verdict::Unknown);
+        janitor.removed.insert(id);
+        assert_eq!(
+            janitor.verdict(&image, id),
+            Verdict::Delete(Reason::Unneeded)
+        );
     }
 }
