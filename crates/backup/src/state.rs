@@ -1,8 +1,12 @@
 //! [`State`]: the contents of one backup. Times are in ms since 1970.
+//!
+//! A `read_at` that is not before [`State::time`] is stored as "this round", and is loaded as that time. So a part whose
+//! contents are unchanged has the same bytes in every backup.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_client::admin::acls::Acl;
+use ottla_tiering::RemoteSegment;
 use ottla_types::TopicId;
 
 /// A cluster at one time.
@@ -10,12 +14,74 @@ use ottla_types::TopicId;
 pub(crate) struct State {
     /// The time at which the topics were listed. It is also the name of the object.
     pub(crate) time: i64,
+    pub(crate) version: Version,
+    /// The time by which the group offsets and log ends had been read.
+    pub(crate) cut_ended_at: i64,
+    pub(crate) marks: Vec<Mark>,
+    /// No producer of the cluster had this id or a higher one.
+    pub(crate) next_producer_id: Option<i64>,
     pub(crate) topics: Vec<Topic>,
     pub(crate) acls: Option<Part<Vec<Acl>>>,
     pub(crate) quotas: Option<Part<Vec<Quota>>>,
     /// The last time at which all groups could be listed.
     pub(crate) groups_listed_at: Option<i64>,
     pub(crate) groups: Vec<Group>,
+    pub(crate) group_settings: Option<Part<GroupSettings>>,
+}
+
+/// The settings of each group that has any, by its id.
+pub(crate) type GroupSettings = BTreeMap<String, BTreeMap<String, String>>;
+
+/// The format in which a state was stored.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Version {
+    /// One object, which names no segments and has no marks.
+    V1 = 1,
+    #[default]
+    V2 = 2,
+}
+
+/// A reason why a backup is not a complete and consistent copy of a healthy cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Mark {
+    pub(crate) kind: MarkKind,
+    /// `None` if it concerns all topics, or a part of the cluster.
+    pub(crate) topic: Option<TopicId>,
+    /// `None` if it concerns all partitions.
+    pub(crate) partition: Option<i32>,
+    /// The time of the first backup with this mark.
+    pub(crate) since: i64,
+    /// The time of the last backup before the damage. Thinning does not remove that backup.
+    pub(crate) last_good: Option<i64>,
+    /// What happened, as a clause for the user without the topic and the partition.
+    pub(crate) detail: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum MarkKind {
+    /// The cluster has lost records, or replaced them with others.
+    RecordsLost = 1,
+    /// A restore into the cluster had not finished.
+    UnfinishedRestore = 2,
+    /// A part could not be read, and has the contents of an earlier backup.
+    Stale = 3,
+    /// The backup lacks something that the cluster had.
+    Incomplete = 4,
+    /// A transaction may be committed in only some partitions.
+    UnprovedCut = 5,
+}
+
+impl MarkKind {
+    /// Its name in text and JSON.
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::RecordsLost => "records-lost",
+            Self::UnfinishedRestore => "unfinished-restore",
+            Self::Stale => "stale",
+            Self::Incomplete => "incomplete",
+            Self::UnprovedCut => "unproved-cut",
+        }
+    }
 }
 
 /// A value, and the time by which it had been read. If that is before the state's time, a later read has failed (B2).
@@ -25,13 +91,15 @@ pub(crate) struct Part<T> {
     pub(crate) value: T,
 }
 
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Topic {
     pub(crate) name: String,
     pub(crate) id: TopicId,
     pub(crate) replication_factor: i16,
-    /// Whether the backup has its batches.
+    /// Whether all its batches are copied to chunks.
     pub(crate) is_copied: bool,
+    /// Whether it is the topic of the schema registry.
+    pub(crate) is_registry: bool,
     pub(crate) settings: Option<Part<Settings>>,
     pub(crate) partitions: Vec<Partition>,
 }
@@ -96,10 +164,31 @@ pub(crate) struct Partition {
     /// The time of the first backup that listed it.
     pub(crate) seen_at: i64,
     pub(crate) bounds: Option<Part<Bounds>>,
-    /// The batches that a restore uses.
+    /// The remote segments, in ascending order of their ranges, which do not overlap.
+    pub(crate) segments: Vec<NamedSegment>,
+    /// The last batch that was seen in the log.
+    pub(crate) anchor: Option<Anchor>,
+    /// The batches that no segment has.
     pub(crate) set: Option<ChunkSet>,
     /// A new full set that has not reached the log end yet. It then replaces `set`.
     pub(crate) next_set: Option<ChunkSet>,
+}
+
+/// A remote segment, of which the backup uses the offsets from `start` up to `end`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct NamedSegment {
+    pub(crate) segment: Arc<RemoteSegment>,
+    pub(crate) start: i64,
+    pub(crate) end: i64,
+}
+
+/// A batch by which a later round recognizes the history of a log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Anchor {
+    /// Its last offset.
+    pub(crate) offset: i64,
+    pub(crate) epoch: i32,
+    pub(crate) crc: u32,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -147,6 +236,8 @@ pub(crate) struct Chunk {
     pub(crate) size: u64,
     /// The CRC-32C of the batches.
     pub(crate) checksum: u32,
+    /// The id of the key pair that sealed it; `None` if it is not encrypted, or was written in version 1.
+    pub(crate) key_pair: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq)]

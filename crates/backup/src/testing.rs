@@ -81,6 +81,7 @@ pub(crate) fn full_state() -> State {
             end: 20,
             size: 80,
             checksum: 0xdead_beef,
+            key_pair: None,
         }],
     };
     let partition = Partition {
@@ -91,15 +92,17 @@ pub(crate) fn full_state() -> State {
             leader_epoch: 3,
         })),
         set: Some(set),
-        next_set: None,
+        ..Partition::default()
     };
     State {
         time: 1000,
+        cut_ended_at: 1000,
         topics: vec![Topic {
             name: "prices".to_owned(),
             id: id(1),
             replication_factor: 3,
             is_copied: true,
+            is_registry: false,
             settings: Some(part(Settings {
                 own: map(&[("cleanup.policy", "compact")]),
                 inherited: map(&[("retention.ms", "604800000")]),
@@ -122,5 +125,6 @@ pub(crate) fn full_state() -> State {
                 metadata: "m".to_owned(),
             }]),
         }],
+        ..State::default()
     }
 }
