@@ -163,6 +163,9 @@ impl Settings {
 pub(crate) struct Partition {
     /// The time of the first backup that listed it.
     pub(crate) seen_at: i64,
+    /// The time of the last backup in which the log did not continue the previous one. Two backups have the same history
+    /// of the log if this is equal. It is 0 in version 1.
+    pub(crate) history_since: i64,
     pub(crate) bounds: Option<Part<Bounds>>,
     /// The remote segments, in ascending order of their ranges, which do not overlap.
     pub(crate) segments: Vec<NamedSegment>,
@@ -185,10 +188,12 @@ pub(crate) struct NamedSegment {
 /// A batch by which a later round recognizes the history of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Anchor {
-    /// Its last offset.
-    pub(crate) offset: i64,
-    pub(crate) epoch: i32,
+    pub(crate) base_offset: i64,
+    pub(crate) last_offset: i64,
+    pub(crate) leader_epoch: i32,
     pub(crate) crc: u32,
+    /// The number of its records, which compaction may lower.
+    pub(crate) records: i32,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
