@@ -1,25 +1,49 @@
 //! [`Archive`]: the objects of one cluster's backups.
 //!
 //! ```text
-//! ottla/backup/CLUSTER_ID/INCARNATION/states/TIME
-//! ottla/backup/CLUSTER_ID/INCARNATION/chunks/TIME-TOPIC_ID-PARTITION-OFFSET-CHECKSUM
+//! ottla/backup/CLUSTER_ID/INCARNATION/
+//!     states/TIME                                    a root
+//!     cluster/TIME.DIGEST                            ACLs, quotas or groups
+//!     topics/TOPIC_ID/TIME.DIGEST                    the part of a topic, or a page
+//!     topics/TOPIC_ID/TIME-PARTITION-OFFSET-RANDOM   a chunk
+//!     chunks/TIME-TOPIC_ID-PARTITION-OFFSET-CRC      a chunk of version 1
 //! ```
-//! `TIME` is in ms since 1970, with 13 digits.
+//! `TIME` is in ms since 1970, with 13 digits. [`index`] and [`ottla_objects::holds`] describe the other keys.
+//!
+//! A job of a release that knows only version 1 deletes no root of version 2, no chunk while such a root exists, and nothing
+//! in the other folders.
 
-use std::{fmt, ops::Range};
+mod draft;
+mod index;
+mod load;
+
+use std::{collections::BTreeSet, fmt, ops::Range};
 
 use bytes::Bytes;
-use ottla_objects::Bucket;
+use ottla_objects::{
+    Bucket,
+    holds::{BACKUPS, Holds, Note, cluster_folder},
+};
 use ottla_records::crc32c;
-use ottla_tiering::{StoreError, StoreErrorKind};
-use ottla_types::{Saturate, TopicId, Uuid};
+use ottla_tiering::{StoreCause, StoreError, StoreErrorKind};
+use ottla_types::{Saturate, TopicId, Uuid, text::Escaped};
 
+pub(crate) use self::{
+    draft::{Draft, Links, NewPart, Parts, chunk_hash, segment_hash},
+    index::{Index, Marker, Stamp},
+    load::{Loaded, Unreadable},
+};
+pub(crate) use crate::manifest::{Root, TopicEntry};
 use crate::{
-    format::{self, Kind},
-    state::{Chunk, State},
+    format::{self, Kind, Stored},
+    manifest::{Folder, PartName, digest},
+    state::{Chunk, Version},
 };
 
-const PREFIX: &str = "ottla/backup/";
+/// The number of small objects that are read, written or deleted at once.
+pub(crate) const CONCURRENT_REQUESTS: usize = 16;
+/// The length of a UUID in Kafka's base64.
+const ID_LENGTH: usize = 22;
 
 /// The name of one cluster's backups.
 ///
@@ -35,30 +59,88 @@ impl BackupId {
     /// Creates the name. Characters of the cluster id that a key may not have become `_`.
     #[must_use]
     pub fn new(cluster_id: &str, metadata_topic: TopicId) -> Self {
-        let is_plain = |it: char| it.is_ascii_alphanumeric() || it == '-';
-        let cluster = cluster_id.replace(|it| !is_plain(it), "_");
         Self {
-            cluster,
+            cluster: cluster_folder(cluster_id),
             incarnation: metadata_topic,
         }
     }
 
     /// The backup and the time of the state with this key.
     pub(crate) fn of_state_key(key: &str) -> Option<(Self, i64)> {
-        let (cluster, rest) = key.strip_prefix(PREFIX)?.split_once('/')?;
+        let (cluster, rest) = key.strip_prefix(BACKUPS)?.split_once('/')?;
         let (incarnation, time) = rest.split_once("/states/")?;
         let id = Self::new(cluster, incarnation.parse().ok()?);
         let time = time.parse().ok()?;
         (id.state_key(time) == key).then_some((id, time))
     }
 
+    pub(crate) fn key(&self, rest: impl fmt::Display) -> String {
+        format!("{BACKUPS}{self}/{rest}")
+    }
+
     pub(crate) fn state_key(&self, time: i64) -> String {
-        format!("{PREFIX}{self}/states/{time:013}")
+        self.key(format_args!("states/{time:013}"))
+    }
+
+    pub(crate) fn part_key(
+        &self,
+        (folder, PartName { time, digest }): (Folder, PartName),
+    ) -> String {
+        match folder {
+            Some(topic) => self.key(format_args!("topics/{topic}/{time:013}.{digest}")),
+            None => self.key(format_args!("cluster/{time:013}.{digest}")),
+        }
     }
 
     pub(crate) fn chunk_key(&self, name: &str) -> String {
-        format!("{PREFIX}{self}/chunks/{name}")
+        let folder = if is_v1_chunk(name) {
+            "chunks"
+        } else {
+            "topics"
+        };
+        self.key(format_args!("{folder}/{name}"))
     }
+
+    /// The part, chunk or note of these backups that has this key.
+    pub(crate) fn object(&self, key: &str) -> Option<Object> {
+        let (folder, name) = key.strip_prefix(&self.key(""))?.split_once('/')?;
+        let (topic, file) = match folder {
+            "deleted" => return Note::parse(key).map(Object::Note),
+            "cluster" => (None, name),
+            "topics" => name.split_once('/').map(|it| (Some(it.0), it.1))?,
+            "chunks" => (name.split_once('-')?.1.get(..ID_LENGTH), name),
+            _ => return None,
+        };
+        let topic = topic.map(str::parse).transpose().ok()?;
+        if let Some((time, digest)) = file.split_once('.') {
+            let (time, digest) = (time.parse().ok()?, digest.parse().ok()?);
+            return Some(Object::Part(topic, PartName { time, digest }));
+        }
+        Some(Object::Chunk {
+            topic: topic?,
+            time: file.split_once('-')?.0.parse().ok()?,
+            name: name.to_owned(),
+            is_v1: is_v1_chunk(name),
+        })
+    }
+}
+
+/// The name of a later chunk begins with the folder of its topic.
+fn is_v1_chunk(name: &str) -> bool {
+    !name.contains('/')
+}
+
+/// An object that stays while a state needs it.
+#[derive(Debug)]
+pub(crate) enum Object {
+    Part(Folder, PartName),
+    Chunk {
+        topic: TopicId,
+        time: i64,
+        name: String,
+        is_v1: bool,
+    },
+    Note(Note),
 }
 
 impl fmt::Display for BackupId {
@@ -75,6 +157,51 @@ pub(crate) const fn is_lasting(error: &StoreError) -> bool {
     )
 }
 
+/// Whether the error is [lasting](is_lasting), or the store refuses the object.
+pub(crate) const fn is_unreadable(error: &StoreError) -> bool {
+    is_lasting(error) || matches!(error.reason(), StoreCause::Refused)
+}
+
+/// Adds the key to an error about the contents of an object.
+fn about(key: &str, error: &StoreError) -> StoreError {
+    StoreError::because(
+        error.reason(),
+        format_args!("Cannot use {}: {error}", Escaped(key)),
+    )
+}
+
+fn random_id() -> Result<Uuid, StoreError> {
+    let mut id = Uuid::default();
+    getrandom::fill(&mut id.0).map_err(|it| StoreError::new(StoreErrorKind::Unavailable, it))?;
+    Ok(id)
+}
+
+/// The archives of all clusters, including those without a state.
+pub(crate) async fn archives(bucket: &Bucket) -> Result<Vec<Archive>, StoreError> {
+    let mut archives = Vec::new();
+    for cluster in bucket.list_level(BACKUPS).await?.folders {
+        let folders = bucket.list_level(&cluster).await?.folders;
+        archives.extend(folders.iter().filter_map(|folder| {
+            let (cluster, rest) = folder.strip_prefix(BACKUPS)?.split_once('/')?;
+            let id = BackupId::new(cluster, rest.strip_suffix('/')?.parse().ok()?);
+            let bucket = bucket.clone();
+            (id.key("") == *folder).then_some(Archive { bucket, id })
+        }));
+    }
+    Ok(archives)
+}
+
+/// The names of the backups that have a state.
+pub(crate) async fn backups(bucket: &Bucket) -> Result<Vec<BackupId>, StoreError> {
+    let mut ids = Vec::new();
+    for archive in archives(bucket).await? {
+        if !archive.state_times().await?.is_empty() {
+            ids.push(archive.id);
+        }
+    }
+    Ok(ids)
+}
+
 pub(crate) fn corrupt(reason: impl fmt::Display) -> StoreError {
     StoreError::new(StoreErrorKind::Corrupt, reason)
 }
@@ -86,48 +213,82 @@ pub(crate) struct Archive {
 }
 
 impl Archive {
-    /// The times of all states, in ascending order.
+    pub(crate) fn holds(&self) -> Holds {
+        Holds::new(self.bucket.clone(), &self.id.cluster, self.id.incarnation)
+    }
+
+    /// The times of all kept states, in ascending order.
     pub(crate) async fn state_times(&self) -> Result<Vec<i64>, StoreError> {
-        let prefix = format!("{PREFIX}{}/states/", self.id);
-        let objects = self.bucket.list(&prefix).await?;
-        let states = objects.iter().map(|it| BackupId::of_state_key(&it.key));
-        let mut times = Vec::from_iter(states.flatten().map(|(_, time)| time));
-        times.sort_unstable();
-        Ok(times)
+        Ok(self.index().await?.states.into_keys().collect())
     }
 
-    /// The name and time of each chunk.
-    pub(crate) async fn chunk_names(&self) -> Result<Vec<(String, i64)>, StoreError> {
-        let prefix = self.id.chunk_key("");
-        let objects = self.bucket.list(&prefix).await?;
-        let chunks = objects.iter().filter_map(|object| {
-            let name = object.key.strip_prefix(&prefix)?;
-            Some((name.to_owned(), name.split_once('-')?.0.parse().ok()?))
-        });
-        Ok(chunks.collect())
+    /// The topics that were erased from the state at `time`.
+    pub(crate) async fn erased(&self, time: i64) -> Result<BTreeSet<TopicId>, StoreError> {
+        Ok(self
+            .index_from(time)
+            .await?
+            .erased_topics()
+            .into_keys()
+            .collect())
     }
 
-    pub(crate) async fn state(&self, time: i64) -> Result<State, StoreError> {
-        let contents = self.get(Kind::State, &self.id.state_key(time)).await?;
-        let state = format::decode_state(&contents).map_err(corrupt)?;
-        if state.time != time {
-            return Err(corrupt("it has the contents of another state"));
+    pub(crate) async fn root(&self, time: i64) -> Result<Root, StoreError> {
+        let key = self.id.state_key(time);
+        let (version, contents) = match self.get(Kind::State, &key).await {
+            Err(error) if error.reason() == StoreCause::Missing => {
+                let erased = StoreError::because(StoreCause::Missing, "it was erased");
+                let is_erased = self.index_from(time).await?.is_erased(time);
+                return Err(if is_erased { erased } else { error });
+            }
+            result => result?,
+        };
+        match format::decode_root(&contents, version) {
+            Ok(root) if root.time == time => Ok(root),
+            Ok(_) => Err(about(
+                &key,
+                &corrupt("it has the contents of another state"),
+            )),
+            Err(error) => Err(about(&key, &corrupt(error))),
         }
-        Ok(state)
     }
 
-    pub(crate) async fn put_state(&self, state: &State) -> Result<(), StoreError> {
-        let contents = format::encode_state(state).map_err(corrupt)?;
-        let key = self.id.state_key(state.time);
-        self.put(Kind::State, &key, &contents).await
+    /// The bytes of a part, if they have the digest in its name.
+    pub(crate) async fn part_contents(
+        &self,
+        salt: Uuid,
+        place: (Folder, PartName),
+    ) -> Result<Bytes, StoreError> {
+        let key = self.id.part_key(place);
+        let (_, contents) = self.get(Kind::Part, &key).await?;
+        if digest(salt, &contents) != place.1.digest {
+            return Err(about(&key, &corrupt("it has the contents of another part")));
+        }
+        Ok(contents)
+    }
+
+    pub(crate) async fn part<T: Stored>(
+        &self,
+        salt: Uuid,
+        place: (Folder, PartName),
+    ) -> Result<T, StoreError> {
+        let decoded = format::decode(&self.part_contents(salt, place).await?, Version::V2);
+        decoded.map_err(|error| about(&self.id.part_key(place), &corrupt(error)))
+    }
+
+    /// Whether `chunk` is stored and sealed as a new one would be.
+    pub(crate) fn is_current(&self, chunk: &Chunk) -> bool {
+        !is_v1_chunk(&chunk.name) && chunk.key_pair.as_deref() == self.bucket.key_pair_id()
     }
 
     /// The batches of a chunk, if they are those that the state names.
     pub(crate) async fn chunk(&self, chunk: &Chunk) -> Result<Bytes, StoreError> {
         let key = self.id.chunk_key(&chunk.name);
-        let batches = self.get(Kind::Chunk, &key).await?;
+        let (_, batches) = self.get(Kind::Chunk, &key).await?;
         if (batches.len().saturate(), crc32c(&batches)) != (chunk.size, chunk.checksum) {
-            return Err(corrupt("it has the contents of another chunk"));
+            return Err(about(
+                &key,
+                &corrupt("it has the contents of another chunk"),
+            ));
         }
         Ok(batches)
     }
@@ -140,7 +301,7 @@ impl Archive {
         batches: &[u8],
     ) -> Result<Chunk, StoreError> {
         let (start, checksum) = (offsets.start, crc32c(batches));
-        let name = format!("{time:013}-{topic}-{partition}-{start}-{checksum:08x}");
+        let name = format!("{topic}/{time:013}-{partition}-{start}-{}", random_id()?);
         self.put(Kind::Chunk, &self.id.chunk_key(&name), batches)
             .await?;
         Ok(Chunk {
@@ -149,17 +310,29 @@ impl Archive {
             end: offsets.end,
             size: batches.len().saturate(),
             checksum,
+            key_pair: self.bucket.key_pair_id().map(str::to_owned),
         })
     }
 
-    async fn get(&self, kind: Kind, key: &str) -> Result<Bytes, StoreError> {
-        let object = self.bucket.unseal(self.bucket.get(key).await?)?;
-        let contents = format::open(kind, &object).map_err(corrupt)?;
-        Ok(object.slice_ref(contents))
+    /// Deletes the object with this key, and for a note also its segment.
+    pub(crate) async fn delete(&self, key: &str, object: &Object) -> Result<(), StoreError> {
+        match object {
+            Object::Note(note) => note.release(&self.bucket).await,
+            _ => self.bucket.delete(key).await,
+        }
+    }
+
+    async fn get(&self, kind: Kind, key: &str) -> Result<(Version, Bytes), StoreError> {
+        let object = self.bucket.unseal(self.bucket.get(key).await?);
+        let object = object.map_err(|it| about(key, &it))?;
+        let (version, contents) = format::open(kind, &object).map_err(|it| about(key, &it))?;
+        Ok((version, object.slice_ref(contents)))
     }
 
     async fn put(&self, kind: Kind, key: &str, contents: &[u8]) -> Result<(), StoreError> {
-        let object = self.bucket.seal(format::wrap(kind, contents).into())?;
+        let object = self
+            .bucket
+            .seal(format::wrap(kind, Version::V2, contents).into())?;
         self.bucket.put(key, object).await
     }
 }

@@ -17,7 +17,7 @@ use ottla_types::{TopicId, WallMs};
 use self::prune::Pruner;
 use crate::{
     BackupId, Context, Error,
-    archive::{Archive, is_lasting},
+    archive::Archive,
     state::{Partition, State, Topic},
     utc,
 };
@@ -153,7 +153,13 @@ impl Job {
         let (listed_at, mut problems) = (clock().0, Vec::new());
         let times = self.archive.state_times().await;
         let mut times = times.context("list the backups")?;
-        self.catch_up(&times, &mut problems).await?;
+        if let Some(state) = self
+            .pruner
+            .resume(&self.archive, &times, &mut problems)
+            .await?
+        {
+            self.previous = state;
+        }
         let round = Round {
             archive: &self.archive,
             admin,
@@ -176,8 +182,7 @@ impl Job {
         round.read_bounds(&mut state, &mut problems).await;
         let lost = &self.pruner.lost;
         problems.extend(round.copy_batches(&mut state, lost, budget).await);
-        let written = self.archive.put_state(&state).await;
-        written.context("write the state of the backup")?;
+        self.pruner.commit(&self.archive, &state).await?;
         times.push(state.time);
         self.newest_seen = Some(state.time);
         problems.extend(self.pruner.run(&self.archive, &state, &times).await);
@@ -197,29 +202,6 @@ impl Job {
         };
         self.previous = state;
         Ok(outcome)
-    }
-
-    /// Continues from the newest readable state, which another broker may have written.
-    async fn catch_up(&mut self, times: &[i64], problems: &mut Vec<Error>) -> Result<(), Error> {
-        for time in times.iter().rev() {
-            if *time == self.previous.time {
-                return Ok(());
-            }
-            let action = format!("read the backup of {}", utc(*time));
-            match self.archive.state(*time).await {
-                Ok(state) => {
-                    self.previous = state;
-                    return Ok(());
-                }
-                Err(error) if is_lasting(&error) => {
-                    problems.extend(Err::<(), _>(error).context(action).err());
-                }
-                Err(error) => return Err(error).context(action),
-            }
-        }
-        // Without a state in the bucket, the chunks of the previous one may be gone too.
-        self.previous = State::default();
-        Ok(())
     }
 }
 
@@ -243,6 +225,7 @@ fn carry_over(previous: &State, topics: &[ListedTopic], time: i64) -> State {
             id: listed.id,
             replication_factor: 0,
             is_copied: listed.is_always_copied,
+            is_registry: false,
             settings: None,
             partitions: Vec::new(),
         });

@@ -4,14 +4,15 @@
 //! and group offsets. [`restore`] rebuilds topics in a running cluster from the backup and the uploaded segments. Both
 //! reach the cluster only through `ottla-client`.
 //!
-//! B1  a state object is written after all chunks that it names, and is never changed
+//! B1  the root of a state is written after all parts and chunks that it names, and is never changed
 //! B2  a part that cannot be read keeps its previous contents, with the time at which those were read
-//! B3  a job writes and deletes only under its own [`BackupId`]; a restore writes nothing to its source
+//! B3  a job writes and deletes only under its own [`BackupId`], and the segments noted there; a restore writes nothing to its source
 //! B4  a plan names every record that the bucket is known to lack
 
 mod archive;
 mod format;
 mod job;
+mod manifest;
 pub mod restore;
 mod state;
 #[cfg(test)]
@@ -47,10 +48,6 @@ fn utc(millis: i64) -> String {
 /// Runs the parsers of this crate on `bytes`, for the fuzz target `backup`.
 #[doc(hidden)]
 pub fn fuzz(bytes: &[u8]) {
-    drop(format::open(format::Kind::State, bytes));
-    if let Ok(state) = format::decode_state(bytes) {
-        let again = format::encode_state(&state).map(|it| format::decode_state(&it));
-        assert!(matches!(again, Ok(Ok(_))), "a state does not encode");
-    }
+    format::fuzz(bytes);
     restore::fuzz(bytes);
 }

@@ -20,6 +20,8 @@ pub(crate) struct State {
     pub(crate) marks: Vec<Mark>,
     /// No producer of the cluster had this id or a higher one.
     pub(crate) next_producer_id: Option<i64>,
+    /// The value of `ottla.restore.schema.id.floor`; 0 if it is not set.
+    pub(crate) schema_id_floor: i32,
     pub(crate) topics: Vec<Topic>,
     pub(crate) acls: Option<Part<Vec<Acl>>>,
     pub(crate) quotas: Option<Part<Vec<Quota>>>,
@@ -276,6 +278,11 @@ impl State {
         let partitions = self.topics.iter().flat_map(|it| &it.partitions);
         let sets = partitions.flat_map(|it| it.set.iter().chain(&it.next_set));
         sets.flat_map(|it| &it.chunks)
+    }
+
+    pub(crate) fn segments(&self) -> impl Iterator<Item = &NamedSegment> {
+        let partitions = self.topics.iter().flat_map(|it| &it.partitions);
+        partitions.flat_map(|it| &it.segments)
     }
 
     /// The time by which its group offsets and log ends had been read.

@@ -5,7 +5,9 @@
 //!
 //! S1  a start makes no request to the store, so a broker starts while its store is down
 //! S2  each call gets exactly one reply, unless the node stops or halts first
-//! S3  the tasks of the calls never use the node, so a stop need not wait for them
+//! S3  the tasks of the calls never call into the node, so a stop need not wait for them
+
+mod deletions;
 
 use std::{fmt, sync::Arc, thread, time::Duration};
 
@@ -13,11 +15,12 @@ use crossbeam_channel::{Receiver, Sender, unbounded};
 use ottla_config::BrokerConfig;
 use ottla_node::RemoteStore;
 use ottla_objects::{Bucket, Segments, StoreSettings};
-use ottla_tiering::{StoreCall, StoreReply};
+use ottla_tiering::{StoreCall, StoreReply, StoreRequest};
 use ottla_types::text::Escaped;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tracing::{info, warn};
 
+use self::deletions::Deletions;
 use crate::{
     clock::Clock,
     error::StartError,
@@ -141,6 +144,7 @@ impl StoreRuntime {
             replies,
             metrics: dispatch.metrics.clone(),
             clock: dispatch.clock,
+            deletions: Deletions::start(&self.tiering, dispatch),
         }));
         Ok(())
     }
@@ -188,6 +192,7 @@ struct Calls {
     replies: Sender<StoreReply>,
     metrics: NodeMetrics,
     clock: Clock,
+    deletions: Deletions,
 }
 
 impl RemoteStore for Calls {
@@ -196,7 +201,10 @@ impl RemoteStore for Calls {
         self.tiering.spawn(async move {
             let (metrics, began) = (calls.metrics.store(), calls.clock.mono());
             metrics.call_began(&call.request);
-            let reply = call.run(calls.tiering.segments()).await;
+            let reply = match &call.request {
+                StoreRequest::Delete(segment) => call.done(calls.deletions.delete(segment).await),
+                _ => call.run(calls.tiering.segments()).await,
+            };
             metrics.call_ended(&call.request, began, calls.clock.mono());
             // An upload holds the file of its segment, which the node may delete after the reply.
             drop(call);

@@ -8,6 +8,8 @@
 mod backend;
 mod bucket;
 mod error;
+#[doc(hidden)]
+pub mod holds;
 mod keys;
 mod layout;
 mod listing;

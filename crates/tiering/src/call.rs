@@ -183,6 +183,16 @@ impl StoreCall {
         }
     }
 
+    /// The reply for a check or a deletion that the caller has carried out itself.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn done(&self, result: Result<(), StoreError>) -> StoreReply {
+        StoreReply {
+            id: self.id,
+            result: result.map(|()| StoreOutcome::Done),
+        }
+    }
+
     /// Runs the call. The future needs no particular runtime, and is ready at once if the store's futures are.
     pub async fn run(&self, store: &impl SegmentStore) -> StoreReply {
         let result = match &self.request {

@@ -17,6 +17,7 @@ use crate::{
     Bucket, ObjectKind, ObjectName, StoreSettings,
     error::{blocking, corrupt},
     layout::manifest::{Document, MAX_MANIFEST_BYTES},
+    threads::ThreadLimit,
 };
 
 /// Remote segments in the layout of Aiven's plugin. Clones share the cache and the limit of the upload rate.
@@ -77,6 +78,21 @@ impl Segments {
     #[must_use]
     pub fn statistics(&self) -> CacheStatistics {
         self.reads.cache.statistics()
+    }
+}
+
+#[doc(hidden)]
+impl Segments {
+    /// The bucket of the segments.
+    #[must_use]
+    pub const fn bucket(&self) -> &Bucket {
+        &self.bucket
+    }
+
+    /// [`SegmentStore::check`], for a caller that has only the bucket.
+    pub async fn check_in(bucket: &Bucket, segment: &RemoteSegment) -> Result<(), StoreError> {
+        let stored = StoredSegment::open(bucket.clone(), ThreadLimit::new(1), segment);
+        Arc::new(stored.await?).check().await
     }
 }
 

@@ -1,0 +1,252 @@
+//! The start and the end of a round: the state to continue from, and the writing of the next one.
+
+use std::collections::BTreeSet;
+
+use ottla_tiering::StoreError;
+
+use super::{HOUR_MS, MAX_LEAD_MS, Pruner, pins, thinning::MAX_STEP_MS};
+use crate::{
+    Context, Error,
+    archive::{Archive, Draft, Loaded, Parts, chunk_hash, is_unreadable, segment_hash},
+    manifest::Root,
+    state::{State, Version},
+    utc,
+};
+
+/// The most earlier states that are searched for a topic whose part is unreadable.
+const MAX_FALLBACKS: usize = 8;
+
+/// The state that the next one continues.
+#[derive(Debug)]
+pub(super) struct Base {
+    pub(super) root: Root,
+    pub(super) state: State,
+    /// The parts that may be shared.
+    pub(super) parts: Parts,
+    /// The times of the states whose objects it names, in descending order (P1).
+    sources: Vec<i64>,
+}
+
+fn unreadable(what: &str, time: i64, error: &StoreError) -> Error {
+    Error(format!(
+        "Cannot read {what}the backup of {}: {error}",
+        utc(time)
+    ))
+}
+
+impl Pruner {
+    /// The state to continue from, or `None` if that is the last one that was resumed or committed. `times` has all states.
+    ///
+    /// It is the newest readable one of version 2, since a broker of an earlier release drops the marks.
+    pub(in crate::job) async fn resume(
+        &mut self,
+        archive: &Archive,
+        times: &[i64],
+        problems: &mut Vec<Error>,
+    ) -> Result<Option<State>, Error> {
+        self.find_lease(archive)
+            .await
+            .context("ask the brokers to keep deleted segments")?;
+        let mut chosen = None;
+        for time in times.iter().rev() {
+            if self
+                .base
+                .as_ref()
+                .is_some_and(|it| it.root.time == *time && it.is_in(times))
+            {
+                return Ok(None);
+            }
+            match archive.root(*time).await {
+                Ok(root) if root.version == Version::V2 => {
+                    chosen = Some(root);
+                    break;
+                }
+                Ok(root) => chosen = chosen.or(Some(root)),
+                Err(error) if is_unreadable(&error) => problems.push(unreadable("", *time, &error)),
+                Err(error) => return Err(unreadable("", *time, &error)),
+            }
+        }
+        // Without a state in the bucket, the objects of the previous one may be gone too.
+        self.base = None;
+        let Some(root) = chosen else {
+            return Ok(Some(State::default()));
+        };
+        let time = root.time;
+        let base = Box::pin(Base::load(archive, root, times, problems)).await;
+        let base = base.map_err(|error| unreadable("", time, &error))?;
+        Ok(Some(self.base.insert(base).state.clone()))
+    }
+
+    /// Ensures that a lease exists before the round learns of any segment. The commit gives it an expiry.
+    async fn find_lease(&mut self, archive: &Archive) -> Result<(), StoreError> {
+        if self.lease.is_none() {
+            let holds = archive.holds();
+            self.lease = Some(match holds.leases().await?.pop() {
+                Some(lease) => lease,
+                None => holds.renew(0, 0).await?,
+            });
+        }
+        Ok(())
+    }
+
+    async fn renew_lease(&mut self, archive: &Archive, time: i64) -> Result<(), StoreError> {
+        let needed = time.saturating_add(self.retention_ms());
+        let expiry = needed.saturating_add(HOUR_MS);
+        if self
+            .lease
+            .is_none_or(|it| !(needed..=expiry).contains(&it.expiry))
+        {
+            let time = self
+                .lease
+                .map_or(time, |it| time.max(it.time.saturating_add(1)));
+            self.lease = Some(archive.holds().renew(time, expiry).await?);
+        }
+        Ok(())
+    }
+
+    /// Writes `state`, which continues the last one that was resumed or committed.
+    pub(in crate::job) async fn commit(
+        &mut self,
+        archive: &Archive,
+        state: &State,
+    ) -> Result<(), Error> {
+        const ACTION: &str = "write the state of the backup";
+        self.renew_lease(archive, state.time)
+            .await
+            .context(ACTION)?;
+        let base = self.base.as_ref();
+        let draft = Draft::new(archive, state, base.map(|it| (&it.root, &it.parts)));
+        let Draft {
+            mut root,
+            parts,
+            new,
+            ..
+        } = draft.context(ACTION)?;
+        let mut pinned = BTreeSet::from_iter(state.marks.iter().filter_map(|it| it.last_good));
+        if let Some(base) = base {
+            let step = state
+                .time
+                .saturating_sub(base.root.time)
+                .clamp(0, MAX_STEP_MS);
+            root.running_ms = base.root.running_ms.saturating_add(step);
+            pinned.extend(&base.root.pins);
+            pinned.extend(pins::compare(base, state, &mut root).then_some(base.root.time));
+        }
+        let oldest = self.named.roots.keys().next().copied().unwrap_or(0);
+        root.pins = pinned.range(oldest..).copied().collect();
+        archive.put_parts(&new).await.context(ACTION)?;
+        self.check_rivals(archive, state.time, false).await?;
+        archive.put_root(&root).await.context(ACTION)?;
+        if let Err(error) = self.check_rivals(archive, state.time, true).await {
+            self.sweep.retire(archive, &[state.time]).await?;
+            return Err(error);
+        }
+        let known = BTreeSet::from_iter(base.iter().flat_map(|it| data_of(&it.state)));
+        self.added += new.len() + data_of(state).filter(|it| !known.contains(it)).count();
+        self.named.add_parts(new);
+        let lost = state.chunks().filter(|it| self.lost.contains(&it.name));
+        self.lost = lost.map(|it| it.name.clone()).collect();
+        self.base = Some(Base {
+            root,
+            state: state.clone(),
+            parts,
+            sources: vec![state.time],
+        });
+        Ok(())
+    }
+
+    /// Fails if another job may have pruned objects of the state at `time` (P3), or has taken its name.
+    async fn check_rivals(
+        &self,
+        archive: &Archive,
+        time: i64,
+        is_written: bool,
+    ) -> Result<(), Error> {
+        let sources = self.base.as_ref().map_or(&[][..], |it| &it.sources);
+        let index = archive
+            .index_from(sources.last().copied().unwrap_or(time))
+            .await;
+        let mut index = index.context("list the backups")?;
+        let is_taken = index.states.remove(&time).is_some() && !is_written;
+        let newest = index.states.keys().next_back();
+        let is_pruned = |source: &i64| {
+            !index.states.contains_key(source)
+                && (newest > Some(source) || index.is_erased(*source))
+        };
+        let is_overtaken = newest.is_some_and(|it| it.saturating_sub(time) > MAX_LEAD_MS);
+        if is_taken || is_overtaken || index.is_erased(time) || sources.iter().any(is_pruned) {
+            return Err(Error(format!(
+                "The backup of {} was given up, since another broker or a tool has changed the backups meanwhile.",
+                utc(time)
+            )));
+        }
+        Ok(())
+    }
+}
+
+/// The hashes of all segments and chunks.
+fn data_of(state: &State) -> impl Iterator<Item = u64> {
+    let segments = state.segments().map(|it| segment_hash(it.segment.id));
+    segments.chain(state.chunks().map(|it| chunk_hash(&it.name)))
+}
+
+impl Base {
+    fn is_in(&self, times: &[i64]) -> bool {
+        self.sources.iter().all(|it| times.contains(it))
+    }
+
+    async fn load(
+        archive: &Archive,
+        root: Root,
+        times: &[i64],
+        problems: &mut Vec<Error>,
+    ) -> Result<Self, StoreError> {
+        let erased = archive.erased(root.time).await?;
+        let chosen = root.topics.iter().filter(|it| !erased.contains(&it.id));
+        let Loaded {
+            mut state,
+            unreadable: damaged,
+            parts,
+        } = archive.load_parts(&root, chosen.collect()).await?;
+        for part in &damaged {
+            problems.push(unreadable(
+                &format!("{} in ", part.what),
+                root.time,
+                &part.error,
+            ));
+        }
+        let mut wanted = BTreeSet::from_iter(damaged.iter().filter_map(|it| it.topic));
+        let mut sources = vec![root.time];
+        // An earlier copy of a topic lets the round notice records that the cluster has lost since.
+        for time in times
+            .iter()
+            .rev()
+            .filter(|it| **it < root.time)
+            .take(MAX_FALLBACKS)
+        {
+            if wanted.is_empty() {
+                break;
+            }
+            let earlier = match archive.root(*time).await {
+                Err(error) if is_unreadable(&error) => continue,
+                result => result?,
+            };
+            let (found, _) = archive
+                .load_readable(&earlier, |it| wanted.contains(&it.id))
+                .await?;
+            wanted.retain(|it| found.topic(*it).is_none());
+            sources.extend(found.topics.first().map(|_| *time));
+            state.topics.extend(found.topics);
+        }
+        state.version = Version::V2;
+        let parts = parts
+            .into_iter()
+            .map(|(folder, it)| ((folder, it.digest), it.time));
+        Ok(Self {
+            root,
+            state,
+            parts: parts.collect(),
+            sources,
+        })
+    }
+}
