@@ -199,10 +199,11 @@ segment! { start_offset, end_offset, max_timestamp, broker, started_at, size, ep
 structs! {
     State {
         time, topics, acls, quotas, groups_listed_at, groups;
-        unstored version, cut_ended_at, marks, next_producer_id, schema_id_floor, group_settings
+        unstored version, cut_ended_at, marks, next_producer_id, schema_id_floor, coordinator_anchors, group_settings
     }
     Root {
-        time, cut_ended_at, marks, next_producer_id, schema_id_floor, topics, acls, quotas, groups, key_pair, salt, running_ms, pins;
+        time, cut_ended_at, marks, next_producer_id, schema_id_floor, coordinator_anchors, topics, acls, quotas, groups,
+        key_pair, salt, running_ms, pins;
         unstored version, whole
     }
     TopicEntry { name, id, is_registry, has_records, partitions, offsets, bytes, before_removal, shortened_at, pins_free_at, part }
@@ -240,11 +241,7 @@ impl Stored for MarkKind {
             3 => Ok(Self::Stale),
             4 => Ok(Self::Incomplete),
             5 => Ok(Self::UnprovedCut),
-            other => Err(DecodeError {
-                what: "mark",
-                at: reader.position(),
-                kind: DecodeErrorKind::UnknownType(other.into()),
-            }),
+            other => Err(reader.error("mark", DecodeErrorKind::UnknownType(other.into()))),
         }
     }
 }
@@ -313,7 +310,7 @@ impl<T: Stored> Stored for Vec<T> {
     }
 }
 
-impl<T: Stored> Stored for BTreeMap<String, T> {
+impl<K: Stored + Ord, T: Stored> Stored for BTreeMap<K, T> {
     fn write(&self, writer: &mut Writer, version: Version) -> Result<(), EncodeError> {
         writer.compact_array_len(self.len())?;
         self.iter().try_for_each(|(key, value)| {
@@ -325,7 +322,7 @@ impl<T: Stored> Stored for BTreeMap<String, T> {
     fn read(reader: &mut Reader<'_>, version: Version) -> Result<Self, DecodeError> {
         let count = reader.compact_array_len()?;
         (0..count)
-            .map(|_| Ok((String::read(reader, version)?, T::read(reader, version)?)))
+            .map(|_| Ok((K::read(reader, version)?, T::read(reader, version)?)))
             .collect()
     }
 }

@@ -7,13 +7,14 @@
 //! A part is named by the digest of its contents, and by the time of the backup that wrote it. Later backups share it until
 //! its contents change. If they return, they get a new name, so no backup revives an object that is being pruned.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_types::{Saturate, TopicId, Uuid};
 use sha2::{Digest as _, Sha256};
 
 use crate::state::{
-    Chunk, Group, GroupOffset, GroupSettings, Mark, NamedSegment, Part, State, Topic, Version,
+    Anchor, Chunk, Group, GroupOffset, GroupSettings, Mark, NamedSegment, Part, State, Topic,
+    Version,
 };
 
 /// The stored value of a `read_at` that is not before the time of its state.
@@ -30,6 +31,7 @@ pub(crate) struct Root {
     pub(crate) marks: Vec<Mark>,
     pub(crate) next_producer_id: Option<i64>,
     pub(crate) schema_id_floor: i32,
+    pub(crate) coordinator_anchors: BTreeMap<(String, i32), Anchor>,
     pub(crate) topics: Vec<TopicEntry>,
     pub(crate) acls: Option<Part<PartName>>,
     pub(crate) quotas: Option<Part<PartName>>,
@@ -133,6 +135,7 @@ impl Root {
             marks: state.marks.clone(),
             next_producer_id: state.next_producer_id,
             schema_id_floor: state.schema_id_floor,
+            coordinator_anchors: state.coordinator_anchors.clone(),
             topics: state.topics.iter().map(TopicEntry::of).collect(),
             ..Self::default()
         }

@@ -22,6 +22,8 @@ pub(crate) struct State {
     pub(crate) next_producer_id: Option<i64>,
     /// The value of `ottla.restore.schema.id.floor`; 0 if it is not set.
     pub(crate) schema_id_floor: i32,
+    /// The last batches of the topics that store group offsets, by name and partition.
+    pub(crate) coordinator_anchors: BTreeMap<(String, i32), Anchor>,
     pub(crate) topics: Vec<Topic>,
     pub(crate) acls: Option<Part<Vec<Acl>>>,
     pub(crate) quotas: Option<Part<Vec<Quota>>>,

@@ -145,6 +145,7 @@ impl Archive {
             marks: root.marks.clone(),
             next_producer_id: root.next_producer_id,
             schema_id_floor: root.schema_id_floor,
+            coordinator_anchors: root.coordinator_anchors.clone(),
             topics: Vec::new(),
             acls: self
                 .load_dated(root, &root.acls, "the ACLs", loaded)

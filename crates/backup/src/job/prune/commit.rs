@@ -9,7 +9,7 @@ use crate::{
     Context, Error,
     archive::{Archive, Draft, Loaded, Parts, chunk_hash, is_unreadable, segment_hash},
     manifest::Root,
-    state::{State, Version},
+    state::{MarkKind, State, Version},
     utc,
 };
 
@@ -122,7 +122,12 @@ impl Pruner {
             new,
             ..
         } = draft.context(ACTION)?;
-        let mut pinned = BTreeSet::from_iter(state.marks.iter().filter_map(|it| it.last_good));
+        // The other marks pass without a loss, so they pin a backup only while a kept state has them.
+        let losses = state
+            .marks
+            .iter()
+            .filter(|it| matches!(it.kind, MarkKind::RecordsLost | MarkKind::Incomplete));
+        let mut pinned = BTreeSet::from_iter(losses.filter_map(|it| it.last_good));
         if let Some(base) = base {
             let step = state
                 .time

@@ -55,6 +55,8 @@ pub(super) struct Named {
     v1_topics: BTreeMap<TopicId, Span>,
     v1_chunks: BTreeMap<u64, Span>,
     pins: BTreeSet<i64>,
+    /// The states that marks name as the last good one.
+    last_good: BTreeMap<i64, Span>,
     /// An unreadable part that has not been reported yet.
     damage: Option<StoreError>,
 }
@@ -82,7 +84,8 @@ impl Named {
     /// The states that roots have pinned, and the last one with each topic.
     pub(super) fn pinned(&self) -> BTreeSet<i64> {
         let last = self.topics.values().map(|it| it.1);
-        last.chain(self.pins.iter().copied()).collect()
+        last.chain(self.pins.iter().chain(self.last_good.keys()).copied())
+            .collect()
     }
 
     pub(super) fn take_problem(&mut self) -> Option<Error> {
@@ -149,6 +152,9 @@ impl Named {
 
     fn add_root(&mut self, root: &Root) {
         self.pins.extend(&root.pins);
+        for time in root.marks.iter().filter_map(|it| it.last_good) {
+            widen(&mut self.last_good, time, root.time);
+        }
         for place in root.parts() {
             widen(&mut self.parts, (place, root.salt), root.time);
         }
@@ -177,6 +183,7 @@ impl Named {
         self.topics.retain(|(id, _), span| is_kept(Some(*id), span));
         self.v1_topics.retain(|id, span| is_kept(Some(*id), span));
         self.v1_chunks.retain(|_, span| is_kept(None, span));
+        self.last_good.retain(|_, span| is_kept(None, span));
         self.pins.retain(|it| index.states.contains_key(it));
     }
 
