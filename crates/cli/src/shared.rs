@@ -17,6 +17,7 @@ pub(crate) mod registry;
 pub(crate) mod relocation;
 pub(crate) mod runtime;
 pub(crate) mod schema_type;
+pub(crate) mod segments;
 pub(crate) mod subscription;
 pub(crate) mod tool_error;
 pub(crate) mod verifiable;

@@ -8,7 +8,6 @@ mod audit;
 mod catalogue;
 mod gaps;
 mod judge;
-mod objects;
 mod report;
 #[cfg(test)]
 mod tests;

@@ -22,11 +22,13 @@ use super::{
     catalogue::CatalogueReader,
     gaps::{self, Coverage},
     judge::{Evidence, judge},
-    objects,
     report::{Report, sentence},
     topics::{self, Topics},
 };
-use crate::{io::Sink, shared::bucket::OpenBucket};
+use crate::{
+    io::Sink,
+    shared::{bucket::OpenBucket, segments},
+};
 
 /// The most times that the offsets are compared with the catalogue, and the pause between them.
 const ROUNDS: usize = 3;
@@ -62,8 +64,8 @@ async fn collect(
     let finished = Vec::from_iter(finished.map(|(segment, _)| Arc::clone(segment)));
     // If the bucket itself is missing, so is every object, but that says nothing about the segments.
     let checks = match listing {
-        Ok(_) => objects::check_all(&store.segments, finished, options.verify_data, err).await,
-        Err(_) => objects::Checks::default(),
+        Ok(_) => segments::check_all(&store.segments, finished, options.verify_data, err).await,
+        Err(_) => segments::Checks::default(),
     };
     let hosted = topics::hosted(admin).await;
     let none = BTreeSet::new();

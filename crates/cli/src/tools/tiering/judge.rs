@@ -20,10 +20,10 @@ use serde_json::json;
 use super::{
     catalogue::View,
     gaps::{Coverage, Covered},
-    objects::{Checks, is_fault},
     report::{Cause, Check, Item, Report, counted, sentence},
     topics::Topics,
 };
+use crate::shared::segments::{Checks, is_fault};
 
 /// The prefix of Ottla's own objects, such as those of the backup.
 const OWN_PREFIX: &str = "ottla/";

@@ -17,11 +17,16 @@ use super::{
     catalogue::View,
     gaps::{Coverage, Covered, uncovered},
     judge::{Evidence, judge},
-    objects::{Checks, check_all},
     report::Report,
     topics::{Topic, Topics},
 };
-use crate::{io::Io, shared::runtime::block_on};
+use crate::{
+    io::Io,
+    shared::{
+        runtime::block_on,
+        segments::{Checks, check_all},
+    },
+};
 
 const TOPIC_ID: Uuid = Uuid([7; 16]);
 const NOW_MS: i64 = 1_800_000_000_000;

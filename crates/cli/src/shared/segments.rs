@@ -20,18 +20,18 @@ const MAX_BATCH_BYTES: u64 = 128 << 20;
 const OFFSET_ENTRY_BYTES: usize = 8;
 
 #[derive(Debug, Default)]
-pub(super) struct Checks {
-    pub(super) is_data_verified: bool,
+pub(crate) struct Checks {
+    pub(crate) is_data_verified: bool,
     /// The number and the size of the segments without a fault.
-    pub(super) passed: usize,
-    pub(super) passed_bytes: u64,
-    pub(super) failed: Vec<(Arc<RemoteSegment>, StoreError)>,
+    pub(crate) passed: usize,
+    pub(crate) passed_bytes: u64,
+    pub(crate) failed: Vec<(Arc<RemoteSegment>, StoreError)>,
     /// The number of segments that were given up.
-    pub(super) untried: usize,
+    pub(crate) untried: usize,
 }
 
 /// Whether `error` says something about the segment, as opposed to the store or this user's keys.
-pub(super) fn is_fault(error: &StoreError) -> bool {
+pub(crate) fn is_fault(error: &StoreError) -> bool {
     match error.kind() {
         StoreErrorKind::NotFound => true,
         StoreErrorKind::Corrupt => !error.to_string().contains(" the key pair "),
@@ -39,7 +39,7 @@ pub(super) fn is_fault(error: &StoreError) -> bool {
     }
 }
 
-pub(super) async fn check_all(
+pub(crate) async fn check_all(
     store: &impl SegmentStore,
     segments: Vec<Arc<RemoteSegment>>,
     verifies_data: bool,
