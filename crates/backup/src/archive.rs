@@ -27,11 +27,12 @@ use ottla_objects::{
 use ottla_records::crc32c;
 use ottla_tiering::{StoreCause, StoreError, StoreErrorKind};
 use ottla_types::{Saturate, TopicId, Uuid, text::Escaped};
+use tokio::task::spawn_blocking;
 
 pub(crate) use self::{
     draft::{Draft, Links, NewPart, Parts, chunk_hash, segment_hash},
     index::{Index, Marker, Stamp},
-    load::{Loaded, Unreadable},
+    load::Loaded,
 };
 pub(crate) use crate::manifest::{Root, TopicEntry};
 use crate::{
@@ -170,9 +171,13 @@ fn about(key: &str, error: &StoreError) -> StoreError {
     )
 }
 
+fn unavailable(reason: impl fmt::Display) -> StoreError {
+    StoreError::new(StoreErrorKind::Unavailable, reason)
+}
+
 fn random_id() -> Result<Uuid, StoreError> {
     let mut id = Uuid::default();
-    getrandom::fill(&mut id.0).map_err(|it| StoreError::new(StoreErrorKind::Unavailable, it))?;
+    getrandom::fill(&mut id.0).map_err(unavailable)?;
     Ok(id)
 }
 
@@ -315,15 +320,22 @@ impl Archive {
     }
 
     /// Deletes the object with this key, and for a note also its segment.
-    pub(crate) async fn delete(&self, key: &str, object: &Object) -> Result<(), StoreError> {
-        match object {
-            Object::Note(note) => note.release(&self.bucket).await,
-            _ => self.bucket.delete(key).await,
+    pub(crate) async fn delete(&self, key: &str) -> Result<(), StoreError> {
+        match Note::parse(key) {
+            Some(note) => note.release(&self.bucket).await,
+            None => self.bucket.delete(key).await,
         }
     }
 
     async fn get(&self, kind: Kind, key: &str) -> Result<(Version, Bytes), StoreError> {
-        let object = self.bucket.unseal(self.bucket.get(key).await?);
+        let (stored, bucket) = (self.bucket.get(key).await?, self.bucket.clone());
+        // The private key takes milliseconds, for which the thread must stay free for other tasks.
+        let object = match bucket.is_encrypted() {
+            true => spawn_blocking(move || bucket.unseal(stored))
+                .await
+                .map_err(unavailable)?,
+            false => bucket.unseal(stored),
+        };
         let object = object.map_err(|it| about(key, &it))?;
         let (version, contents) = format::open(kind, &object).map_err(|it| about(key, &it))?;
         Ok((version, object.slice_ref(contents)))

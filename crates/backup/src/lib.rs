@@ -13,6 +13,8 @@ mod archive;
 mod format;
 mod job;
 mod manifest;
+#[doc(hidden)]
+pub mod points;
 pub mod restore;
 mod state;
 #[cfg(test)]

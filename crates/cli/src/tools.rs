@@ -1,6 +1,7 @@
 //! The tools, one module each, and the table of the names under which they can be called.
 
 mod acls;
+mod backup;
 mod balance;
 pub mod broker_api_versions;
 mod client_metrics;
@@ -137,6 +138,7 @@ tools! {
     Cluster "leader-election" leader_election "elect preferred or unclean leaders",
     Cluster "log-dirs" log_dirs "show the log directories of brokers and the sizes of their replicas",
     Cluster "tiering" tiering "compare the bucket of tiered storage with the cluster's catalogue",
+    Cluster "backup" backup "list, verify and erase the restore points in a bucket",
     Cluster "restore" restore "rebuild topics, or a lost cluster, from the bucket of tiered storage",
     Cluster "metadata-quorum" metadata_quorum "describe the metadata quorum, and add or remove controllers",
     Cluster "features" features "show, upgrade and downgrade feature levels",

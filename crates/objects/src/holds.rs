@@ -28,6 +28,17 @@ pub fn cluster_folder(cluster_id: &str) -> String {
     cluster_id.replace(|it: char| !it.is_ascii_alphanumeric() && it != '-', "_")
 }
 
+/// The topic whose part or chunk has this key, in the backups of any cluster.
+#[must_use]
+pub fn backed_up_topic(key: &str) -> Option<TopicId> {
+    let rest = key.strip_prefix(BACKUPS)?.splitn(3, '/').nth(2)?;
+    rest.strip_prefix("topics/")?
+        .split_once('/')?
+        .0
+        .parse()
+        .ok()
+}
+
 /// The note that tiered storage has deleted a segment from its catalogue, and left the objects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]

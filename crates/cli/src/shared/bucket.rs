@@ -1,4 +1,4 @@
-//! The options that name the bucket of tiered storage, and read-only access to it.
+//! The options that name the bucket of tiered storage, and access to it.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ pub(crate) struct BucketOptions {
     pub(crate) bucket_property: Vec<String>,
 }
 
-/// A bucket that refuses writes.
+/// A bucket that refuses writes, unless it was opened for them.
 pub(crate) struct OpenBucket {
     pub(crate) bucket: Bucket,
     pub(crate) segments: Segments,
@@ -41,6 +41,10 @@ pub(crate) struct OpenBucket {
 impl BucketOptions {
     /// Checks the settings, and prints their warnings. The store is not contacted yet.
     pub(crate) fn open(&self, err: &Sink) -> Result<OpenBucket, Exception> {
+        self.open_as(false, err)
+    }
+
+    pub(crate) fn open_as(&self, is_writable: bool, err: &Sink) -> Result<OpenBucket, Exception> {
         let settings = StoreSettings::parse(&self.properties()?);
         let settings = settings.map_err(|error| Exception::config(error.to_string()))?;
         for warning in settings.warnings() {
@@ -48,7 +52,12 @@ impl BucketOptions {
         }
         let bucket = Bucket::open(&settings);
         let bucket = bucket.map_err(|error| Exception::config(error.to_string()))?;
-        let bucket = bucket.read_only();
+        let bucket = if is_writable {
+            bucket
+        } else {
+            bucket.read_only()
+        };
+        let bucket = bucket.patient();
         Ok(OpenBucket {
             segments: Segments::new(bucket.clone(), &settings),
             location: settings.location(),

@@ -164,9 +164,7 @@ impl Sweep {
         };
         // The walk moves on even if a deletion fails, so that one object cannot stop it.
         self.cursor = passed.cloned().unwrap_or_default();
-        let deletions = unused
-            .iter()
-            .map(|(key, object)| archive.delete(key, object));
+        let deletions = unused.iter().map(|(key, _)| archive.delete(key));
         let refused = self.run_all(deletions).await?;
         Ok(passed.is_none() || refused == unused.len())
     }

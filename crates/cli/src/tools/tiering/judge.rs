@@ -9,7 +9,10 @@ use std::{
 use indicatif::HumanBytes;
 use jiff::Timestamp;
 use ottla_client::{ClientError, ErrorCode, TopicPartition, admin::health::Status};
-use ottla_objects::ObjectName;
+use ottla_objects::{
+    ObjectName,
+    holds::{self, Note},
+};
 use ottla_tiering::{METADATA_TOPIC, RemoteSegment, SegmentState, StoreError, StoreErrorKind};
 use ottla_types::{
     Uuid,
@@ -28,8 +31,8 @@ use crate::shared::segments::{Checks, is_fault};
 /// The prefix of Ottla's own objects, such as those of the backup.
 const OWN_PREFIX: &str = "ottla/";
 
-const BACKUP_LIMIT: &str = "The backup below ottla/ is not checked. To check the backup of a compacted topic, run \
-                            `ottla restore --topic TOPIC --as NEW_NAME` without --execute.";
+const BACKUP_LIMIT: &str =
+    "The backup below ottla/ is not checked. `ottla backup verify` reads it back.";
 
 const MISSING: Cause = Cause {
     name: "missing-object",
@@ -103,7 +106,15 @@ const UNKNOWN_TOPIC: Cause = Cause {
     state: "in the bucket, but neither in this cluster nor in its catalogue",
     advice: "These directories may be the source of a restore, or belong to another cluster. Find their owner before \
              you delete them. Keep the source of a restore until `ottla get-offsets --time latest-tiered` has reached \
-             the last restored offset of each partition.",
+             the last restored offset of each partition. Do not delete a directory that a backup names.",
+    ..UNKNOWN
+};
+const HELD: Cause = Cause {
+    name: "held-for-backup",
+    noun: "topic",
+    state: "with deleted segments that are kept for backups",
+    advice: "Do not delete these objects: restore points may need them. They go after ottla.backup.retention.ms, or \
+             with `ottla backup erase`.",
     ..UNKNOWN
 };
 const UNKNOWN: Cause = Cause {
@@ -113,7 +124,7 @@ const UNKNOWN: Cause = Cause {
     noun: "object",
     state: "not in the catalogue",
     advice: "They may belong to another cluster, to an earlier life of this one, or to an upload that completed after \
-             its deletion. Find their owner before you delete them.",
+             its deletion. Find their owner before you delete them, and keep the segments of a topic that a backup names.",
 };
 
 /// The facts that an audit has read.
@@ -400,9 +411,21 @@ fn is_unknown(view: &View, key: &str) -> bool {
     view.knows(name.topic_id, name.partition) && !is_listed && !is_just_deleted
 }
 
+/// The number and the size of the objects in each directory `TOPIC-ID`.
+type Directories = BTreeMap<(Arc<str>, Uuid), (usize, u64)>;
+
 fn judge_objects(seen: &Evidence, listing: &[(String, u64)], report: &mut Report) {
     let view = &seen.catalogue;
-    let unknown = Vec::from_iter(listing.iter().filter(|(key, _)| is_unknown(view, key)));
+    let noted = BTreeSet::from_iter(
+        listing
+            .iter()
+            .filter_map(|it| Some(Note::parse(&it.0)?.segment.id)),
+    );
+    let backed_up = BTreeSet::from_iter(
+        listing
+            .iter()
+            .filter_map(|it| holds::backed_up_topic(&it.0)),
+    );
     let mut in_use = BTreeSet::from_iter(view.readable().map(|((id, _), _)| id));
     in_use.extend(seen.topics.described.values().map(|it| it.id));
     // A directory is named only if none of its objects can be in use, since somebody may delete it as a whole.
@@ -411,19 +434,30 @@ fn judge_objects(seen: &Evidence, listing: &[(String, u64)], report: &mut Report
             && !in_use.contains(&it.topic_id)
             && seen.topics.is_retired(&it.topic, it.topic_id)
     };
-    let (mut topics, mut single) = (BTreeMap::<_, (usize, u64)>::new(), Vec::new());
-    for (key, size) in &unknown {
-        if let Some(name) = ObjectName::parse(key).filter(is_foreign) {
-            let (count, bytes) = topics.entry((name.topic, name.topic_id)).or_default();
-            (*count, *bytes) = (*count + 1, bytes.saturating_add(*size));
-        } else {
-            single.push((key, size));
-        }
+    let (mut held, mut foreign, mut single) = (Directories::new(), Directories::new(), Vec::new());
+    for (key, size) in listing.iter().filter(|(key, _)| is_unknown(view, key)) {
+        let (directories, name) = match ObjectName::parse(key) {
+            Some(name) if noted.contains(&name.id) => (&mut held, name),
+            Some(name) if is_foreign(&name) => (&mut foreign, name),
+            _ => {
+                single.push((key, size));
+                continue;
+            }
+        };
+        let (count, bytes) = directories.entry((name.topic, name.topic_id)).or_default();
+        (*count, *bytes) = (*count + 1, bytes.saturating_add(*size));
     }
-    report.add(UNKNOWN_TOPIC, &Vec::from_iter(topics), |((name, id), (count, bytes))| Item {
-        line: format!("{}-{id}/: {}, {}", Escaped(name), counted(*count, "object"), HumanBytes(*bytes)),
-        fields: json!({"topic": **name, "topicId": id.to_string(), "objects": count, "bytes": bytes}),
-    });
+    let unknown = single.len() + foreign.values().map(|it| it.0).sum::<usize>();
+    for (cause, directories) in [(UNKNOWN_TOPIC, foreign), (HELD, held)] {
+        report.add(cause, &Vec::from_iter(directories), |((name, id), (count, bytes))| {
+            let is_named = backed_up.contains(id);
+            let remark = if is_named { "; a backup names this topic" } else { "" };
+            Item {
+                line: format!("{}-{id}/: {}, {}{remark}", Escaped(name), counted(*count, "object"), HumanBytes(*bytes)),
+                fields: json!({"topic": **name, "topicId": id.to_string(), "objects": count, "bytes": bytes, "inBackup": is_named}),
+            }
+        });
+    }
     if listing.iter().any(|(key, _)| key.starts_with(OWN_PREFIX)) {
         report.note_limit(BACKUP_LIMIT);
     }
@@ -432,10 +466,9 @@ fn judge_objects(seen: &Evidence, listing: &[(String, u64)], report: &mut Report
         fields: json!({"key": key, "bytes": size}),
     });
     let detail = format!(
-        "{} with {}; {} unknown",
+        "{} with {}; {unknown} unknown",
         counted(listing.len(), "object"),
         total(listing.iter().map(|it| it.1)),
-        unknown.len()
     );
     report.set_detail(Check::Objects, detail);
 }
