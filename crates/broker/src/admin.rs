@@ -18,6 +18,8 @@ mod balancer;
 mod certificates;
 mod clients;
 mod console;
+#[cfg(feature = "backup")]
+mod console_backups;
 mod console_registry;
 mod exposure;
 mod health;

@@ -8,6 +8,7 @@ use ottla_operations::schemas::Transport;
 
 use crate::{
     NodeIdentity, assets,
+    backups::RestorePoints,
     error::Error,
     exporter::Exporter,
     guard::{self, Gate},
@@ -55,6 +56,7 @@ impl Console {
                 needs_command_config: false,
                 certificates: None,
                 registry: None,
+                restore_points: None,
             },
             serves_metrics: false,
         }
@@ -147,6 +149,13 @@ impl Console {
     ) -> Self {
         let connect = move |admin: &Admin| Arc::new(connect(admin)) as Arc<dyn Transport>;
         self.settings.registry = Some(Source::PerVisitor(Arc::new(connect)));
+        self
+    }
+
+    /// Shows the restore points of `source` to visitors who may describe the cluster.
+    #[doc(hidden)]
+    pub fn restore_points(mut self, source: impl RestorePoints + 'static) -> Self {
+        self.settings.restore_points = Some(Arc::new(source));
         self
     }
 

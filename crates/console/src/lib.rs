@@ -17,6 +17,8 @@
 //! The module `pages` describes how to add a page.
 
 mod assets;
+#[doc(hidden)]
+pub mod backups;
 mod change;
 mod command;
 mod console;

@@ -25,6 +25,7 @@
 //! The `Visit` of a GET request has the health verdict, which the layout shows if there is a problem. A page never
 //! decides about health itself, and never shows a failed request as an empty list.
 
+mod backups;
 mod brokers;
 mod configs;
 mod groups;
@@ -47,6 +48,7 @@ pub(crate) fn only_reads(path: &str) -> bool {
 pub(crate) fn routes() -> Router {
     Router::new()
         .merge(overview::routes())
+        .merge(backups::routes())
         .merge(brokers::routes())
         .merge(topics::routes())
         .merge(groups::routes())

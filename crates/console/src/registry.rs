@@ -17,7 +17,7 @@ use ottla_operations::schemas::{
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
-pub(crate) use self::rights::{Right, Rights};
+pub(crate) use self::rights::{Right, Rights, topics_with};
 use crate::{
     error::{Error, Result},
     visit::Visit,

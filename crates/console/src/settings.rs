@@ -1,8 +1,10 @@
 //! The settings of a console.
 
+use std::sync::Arc;
+
 use ottla_client::{Connector, sasl::Mechanism};
 
-use crate::{NodeIdentity, registry::Source, verdicts::Certificates};
+use crate::{NodeIdentity, backups::RestorePoints, registry::Source, verdicts::Certificates};
 
 /// The values that [`Console`](crate::Console) collects.
 #[derive(Clone, Debug)]
@@ -20,6 +22,7 @@ pub(crate) struct Settings {
     pub(crate) needs_command_config: bool,
     pub(crate) certificates: Option<Certificates>,
     pub(crate) registry: Option<Source>,
+    pub(crate) restore_points: Option<Arc<dyn RestorePoints>>,
 }
 
 impl Settings {

@@ -158,5 +158,7 @@ fn create(shared: &Shared, site: &Site) -> Result<Router, String> {
     if let Some(claim) = server.as_ref().and_then(|it| it.token_user_claim()) {
         console = console.token_user_claim(claim);
     }
+    #[cfg(feature = "backup")]
+    let console = super::console_backups::attach(console, shared);
     Ok(console_registry::attach(console, site.external_registry.clone(), shared).router())
 }

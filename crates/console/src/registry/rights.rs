@@ -67,16 +67,25 @@ impl Rights {
             return Ok(items);
         };
         let topics = BTreeSet::from_iter(items.iter().map(|it| topic_of(subject(it)).to_owned()));
-        let mut allowed = BTreeSet::new();
-        for topics in Vec::from_iter(topics).chunks(TOPICS_PER_REQUEST) {
-            allowed.extend(allowed_topics(admin, right, topics).await?);
-        }
+        let allowed = topics_with(admin, right, topics).await?;
         items.retain(|it| allowed.contains(topic_of(subject(it))));
         Ok(items)
     }
 }
 
 /// The `topics` on which `admin` has `right`. They need not exist.
+pub(crate) async fn topics_with(
+    admin: &Admin,
+    right: Right,
+    topics: BTreeSet<String>,
+) -> Result<BTreeSet<String>> {
+    let mut allowed = BTreeSet::new();
+    for topics in Vec::from_iter(topics).chunks(TOPICS_PER_REQUEST) {
+        allowed.extend(allowed_topics(admin, right, topics).await?);
+    }
+    Ok(allowed)
+}
+
 async fn allowed_topics(
     admin: &Admin,
     right: Right,

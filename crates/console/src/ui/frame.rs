@@ -19,6 +19,7 @@ pub(crate) enum Section {
     Mirrors,
     Reassignments,
     Transactions,
+    Backups,
     Security,
 }
 
@@ -89,6 +90,13 @@ const NAVIGATION: &[Entry] = &[
         path: "/transactions",
         key: 'x',
         icon: "M6 3.5H3v13h3M14 3.5h3v13h-3M7 10l2.2 2.2L13 8",
+    },
+    Entry {
+        section: Section::Backups,
+        label: "Backups",
+        path: "/backups",
+        key: 'u',
+        icon: "M2.5 3.5h15v4h-15zM4 7.5v9h12v-9M8 11h4",
     },
     Entry {
         section: Section::Security,
