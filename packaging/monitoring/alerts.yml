@@ -137,7 +137,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The backup of {{ $labels.job }} is overdue, or no broker writes it."
-          description: "A restore would lack recent settings, group offsets and compacted records. Run: ottla health"
+          description: "A restore would lack recent settings, group offsets and records. Run: ottla health"
+
+      - alert: OttlaDataLost
+        expr: max by (job) (ottla_backup_losses{job=~"ottla.*"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has lost data that an earlier backup still has."
+          description: "Restore it before that backup expires. Run: ottla health"
 
   - name: ottla-performance
     rules:

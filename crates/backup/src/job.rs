@@ -1,29 +1,38 @@
 //! [`Job`]: writes the backups of one cluster.
 //!
-//! Responsible for the order of a round: the previous state, the cluster's parts, the chunks, the new state, the pruning. Not
+//! Responsible for the order of a round: the previous state, the cluster's parts, the new state, the pruning. Not
 //! responsible for the time between rounds, nor for the choice of the broker. Two jobs may run at once: each continues from
 //! the newest state in the bucket, no object is overwritten with other contents, and recent objects are not pruned.
 
 mod chunks;
+mod cut;
+mod history;
+mod log;
+mod losses;
+mod marks;
+mod partition;
 mod parts;
 mod prune;
+mod records;
+mod round;
+mod topics;
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::{BTreeMap, BTreeSet}, time::Duration};
 
-use ottla_client::{Admin, Connector, ConsumerConfig, relay::BatchFetcher};
+use ottla_client::Admin;
 use ottla_objects::Bucket;
-use ottla_types::{TopicId, WallMs};
+use ottla_types::{TopicId, Uuid, WallMs};
 
-use self::prune::Pruner;
+use self::{prune::Pruner, round::Round};
 use crate::{
     BackupId, Context, Error,
-    archive::{Archive, is_lasting},
-    state::{Partition, State, Topic},
+    archive::Archive,
+    state::{Mark, MarkKind, State},
     utc,
 };
 
-/// The clocks of two brokers may differ by this much without a report.
-const MAX_CLOCK_LAG_MS: i64 = 10_000;
+/// The id of a topic, and the index of a partition.
+type Key = (TopicId, i32);
 
 /// A topic to back up, from the broker's metadata. A client's listing would leave out topics for which it lacks a right.
 #[derive(Clone, Debug)]
@@ -71,6 +80,30 @@ pub struct Outcome {
     pub problems: Vec<Error>,
     /// The topics whose records are neither uploaded nor copied.
     pub unprotected: Vec<String>,
+    /// The marks of the backup.
+    pub marks: Vec<OutcomeMark>,
+    /// The number of chunks that are still to be rewritten after a change of the key pair, the encryption or the format.
+    pub outdated_chunks: usize,
+}
+
+/// A reason why a new backup is not a complete and consistent copy of a healthy cluster.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct OutcomeMark {
+    /// The name of its kind, as `ottla backup list` shows it.
+    pub kind: &'static str,
+    /// The topic or partition, if any, and what happened.
+    pub text: String,
+    /// If the cluster has lost data: the time of the last backup that has it.
+    pub before_loss: Option<WallMs>,
+}
+
+#[derive(Debug, Default)]
+struct Options {
+    copies_all_topics: bool,
+    /// Whether a topic that the caller has not listed is backed up too.
+    covers_cluster: bool,
+    registry_topic: Option<String>,
 }
 
 /// The writer of a cluster's backups.
@@ -83,31 +116,11 @@ pub struct Job {
     /// That of the last [`Outcome`].
     complete_at: Option<i64>,
     pruner: Pruner,
-}
-
-/// The means of one round.
-struct Round<'a> {
-    archive: &'a Archive,
-    admin: &'a Admin,
-    fetcher: BatchFetcher,
-    clock: &'a dyn Fn() -> WallMs,
-    /// The time of the new state.
-    time: i64,
-}
-
-impl Round<'_> {
-    /// The clock, but never before the time of the state.
-    fn now(&self) -> i64 {
-        self.wall().max(self.time)
-    }
-
-    fn wall(&self) -> i64 {
-        (self.clock)().0
-    }
-
-    fn is_clock_behind(&self) -> bool {
-        self.time.saturating_sub(self.wall()) > MAX_CLOCK_LAG_MS
-    }
+    options: Options,
+    /// All segments that the pruner has found missing or damaged. Their leaders go on naming them.
+    lost_segments: BTreeSet<Uuid>,
+    /// That of the last [`Round`].
+    next_checks: BTreeMap<Key, usize>,
 }
 
 impl Job {
@@ -120,7 +133,27 @@ impl Job {
             newest_seen: None,
             complete_at: None,
             pruner: Pruner::default(),
+            options: Options::default(),
+            lost_segments: BTreeSet::new(),
+            next_checks: BTreeMap::new(),
         }
+    }
+
+    /// Sets how long backups are kept. The default is 48 hours.
+    pub const fn set_retention(&mut self, retention: Duration) {
+        self.pruner.retention = retention;
+    }
+
+    /// Sets whether the records of topics that are neither uploaded nor compacted are copied too. By default they are not.
+    pub const fn set_all_topics(&mut self, copies_all_topics: bool) {
+        self.options.copies_all_topics = copies_all_topics;
+    }
+
+    /// Makes each round add the topics that the caller's list lacks, and names the topic of the schema registry.
+    #[doc(hidden)]
+    pub fn cover_cluster(&mut self, registry_topic: &str) {
+        self.options.covers_cluster = true;
+        self.options.registry_topic = Some(registry_topic.to_owned());
     }
 
     /// The name under which the job writes.
@@ -139,7 +172,8 @@ impl Job {
         Ok(std::mem::replace(&mut self.newest_seen, newest) < newest)
     }
 
-    /// Writes one backup. Increments and new full sets each get about `budget`; what is left continues in the next round.
+    /// Writes one backup of `topics`, and of the topics that are created meanwhile. Copies and the rewriting of chunks each
+    /// get about `budget`; what is left continues in the next round.
     ///
     /// # Errors
     /// When the previous state cannot be fetched, or the new one cannot be written.
@@ -153,13 +187,25 @@ impl Job {
         let (listed_at, mut problems) = (clock().0, Vec::new());
         let times = self.archive.state_times().await;
         let mut times = times.context("list the backups")?;
-        self.catch_up(&times, &mut problems).await?;
-        let round = Round {
+        if let Some(state) = self.pruner.resume(&self.archive, &times, &mut problems).await? {
+            self.previous = state;
+            self.next_checks.clear();
+        }
+        self.lost_segments.extend(&self.pruner.lost_segments);
+        let connector = admin.cluster().connector();
+        let mut round = Round {
             archive: &self.archive,
             admin,
-            fetcher: fetcher(admin.cluster().connector()),
+            fetcher: log::fetcher(connector, log::FETCH_BYTES),
+            prefetcher: log::fetcher(connector, log::PREFETCH_BYTES),
+            options: &self.options,
             clock,
+            budget,
             time: listed_at.max(times.last().map_or(0, |it| it.saturating_add(1))),
+            lost_chunks: &self.pruner.lost,
+            lost_segments: &self.lost_segments,
+            next_checks: self.next_checks.clone(),
+            problems: Vec::new().into(),
         };
         if round.is_clock_behind() {
             problems.push(Error(format!(
@@ -168,95 +214,53 @@ impl Job {
                 utc(times.last().copied().unwrap_or_default())
             )));
         }
-        let mut state = carry_over(&self.previous, topics, round.time);
-        // The groups come before the log ends, so that no offset lies beyond its partition.
-        round.read_access(&mut state, &mut problems).await;
-        round.read_groups(&mut state, &mut problems).await;
-        round.read_settings(&mut state, topics, &mut problems).await;
-        round.read_bounds(&mut state, &mut problems).await;
-        let lost = &self.pruner.lost;
-        problems.extend(round.copy_batches(&mut state, lost, budget).await);
-        let written = self.archive.put_state(&state).await;
-        written.context("write the state of the backup")?;
+        let state = Box::pin(round.read(&self.previous, topics, &times)).await;
+        problems.append(round.problems.get_mut());
+        let next_checks = round.next_checks;
+        self.pruner.commit(&self.archive, &state).await?;
         times.push(state.time);
-        self.newest_seen = Some(state.time);
+        (self.newest_seen, self.next_checks) = (Some(state.time), next_checks);
         problems.extend(self.pruner.run(&self.archive, &state, &times).await);
-        let now = round.wall();
-        self.complete_at = match state.complete_at() {
+        let now = clock().0;
+        self.complete_at = match complete_at(&state) {
             // This round has read all parts.
             Some(time) if time >= state.time => Some(listed_at),
             // A part is from an earlier round, whose time was wrong.
             Some(time) if time > now => self.complete_at.filter(|it| *it <= now),
             time => time,
         };
-        let unprotected = state.topics.iter().filter(|it| it.is_unprotected());
-        let outcome = Outcome {
-            complete_at: self.complete_at.map(WallMs),
-            problems,
-            unprotected: unprotected.map(|it| it.name.clone()).collect(),
-        };
+        let outcome = self.outcome(&state, problems);
         self.previous = state;
         Ok(outcome)
     }
 
-    /// Continues from the newest readable state, which another broker may have written.
-    async fn catch_up(&mut self, times: &[i64], problems: &mut Vec<Error>) -> Result<(), Error> {
-        for time in times.iter().rev() {
-            if *time == self.previous.time {
-                return Ok(());
-            }
-            let action = format!("read the backup of {}", utc(*time));
-            match self.archive.state(*time).await {
-                Ok(state) => {
-                    self.previous = state;
-                    return Ok(());
-                }
-                Err(error) if is_lasting(&error) => {
-                    problems.extend(Err::<(), _>(error).context(action).err());
-                }
-                Err(error) => return Err(error).context(action),
-            }
-        }
-        // Without a state in the bucket, the chunks of the previous one may be gone too.
-        self.previous = State::default();
-        Ok(())
-    }
-}
-
-fn fetcher(connector: &Connector) -> BatchFetcher {
-    let config = ConsumerConfig {
-        fetch_max_wait: Duration::ZERO,
-        max_partition_fetch_bytes: chunks::FETCH_BYTES,
-        ..ConsumerConfig::default()
-    };
-    BatchFetcher::new(connector.clone(), config)
-}
-
-/// The previous state with the current topics. Each part stays until a read replaces it (B2).
-fn carry_over(previous: &State, topics: &[ListedTopic], time: i64) -> State {
-    let mut state = previous.clone();
-    let mut known = BTreeMap::from_iter(state.topics.drain(..).map(|it| (it.id, it)));
-    state.time = time;
-    for listed in topics {
-        let mut topic = known.remove(&listed.id).unwrap_or_else(|| Topic {
-            name: listed.name.clone(),
-            id: listed.id,
-            replication_factor: 0,
-            is_copied: listed.is_always_copied,
-            settings: None,
-            partitions: Vec::new(),
-        });
-        topic.replication_factor = listed.replication_factor;
-        let new = Partition {
-            seen_at: time,
-            ..Partition::default()
+    fn outcome(&self, state: &State, problems: Vec<Error>) -> Outcome {
+        let names = BTreeMap::from_iter(state.topics.iter().map(|it| (it.id, &it.name)));
+        let describe = |mark: &Mark| OutcomeMark {
+            kind: mark.kind.name(),
+            text: match (mark.topic.and_then(|it| names.get(&it)), mark.partition) {
+                (Some(name), Some(index)) => format!("{name}-{index}: {}", mark.detail),
+                (Some(name), None) => format!("{name}: {}", mark.detail),
+                (None, _) => mark.detail.clone(),
+            },
+            before_loss: mark.last_good.filter(|_| mark.kind == MarkKind::RecordsLost).map(WallMs),
         };
-        // A broker whose metadata lags must not drop partitions.
-        let count = listed.partitions.max(topic.partitions.len());
-        topic.partitions.resize(count, new);
-        state.topics.push(topic);
+        let unprotected = state.topics.iter().filter(|it| it.is_unprotected());
+        Outcome {
+            complete_at: self.complete_at.map(WallMs),
+            problems,
+            unprotected: unprotected.map(|it| it.name.clone()).collect(),
+            marks: state.marks.iter().map(describe).collect(),
+            outdated_chunks: state.chunks().filter(|it| !self.archive.is_current(it)).count(),
+        }
     }
-    state
+}
+
+/// The time of the oldest part. A stale or incomplete one counts from its last good backup.
+fn complete_at(state: &State) -> Option<i64> {
+    let lacking = state.marks.iter().filter(|it| matches!(it.kind, MarkKind::Stale | MarkKind::Incomplete));
+    let times = lacking.map(|it| it.last_good.unwrap_or(it.since));
+    Some(times.fold(state.complete_at()?, i64::min))
 }
 
 #[cfg(test)]
@@ -294,10 +298,14 @@ mod tests {
             assert!(problems.contains(part), "{part}: {problems}");
         }
         let after = archive.state(5000).await.unwrap();
+        let is_stale = |it: &OutcomeMark| it.kind == "stale" && it.text.starts_with("prices-0");
+        assert!(outcome.marks.iter().any(is_stale), "{outcome:?}");
         assert_eq!(
             after,
             State {
                 time: 5000,
+                cut_ended_at: 5000,
+                marks: after.marks.clone(),
                 ..before
             }
         );

@@ -20,7 +20,7 @@ mod testing;
 use std::fmt::Display;
 
 pub use archive::BackupId;
-pub use job::{Job, ListedTopic, Outcome};
+pub use job::{Job, ListedTopic, Outcome, OutcomeMark};
 
 /// A failed backup or restore. The text is a sentence for the user.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -1,171 +1,92 @@
-//! Reads the parts of a state other than batches. A failed read leaves its part as it is (B2).
+//! Reads the settings, ACLs and quotas of a state. A failed read leaves its part as it is (B2).
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_client::{
-    ClientError, ConfigEntry, ConfigResource, ErrorCode, Isolation, TopicPartition,
-    admin::{
-        OffsetQuery,
-        acls::AclFilter,
-        groups::{GroupFilter, GroupKind},
-    },
-};
-use ottla_types::text::Quoted;
+use ottla_client::{ClientError, ConfigEntry, ConfigResource, ErrorCode, admin::acls::AclFilter};
 
-use super::{ListedTopic, Round};
+use super::{ListedTopic, Round, marks::Marks};
 use crate::{
-    Context, Error,
-    state::{Bounds, Group, GroupOffset, Part, Quota, Settings, State},
+    Context,
+    state::{ChunkSet, GroupSettings, MarkKind, Settings, State},
 };
 
-/// The value of a read that has succeeded. A failure is added to `problems`.
-fn succeeded<T>(result: Result<T, Error>, problems: &mut Vec<Error>) -> Option<T> {
-    result.map_err(|error| problems.push(error)).ok()
-}
+const SCHEMA_ID_FLOOR: &str = "ottla.restore.schema.id.floor";
 
 impl Round<'_> {
-    fn part<T>(&self, value: T) -> Part<T> {
-        let read_at = self.now();
-        Part { read_at, value }
-    }
-
-    /// Reads the ACLs and the quotas.
-    pub(super) async fn read_access(&self, state: &mut State, problems: &mut Vec<Error>) {
+    /// Reads the ACLs, the quotas, the settings of groups, and the lowest unused schema id that a restore has set.
+    pub(super) async fn read_cluster_settings(&self, state: &mut State, marks: &mut Marks<'_>) {
         let acls = match self.admin.describe_acls(&AclFilter::default()).await {
             Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => Ok(Vec::new()),
             result => result.context("read the ACLs"),
         };
-        if let Some(acls) = succeeded(acls, problems) {
+        if let Some(acls) = self.succeeded(acls) {
             state.acls = Some(self.part(acls));
         }
-        let quotas = crate::restore::quotas_of(self.admin).await;
-        if let Some(quotas) = succeeded::<Vec<Quota>>(quotas, problems) {
+        if let Some(quotas) = self.succeeded(crate::restore::quotas_of(self.admin).await) {
             state.quotas = Some(self.part(quotas));
         }
-    }
-
-    /// Reads the offsets of the listed groups, and of those in the previous state: a listing lacks the groups of a
-    /// coordinator that has no leader.
-    pub(super) async fn read_groups(&self, state: &mut State, problems: &mut Vec<Error>) {
-        let known = state.groups.drain(..);
-        let mut groups = BTreeMap::from_iter(known.map(|it| ((it.is_share, it.id), it.offsets)));
-        let mut ids = BTreeSet::from_iter(groups.keys().cloned());
-        let listed = self.admin.list_groups(&GroupFilter::default()).await;
-        let listed = succeeded(listed.context("list the groups"), problems);
-        let mut is_complete = listed.is_some();
-        let listed = listed.into_iter().flatten();
-        ids.extend(listed.map(|it| (it.kind == GroupKind::Share, it.id)));
-        let topics = BTreeMap::from_iter(state.topics.iter().map(|it| (&*it.name, it.id)));
-        for (key, result) in self.offsets_of(&ids).await {
-            let action = format_args!("read the offsets of the group {}", Quoted(&key.1));
-            let result = match result {
-                Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => Ok(Vec::new()),
-                result => result.context(action),
-            };
-            let Some(offsets) = succeeded(result, problems) else {
-                is_complete &= groups.contains_key(&key);
-                continue;
-            };
-            let offsets = offsets.into_iter().filter_map(|(of, offset, metadata)| {
-                Some(GroupOffset {
-                    topic: *topics.get(&*of.topic)?,
-                    partition: of.partition.0,
-                    offset,
-                    metadata,
-                })
-            });
-            groups.insert(key, self.part(offsets.collect()));
+        let settings = self.group_settings(state).await;
+        if let Some(settings) = self.succeeded(settings.context("read the settings of groups")) {
+            state.group_settings = Some(self.part(settings));
         }
-        let groups = groups.into_iter().filter(|(_, it)| !it.value.is_empty());
-        let groups = groups.map(|((is_share, id), offsets)| Group {
-            id,
-            is_share,
-            offsets,
-        });
-        state.groups = groups.collect();
-        if is_complete {
-            state.groups_listed_at = Some(self.now());
+        let floor = self.schema_id_floor().await;
+        if let Some(floor) = self.succeeded(floor.context(format_args!("read {SCHEMA_ID_FLOOR}"))) {
+            state.schema_id_floor = floor;
+        } else {
+            marks.add(MarkKind::Stale, None, None, "the cluster's settings could not be read");
         }
     }
 
-    /// The partition, offset and metadata of each commit, for each group and whether it is a share group.
-    async fn offsets_of(
-        &self,
-        ids: &BTreeSet<(bool, String)>,
-    ) -> BTreeMap<(bool, String), Result<Vec<(TopicPartition, i64, String)>, ClientError>> {
-        let of_kind = |is_share| {
-            let ids = ids.iter().filter(move |it| it.0 == is_share);
-            Vec::from_iter(ids.map(|it| it.1.clone()))
+    async fn schema_id_floor(&self) -> Result<i32, ClientError> {
+        let cluster = [ConfigResource::new(ConfigResource::BROKER, "")];
+        let mut described = self.admin.describe_each_config(&cluster, false).await;
+        let mut entries = described.pop().transpose()?.into_iter().flatten();
+        let entry = entries.find(|it| it.name == SCHEMA_ID_FLOOR);
+        Ok(entry.and_then(|it| it.value?.trim().parse().ok()).unwrap_or(0))
+    }
+
+    async fn group_settings(&self, state: &State) -> Result<GroupSettings, ClientError> {
+        let ids = match self.admin.list_config_resources(ConfigResource::GROUP).await {
+            // A broker before Kafka 4.1 cannot list the groups that have settings.
+            Err(ClientError::UnsupportedApi(_) | ClientError::Encode(_)) => {
+                let known = state.group_settings.iter().flat_map(|it| it.value.keys());
+                let ids = state.groups.iter().map(|it| &it.id).chain(known);
+                BTreeSet::from_iter(ids).into_iter().cloned().collect()
+            }
+            ids => ids?,
         };
-        let mut all = BTreeMap::new();
-        for (id, result) in self.admin.group_offsets(&of_kind(false)).await {
-            let offsets = result.map(|offsets| {
-                let offsets = offsets.into_iter();
-                Vec::from_iter(offsets.map(|(of, it)| (of, it.offset, it.metadata)))
-            });
-            all.insert((false, id), offsets);
+        let resources = Vec::from_iter(ids.into_iter().map(|it| ConfigResource::new(ConfigResource::GROUP, it)));
+        let results = self.admin.describe_each_config(&resources, false).await;
+        let mut all = GroupSettings::new();
+        for (resource, entries) in resources.into_iter().zip(results) {
+            let own = entries?.into_iter().filter(|it| it.is_set_on(&resource) && !it.is_sensitive);
+            let own = BTreeMap::from_iter(own.filter_map(|it| Some((it.name, it.value?))));
+            if !own.is_empty() {
+                all.insert(resource.name, own);
+            }
         }
-        for (id, result) in self.admin.share_group_offsets(&of_kind(true)).await {
-            let offsets = result.map(|offsets| {
-                let offsets = offsets.into_iter();
-                offsets
-                    .filter_map(|(of, it)| Some((of, it.start_offset?, String::new())))
-                    .collect()
-            });
-            all.insert((true, id), offsets);
-        }
-        all
+        Ok(all)
     }
 
     /// `listed` has the topics of `state`, in their order.
-    pub(super) async fn read_settings(
-        &self,
-        state: &mut State,
-        listed: &[ListedTopic],
-        problems: &mut Vec<Error>,
-    ) {
+    pub(super) async fn read_settings(&self, state: &mut State, listed: &[ListedTopic]) {
         let resources = Vec::from_iter(listed.iter().map(|it| ConfigResource::topic(&it.name)));
         let results = self.admin.describe_each_config(&resources, false).await;
         for ((topic, listed), result) in state.topics.iter_mut().zip(listed).zip(results) {
             let result = result.context(format_args!("read the settings of {}", topic.name));
-            if let Some(entries) = succeeded(result, problems) {
-                let settings = settings_of(entries);
-                topic.is_copied =
-                    settings.is_compacted() || listed.is_always_copied && !settings.is_uploaded();
-                topic.settings = Some(self.part(settings));
+            let Some(settings) = self.succeeded(result).map(settings_of) else {
+                continue;
+            };
+            let was_compacted = topic.settings.as_ref().is_some_and(|it| it.value.is_compacted());
+            if was_compacted && !settings.is_compacted() {
+                // The chunks have records that compaction has removed, and a restored topic would keep them for good.
+                for partition in &mut topic.partitions {
+                    partition.next_set = Some(ChunkSet::starting(self.time));
+                }
             }
-        }
-    }
-
-    pub(super) async fn read_bounds(&self, state: &mut State, problems: &mut Vec<Error>) {
-        let mut partitions = Vec::new();
-        for topic in &mut state.topics {
-            let each = (0..).zip(&mut topic.partitions);
-            partitions
-                .extend(each.map(|(index, it)| (TopicPartition::new(&*topic.name, index), it)));
-        }
-        let ask = async |query| {
-            let queries = Vec::from_iter(partitions.iter().map(|it| (it.0.clone(), query)));
-            let isolation = Isolation::ReadUncommitted;
-            self.admin.partition_offsets(&queries, isolation).await
-        };
-        let mut starts = ask(OffsetQuery::Earliest).await;
-        let mut ends = ask(OffsetQuery::Latest).await;
-        for (name, partition) in partitions {
-            let [start, end] = [&mut starts, &mut ends].map(|answers| {
-                let unanswered = ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE);
-                let answer = answers.remove(&name).and_then(Result::transpose);
-                answer.unwrap_or(Err(unanswered))
-            });
-            let both = start.and_then(|start| Ok((start, end?)));
-            let both = both.context(format_args!("read the offsets of {name}"));
-            if let Some((start, end)) = succeeded(both, problems) {
-                partition.bounds = Some(self.part(Bounds {
-                    start: start.offset,
-                    end: end.offset.max(start.offset),
-                    leader_epoch: end.leader_epoch.unwrap_or(-1),
-                }));
-            }
+            let is_wanted = listed.is_always_copied || self.options.copies_all_topics;
+            topic.is_copied = settings.is_compacted() || is_wanted && !settings.is_uploaded();
+            topic.settings = Some(self.part(settings));
         }
     }
 }

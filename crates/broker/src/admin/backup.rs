@@ -6,8 +6,9 @@
 //! K2  another broker writes only while no other state reaches the bucket, since the first may have the backup turned off, or be
 //!     unable to reach the store
 
+mod notices;
+
 use std::{
-    collections::BTreeSet,
     io,
     sync::Arc,
     thread::{self, JoinHandle},
@@ -31,6 +32,7 @@ use tokio::{
 };
 use tracing::{error, info, warn};
 
+use self::notices::Notices;
 use super::{
     STOP_TIMEOUT, Shared,
     clients::{self, PerCertificate},
@@ -42,6 +44,9 @@ const STEP_INTERVAL: Duration = Duration::from_millis(250);
 /// The time between two backups if the upload delay is not limited.
 const DEFAULT_INTERVAL: Duration = Duration::from_secs(30);
 const MAX_INTERVAL: Duration = Duration::from_secs(300);
+/// A writer's first failed rounds are repeated sooner, since a cluster that has just started may still lack leaders.
+const EARLY_RETRIES: u64 = 3;
+const EARLY_RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// A backup is never overdue below this age, so that an election raises no alarm.
 const MIN_MAX_AGE: Duration = Duration::from_secs(20);
 /// The most problems and topics that one line of the log names.
@@ -179,8 +184,7 @@ struct Writer<'a> {
     report: Option<BackupReport>,
     /// The start of the last round, or of the last look at the bucket.
     acted_at: Instant,
-    /// The topics without protection that the log has named.
-    unprotected: BTreeSet<String>,
+    notices: Notices,
 }
 
 impl<'a> Writer<'a> {
@@ -192,7 +196,7 @@ impl<'a> Writer<'a> {
             job: None,
             report: None,
             acted_at: Instant::now(),
-            unprotected: BTreeSet::new(),
+            notices: Notices::default(),
         }
     }
 
@@ -206,6 +210,7 @@ impl<'a> Writer<'a> {
             };
             let wait = match (&self.report, view.rank) {
                 (Some(_), _) if self.job.is_none() => STEP_INTERVAL,
+                (Some(report), _) if report.problem.is_some() && report.failures <= EARLY_RETRIES => view.interval.min(EARLY_RETRY_INTERVAL),
                 (Some(_), _) => view.interval,
                 (None, rank) => view.max_age().saturating_mul(rank),
             };
@@ -259,6 +264,9 @@ impl<'a> Writer<'a> {
         let admin = self.admin.get(shared, listener, connect).await?;
         let stopped = || "The node is not running.".to_owned();
         let (job, topics) = self.job.as_mut().zip(topics(shared)).ok_or_else(stopped)?;
+        job.cover_cluster(&shared.config.admin.registry_topic);
+        job.set_all_topics(shared.config.tiering().backs_up_all_topics);
+        job.set_retention(shared.config.tiering().backup_retention);
         let clock = || shared.parts.clock.now().wall;
         let budget = (view.interval / 2).max(Duration::from_secs(1));
         let outcome = job.round(&admin, &topics, budget, &clock).await;
@@ -274,16 +282,11 @@ impl<'a> Writer<'a> {
             Ok(outcome) => {
                 report.complete_at = outcome.complete_at;
                 report.unprotected_topics = outcome.unprotected.len();
-                let now = BTreeSet::from_iter(outcome.unprotected);
-                let new = Vec::from_iter(now.difference(&self.unprotected));
-                if !new.is_empty() {
-                    warn!(
-                        "The backup lacks the records of these topics, which are neither uploaded nor compacted: {}. \
-                         Set remote.storage.enable=true and remote.log.copy.disable=false for those that need it.",
-                        Escaped(first_of(&new))
-                    );
+                report.marks = outcome.marks.len();
+                report.losses = outcome.marks.iter().filter_map(|it| it.before_loss).count();
+                if let Some((node, id)) = self.shared.node().zip(view.id.as_ref()) {
+                    self.notices.update(node.problems(), id, &outcome);
                 }
-                self.unprotected = now;
                 (!outcome.problems.is_empty()).then(|| first_of(&outcome.problems))
             }
             Err(error) => Some(error),
@@ -302,6 +305,7 @@ impl<'a> Writer<'a> {
 
     fn resign(&mut self) {
         if self.report.take().is_some() {
+            self.notices = Notices::default();
             info!("This broker no longer writes the cluster's backup.");
             self.publish();
         }

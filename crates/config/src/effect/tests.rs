@@ -131,6 +131,8 @@ const DERIVED: &[(&str, &str)] = &[
     ),
     ("ottla.tiering.max.upload.delay.ms", ".max_upload_delay"),
     ("ottla.backup.enable", ".is_backup_enabled"),
+    ("ottla.backup.all.topics", ".backs_up_all_topics"),
+    ("ottla.backup.retention.ms", ".backup_retention"),
     // `ottla.restore.source` is a note that `ottla restore` keeps for itself.
     ("ottla.restore.*", ".is_being_restored"),
     ("ottla.topic.owner", "OWNER"),

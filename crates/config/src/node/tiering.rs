@@ -15,6 +15,8 @@ use crate::{
 const ENABLE: &str = "remote.log.storage.system.enable";
 const URL: &str = "ottla.tiering.url";
 const BACKUP: &str = "ottla.backup.enable";
+const BACKUP_ALL_TOPICS: &str = "ottla.backup.all.topics";
+const BACKUP_RETENTION: &str = "ottla.backup.retention.ms";
 const STORE_PREFIX: &str = "remote.log.storage.manager.impl.prefix";
 const METADATA_PREFIX: &str = "remote.log.metadata.manager.impl.prefix";
 
@@ -90,6 +92,10 @@ pub struct TieringConfig {
     pub cache_bytes: u64,
     /// `ottla.backup.enable`
     pub is_backup_enabled: bool,
+    /// `ottla.backup.all.topics`
+    pub backs_up_all_topics: bool,
+    /// `ottla.backup.retention.ms`
+    pub backup_retention: Duration,
 }
 
 /// A limit on the traffic between a broker and the remote store (KIP-956).
@@ -172,6 +178,8 @@ impl TieringConfig {
             metadata_topic: MetadataTopic::of(values, given),
             cache_bytes: unsigned(values, "ottla.tiering.cache.bytes"),
             is_backup_enabled,
+            backs_up_all_topics: values.get(BACKUP_ALL_TOPICS),
+            backup_retention: millis(BACKUP_RETENTION),
         }
     }
 }
@@ -295,6 +303,13 @@ impl BrokerConfig {
         } else if tiering.is_backup_enabled && !tiering.is_enabled {
             let reason = format!("Backups need tiered storage. Set {URL}.");
             outcomes.push(refuse(BACKUP, "true", reason));
+        }
+        let all_topics = tiering.backs_up_all_topics.then_some(BACKUP_ALL_TOPICS);
+        for key in all_topics.into_iter().chain([BACKUP_RETENTION]) {
+            if let Some(value) = self.layers().fixed.get(key) && !tiering.is_backup_enabled {
+                let reason = format!("No backup is written. Set {BACKUP}=true, or remove this setting.");
+                outcomes.push(refuse(key, value, reason));
+            }
         }
         // As in Apache Kafka, only a broker with tiered storage looks at the plugins.
         if !tiering.is_enabled || !self.identity.roles.broker {

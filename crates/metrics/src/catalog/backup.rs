@@ -18,6 +18,12 @@ declare! {
     /// Backups that have failed in whole or in part, since this broker began to write them.
     FAILURES: Counter [] = Ottla "ottla_backup_failures_total";
 
-    /// Topics that are neither uploaded nor compacted. The backup has their settings, but none of their records.
+    /// Topics that are neither uploaded nor compacted, without `ottla.backup.all.topics`. The backup has their settings, but none of their records.
     UNPROTECTED_TOPICS: Gauge [] = Ottla "ottla_backup_unprotected_topics";
+
+    /// Marks of the newest backup, which `ottla backup list` shows. 0 if it is a complete and consistent copy of a healthy cluster.
+    MARKS: Gauge [] = Ottla "ottla_backup_marks";
+
+    /// Marks of the newest backup for data that the cluster has lost, and that an earlier backup still has.
+    LOSSES: Gauge [] = Ottla "ottla_backup_losses";
 }

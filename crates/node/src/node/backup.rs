@@ -22,6 +22,10 @@ pub struct BackupReport {
     pub failures: u64,
     /// The number of topics whose records are neither tiered nor in the backup.
     pub unprotected_topics: usize,
+    /// The number of marks of the newest backup.
+    pub marks: usize,
+    /// The number of those marks that say that the cluster has lost data.
+    pub losses: usize,
 }
 
 impl BackupReport {
@@ -35,6 +39,8 @@ impl BackupReport {
             problem: None,
             failures: 0,
             unprotected_topics: 0,
+marks: 0,
+losses: 0,
         }
     }
 }
@@ -53,6 +59,10 @@ pub struct BackupStatus {
     pub failures: u64,
     /// The number of topics whose records are neither tiered nor in the backup.
     pub unprotected_topics: usize,
+    /// The number of marks of the newest backup.
+    pub marks: usize,
+    /// The number of those marks that say that the cluster has lost data.
+    pub losses: usize,
 }
 
 impl Node {
@@ -75,6 +85,8 @@ impl Node {
             problem: report.problem,
             failures: report.failures,
             unprotected_topics: report.unprotected_topics,
+marks: report.marks,
+losses: report.losses,
         })
     }
 }

@@ -108,6 +108,8 @@ fn settings_without_effect_get_one_warning() {
 fn contradictions_and_other_plugins_are_refused() {
     for (base, setting) in [
         ("", "ottla.backup.enable=true"),
+        (ON, "ottla.backup.all.topics=true"),
+        (ON, "ottla.backup.retention.ms=3600000"),
         (ON, "remote.log.storage.system.enable=false"),
         (ON, "remote.log.storage.manager.class.name=a.Store"),
         (ON, "remote.log.metadata.manager.class.name=a.Manager"),

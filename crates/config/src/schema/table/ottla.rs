@@ -87,6 +87,10 @@ rows! {
         "Time after which a segment of a tiered topic is closed and uploaded, even if it is not full. -1 means no limit, which is the default; with `ottla.backup.enable` the default is 60000.";
     Boolean "ottla.backup.enable" = "false", Unchecked, Medium ReadOnly hidden,
         "Whether the cluster also writes to remote storage what a restore needs besides the segments of tiered topics. Needs tiered storage.";
+    Boolean "ottla.backup.all.topics" = "false", Unchecked, Medium ReadOnly hidden,
+        "Whether the backup also copies the records of topics that are neither uploaded nor compacted. Needs `ottla.backup.enable`. Must be the same on all brokers.";
+    Long "ottla.backup.retention.ms" = "172800000", AtLeast(1), Medium ReadOnly hidden,
+        "Time for which backups are kept, with all records that they name. Needs `ottla.backup.enable`. Must be the same on all brokers.";
     String "ottla.log.format" = "text", OneOf(&["text", "json"]), Medium ReadOnly hidden,
         "The format of the server's log: Apache Kafka's text lines, or one JSON object per line.";
 }

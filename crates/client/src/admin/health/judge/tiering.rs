@@ -324,8 +324,8 @@ fn check_backup(report: &mut Report, reports: &Reports<'_>) {
         let reason = backup.problem.as_deref().map(sentence);
         let reason = reason.map(|it| format!(" The reason: {it}"));
         let text = format!(
-            "The backup is overdue. {}, so a restore would lack later changes of settings, group offsets and \
-             compacted topics.{} Read the log of broker {id}.",
+            "The backup is overdue. {}, so a restore would lack later records, settings and group \
+             offsets.{} Read the log of broker {id}.",
             capitalized(&state),
             reason.unwrap_or_default()
         );

@@ -1,0 +1,221 @@
+//! [`Log`]: fetches the batches of one partition.
+//!
+//! Every request has the topic id and the leader epoch from before the cut. So all batches come from the log whose bounds the
+//! cut has read, or the request fails.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use bytes::Bytes;
+use ottla_client::{
+    ClientError, ClusterMetadata, Connector, ConsumerConfig, ErrorCode, Isolation, LeaderEpoch,
+    TopicPartition,
+    admin::OffsetQuery,
+    relay::{BatchFetcher, FetchOutcome, FetchPosition},
+};
+use ottla_records::{AnyBatch, BatchError, BatchHeader, any_batches};
+
+use super::{Key, Round};
+use crate::state::{Anchor, Bounds};
+
+pub(super) const FETCH_BYTES: i32 = 4 << 20;
+/// The limit for each partition in a request for many.
+pub(super) const PREFETCH_BYTES: i32 = 64 << 10;
+/// A fetch from remote storage returns nothing until the broker has read the object.
+const MAX_EMPTY_FETCHES: usize = 10;
+
+pub(super) fn fetcher(connector: &Connector, max_partition_fetch_bytes: i32) -> BatchFetcher {
+    let config = ConsumerConfig {
+        fetch_max_wait: Duration::ZERO,
+        max_partition_fetch_bytes,
+        ..ConsumerConfig::default()
+    };
+    BatchFetcher::new(connector.clone(), config)
+}
+
+/// Consecutive batches of a log with valid checksums. There is at least one.
+#[derive(Clone, Debug)]
+pub(super) struct Fetched {
+    from: i64,
+    next_offset: i64,
+    bytes: Bytes,
+    pub(super) high_watermark: i64,
+}
+
+impl Fetched {
+    /// `None` if `bytes` has no whole batch at or after the offset `from`.
+    pub(super) fn parse(from: i64, bytes: &[u8], high_watermark: i64) -> Result<Option<Self>, BatchError> {
+        let mut next_offset = from;
+        for batch in any_batches(bytes) {
+            let batch = batch?;
+            batch.check_crc()?;
+            next_offset = batch.header().last_offset().next().0;
+        }
+        Ok((next_offset > from).then(|| Self {
+            from,
+            next_offset,
+            bytes: Bytes::copy_from_slice(bytes),
+            high_watermark,
+        }))
+    }
+
+    fn of(from: i64, outcome: &FetchOutcome) -> Result<Option<Self>, ClientError> {
+        let bytes = outcome.batches.as_ref().map_or(&[][..], |it| it.bytes());
+        Self::parse(from, bytes, outcome.high_watermark.unwrap_or(i64::MAX))
+            .map_err(|error| ClientError::Records(error.to_string().into()))
+    }
+
+    /// The batches that end at or after `offset`.
+    pub(super) fn batches_from(&self, offset: i64) -> impl Iterator<Item = AnyBatch<'_>> {
+        let batches = any_batches(&self.bytes).map_while(Result::ok);
+        batches.filter(move |it| it.header().last_offset().0 >= offset)
+    }
+}
+
+/// The facts about one batch by which logs are compared.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct BatchSummary {
+    pub(super) anchor: Anchor,
+    pub(super) size: usize,
+    pub(super) max_timestamp: i64,
+    /// Whether compaction may have changed it without lowering [`Anchor::records`].
+    pub(super) may_be_rewritten: bool,
+}
+
+impl BatchSummary {
+    /// A batch in a legacy format counts as one record at its last offset.
+    pub(super) fn of(batch: &AnyBatch<'_>) -> Self {
+        let header = batch.header();
+        let current = match batch {
+            AnyBatch::V2(batch) => Some(batch.header()),
+            AnyBatch::Legacy(_) => None,
+        };
+        let last_offset = header.last_offset().0;
+        Self {
+            anchor: Anchor {
+                base_offset: current.map_or(last_offset, |it| it.base_offset().0),
+                last_offset,
+                leader_epoch: current.map_or(-1, |it| it.partition_leader_epoch().0),
+                crc: header.crc(),
+                records: current.map_or(1, BatchHeader::records_count),
+            },
+            size: header.size_in_bytes(),
+            max_timestamp: header.max_timestamp(),
+            may_be_rewritten: current.is_none_or(BatchHeader::has_delete_horizon),
+        }
+    }
+}
+
+/// A partition with its bounds at the cut.
+pub(super) struct Log<'a> {
+    pub(super) round: &'a Round<'a>,
+    pub(super) metadata: &'a ClusterMetadata,
+    pub(super) name: TopicPartition,
+    pub(super) key: Key,
+    pub(super) bounds: Bounds,
+    /// The result of [`prefetch`]. An error is that of the whole request, which saves each partition its own timeout.
+    pub(super) prefetched: Result<Option<Fetched>, ClientError>,
+}
+
+impl Log<'_> {
+    fn leader(&self) -> Result<i32, ClientError> {
+        let topic = self.metadata.topics.get(&self.name.topic);
+        let known = self.metadata.partition(&self.name.topic, self.key.1);
+        let known = known.filter(|_| topic.is_some_and(|it| it.id == self.key.0));
+        let leader = known.map(|it| it.leader).filter(|it| *it >= 0);
+        leader.ok_or(ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE))
+    }
+
+    /// The prefetched batches, if they cover the offsets from `start` up to `end`.
+    pub(super) fn cached(&self, start: i64, end: i64) -> Option<&Fetched> {
+        let fetched = self.prefetched.as_ref().ok()?.as_ref();
+        fetched.filter(|it| it.from <= start && end <= it.next_offset)
+    }
+
+    /// At least one batch at or after `offset`, which must lie within the bounds.
+    pub(super) async fn read(&self, offset: i64, max_bytes: i32) -> Result<Fetched, ClientError> {
+        if let Some(fetched) = self.cached(offset, offset + 1) {
+            return Ok(fetched.clone());
+        }
+        for _ in 0..MAX_EMPTY_FETCHES {
+            let outcome = self.fetch(offset, None, max_bytes).await?;
+            if let Some(fetched) = Fetched::of(offset, &outcome)? {
+                return Ok(fetched);
+            }
+        }
+        Err(ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE))
+    }
+
+    /// The batch that has `offset`, or the next one if compaction has removed it.
+    pub(super) async fn batch_at(&self, offset: i64) -> Result<BatchSummary, ClientError> {
+        let fetched = self.read(offset, PREFETCH_BYTES).await?;
+        let first = fetched.batches_from(offset).next();
+        let first = first.as_ref().map(BatchSummary::of);
+        first.ok_or(ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE))
+    }
+
+    /// The last batch before the cut; `None` if the log is empty, or compaction has removed that batch.
+    pub(super) async fn last_batch(&self) -> Result<Option<Anchor>, ClientError> {
+        if self.bounds.start >= self.bounds.end {
+            return Ok(None);
+        }
+        let found = self.batch_at(self.bounds.end - 1).await?.anchor;
+        Ok((found.last_offset < self.bounds.end).then_some(found))
+    }
+
+    /// Whether the leader's epochs show that its log never had `anchor`.
+    pub(super) async fn diverges_from(&self, anchor: Anchor) -> Result<bool, ClientError> {
+        let epoch = (anchor.leader_epoch >= 0).then_some(LeaderEpoch(anchor.leader_epoch));
+        let outcome = self.fetch(anchor.last_offset + 1, epoch, 1).await;
+        match outcome {
+            // The leader knows no such epoch.
+            Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => {
+                self.fetch(anchor.last_offset + 1, None, 1).await.map(|_| true)
+            }
+            outcome => Ok(outcome?.divergence.is_some()),
+        }
+    }
+
+    /// The first offset on the leader's disk.
+    pub(super) async fn local_start(&self) -> Result<i64, ClientError> {
+        self.prefetched.as_ref().map_err(Clone::clone)?;
+        let query = [(self.name.clone(), OffsetQuery::EarliestLocal)];
+        let admin = self.round.admin;
+        let mut answers = admin.partition_offsets(&query, Isolation::ReadUncommitted).await;
+        let answer = answers.remove(&self.name).transpose()?.flatten();
+        let answer = answer.ok_or(ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE))?;
+        Ok(answer.offset)
+    }
+
+    async fn fetch(&self, offset: i64, last_epoch: Option<LeaderEpoch>, max_bytes: i32) -> Result<FetchOutcome, ClientError> {
+        self.prefetched.as_ref().map_err(Clone::clone)?;
+        let wanted = [FetchPosition::new(self.name.clone(), offset, last_epoch)];
+        let fetcher = &self.round.fetcher;
+        let outcomes = fetcher.fetch(self.metadata, self.leader()?, &wanted, max_bytes);
+        outcomes.await?.pop().ok_or(ClientError::Disconnected)?
+    }
+}
+
+/// Fetches a little of each log from the given offset, with one request to each leader. A partition that fails here is
+/// fetched again on its own, which returns the error.
+pub(super) async fn prefetch(wanted: Vec<(&mut Log<'_>, i64)>) {
+    let mut by_leader = BTreeMap::<_, Vec<_>>::new();
+    for (log, offset) in wanted {
+        if let Ok(leader) = log.leader() {
+            by_leader.entry(leader).or_default().push((log, offset));
+        }
+    }
+    let requests = by_leader.into_iter().map(|(leader, logs)| async move {
+        let Some((round, metadata)) = logs.first().map(|it| (it.0.round, it.0.metadata)) else {
+            return;
+        };
+        let positions = logs.iter().map(|(log, offset)| FetchPosition::new(log.name.clone(), *offset, None));
+        let positions = Vec::from_iter(positions);
+        let outcomes = round.prefetcher.fetch(metadata, leader, &positions, i32::MAX).await;
+        for (index, (log, offset)) in logs.into_iter().enumerate() {
+            log.prefetched = outcomes.as_ref().map_err(Clone::clone).map(|outcomes| {
+                Fetched::of(offset, outcomes.get(index)?.as_ref().ok()?).ok()?
+            });
+        }
+    });
+    futures_util::future::join_all(requests).await;
+}

@@ -1,0 +1,186 @@
+//! [`Marks`]: collects the marks of a new backup.
+//!
+//! A mark for lost records stays as long as the last backup before the loss. Any other mark is found anew in each round, and
+//! keeps its first time and its last good backup from the round before.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_types::{TopicId, system_topics::RESTORE_IN_PROGRESS};
+
+use super::{Key, cut::Unproved, partition::Status};
+use crate::state::{Mark, MarkKind, Partition, State, Topic};
+
+pub(super) struct Marks<'a> {
+    previous: &'a State,
+    /// The marks of the previous backup other than losses, for the cluster and for each topic that it had.
+    earlier: BTreeMap<Option<TopicId>, Vec<&'a Mark>>,
+    /// The times of the backups in the bucket, in ascending order.
+    kept: &'a [i64],
+    time: i64,
+    all: Vec<Mark>,
+}
+
+impl<'a> Marks<'a> {
+    pub(super) fn new(previous: &'a State, kept: &'a [i64], time: i64) -> Self {
+        let subjects = previous.topics.iter().map(|it| Some(it.id)).chain([None]);
+        let mut earlier = BTreeMap::from_iter(subjects.map(|it| (it, Vec::new())));
+        let mut all = Vec::new();
+        for mark in &previous.marks {
+            if mark.kind != MarkKind::RecordsLost {
+                earlier.entry(mark.topic).or_default().push(mark);
+            } else {
+                // If somebody has deleted the last good backup, an older one still has some of the records.
+                let limit = mark.last_good.unwrap_or(i64::MIN);
+                let last_good = kept.iter().rev().copied().find(|it| *it <= limit);
+                all.extend(last_good.map(|_| Mark { last_good, ..mark.clone() }));
+            }
+        }
+        Self { previous, earlier, kept, time, all }
+    }
+
+    pub(super) fn add(&mut self, kind: MarkKind, topic: Option<TopicId>, partition: Option<i32>, detail: &str) {
+        let known = self.earlier.get(&topic);
+        let is_kept = |time: &i64| self.kept.binary_search(time).is_ok();
+        let previous = known.and(Some(self.previous.time)).filter(is_kept);
+        // An unproved cut has all records, and in a mixed cluster every backup may have one.
+        let related = known.into_iter().flatten().filter(|it| {
+            (it.kind == MarkKind::UnprovedCut) == (kind == MarkKind::UnprovedCut)
+                && it.partition.zip(partition).is_none_or(|(a, b)| a == b)
+        });
+        let same = related.clone().filter(|it| it.kind == kind);
+        let last_good = related.map(|it| it.last_good).min().unwrap_or(previous).filter(is_kept);
+        self.all.push(Mark {
+            kind,
+            topic,
+            partition,
+            since: same.map(|it| it.since).fold(self.time, i64::min),
+            last_good: match kind {
+                // Without a good backup, a stale or partial one is the best source of the lost records.
+                MarkKind::RecordsLost => last_good.or(previous),
+                MarkKind::UnfinishedRestore => None,
+                _ => last_good,
+            },
+            detail: detail.to_owned(),
+        });
+    }
+
+    /// Whether a mark with this text was added after `time`.
+    pub(super) fn has_since(&self, detail: &str, time: i64) -> bool {
+        self.all.iter().any(|it| it.since > time && it.detail == detail)
+    }
+
+    pub(super) fn add_unproved(&mut self, unproved: &Unproved) {
+        let topics = match &unproved.partitions {
+            Some(partitions) => partitions.iter().map(|it| Some(it.0)).collect(),
+            None => BTreeSet::from([None]),
+        };
+        for topic in topics {
+            self.add(MarkKind::UnprovedCut, topic, None, &unproved.reason);
+        }
+    }
+
+    /// Adds the marks that follow from the parts of `state`, and returns all.
+    pub(super) fn finish(mut self, state: &State, statuses: &BTreeMap<Key, Status>) -> Vec<Mark> {
+        let offsets = state.groups.iter().map(|it| it.offsets.read_at);
+        for (part, read_at) in [
+            ("the ACLs", state.acls.as_ref().map(|it| it.read_at)),
+            ("the quotas", state.quotas.as_ref().map(|it| it.read_at)),
+            ("the offsets of some groups", state.groups_listed_at.map(|it| offsets.fold(it, i64::min))),
+            ("the settings of groups", state.group_settings.as_ref().map(|it| it.read_at)),
+        ] {
+            self.add_if_unread(None, part, read_at);
+        }
+        for topic in &state.topics {
+            let read_at = topic.settings.as_ref().map(|it| it.read_at);
+            self.add_if_unread(Some(topic.id), "the settings", read_at);
+            self.add_partitions(topic, statuses);
+        }
+        self.add_restores(state);
+        let topics = BTreeSet::from_iter(state.topics.iter().map(|it| it.id));
+        self.all.retain(|it| it.topic.is_none_or(|id| topics.contains(&id)));
+        self.all
+    }
+
+    fn add_if_unread(&mut self, topic: Option<TopicId>, part: &str, read_at: Option<i64>) {
+        if read_at < Some(self.time) {
+            let kind = read_at.map_or(MarkKind::Incomplete, |_| MarkKind::Stale);
+            self.add(kind, topic, None, &format!("{part} could not be read"));
+        }
+    }
+
+    /// A fault of all partitions becomes one mark.
+    fn add_partitions(&mut self, topic: &Topic, statuses: &BTreeMap<Key, Status>) {
+        let faults = (0..).zip(&topic.partitions).map(|(index, partition)| {
+            let status = statuses.get(&(topic.id, index));
+            fault(partition, status.copied().unwrap_or(Status::Unread))
+        });
+        let faults = Vec::from_iter(faults);
+        if let [first @ Some((kind, detail)), _, ..] = faults.as_slice() && faults.iter().all(|it| it == first) {
+            return self.add(*kind, Some(topic.id), None, detail);
+        }
+        for (index, fault) in (0..).zip(faults) {
+            if let Some((kind, detail)) = fault {
+                self.add(kind, Some(topic.id), Some(index), detail);
+            }
+        }
+    }
+
+    /// A restore creates all its topics before it copies a record. So while they are empty, others may be missing.
+    fn add_restores(&mut self, state: &State) {
+        let closed = state.topics.iter().filter(|topic| {
+            let settings = topic.settings.as_ref();
+            settings.is_some_and(|it| it.value.is_on(RESTORE_IN_PROGRESS))
+        });
+        let partitions = closed.clone().flat_map(|it| &it.partitions);
+        let detail = if partitions.flat_map(|it| &it.bounds).all(|it| it.value.end == 0) {
+            "its restore had only begun, and may not have created all other topics"
+        } else {
+            "its restore had not finished"
+        };
+        for topic in closed {
+            self.add(MarkKind::UnfinishedRestore, Some(topic.id), None, detail);
+        }
+    }
+}
+
+const fn fault(partition: &Partition, status: Status) -> Option<(MarkKind, &'static str)> {
+    Some(match status {
+        Status::Exact => return None,
+        Status::Unread if partition.bounds.is_some() => (MarkKind::Stale, "the log could not be read"),
+        Status::Unread => (MarkKind::Incomplete, "the log could not be read"),
+        Status::Partial => (MarkKind::Incomplete, "not all records were copied"),
+        Status::MayLackValues => (MarkKind::Incomplete, "compaction may have removed values before they were copied"),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{full_state, id};
+
+    /// The next backup after `previous`, with a new mark of this kind for one partition.
+    fn next(previous: &State, kept: &[i64], kind: Option<MarkKind>) -> State {
+        let time = previous.time + 1;
+        let mut marks = Marks::new(previous, kept, time);
+        if let Some(kind) = kind {
+            marks.add(kind, Some(id(1)), Some(0), "x");
+        }
+        State { time, marks: marks.all, ..previous.clone() }
+    }
+
+    #[test]
+    fn a_loss_names_the_backup_before_the_outage_for_as_long_as_that_is_kept() {
+        let seen = |state: &State| Vec::from_iter(state.marks.iter().map(|it| (it.kind, it.since, it.last_good)));
+        let kept = [1, 2, 3, 4, 5];
+        let mut state = State { time: 2, marks: Vec::new(), ..full_state() };
+        for _ in 0..2 {
+            state = next(&state, &kept, Some(MarkKind::Stale));
+            assert_eq!(seen(&state), [(MarkKind::Stale, 3, Some(2))]);
+        }
+        assert_eq!(seen(&next(&state, &kept, None)), []);
+        state = next(&state, &kept, Some(MarkKind::RecordsLost));
+        assert_eq!(seen(&next(&state, &kept, None)), [(MarkKind::RecordsLost, 5, Some(2))]);
+        assert_eq!(seen(&next(&state, &[1, 5], None)), [(MarkKind::RecordsLost, 5, Some(1))]);
+        assert_eq!(seen(&next(&state, &[5], None)), []);
+    }
+}

@@ -1,0 +1,87 @@
+//! [`Notices`]: tells the log and `ottla health` what the newest backup lacks, and what to do about it.
+//!
+//! Only the log names topics, since a user of `ottla health` may lack the right to describe them. No notice degrades the cluster:
+//! a backup that stays stale or incomplete becomes overdue, and the mark of a loss outlasts its repair.
+
+use std::collections::BTreeSet;
+
+use ottla_backup::{BackupId, Outcome};
+use ottla_node::health::{Problem, ProblemBoard, Raised, Severity};
+use ottla_types::text::{Escaped, joined};
+use tracing::{info, warn};
+
+use super::first_of;
+
+const PROTECT: &str = "Set ottla.backup.all.topics=true on all brokers, or remote.storage.enable=true and \
+                       remote.log.copy.disable=false for the topics that need it.";
+
+#[derive(Debug, Default)]
+pub(super) struct Notices {
+    /// The topics and marks that the log has named.
+    unprotected: BTreeSet<String>,
+    losses: BTreeSet<String>,
+    other_marks: BTreeSet<String>,
+    raised: Vec<Raised>,
+}
+
+impl Notices {
+    pub(super) fn update(&mut self, board: &ProblemBoard, id: &BackupId, outcome: &Outcome) {
+        if let Some(new) = added(&mut self.unprotected, outcome.unprotected.iter().cloned()) {
+            warn!(
+                "The backup lacks the records of these topics, which are neither uploaded nor compacted: {}. {PROTECT}",
+                Escaped(new)
+            );
+        }
+        let losses = outcome.marks.iter().filter_map(|it| Some(format!("{} (--backup {id}/{})", it.text, it.before_loss?.0)));
+        if let Some(new) = added(&mut self.losses, losses) {
+            warn!("The cluster has lost data that ottla restore can take from an earlier backup: {}", Escaped(new));
+        }
+        let others = outcome.marks.iter().filter(|it| it.before_loss.is_none());
+        if let Some(new) = added(&mut self.other_marks, others.map(|it| it.text.clone())) {
+            info!("The backup is marked: {}", Escaped(new));
+        }
+        let raise = |(brief, text)| board.raise(Problem::new(Severity::Notice, brief, text));
+        self.raised = notices(id, outcome).into_iter().map(raise).collect();
+    }
+}
+
+/// Replaces `known`, and names the items that are new.
+fn added(known: &mut BTreeSet<String>, current: impl Iterator<Item = String>) -> Option<String> {
+    let before = std::mem::replace(known, current.collect());
+    let new = Vec::from_iter(known.difference(&before));
+    (!new.is_empty()).then(|| first_of(&new))
+}
+
+/// The headline and the text of each notice.
+fn notices(id: &BackupId, outcome: &Outcome) -> Vec<(&'static str, String)> {
+    let mut all = Vec::new();
+    if let Some(time) = outcome.marks.iter().filter_map(|it| it.before_loss).min() {
+        let text = format!(
+            "The cluster has lost data that an earlier backup still has. Run ottla backup list for the details, and ottla \
+             restore with --backup {id}/{} before that backup expires.",
+            time.0
+        );
+        all.push(("the cluster has lost data", text));
+    }
+    let others = outcome.marks.iter().filter(|it| it.before_loss.is_none());
+    let kinds = BTreeSet::from_iter(others.map(|it| it.kind));
+    if !kinds.is_empty() {
+        let text = format!(
+            "The newest backup is marked: {}. Run ottla backup list for the reasons and the last good backup.",
+            joined(&kinds)
+        );
+        all.push(("the newest backup is marked", text));
+    }
+    if let count @ 1.. = outcome.unprotected.len() {
+        let text = format!("The backup lacks the records of {count} topic(s), which the broker's log names. {PROTECT}");
+        all.push(("the backup lacks some topics' records", text));
+    }
+    if let count @ 1.. = outcome.outdated_chunks {
+        let text = format!(
+            "{count} chunk(s) of the newest backup are still to be rewritten with the current encryption settings. Keep all \
+             earlier key pairs."
+        );
+        all.push(("the backup is being rewritten", text));
+    }
+    all
+}
