@@ -4,6 +4,7 @@ use ottla_protocol::{health_report::HealthReport, scrub_report::ScrubReport};
 use ottla_tiering::TieringReport;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
+    ottla_tiering::cut::fuzz(data);
     if let Ok(report) = TieringReport::decode(data) {
         assert_eq!(TieringReport::decode(&report.encode()).unwrap(), report);
     }

@@ -6,6 +6,8 @@ pub mod cluster;
 mod configs;
 mod coordinator_topics;
 pub mod credentials;
+#[doc(hidden)]
+pub mod cut;
 pub mod groups;
 pub mod health;
 mod offsets;

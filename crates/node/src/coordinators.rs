@@ -12,6 +12,7 @@
 //! G5  the lock of a state machine may be held while the disk of its partition is busy: threads that serve
 //!     other partitions too return a [`CoordinatorTask`](crate::CoordinatorTask) instead of waiting for it
 
+mod commit_gate;
 pub(crate) mod groups;
 mod load;
 mod log_settings;
@@ -83,6 +84,8 @@ pub(crate) trait Machine: fmt::Debug + Send + Sized + 'static {
     fn is_read(request: &Self::Request) -> bool;
     /// Ends the replay: requests are served from now on.
     fn loaded(&mut self, now: Now);
+    /// Follows [`Self::loaded`], except in a state machine that only answers reads.
+    fn activated(&mut self, _now: Now) {}
     fn handle(&mut self, now: Now, token: RequestToken, request: Self::Request);
     fn on_event(&mut self, now: Now, event: Self::Event);
     /// Reports the offset of the first record of an append.

@@ -9,6 +9,7 @@
 //!
 //! Locks, outermost first: `catalogue`, `reads`, `calls`.
 
+mod backup;
 mod calls;
 mod catalogue;
 mod events;

@@ -9,6 +9,8 @@
 mod aborted;
 mod call;
 mod catalogue;
+#[doc(hidden)]
+pub mod cut;
 mod fetch;
 mod history;
 mod indexes;

@@ -10,6 +10,7 @@
 //!     appended after all markers are written
 //! C4  after a load, the markers of all prepared transactions are requested again
 
+mod commits;
 mod tally;
 
 use std::{

@@ -5,6 +5,7 @@ mod admin;
 mod client;
 mod cluster;
 mod commands;
+mod cut;
 mod data;
 mod drain;
 mod groups;

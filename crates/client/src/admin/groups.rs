@@ -39,6 +39,9 @@ mod streams;
 mod topics;
 mod topology;
 
+pub(super) use self::{
+    coordinators::GROUPS_PER_REQUEST, offsets::fetch_offsets, share_offsets::fetch_share_offsets,
+};
 pub use coordinators::GroupResults;
 pub use description::{
     GroupDescription, GroupMember, StreamsMember, Subtopology, TaskAssignment, Tasks, Topology,

@@ -42,8 +42,8 @@ const TOPIC_KEYS: [(&str, Type, i64); 4] = [
     ("remote.log.metadata.topic.retention.ms", Type::Long, -1),
 ];
 
-/// The upload delay of a cluster with backups, unless one is set.
-const BACKUP_UPLOAD_DELAY: Duration = Duration::from_secs(60);
+/// The time for which the backup alone has the records of a quiet partition, unless an upload delay is set.
+const QUIET_UPLOAD_DELAY: Duration = Duration::from_secs(24 * 3600);
 
 /// The settings of tiered storage on a node.
 #[derive(Debug, Clone, PartialEq)]
@@ -82,6 +82,9 @@ pub struct TieringConfig {
     pub follower_starts_after_uploaded: bool,
     /// `ottla.tiering.max.upload.delay.ms`; `None` without a limit
     pub max_upload_delay: Option<Duration>,
+    /// The wait after which records are uploaded, in a cluster with backups and without `ottla.tiering.max.upload.delay.ms`
+    #[doc(hidden)]
+    pub quiet_upload_delay: Option<Duration>,
     /// `remote.log.metadata.custom.metadata.max.bytes`
     pub custom_metadata_max_bytes: usize,
     /// `rlmm.config.remote.log.metadata.topic.*`
@@ -144,10 +147,11 @@ impl TieringConfig {
     pub(super) fn of(values: &Values, given: &ConfigMap) -> Self {
         let millis = |key| Duration::from_millis(unsigned(values, key));
         let is_backup_enabled: bool = values.get(BACKUP);
-        let max_upload_delay = match values.millis(&["ottla.tiering.max.upload.delay.ms"]) {
-            Some(ms) => u64::try_from(ms).ok().map(Duration::from_millis),
-            None => is_backup_enabled.then_some(BACKUP_UPLOAD_DELAY),
-        };
+        let (max_upload_delay, quiet_upload_delay) =
+            match values.millis(&["ottla.tiering.max.upload.delay.ms"]) {
+                Some(ms) => (u64::try_from(ms).ok().map(Duration::from_millis), None),
+                None => (None, is_backup_enabled.then_some(QUIET_UPLOAD_DELAY)),
+            };
         Self {
             is_enabled: values.get(ENABLE),
             task_interval: millis("remote.log.manager.task.interval.ms"),
@@ -165,6 +169,7 @@ impl TieringConfig {
             list_offsets_timeout: millis("remote.list.offsets.request.timeout.ms"),
             follower_starts_after_uploaded: values.get("follower.fetch.last.tiered.offset.enable"),
             max_upload_delay,
+            quiet_upload_delay,
             custom_metadata_max_bytes: count(
                 values,
                 "remote.log.metadata.custom.metadata.max.bytes",

@@ -8,6 +8,7 @@
 mod health;
 mod scrub;
 mod tiering;
+mod uploads;
 
 use std::{
     borrow::Cow,
@@ -37,6 +38,9 @@ pub(crate) fn refuse(call: &Call<'_>, _: &DescribeLogDirsRequest<'_>) -> Reply {
 }
 
 pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsRequest<'_>>) -> Reply {
+    if let Some(reply) = uploads::answer(call, &request.unknown_tags) {
+        return reply;
+    }
     let asked = request.topics.as_ref().map(|topics| {
         let asked = topics.iter().flat_map(|topic| {
             let of_topic = |index: &i32| (&*topic.topic, *index);

@@ -2,6 +2,8 @@
 //!
 //! KIPs: 664, 994 (duration), 1152 (pattern).
 
+mod commits;
+
 use std::{borrow::Cow, collections::BTreeSet};
 
 use ottla_protocol::messages::{
@@ -63,6 +65,9 @@ impl Filter {
 }
 
 pub(crate) fn handle(call: &mut Call<'_>, request: ListTransactionsRequest<'_>) -> Reply {
+    if let Some(reply) = commits::answer(call, &request.unknown_tags) {
+        return reply;
+    }
     let pattern = request.transactional_id_pattern.as_deref();
     let pattern = pattern.filter(|pattern| !pattern.is_empty());
     let whole = pattern.map(|pattern| format!("^(?:{pattern})$"));

@@ -172,6 +172,7 @@ impl<M: Machine> PartitionCoordinator<M> {
         if self.partition.high_watermark() >= *end {
             state.load = Load::Done;
             state.machine.loaded(now);
+            state.machine.activated(now);
             for event in std::mem::take(&mut state.events) {
                 state.machine.on_event(now, event);
             }

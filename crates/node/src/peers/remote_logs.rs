@@ -340,6 +340,7 @@ impl RemoteLogManager {
 fn on_event(turn: &mut Turn<'_>, services: &mut Services, replicas: &mut Replicas, event: Event) {
     match event {
         Event::MetadataChanged => {}
+        Event::UploadWanted(id, end) => replicas.tell(id, |it| it.want_upload(end)),
         Event::Maintained(id, segments) => replicas.tell(id, |it| it.maintained(segments)),
         Event::Sealed(id, sealed) => replicas.tell(id, |it| it.upload.sealed(turn, sealed)),
         Event::Replied(StoreReply { id, result, .. }) => match turn.outbox.callers.remove(&id) {

@@ -2,6 +2,7 @@
 
 use ottla_storage::{SealedSegment, SegmentSummary};
 use ottla_tiering::StoreReply;
+use ottla_types::Offset;
 
 use super::PartitionId;
 
@@ -9,6 +10,8 @@ use super::PartitionId;
 pub(crate) enum Event {
     /// Partitions or settings have changed.
     MetadataChanged,
+    /// The backup asks for the upload of the records before this offset.
+    UploadWanted(PartitionId, Offset),
     /// The reply to an upload, a check or a deletion.
     Replied(StoreReply),
     /// The local segments of a replica after its maintenance, or the error.

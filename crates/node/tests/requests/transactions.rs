@@ -1,5 +1,7 @@
 //! Transactions from the first request of a producer to what consumers read, on one node.
 
+mod holds;
+
 use std::{sync::Arc, time::Duration};
 
 use ottla_protocol::{

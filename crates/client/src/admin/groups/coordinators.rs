@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// The most groups in one request. It bounds the time for which a coordinator is busy with it.
-const GROUPS_PER_REQUEST: usize = 1000;
+pub(crate) const GROUPS_PER_REQUEST: usize = 1000;
 
 /// The result for each group, by group id.
 pub type GroupResults<T> = BTreeMap<String, Result<T, ClientError>>;

@@ -15,7 +15,7 @@ use ottla_protocol::{
 };
 use ottla_types::{ErrorCode, TopicPartition};
 
-use super::coordinators::{Batch, GroupResults, is_coordinator_error, left_out};
+use super::coordinators::{GroupResults, is_coordinator_error, left_out};
 use crate::{Admin, ClientConfig, ClientError, Connection, admin::partitions::PartitionResults};
 
 /// The last version of OffsetFetch and OffsetCommit that identifies topics by name.
@@ -59,8 +59,10 @@ impl Admin {
         groups: &[String],
     ) -> GroupResults<Vec<(TopicPartition, CommittedOffset)>> {
         let config = self.cluster().config();
-        self.ask_coordinators("offsetFetch", groups, |batch| fetch(batch, config))
-            .await
+        self.ask_coordinators("offsetFetch", groups, |batch| async move {
+            fetch_offsets(&batch.connection, &batch.groups, config).await
+        })
+        .await
     }
 
     /// Commits offsets for a classic, consumer or streams group without members. Creates the
@@ -101,20 +103,23 @@ impl Admin {
     }
 }
 
-async fn fetch(batch: Batch, config: &ClientConfig) -> Result<GroupResults<Offsets>, ClientError> {
-    let connection = &batch.connection;
+pub(crate) async fn fetch_offsets(
+    connection: &Connection,
+    groups: &[String],
+    config: &ClientConfig,
+) -> Result<GroupResults<Offsets>, ClientError> {
     let version = connection.version_of(ApiKey::OFFSET_FETCH)?;
     let version = version.min(LAST_BY_NAME);
     if version < FIRST_BATCHED {
         let mut requests = Vec::new();
-        for group in &batch.groups {
+        for group in groups {
             requests.push(fetch_one(connection, version, group, config));
         }
         let results = try_join_all(requests).await?;
-        return Ok(batch.groups.iter().cloned().zip(results).collect());
+        return Ok(groups.iter().cloned().zip(results).collect());
     }
     let mut request = OffsetFetchRequest::default();
-    for group in &batch.groups {
+    for group in groups {
         request.groups.push(OffsetFetchRequestGroup {
             group_id: group.into(),
             topics: None,

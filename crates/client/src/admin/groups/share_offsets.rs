@@ -16,7 +16,7 @@ use ottla_protocol::messages::{
 use ottla_types::TopicPartition;
 
 use super::{
-    coordinators::{Batch, GroupResults, left_out},
+    coordinators::{GroupResults, left_out},
     offsets::{by_topic, unanswered},
 };
 use crate::{Admin, ClientConfig, ClientError, Connection, admin::partitions::PartitionResults};
@@ -47,8 +47,10 @@ impl Admin {
     ) -> GroupResults<Vec<(TopicPartition, ShareOffset)>> {
         let config = self.cluster().config();
         let call = "describeShareGroupOffsets";
-        self.ask_coordinators(call, groups, |batch| fetch(batch, config))
-            .await
+        self.ask_coordinators(call, groups, |batch| async move {
+            fetch_share_offsets(&batch.connection, &batch.groups, config).await
+        })
+        .await
     }
 
     /// Sets start offsets of a share group without members. Creates the group if it does not
@@ -85,16 +87,20 @@ impl Admin {
     }
 }
 
-async fn fetch(batch: Batch, config: &ClientConfig) -> Result<GroupResults<Offsets>, ClientError> {
+pub(crate) async fn fetch_share_offsets(
+    connection: &Connection,
+    groups: &[String],
+    config: &ClientConfig,
+) -> Result<GroupResults<Offsets>, ClientError> {
     let mut request = DescribeShareGroupOffsetsRequest::default();
-    for group in &batch.groups {
+    for group in groups {
         request.groups.push(DescribeShareGroupOffsetsRequestGroup {
             group_id: group.into(),
             topics: None,
             ..DescribeShareGroupOffsetsRequestGroup::default()
         });
     }
-    let reply = batch.connection.call(&request).await?;
+    let reply = connection.call(&request).await?;
     let response = reply.decode(DescribeShareGroupOffsetsResponse::decode)?;
     let groups = response.groups.iter();
     Ok(groups

@@ -44,7 +44,11 @@ fn backups_limit_the_upload_delay_unless_it_is_set() {
     let key = "ottla.tiering.max.upload.delay.ms";
     assert_eq!(delay(""), None);
     assert_eq!(delay(&format!("{key}=5")), Some(Duration::from_millis(5)));
-    assert_eq!(delay(&format!("{BACKUP}=true")), Some(BACKUP_UPLOAD_DELAY));
+    assert_eq!(delay(&format!("{BACKUP}=true")), None);
+    let quiet = |more: &str| tiering(&format!("{ON} {more}")).quiet_upload_delay;
+    assert_eq!(quiet(""), None);
+    assert_eq!(quiet(&format!("{BACKUP}=true")), Some(QUIET_UPLOAD_DELAY));
+    assert_eq!(quiet(&format!("{BACKUP}=true {key}=-1")), None);
     assert_eq!(delay(&format!("{BACKUP}=true {key}=-1")), None);
 }
 

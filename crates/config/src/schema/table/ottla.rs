@@ -84,7 +84,7 @@ rows! {
     Long "ottla.tiering.cache.bytes" = "134217728", AtLeast(0), Medium ReadOnly hidden,
         "Memory for records and indexes that are read from remote storage.";
     Long "ottla.tiering.max.upload.delay.ms" = null, AtLeast(-1), Medium ClusterWide hidden,
-        "Time after which a segment of a tiered topic is closed and uploaded, even if it is not full. -1 means no limit, which is the default; with `ottla.backup.enable` the default is 60000.";
+        "Time after which a segment of a tiered topic is closed and uploaded, even if it is not full. -1 means no limit, which is the default; with `ottla.backup.enable` the default is about a day, and the backup has the newer records.";
     Boolean "ottla.backup.enable" = "false", Unchecked, Medium ReadOnly hidden,
         "Whether the cluster also writes to remote storage what a restore needs besides the segments of tiered topics. Needs tiered storage.";
     String "ottla.log.format" = "text", OneOf(&["text", "json"]), Medium ReadOnly hidden,

@@ -7,7 +7,7 @@ use ottla_storage::{
     AbortedTransaction, LocalRetention, ReadError, RestartError, SealedSegment, SegmentSummary,
     StorageError,
 };
-use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset};
+use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset, WallMs};
 
 use super::{CopyError, Partition, is_journal_full, role::last_epoch};
 use crate::partitions::output::Output;
@@ -63,6 +63,27 @@ impl Partition {
         let _request = log.begin_request()?;
         let aborted = log.aborted_transactions_between(from, to);
         aborted.map_err(|error| self.storage_failed(&error))
+    }
+
+    /// Whether the local batch at `last` shows that a segment with this last offset and largest timestamp has other records.
+    pub(crate) fn contradicts(
+        &self,
+        last: Offset,
+        max_timestamp: WallMs,
+    ) -> Result<bool, ErrorCode> {
+        let log = self.log();
+        let _request = log.begin_request()?;
+        let slice = match log.read(last, 1, log.log_end_offset(), true) {
+            Ok(slice) => slice,
+            Err(ReadError::OutOfRange { .. }) => return Ok(false),
+            Err(error) => return Err(self.code_of(&error)),
+        };
+        let Some(Ok(AnyBatch::V2(batch))) = any_batches(&slice.data).next() else {
+            return Ok(false);
+        };
+        let header = batch.header();
+        let exceeds = header.last_offset() > last || header.max_timestamp() > max_timestamp.0;
+        Ok(header.base_offset() <= last && exceeds)
     }
 
     /// Does the work, and returns the remaining segments. Waits for the disk.

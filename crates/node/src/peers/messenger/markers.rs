@@ -18,7 +18,7 @@ use tracing::{info, warn};
 
 use super::questions::by_topic;
 use crate::{
-    coordinators::transactions::MarkersWritten,
+    coordinators::transactions::{MarkersWritten, TransactionEvent},
     health::{Problem, Raised, Severity, Subject},
     messages::{CoordinatorPlace, MarkerOrder},
     node::Node,
@@ -272,7 +272,11 @@ impl Ending {
             partitions,
         };
         let coordinators = &node.coordinators().transactions;
-        coordinators.tell(self.order.coordinator, event, out);
+        coordinators.tell(
+            self.order.coordinator,
+            TransactionEvent::Written(event),
+            out,
+        );
     }
 }
 

@@ -9,7 +9,7 @@ use ottla_types::{Mono, Offset, Saturate};
 use super::{Turn, replica::View};
 use crate::remote::TieredPartition;
 
-/// Most marks of a replica. Later records count from the time of the last mark.
+/// Most marks of a replica. Beyond that, two in the middle are merged, and keep the earlier time.
 const MAX_MARKS: usize = 64;
 /// The time for which the upload of a segment may be due before it counts as overdue.
 const MAX_WAIT: Duration = Duration::from_secs(600);
@@ -24,11 +24,17 @@ pub(super) struct UploadLag {
 
 impl UploadLag {
     pub(super) fn observe(&mut self, now: Mono, log_end: Offset) {
-        let is_full = self.marks.len() >= MAX_MARKS;
         match self.marks.back_mut() {
             // A lower end is that of a truncated log.
-            Some((end, _)) if is_full || *end >= log_end => *end = log_end,
+            Some((end, _)) if *end >= log_end => *end = log_end,
             _ => self.marks.push_back((log_end, now)),
+        }
+        // The newest marks stay exact, so that records that arrive during an upload do not cause another one.
+        if self.marks.len() > MAX_MARKS
+            && let Some((end, _)) = self.marks.remove(MAX_MARKS / 2)
+            && let Some(earlier) = self.marks.get_mut(MAX_MARKS / 2 - 1)
+        {
+            earlier.0 = end;
         }
     }
 
@@ -37,10 +43,12 @@ impl UploadLag {
     }
 
     /// Whether the oldest record must be uploaded now to keep `ottla.tiering.max.upload.delay.ms`. A pass sees a record
-    /// within a quarter of the delay, and two passes later a quarter is left for the upload.
+    /// within a quarter of the delay, and two passes later a quarter is left for the upload. The delay of quiet
+    /// partitions is no deadline, since the backup has their records.
     pub(super) fn is_urgent(&self, turn: &Turn<'_>) -> bool {
-        let limits = turn.config.max_upload_delay.zip(self.lag(turn.now.mono));
-        limits.is_some_and(|(delay, lag)| lag >= delay * 3 / 8)
+        let wait = turn.config.max_upload_delay.map(|delay| delay * 3 / 8);
+        let wait = wait.or(turn.config.quiet_upload_delay);
+        wait.is_some() && self.lag(turn.now.mono) >= wait
     }
 
     /// Drops the marks of uploaded records, and adds the sizes and the lag to a report.

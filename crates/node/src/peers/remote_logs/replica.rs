@@ -82,6 +82,10 @@ pub(super) struct Replica {
     pub(super) upload: Upload,
     pub(super) checks: Checks,
     lag: UploadLag,
+    /// The offset up to which the backup has asked this leader to upload.
+    wanted_end: Offset,
+    /// Whether the list of segments may lack the records before `wanted_end`.
+    must_list: bool,
     /// The start of the current problem, and whether it was logged.
     problem_since: Option<(Mono, bool)>,
 }
@@ -106,6 +110,8 @@ impl Replica {
             upload: Upload::default(),
             checks: Checks::default(),
             lag: UploadLag::default(),
+            wanted_end: Offset(0),
+            must_list: false,
             problem_since: None,
         }
     }
@@ -140,6 +146,11 @@ impl Replica {
         self.segments = segments.unwrap_or_default();
     }
 
+    pub(super) fn want_upload(&mut self, end: Offset) {
+        self.must_list |= end > self.wanted_end;
+        self.wanted_end = self.wanted_end.max(end);
+    }
+
     /// Takes a step. Returns the time of the next one; `None` if the replica needs no more.
     pub(super) fn step(
         &mut self,
@@ -150,6 +161,7 @@ impl Replica {
         let (now, id, role) = (turn.now.mono, self.partition.id(), self.current_role());
         if self.role.replace(role) != Some(role) {
             (self.role_since, self.next_pass) = (now, now);
+            self.wanted_end = Offset(0);
         }
         let is_active = self.is_active();
         let next = self.upload.advance(
@@ -192,7 +204,9 @@ impl Replica {
             }
         }
         if !self.is_maintaining
-            && (is_pass || work != self.last_work && work != Maintenance::default())
+            && (std::mem::take(&mut self.must_list)
+                || is_pass
+                || work != self.last_work && work != Maintenance::default())
         {
             (self.is_maintaining, self.last_work) = (true, work);
             turn.order(&self.partition, DiskWork::Maintain(work));
@@ -241,7 +255,7 @@ impl Replica {
         };
         let mut is_waiting = false;
         if !tiering.is_copy_disabled {
-            let is_urgent = self.lag.is_urgent(turn);
+            let is_urgent = self.lag.is_urgent(turn) || view.uploaded_end < self.wanted_end;
             match upload::next_segment(turn, &view, is_urgent) {
                 upload::Next::Upload(segment) => {
                     self.lag.note_due(turn, segment.next_offset, report);

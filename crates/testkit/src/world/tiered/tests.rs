@@ -2,6 +2,7 @@
 //!
 //! A test that begins with a KAFKA number is for that bug of Apache Kafka.
 
+mod backup;
 mod catalogue;
 mod limits;
 mod offsets;
