@@ -17,7 +17,10 @@ mod records;
 mod round;
 mod topics;
 
-use std::{collections::{BTreeMap, BTreeSet}, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use ottla_client::Admin;
 use ottla_objects::Bucket;
@@ -187,7 +190,11 @@ impl Job {
         let (listed_at, mut problems) = (clock().0, Vec::new());
         let times = self.archive.state_times().await;
         let mut times = times.context("list the backups")?;
-        if let Some(state) = self.pruner.resume(&self.archive, &times, &mut problems).await? {
+        if let Some(state) = self
+            .pruner
+            .resume(&self.archive, &times, &mut problems)
+            .await?
+        {
             self.previous = state;
             self.next_checks.clear();
         }
@@ -243,7 +250,10 @@ impl Job {
                 (Some(name), None) => format!("{name}: {}", mark.detail),
                 (None, _) => mark.detail.clone(),
             },
-            before_loss: mark.last_good.filter(|_| mark.kind == MarkKind::RecordsLost).map(WallMs),
+            before_loss: mark
+                .last_good
+                .filter(|_| mark.kind == MarkKind::RecordsLost)
+                .map(WallMs),
         };
         let unprotected = state.topics.iter().filter(|it| it.is_unprotected());
         Outcome {
@@ -251,14 +261,20 @@ impl Job {
             problems,
             unprotected: unprotected.map(|it| it.name.clone()).collect(),
             marks: state.marks.iter().map(describe).collect(),
-            outdated_chunks: state.chunks().filter(|it| !self.archive.is_current(it)).count(),
+            outdated_chunks: state
+                .chunks()
+                .filter(|it| !self.archive.is_current(it))
+                .count(),
         }
     }
 }
 
 /// The time of the oldest part. A stale or incomplete one counts from its last good backup.
 fn complete_at(state: &State) -> Option<i64> {
-    let lacking = state.marks.iter().filter(|it| matches!(it.kind, MarkKind::Stale | MarkKind::Incomplete));
+    let lacking = state
+        .marks
+        .iter()
+        .filter(|it| matches!(it.kind, MarkKind::Stale | MarkKind::Incomplete));
     let times = lacking.map(|it| it.last_good.unwrap_or(it.since));
     Some(times.fold(state.complete_at()?, i64::min))
 }

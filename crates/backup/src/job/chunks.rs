@@ -49,7 +49,10 @@ struct Increment {
 
 impl Increment {
     fn at(offset: i64) -> Self {
-        Self { offsets: offset..offset, ..Self::default() }
+        Self {
+            offsets: offset..offset,
+            ..Self::default()
+        }
     }
 
     /// Adds the batches that begin before `end`.
@@ -72,7 +75,12 @@ impl Increment {
 
 impl ChunkSet {
     pub(super) fn starting(time: i64) -> Self {
-        Self { started_at: time, read_at: time, last_epoch: -1, ..Self::default() }
+        Self {
+            started_at: time,
+            read_at: time,
+            last_epoch: -1,
+            ..Self::default()
+        }
     }
 
     /// Whether it has never reached the log end.
@@ -87,10 +95,19 @@ impl ChunkSet {
     }
 
     /// Removes the chunks that are `lost`, deleted from the log, or replaced by `segments`.
-    pub(super) fn trim(&mut self, bounds: Bounds, segments: &[NamedSegment], lost: &BTreeSet<String>) {
+    pub(super) fn trim(
+        &mut self,
+        bounds: Bounds,
+        segments: &[NamedSegment],
+        lost: &BTreeSet<String>,
+    ) {
         self.chunks.retain_mut(|chunk| {
             let first = segments.partition_point(|it| it.end <= chunk.start);
-            for segment in segments.iter().skip(first).take_while(|it| it.start < chunk.end) {
+            for segment in segments
+                .iter()
+                .skip(first)
+                .take_while(|it| it.start < chunk.end)
+            {
                 if segment.start > chunk.start.max(bounds.start) {
                     return false;
                 }
@@ -121,7 +138,11 @@ impl ChunkSet {
     fn may_miss_tombstone(&self, increment: &Increment, now: i64, keep_ms: i64) -> bool {
         let start = increment.offsets.start;
         // The range of a lost chunk had tombstones from before the last read.
-        let since = if start < self.next_offset { self.started_at } else { self.read_at };
+        let since = if start < self.next_offset {
+            self.started_at
+        } else {
+            self.read_at
+        };
         increment.has_holes
             && self.chunks.first().is_some_and(|it| it.start < start)
             && now.saturating_sub(since) >= keep_ms
@@ -130,7 +151,8 @@ impl ChunkSet {
     /// The positions of the first chunks that are to be merged.
     fn mergeable(&self) -> Option<Range<usize>> {
         let first = self.chunks.windows(MERGED_CHUNKS).position(|run| {
-            run.iter().all(|it| it.size < CHUNK_BYTES / MERGED_CHUNKS as u64)
+            run.iter()
+                .all(|it| it.size < CHUNK_BYTES / MERGED_CHUNKS as u64)
                 && run.is_sorted_by(|a, b| a.end == b.start)
         });
         first.map(|it| it..it + MERGED_CHUNKS)
@@ -179,11 +201,17 @@ impl Copier<'_> {
         loop {
             let fetched = self.log.read(increment.offsets.end, FETCH_BYTES).await?;
             increment.add(&fetched, gap.end);
-            if self.set.may_miss_tombstone(&increment, round.now(), limit_ms) {
+            if self
+                .set
+                .may_miss_tombstone(&increment, round.now(), limit_ms)
+            {
                 return Ok(Progress::Broken);
             }
-            self.set.may_lack_tombstones |= self.set.may_miss_tombstone(&increment, round.now(), keep_ms);
-            self.may_lack_values |= increment.has_holes && fetched.high_watermark > self.log.bounds.end;
+            self.set.may_lack_tombstones |=
+                self.set
+                    .may_miss_tombstone(&increment, round.now(), keep_ms);
+            self.may_lack_values |=
+                increment.has_holes && fetched.high_watermark > self.log.bounds.end;
             let is_done = increment.offsets.end >= gap.end;
             let is_late = round.wall() >= self.deadline;
             if is_done || is_late || increment.bytes.len() as u64 >= CHUNK_BYTES {
@@ -205,9 +233,14 @@ impl Copier<'_> {
         let (set, offsets) = (&mut *self.set, &increment.offsets);
         let position = set.chunks.partition_point(|it| it.start < offsets.start);
         let before = position.checked_sub(1).and_then(|it| set.chunks.get(it));
-        let is_small = before.is_some_and(|it| it.end == offsets.start && it.size < SMALL_CHUNK_BYTES);
+        let is_small =
+            before.is_some_and(|it| it.end == offsets.start && it.size < SMALL_CHUNK_BYTES);
         let replaced = position - usize::from(is_small)..position;
-        if !self.log.replace(&mut set.chunks, replaced, increment).await? {
+        if !self
+            .log
+            .replace(&mut set.chunks, replaced, increment)
+            .await?
+        {
             return Ok(false);
         }
         set.next_offset = set.next_offset.max(offsets.end);
@@ -222,27 +255,43 @@ impl Copier<'_> {
 
 impl Log<'_> {
     /// Rewrites the chunks that have an earlier key pair or format, and merges small ones. An unreadable chunk is removed.
-    pub(super) async fn rewrite(&self, set: &mut ChunkSet, deadline: i64) -> Result<(), StoreError> {
+    pub(super) async fn rewrite(
+        &self,
+        set: &mut ChunkSet,
+        deadline: i64,
+    ) -> Result<(), StoreError> {
         while self.round.wall() <= deadline {
-            let outdated = set.chunks.iter().position(|it| !self.round.archive.is_current(it));
+            let outdated = set
+                .chunks
+                .iter()
+                .position(|it| !self.round.archive.is_current(it));
             let Some(run) = outdated.map(|it| it..it + 1).or_else(|| set.mergeable()) else {
                 break;
             };
             let end = set.chunks.get(run.end - 1).map_or(0, |it| it.end);
-            self.replace(&mut set.chunks, run, &Increment::at(end)).await?;
+            self.replace(&mut set.chunks, run, &Increment::at(end))
+                .await?;
         }
         Ok(())
     }
 
     /// Replaces the adjacent chunks at the positions `run` with one that also has `increment`. If one of them is
     /// unreadable, only removes that one, and returns false.
-    async fn replace(&self, chunks: &mut Vec<Chunk>, run: Range<usize>, increment: &Increment) -> Result<bool, StoreError> {
+    async fn replace(
+        &self,
+        chunks: &mut Vec<Chunk>,
+        run: Range<usize>,
+        increment: &Increment,
+    ) -> Result<bool, StoreError> {
         let archive = self.round.archive;
         let (mut offsets, mut bytes) = (increment.offsets.clone(), Vec::new());
         for (position, chunk) in chunks.iter().enumerate().take(run.end).skip(run.start) {
             let stored = match archive.chunk(chunk).await {
                 Err(error) if is_lasting(&error) => {
-                    let text = format!("A chunk of {} is unreadable, and is copied again: {error}", self.name);
+                    let text = format!(
+                        "A chunk of {} is unreadable, and is copied again: {error}",
+                        self.name
+                    );
                     self.round.report(crate::Error(text));
                     chunks.remove(position);
                     return Ok(false);
@@ -259,7 +308,9 @@ impl Log<'_> {
             }
         }
         bytes.extend_from_slice(&increment.bytes);
-        let chunk = archive.put_chunk(self.round.now(), self.key, offsets, &bytes).await?;
+        let chunk = archive
+            .put_chunk(self.round.now(), self.key, offsets, &bytes)
+            .await?;
         chunks.splice(run, [chunk]);
         Ok(true)
     }
@@ -276,7 +327,14 @@ mod tests {
     use crate::testing::{batch, id};
 
     fn set(ranges: &[(i64, i64)]) -> ChunkSet {
-        let chunk = |&(start, end): &(i64, i64)| Chunk { name: start.to_string(), start, end, size: 80, checksum: 0, key_pair: None };
+        let chunk = |&(start, end): &(i64, i64)| Chunk {
+            name: start.to_string(),
+            start,
+            end,
+            size: 80,
+            checksum: 0,
+            key_pair: None,
+        };
         ChunkSet {
             read_at: 1000,
             next_offset: ranges.last().unwrap().1,
@@ -288,7 +346,9 @@ mod tests {
 
     /// The increment for `wanted` of a log whose batches have these offsets.
     fn read(wanted: Range<i64>, batches: &[&[i64]]) -> Increment {
-        let batches = batches.iter().flat_map(|it| batch(&Vec::from_iter(it.iter().map(|it| (*it, 0)))));
+        let batches = batches
+            .iter()
+            .flat_map(|it| batch(&Vec::from_iter(it.iter().map(|it| (*it, 0)))));
         let fetched = Fetched::parse(wanted.start, &Vec::from_iter(batches), 0);
         let mut increment = Increment::at(wanted.start);
         increment.add(&fetched.unwrap().unwrap(), wanted.end);
@@ -310,7 +370,10 @@ mod tests {
     fn an_increment_ends_at_the_cut_also_if_its_last_batch_is_gone() {
         for (end, has_holes) in [(1, false), (2, true)] {
             let increment = read(0..end, &[&[0], &[2]]);
-            assert_eq!((increment.offsets, increment.has_holes), (0..end, has_holes));
+            assert_eq!(
+                (increment.offsets, increment.has_holes),
+                (0..end, has_holes)
+            );
             assert_eq!(increment.bytes, batch(&[(0, 0)]));
         }
     }
@@ -324,12 +387,28 @@ mod tests {
 
     #[test]
     fn segments_replace_chunks_and_the_rest_is_a_gap() {
-        let segment = Arc::new(RemoteSegment::new("t".into(), id(1), PartitionIndex(0), id(2)));
-        let segments = [(12, 25), (45, 60)].map(|(start, end)| NamedSegment { segment: Arc::clone(&segment), start, end });
+        let segment = Arc::new(RemoteSegment::new(
+            "t".into(),
+            id(1),
+            PartitionIndex(0),
+            id(2),
+        ));
+        let segments = [(12, 25), (45, 60)].map(|(start, end)| NamedSegment {
+            segment: Arc::clone(&segment),
+            start,
+            end,
+        });
         let mut set = set(&[(0, 10), (10, 20), (20, 30), (30, 40), (40, 50)]);
-        let bounds = Bounds { start: 12, end: 70, leader_epoch: 0 };
+        let bounds = Bounds {
+            start: 12,
+            end: 70,
+            leader_epoch: 0,
+        };
         set.trim(bounds, &segments, &["30".to_owned()].into());
-        assert_eq!(Vec::from_iter(set.chunks.iter().map(|it| (it.start, it.end))), [(25, 30)]);
+        assert_eq!(
+            Vec::from_iter(set.chunks.iter().map(|it| (it.start, it.end))),
+            [(25, 30)]
+        );
         assert_eq!(set.gaps(&segments, 12..70), [30..45, 60..70]);
     }
 

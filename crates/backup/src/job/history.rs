@@ -23,8 +23,8 @@ fn compare(anchor: Anchor, found: &BatchSummary) -> History {
     let now = found.anchor;
     // Compaction keeps the offsets and the epoch of a batch.
     let place = |it: Anchor| (it.base_offset, it.last_offset, it.leader_epoch);
-    let is_rewritten = now.records < anchor.records
-        || now.records == anchor.records && found.may_be_rewritten;
+    let is_rewritten =
+        now.records < anchor.records || now.records == anchor.records && found.may_be_rewritten;
     let is_converted = anchor.leader_epoch < 0 && now.leader_epoch < 0;
     if now == anchor {
         History::Continued
@@ -62,7 +62,13 @@ mod tests {
 
     #[test]
     fn only_changes_that_compaction_can_make_are_not_a_loss() {
-        let batch = |base_offset, last_offset, leader_epoch, crc, records| Anchor { base_offset, last_offset, leader_epoch, crc, records };
+        let batch = |base_offset, last_offset, leader_epoch, crc, records| Anchor {
+            base_offset,
+            last_offset,
+            leader_epoch,
+            crc,
+            records,
+        };
         for (anchor, may_be_rewritten, expected) in [
             (batch(10, 19, 2, 7, 10), false, History::Continued),
             (batch(10, 19, 2, 8, 10), false, History::Lost),
@@ -72,8 +78,17 @@ mod tests {
             (batch(10, 19, 2, 8, 4), false, History::Unproved),
             (batch(20, 20, 2, 8, 1), false, History::Unproved),
         ] {
-            let found = BatchSummary { anchor, size: 0, max_timestamp: 0, may_be_rewritten };
-            assert_eq!(compare(batch(10, 19, 2, 7, 10), &found), expected, "{found:?}");
+            let found = BatchSummary {
+                anchor,
+                size: 0,
+                max_timestamp: 0,
+                may_be_rewritten,
+            };
+            assert_eq!(
+                compare(batch(10, 19, 2, 7, 10), &found),
+                expected,
+                "{found:?}"
+            );
         }
     }
 }

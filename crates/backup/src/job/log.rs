@@ -43,7 +43,11 @@ pub(super) struct Fetched {
 
 impl Fetched {
     /// `None` if `bytes` has no whole batch at or after the offset `from`.
-    pub(super) fn parse(from: i64, bytes: &[u8], high_watermark: i64) -> Result<Option<Self>, BatchError> {
+    pub(super) fn parse(
+        from: i64,
+        bytes: &[u8],
+        high_watermark: i64,
+    ) -> Result<Option<Self>, BatchError> {
         let mut next_offset = from;
         for batch in any_batches(bytes) {
             let batch = batch?;
@@ -168,9 +172,10 @@ impl Log<'_> {
         let outcome = self.fetch(anchor.last_offset + 1, epoch, 1).await;
         match outcome {
             // The leader knows no such epoch.
-            Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => {
-                self.fetch(anchor.last_offset + 1, None, 1).await.map(|_| true)
-            }
+            Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => self
+                .fetch(anchor.last_offset + 1, None, 1)
+                .await
+                .map(|_| true),
             outcome => Ok(outcome?.divergence.is_some()),
         }
     }
@@ -180,13 +185,20 @@ impl Log<'_> {
         self.prefetched.as_ref().map_err(Clone::clone)?;
         let query = [(self.name.clone(), OffsetQuery::EarliestLocal)];
         let admin = self.round.admin;
-        let mut answers = admin.partition_offsets(&query, Isolation::ReadUncommitted).await;
+        let mut answers = admin
+            .partition_offsets(&query, Isolation::ReadUncommitted)
+            .await;
         let answer = answers.remove(&self.name).transpose()?.flatten();
         let answer = answer.ok_or(ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE))?;
         Ok(answer.offset)
     }
 
-    async fn fetch(&self, offset: i64, last_epoch: Option<LeaderEpoch>, max_bytes: i32) -> Result<FetchOutcome, ClientError> {
+    async fn fetch(
+        &self,
+        offset: i64,
+        last_epoch: Option<LeaderEpoch>,
+        max_bytes: i32,
+    ) -> Result<FetchOutcome, ClientError> {
         self.prefetched.as_ref().map_err(Clone::clone)?;
         let wanted = [FetchPosition::new(self.name.clone(), offset, last_epoch)];
         let fetcher = &self.round.fetcher;
@@ -208,13 +220,19 @@ pub(super) async fn prefetch(wanted: Vec<(&mut Log<'_>, i64)>) {
         let Some((round, metadata)) = logs.first().map(|it| (it.0.round, it.0.metadata)) else {
             return;
         };
-        let positions = logs.iter().map(|(log, offset)| FetchPosition::new(log.name.clone(), *offset, None));
+        let positions = logs
+            .iter()
+            .map(|(log, offset)| FetchPosition::new(log.name.clone(), *offset, None));
         let positions = Vec::from_iter(positions);
-        let outcomes = round.prefetcher.fetch(metadata, leader, &positions, i32::MAX).await;
+        let outcomes = round
+            .prefetcher
+            .fetch(metadata, leader, &positions, i32::MAX)
+            .await;
         for (index, (log, offset)) in logs.into_iter().enumerate() {
-            log.prefetched = outcomes.as_ref().map_err(Clone::clone).map(|outcomes| {
-                Fetched::of(offset, outcomes.get(index)?.as_ref().ok()?).ok()?
-            });
+            log.prefetched = outcomes
+                .as_ref()
+                .map_err(Clone::clone)
+                .map(|outcomes| Fetched::of(offset, outcomes.get(index)?.as_ref().ok()?).ok()?);
         }
     });
     futures_util::future::join_all(requests).await;

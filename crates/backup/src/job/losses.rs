@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use ottla_client::{ClientError, ClusterMetadata, ErrorCode, Isolation, TopicPartition, admin::OffsetQuery};
+use ottla_client::{
+    ClientError, ClusterMetadata, ErrorCode, Isolation, TopicPartition, admin::OffsetQuery,
+};
 use ottla_types::system_topics::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 
 use super::{
@@ -17,24 +19,33 @@ use crate::{
 };
 
 pub(super) const OFFSET_TOPICS: [&str; 2] = [OFFSETS_TOPIC, SHARE_STATE_TOPIC];
-const ROLLED_BACK: &str = "the cluster's metadata went back to an earlier state, so topics, settings or ACLs may be lost";
+const ROLLED_BACK: &str =
+    "the cluster's metadata went back to an earlier state, so topics, settings or ACLs may be lost";
 
 impl Round<'_> {
     /// Whether the cluster's answers are current. A broker that is cut off from the controller also has old metadata.
     async fn reaches_controller(&self) -> bool {
         let controller = self.admin.active_controller().await;
-        self.succeeded(controller.context("confirm that the metadata is current")).is_some()
+        self.succeeded(controller.context("confirm that the metadata is current"))
+            .is_some()
     }
 
     /// Looks for leader epochs and partition counts that have fallen. If those may come from outdated metadata, takes their
     /// partitions out of `bounds`. `listed` has the topics of `state`, in their order.
-    pub(super) async fn check_metadata(&self, state: &mut State, listed: &[ListedTopic], bounds: &mut BTreeMap<Key, Bounds>, marks: &mut Marks<'_>) {
+    pub(super) async fn check_metadata(
+        &self,
+        state: &mut State,
+        listed: &[ListedTopic],
+        bounds: &mut BTreeMap<Key, Bounds>,
+        marks: &mut Marks<'_>,
+    ) {
         let (mut fallen, mut read_at) = (Vec::new(), 0);
         for (topic, listed) in state.topics.iter().zip(listed) {
             for ((index, position), partition) in (0..).zip(0..).zip(&topic.partitions) {
                 let (key, before) = ((topic.id, index), partition.bounds.as_ref());
                 let has_fallen = match bounds.get(&key) {
-                    Some(now) => before.is_some_and(|it| (0..it.value.leader_epoch).contains(&now.leader_epoch)),
+                    Some(now) => before
+                        .is_some_and(|it| (0..it.value.leader_epoch).contains(&now.leader_epoch)),
                     None => position >= listed.partitions,
                 };
                 if has_fallen {
@@ -66,7 +77,12 @@ impl Round<'_> {
     }
 
     /// Checks the history of the coordinators' logs. The groups alone do not show whether their offsets were deleted or lost.
-    pub(super) async fn check_offset_logs(&self, state: &mut State, metadata: &ClusterMetadata, marks: &mut Marks<'_>) {
+    pub(super) async fn check_offset_logs(
+        &self,
+        state: &mut State,
+        metadata: &ClusterMetadata,
+        marks: &mut Marks<'_>,
+    ) {
         let mut unchecked = std::mem::take(&mut state.coordinator_anchors);
         let key_of = |log: &Log<'_>| (log.name.topic.to_string(), log.key.1);
         let mut logs = self.offset_logs(metadata).await;
@@ -79,18 +95,24 @@ impl Round<'_> {
         for log in &logs {
             let key = key_of(log);
             let result = advance(log, unchecked.get(&key).copied()).await;
-            if let Some((is_lost, anchor)) = self.succeeded(result.context(format_args!("check {}", log.name))) {
+            if let Some((is_lost, anchor)) =
+                self.succeeded(result.context(format_args!("check {}", log.name)))
+            {
                 lost.extend(unchecked.remove_entry(&key).filter(|_| is_lost));
                 state.coordinator_anchors.extend(anchor.map(|it| (key, it)));
             }
         }
-        let (gone, mut unchecked): (Vec<_>, Vec<_>) = unchecked.into_iter().partition(|((name, _), _)| {
-            let topic = metadata.topics.get(&**name);
-            topic.is_some_and(|it| it.error == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
-        });
+        let (gone, mut unchecked): (Vec<_>, Vec<_>) =
+            unchecked.into_iter().partition(|((name, _), _)| {
+                let topic = metadata.topics.get(&**name);
+                topic.is_some_and(|it| it.error == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+            });
         lost.extend(gone);
-        if let Some(((name, _), _)) = lost.first() && self.reaches_controller().await {
-            let detail = format!("the cluster has lost records of {name}, and with them offsets of groups");
+        if let Some(((name, _), _)) = lost.first()
+            && self.reaches_controller().await
+        {
+            let detail =
+                format!("the cluster has lost records of {name}, and with them offsets of groups");
             marks.add(MarkKind::RecordsLost, None, None, &detail);
         } else {
             unchecked.append(&mut lost);
@@ -105,29 +127,53 @@ impl Round<'_> {
     /// The partitions of [`OFFSET_TOPICS`] whose bounds can be read.
     async fn offset_logs<'a>(&'a self, metadata: &'a ClusterMetadata) -> Vec<Log<'a>> {
         let mut partitions = Vec::new();
-        for (name, topic) in OFFSET_TOPICS.iter().filter_map(|it| metadata.topics.get_key_value(*it)) {
+        for (name, topic) in OFFSET_TOPICS
+            .iter()
+            .filter_map(|it| metadata.topics.get_key_value(*it))
+        {
             let led = topic.partitions.iter().filter(|it| it.leader >= 0);
             partitions.extend(led.map(|it| (TopicPartition::new(&**name, it.index), topic.id)));
         }
         let ask = async |query| {
             let queries = Vec::from_iter(partitions.iter().map(|it| (it.0.clone(), query)));
-            self.admin.partition_offsets(&queries, Isolation::ReadUncommitted).await
+            self.admin
+                .partition_offsets(&queries, Isolation::ReadUncommitted)
+                .await
         };
-        let mut answers = [ask(OffsetQuery::Earliest).await, ask(OffsetQuery::Latest).await];
+        let mut answers = [
+            ask(OffsetQuery::Earliest).await,
+            ask(OffsetQuery::Latest).await,
+        ];
         let logs = partitions.into_iter().filter_map(|(name, id)| {
             let mut offset = answers.iter_mut().map(|answers| {
-                let answer = answers.remove(&name)?.context(format_args!("read the offsets of {name}"));
+                let answer = answers
+                    .remove(&name)?
+                    .context(format_args!("read the offsets of {name}"));
                 Some(self.succeeded(answer)??.offset)
             });
-            let bounds = Bounds { start: offset.next()??, end: offset.next()??, leader_epoch: -1 };
-            Some(Log { round: self, metadata, key: (id, name.partition.0), name, bounds, prefetched: Ok(None) })
+            let bounds = Bounds {
+                start: offset.next()??,
+                end: offset.next()??,
+                leader_epoch: -1,
+            };
+            Some(Log {
+                round: self,
+                metadata,
+                key: (id, name.partition.0),
+                name,
+                bounds,
+                prefetched: Ok(None),
+            })
         });
         logs.collect()
     }
 }
 
 /// Whether the log has lost `anchor`, and its next anchor.
-async fn advance(log: &Log<'_>, anchor: Option<Anchor>) -> Result<(bool, Option<Anchor>), ClientError> {
+async fn advance(
+    log: &Log<'_>,
+    anchor: Option<Anchor>,
+) -> Result<(bool, Option<Anchor>), ClientError> {
     let is_lost = match anchor {
         Some(anchor) => log.history(anchor).await?.0 == History::Lost,
         None => false,

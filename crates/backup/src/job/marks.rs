@@ -32,13 +32,28 @@ impl<'a> Marks<'a> {
                 // If somebody has deleted the last good backup, an older one still has some of the records.
                 let limit = mark.last_good.unwrap_or(i64::MIN);
                 let last_good = kept.iter().rev().copied().find(|it| *it <= limit);
-                all.extend(last_good.map(|_| Mark { last_good, ..mark.clone() }));
+                all.extend(last_good.map(|_| Mark {
+                    last_good,
+                    ..mark.clone()
+                }));
             }
         }
-        Self { previous, earlier, kept, time, all }
+        Self {
+            previous,
+            earlier,
+            kept,
+            time,
+            all,
+        }
     }
 
-    pub(super) fn add(&mut self, kind: MarkKind, topic: Option<TopicId>, partition: Option<i32>, detail: &str) {
+    pub(super) fn add(
+        &mut self,
+        kind: MarkKind,
+        topic: Option<TopicId>,
+        partition: Option<i32>,
+        detail: &str,
+    ) {
         let known = self.earlier.get(&topic);
         let is_kept = |time: &i64| self.kept.binary_search(time).is_ok();
         let previous = known.and(Some(self.previous.time)).filter(is_kept);
@@ -48,7 +63,11 @@ impl<'a> Marks<'a> {
                 && it.partition.zip(partition).is_none_or(|(a, b)| a == b)
         });
         let same = related.clone().filter(|it| it.kind == kind);
-        let last_good = related.map(|it| it.last_good).min().unwrap_or(previous).filter(is_kept);
+        let last_good = related
+            .map(|it| it.last_good)
+            .min()
+            .unwrap_or(previous)
+            .filter(is_kept);
         self.all.push(Mark {
             kind,
             topic,
@@ -66,7 +85,9 @@ impl<'a> Marks<'a> {
 
     /// Whether a mark with this text was added after `time`.
     pub(super) fn has_since(&self, detail: &str, time: i64) -> bool {
-        self.all.iter().any(|it| it.since > time && it.detail == detail)
+        self.all
+            .iter()
+            .any(|it| it.since > time && it.detail == detail)
     }
 
     pub(super) fn add_unproved(&mut self, unproved: &Unproved) {
@@ -85,8 +106,14 @@ impl<'a> Marks<'a> {
         for (part, read_at) in [
             ("the ACLs", state.acls.as_ref().map(|it| it.read_at)),
             ("the quotas", state.quotas.as_ref().map(|it| it.read_at)),
-            ("the offsets of some groups", state.groups_listed_at.map(|it| offsets.fold(it, i64::min))),
-            ("the settings of groups", state.group_settings.as_ref().map(|it| it.read_at)),
+            (
+                "the offsets of some groups",
+                state.groups_listed_at.map(|it| offsets.fold(it, i64::min)),
+            ),
+            (
+                "the settings of groups",
+                state.group_settings.as_ref().map(|it| it.read_at),
+            ),
         ] {
             self.add_if_unread(None, part, read_at);
         }
@@ -97,7 +124,8 @@ impl<'a> Marks<'a> {
         }
         self.add_restores(state);
         let topics = BTreeSet::from_iter(state.topics.iter().map(|it| it.id));
-        self.all.retain(|it| it.topic.is_none_or(|id| topics.contains(&id)));
+        self.all
+            .retain(|it| it.topic.is_none_or(|id| topics.contains(&id)));
         self.all
     }
 
@@ -115,7 +143,9 @@ impl<'a> Marks<'a> {
             fault(partition, status.copied().unwrap_or(Status::Unread))
         });
         let faults = Vec::from_iter(faults);
-        if let [first @ Some((kind, detail)), _, ..] = faults.as_slice() && faults.iter().all(|it| it == first) {
+        if let [first @ Some((kind, detail)), _, ..] = faults.as_slice()
+            && faults.iter().all(|it| it == first)
+        {
             return self.add(*kind, Some(topic.id), None, detail);
         }
         for (index, fault) in (0..).zip(faults) {
@@ -132,7 +162,10 @@ impl<'a> Marks<'a> {
             settings.is_some_and(|it| it.value.is_on(RESTORE_IN_PROGRESS))
         });
         let partitions = closed.clone().flat_map(|it| &it.partitions);
-        let detail = if partitions.flat_map(|it| &it.bounds).all(|it| it.value.end == 0) {
+        let detail = if partitions
+            .flat_map(|it| &it.bounds)
+            .all(|it| it.value.end == 0)
+        {
             "its restore had only begun, and may not have created all other topics"
         } else {
             "its restore had not finished"
@@ -146,10 +179,15 @@ impl<'a> Marks<'a> {
 const fn fault(partition: &Partition, status: Status) -> Option<(MarkKind, &'static str)> {
     Some(match status {
         Status::Exact => return None,
-        Status::Unread if partition.bounds.is_some() => (MarkKind::Stale, "the log could not be read"),
+        Status::Unread if partition.bounds.is_some() => {
+            (MarkKind::Stale, "the log could not be read")
+        }
         Status::Unread => (MarkKind::Incomplete, "the log could not be read"),
         Status::Partial => (MarkKind::Incomplete, "not all records were copied"),
-        Status::MayLackValues => (MarkKind::Incomplete, "compaction may have removed values before they were copied"),
+        Status::MayLackValues => (
+            MarkKind::Incomplete,
+            "compaction may have removed values before they were copied",
+        ),
     })
 }
 
@@ -165,22 +203,43 @@ mod tests {
         if let Some(kind) = kind {
             marks.add(kind, Some(id(1)), Some(0), "x");
         }
-        State { time, marks: marks.all, ..previous.clone() }
+        State {
+            time,
+            marks: marks.all,
+            ..previous.clone()
+        }
     }
 
     #[test]
     fn a_loss_names_the_backup_before_the_outage_for_as_long_as_that_is_kept() {
-        let seen = |state: &State| Vec::from_iter(state.marks.iter().map(|it| (it.kind, it.since, it.last_good)));
+        let seen = |state: &State| {
+            Vec::from_iter(
+                state
+                    .marks
+                    .iter()
+                    .map(|it| (it.kind, it.since, it.last_good)),
+            )
+        };
         let kept = [1, 2, 3, 4, 5];
-        let mut state = State { time: 2, marks: Vec::new(), ..full_state() };
+        let mut state = State {
+            time: 2,
+            marks: Vec::new(),
+            ..full_state()
+        };
         for _ in 0..2 {
             state = next(&state, &kept, Some(MarkKind::Stale));
             assert_eq!(seen(&state), [(MarkKind::Stale, 3, Some(2))]);
         }
         assert_eq!(seen(&next(&state, &kept, None)), []);
         state = next(&state, &kept, Some(MarkKind::RecordsLost));
-        assert_eq!(seen(&next(&state, &kept, None)), [(MarkKind::RecordsLost, 5, Some(2))]);
-        assert_eq!(seen(&next(&state, &[1, 5], None)), [(MarkKind::RecordsLost, 5, Some(1))]);
+        assert_eq!(
+            seen(&next(&state, &kept, None)),
+            [(MarkKind::RecordsLost, 5, Some(2))]
+        );
+        assert_eq!(
+            seen(&next(&state, &[1, 5], None)),
+            [(MarkKind::RecordsLost, 5, Some(1))]
+        );
         assert_eq!(seen(&next(&state, &[5], None)), []);
     }
 }

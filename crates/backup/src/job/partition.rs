@@ -49,7 +49,9 @@ impl Policy {
     /// `None` if the settings were never read. While the clock is behind, the age of a set is unknown.
     pub(super) fn of(topic: &Topic, is_clock_behind: bool) -> Option<Self> {
         let settings = &topic.settings.as_ref()?.value;
-        let keep_ms = settings.get("delete.retention.ms").and_then(|it| it.parse().ok());
+        let keep_ms = settings
+            .get("delete.retention.ms")
+            .and_then(|it| it.parse().ok());
         Some(Self {
             is_tiered: settings.is_tiered(),
             is_compacted: settings.is_compacted(),
@@ -95,7 +97,10 @@ impl Task<'_> {
     /// The offset of the first read; `None` if no read is expected.
     pub(super) fn first_offset(&self) -> Option<i64> {
         let bounds = self.log.bounds;
-        let uploaded = self.spans().last().filter(|_| self.partition.anchor.is_none());
+        let uploaded = self
+            .spans()
+            .last()
+            .filter(|_| self.partition.anchor.is_none());
         let anchor = self.partition.anchor.map(|it| it.last_offset);
         let offset = anchor.or_else(|| uploaded.map(|it| it.1.end - 1));
         let offset = offset.unwrap_or(0).max(bounds.start);
@@ -126,23 +131,35 @@ impl Task<'_> {
         } else if history == History::Unproved && !self.was_read_in_this_round() {
             // One leader epoch is good evidence of one history, but a small copy is cheap enough to need none.
             self.partition.set.take_if(|it| it.size() <= CHUNK_BYTES);
-            self.partition.anchor.take_if(|_| self.partition.set.is_none());
+            self.partition
+                .anchor
+                .take_if(|_| self.partition.set.is_none());
         }
         (self.partition.bounds, self.status) = (Some(round.part(bounds)), Status::Partial);
         self.name_segments().await;
-        let Partition { set, next_set, segments, anchor, .. } = &mut *self.partition;
+        let Partition {
+            set,
+            next_set,
+            segments,
+            anchor,
+            ..
+        } = &mut *self.partition;
         set.get_or_insert_with(|| ChunkSet::starting(round.time));
         for set in set.iter_mut().chain(next_set) {
             set.trim(bounds, segments, round.lost_chunks);
         }
-        if history != History::Continued || anchor.is_none_or(|it| it.last_offset + 1 < bounds.end) {
+        if history != History::Continued || anchor.is_none_or(|it| it.last_offset + 1 < bounds.end)
+        {
             match self.log.last_batch().await {
                 Ok(last) => *anchor = last.or(*anchor),
                 Err(error) => self.failure = Some(error.into()),
             }
         }
         let gaps = self.gaps(self.partition.set.as_ref());
-        if gaps.iter().all(|it| self.log.cached(it.start, it.end).is_some()) {
+        if gaps
+            .iter()
+            .all(|it| self.log.cached(it.start, it.end).is_some())
+        {
             self.fill(false, i64::MAX).await?;
         }
         Ok(())
@@ -162,7 +179,12 @@ impl Task<'_> {
             return Ok(());
         }
         let mut rewritten = Ok(());
-        for set in self.partition.set.iter_mut().chain(&mut self.partition.next_set) {
+        for set in self
+            .partition
+            .set
+            .iter_mut()
+            .chain(&mut self.partition.next_set)
+        {
             rewritten = rewritten.and(self.log.rewrite(set, deadline).await);
         }
         if self.status == Status::Exact && !self.gaps(self.partition.set.as_ref()).is_empty() {
@@ -170,7 +192,11 @@ impl Task<'_> {
             self.copy(deadline).await?;
         }
         rewritten?;
-        let set = self.partition.set.as_ref().filter(|_| self.policy.is_compacted);
+        let set = self
+            .partition
+            .set
+            .as_ref()
+            .filter(|_| self.policy.is_compacted);
         let is_due = set.is_some_and(|it| it.is_due_for_replacement(self.log.round.time));
         if self.status == Status::Exact && (is_due || self.partition.next_set.is_some()) {
             self.fill(true, deadline).await?;
@@ -207,7 +233,11 @@ impl Task<'_> {
 
     /// Whether the leader names the same segment for `offset` as the backup; `None` if the backup names none.
     fn has_same_segment(&self, offset: i64) -> Option<bool> {
-        let named = self.partition.segments.last().filter(|it| offset < it.end)?;
+        let named = self
+            .partition
+            .segments
+            .last()
+            .filter(|it| offset < it.end)?;
         Some(self.spans().iter().any(|it| it.0.id == named.segment.id))
     }
 
@@ -236,7 +266,11 @@ impl Task<'_> {
         };
         let is_uploaded = self.spans().last().is_some_and(|it| it.1.end >= end);
         let may_be_remote = is_uploaded || self.policy.is_tiered && !self.knows_uploads();
-        self.next_check = Some(if may_be_remote { REMOTE_CHECK_ROUNDS } else { size / IDLE_CHECK_BYTES });
+        self.next_check = Some(if may_be_remote {
+            REMOTE_CHECK_ROUNDS
+        } else {
+            size / IDLE_CHECK_BYTES
+        });
         Ok(history)
     }
 
@@ -299,7 +333,9 @@ impl Task<'_> {
         let (round, start) = (self.log.round, self.log.bounds.start);
         self.partition.segments.retain_mut(|it| {
             it.start = it.start.max(start);
-            self.policy.is_tiered && it.start < it.end && !round.lost_segments.contains(&it.segment.id)
+            self.policy.is_tiered
+                && it.start < it.end
+                && !round.lost_segments.contains(&it.segment.id)
         });
         let mut local_start = None;
         for (segment, offsets) in self.spans().to_vec() {
@@ -313,9 +349,15 @@ impl Task<'_> {
                 last.end = end;
                 continue;
             }
-            let named = NamedSegment { segment, start, end };
+            let named = NamedSegment {
+                segment,
+                start,
+                end,
+            };
             let checked = self.is_of_this_history(&named, &mut local_start).await;
-            match round.succeeded(checked.context(format_args!("check a segment of {}", self.log.name))) {
+            match round
+                .succeeded(checked.context(format_args!("check a segment of {}", self.log.name)))
+            {
                 Some(true) => self.partition.segments.push(named),
                 Some(false) => {}
                 None => break,
@@ -325,9 +367,15 @@ impl Task<'_> {
 
     /// The leader chooses segments by their leader epochs, which an abandoned history can share. So a segment from before the
     /// last change of history must end with the batch that the leader has on its disk.
-    async fn is_of_this_history(&self, named: &NamedSegment, local_start: &mut Option<i64>) -> Result<bool, ClientError> {
+    async fn is_of_this_history(
+        &self,
+        named: &NamedSegment,
+        local_start: &mut Option<i64>,
+    ) -> Result<bool, ClientError> {
         let (partition, segment) = (&*self.partition, &named.segment);
-        if partition.history_since <= partition.seen_at || segment.started_at.0 > partition.history_since {
+        if partition.history_since <= partition.seen_at
+            || segment.started_at.0 > partition.history_since
+        {
             return Ok(true);
         }
         if local_start.is_none() {
@@ -339,7 +387,8 @@ impl Task<'_> {
             return Ok(!chunks.any(|it| it.start < named.end && named.start < it.end));
         }
         let last = self.log.batch_at(named.end - 1).await?;
-        Ok((last.anchor.last_offset, last.max_timestamp) == (segment.end_offset.0, segment.max_timestamp.0))
+        Ok((last.anchor.last_offset, last.max_timestamp)
+            == (segment.end_offset.0, segment.max_timestamp.0))
     }
 
     /// The offsets that `set` has to copy. The uploaded ones are a range of their own, since they may be unreadable.
@@ -355,8 +404,14 @@ impl Task<'_> {
 
     /// Copies to the set, or to its successor, which replaces it when that makes the backup no worse (P3).
     async fn fill(&mut self, is_successor: bool, deadline: i64) -> Result<Progress, Failure> {
-        let slot = if is_successor { &mut self.partition.next_set } else { &mut self.partition.set };
-        let begun = slot.take().filter(|it| !it.chunks.is_empty() || !it.is_in_first_pass());
+        let slot = if is_successor {
+            &mut self.partition.next_set
+        } else {
+            &mut self.partition.set
+        };
+        let begun = slot
+            .take()
+            .filter(|it| !it.chunks.is_empty() || !it.is_in_first_pass());
         let mut set = begun.unwrap_or_else(|| ChunkSet::starting(self.log.round.time));
         let gaps = self.gaps(Some(&set));
         let mut copier = Copier {

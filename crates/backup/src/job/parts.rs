@@ -33,7 +33,12 @@ impl Round<'_> {
         if let Some(floor) = self.succeeded(floor.context(format_args!("read {SCHEMA_ID_FLOOR}"))) {
             state.schema_id_floor = floor;
         } else {
-            marks.add(MarkKind::Stale, None, None, "the cluster's settings could not be read");
+            marks.add(
+                MarkKind::Stale,
+                None,
+                None,
+                "the cluster's settings could not be read",
+            );
         }
     }
 
@@ -42,11 +47,17 @@ impl Round<'_> {
         let mut described = self.admin.describe_each_config(&cluster, false).await;
         let mut entries = described.pop().transpose()?.into_iter().flatten();
         let entry = entries.find(|it| it.name == SCHEMA_ID_FLOOR);
-        Ok(entry.and_then(|it| it.value?.trim().parse().ok()).unwrap_or(0))
+        Ok(entry
+            .and_then(|it| it.value?.trim().parse().ok())
+            .unwrap_or(0))
     }
 
     async fn group_settings(&self, state: &State) -> Result<GroupSettings, ClientError> {
-        let ids = match self.admin.list_config_resources(ConfigResource::GROUP).await {
+        let ids = match self
+            .admin
+            .list_config_resources(ConfigResource::GROUP)
+            .await
+        {
             // A broker before Kafka 4.1 cannot list the groups that have settings.
             Err(ClientError::UnsupportedApi(_) | ClientError::Encode(_)) => {
                 let known = state.group_settings.iter().flat_map(|it| it.value.keys());
@@ -55,11 +66,16 @@ impl Round<'_> {
             }
             ids => ids?,
         };
-        let resources = Vec::from_iter(ids.into_iter().map(|it| ConfigResource::new(ConfigResource::GROUP, it)));
+        let resources = Vec::from_iter(
+            ids.into_iter()
+                .map(|it| ConfigResource::new(ConfigResource::GROUP, it)),
+        );
         let results = self.admin.describe_each_config(&resources, false).await;
         let mut all = GroupSettings::new();
         for (resource, entries) in resources.into_iter().zip(results) {
-            let own = entries?.into_iter().filter(|it| it.is_set_on(&resource) && !it.is_sensitive);
+            let own = entries?
+                .into_iter()
+                .filter(|it| it.is_set_on(&resource) && !it.is_sensitive);
             let own = BTreeMap::from_iter(own.filter_map(|it| Some((it.name, it.value?))));
             if !own.is_empty() {
                 all.insert(resource.name, own);
@@ -77,7 +93,10 @@ impl Round<'_> {
             let Some(settings) = self.succeeded(result).map(settings_of) else {
                 continue;
             };
-            let was_compacted = topic.settings.as_ref().is_some_and(|it| it.value.is_compacted());
+            let was_compacted = topic
+                .settings
+                .as_ref()
+                .is_some_and(|it| it.value.is_compacted());
             if was_compacted && !settings.is_compacted() {
                 // The chunks have records that compaction has removed, and a restored topic would keep them for good.
                 for partition in &mut topic.partitions {

@@ -34,16 +34,25 @@ pub(super) struct Copied {
 
 impl Round<'_> {
     /// Brings the partitions of `state` up to `bounds`. `metadata` is from before the cut.
-    pub(super) async fn copy_records(&self, state: &mut State, metadata: &ClusterMetadata, bounds: &BTreeMap<Key, Bounds>, is_last_cut: bool) -> Copied {
+    pub(super) async fn copy_records(
+        &self,
+        state: &mut State,
+        metadata: &ClusterMetadata,
+        bounds: &BTreeMap<Key, Bounds>,
+        is_last_cut: bool,
+    ) -> Copied {
         let (before, mut copied) = (state.clone(), Copied::default());
         let tasks = self.tasks(state, metadata, bounds, &mut copied).into_iter();
         let (mut tiered, mut tasks): (Vec<_>, Vec<_>) = tasks.partition(|it| it.policy.is_tiered);
         // Compaction goes on, so the other topics do not wait for the uploads.
         let after_uploads = async {
-            let wanted = BTreeMap::from_iter(tiered.iter().map(|it| (it.log.key, it.unnamed_offsets())));
+            let wanted =
+                BTreeMap::from_iter(tiered.iter().map(|it| (it.log.key, it.unnamed_offsets())));
             let mut answers = cut::uploads(self.admin, &before, &wanted).await;
             for task in &mut tiered {
-                task.uploads = answers.remove(&task.log.key).and_then(|it| self.succeeded(it));
+                task.uploads = answers
+                    .remove(&task.log.key)
+                    .and_then(|it| self.succeeded(it));
             }
             self.reach_cut(&mut tiered, &before).await;
         };
@@ -52,13 +61,18 @@ impl Round<'_> {
         copied.wants_new_cut = !is_last_cut && tasks.iter().any(Task::wants_new_cut);
         if !copied.wants_new_cut {
             let deadline = self.deadline();
-            run(&mut tasks, CONCURRENT_LARGE_COPIES, async |it| it.maintain(deadline).await).await;
+            run(&mut tasks, CONCURRENT_LARGE_COPIES, async |it| {
+                it.maintain(deadline).await
+            })
+            .await;
         }
         for task in tasks {
             let key = task.log.key;
             copied.statuses.insert(key, task.status);
             copied.losses.extend(task.loss.map(|it| (key, it)));
-            copied.next_checks.extend(task.next_check.map(|it| (key, it)));
+            copied
+                .next_checks
+                .extend(task.next_check.map(|it| (key, it)));
             if let Some(failure) = task.failure.filter(|_| !copied.wants_new_cut) {
                 self.report(Error(format!("Cannot copy {}: {failure}", task.log.name)));
             }
@@ -73,18 +87,30 @@ impl Round<'_> {
                 Some((&mut task.log, offset))
             });
             prefetch(wanted.collect()).await;
-            run(group, CONCURRENT_SMALL_COPIES, async |it| it.begin(state).await).await;
+            run(group, CONCURRENT_SMALL_COPIES, async |it| {
+                it.begin(state).await
+            })
+            .await;
             for fetched in group.iter_mut().flat_map(|it| &mut it.log.prefetched) {
                 *fetched = None;
             }
         }
         tasks.sort_by_cached_key(Task::rank);
         let deadline = self.deadline();
-        run(tasks, CONCURRENT_LARGE_COPIES, async |it| it.copy(deadline).await).await;
+        run(tasks, CONCURRENT_LARGE_COPIES, async |it| {
+            it.copy(deadline).await
+        })
+        .await;
     }
 
     /// A partition whose records are not backed up needs no task, and only gets its bounds.
-    fn tasks<'a>(&'a self, state: &'a mut State, metadata: &'a ClusterMetadata, bounds: &BTreeMap<Key, Bounds>, copied: &mut Copied) -> Vec<Task<'a>> {
+    fn tasks<'a>(
+        &'a self,
+        state: &'a mut State,
+        metadata: &'a ClusterMetadata,
+        bounds: &BTreeMap<Key, Bounds>,
+        copied: &mut Copied,
+    ) -> Vec<Task<'a>> {
         let mut tasks = Vec::new();
         for topic in &mut state.topics {
             let policy = Policy::of(topic, self.is_clock_behind());
@@ -100,7 +126,14 @@ impl Round<'_> {
                 }
                 let name = TopicPartition::new(&*topic.name, index);
                 tasks.push(Task {
-                    log: Log { round: self, metadata, name, key, bounds, prefetched: Ok(None) },
+                    log: Log {
+                        round: self,
+                        metadata,
+                        name,
+                        key,
+                        bounds,
+                        prefetched: Ok(None),
+                    },
                     partition,
                     policy,
                     uploads: None,
@@ -117,10 +150,15 @@ impl Round<'_> {
     fn set_only_bounds(&self, partition: &mut Partition, bounds: Bounds) {
         // Without its anchor, no later backup can prove that it continues the earlier ones.
         let before = partition.bounds.as_ref();
-        let has_ended = partition.anchor.is_some() || before.is_some_and(|it| it.value.end > bounds.end);
+        let has_ended =
+            partition.anchor.is_some() || before.is_some_and(|it| it.value.end > bounds.end);
         *partition = Partition {
             seen_at: partition.seen_at,
-            history_since: if has_ended { self.time } else { partition.history_since },
+            history_since: if has_ended {
+                self.time
+            } else {
+                partition.history_since
+            },
             bounds: Some(self.part(bounds)),
             ..Partition::default()
         };
@@ -128,9 +166,15 @@ impl Round<'_> {
 }
 
 /// Runs `step` for each task, and notes its failure there. After a failure of the store, a task takes no further steps.
-async fn run<'a>(tasks: &mut [Task<'a>], concurrency: usize, step: impl AsyncFn(&mut Task<'a>) -> Result<(), Failure>) {
+async fn run<'a>(
+    tasks: &mut [Task<'a>],
+    concurrency: usize,
+    step: impl AsyncFn(&mut Task<'a>) -> Result<(), Failure>,
+) {
     let step = &step;
-    let tasks = tasks.iter_mut().filter(|it| !matches!(it.failure, Some(Failure::Store(_))));
+    let tasks = tasks
+        .iter_mut()
+        .filter(|it| !matches!(it.failure, Some(Failure::Store(_))));
     let steps = stream::iter(tasks).for_each_concurrent(concurrency, |task| async move {
         if let Err(failure) = step(task).await {
             task.failure = Some(failure);

@@ -61,7 +61,8 @@ impl Round<'_> {
 
     /// The end of a budget that begins now.
     pub(super) fn deadline(&self) -> i64 {
-        self.wall().saturating_add(self.budget.as_millis().saturate())
+        self.wall()
+            .saturating_add(self.budget.as_millis().saturate())
     }
 
     pub(super) fn is_clock_behind(&self) -> bool {
@@ -69,7 +70,10 @@ impl Round<'_> {
     }
 
     pub(super) const fn part<T>(&self, value: T) -> Part<T> {
-        Part { read_at: self.time, value }
+        Part {
+            read_at: self.time,
+            value,
+        }
     }
 
     pub(super) fn report(&self, problem: Error) {
@@ -82,8 +86,17 @@ impl Round<'_> {
     }
 
     /// The state that follows `previous`. `kept` has the times of the backups in the bucket.
-    pub(super) async fn read(&mut self, previous: &State, topics: &[ListedTopic], kept: &[i64]) -> State {
-        let mut state = State { time: self.time, version: Version::V2, ..previous.clone() };
+    pub(super) async fn read(
+        &mut self,
+        previous: &State,
+        topics: &[ListedTopic],
+        kept: &[i64],
+    ) -> State {
+        let mut state = State {
+            time: self.time,
+            version: Version::V2,
+            ..previous.clone()
+        };
         let mut marks = Marks::new(previous, kept, self.time);
         let mut scope = Scope::new(topics, previous, self.options);
         let mut copied = Copied::default();
@@ -99,9 +112,15 @@ impl Round<'_> {
             // These follow the cut, so that no record is newer than the rules that guard it.
             self.read_cluster_settings(&mut state, &mut marks).await;
             // The cut asks by name, so it holds only for the topics whose ids are the same before and after it.
-            let Some((before, after)) = before.zip(self.succeeded(self.metadata(&scope).await)) else {
+            let Some((before, after)) = before.zip(self.succeeded(self.metadata(&scope).await))
+            else {
                 copied = Copied::default();
-                marks.add(MarkKind::Stale, None, None, "the topics could not be listed");
+                marks.add(
+                    MarkKind::Stale,
+                    None,
+                    None,
+                    "the topics could not be listed",
+                );
                 break;
             };
             if scope.update(&after) && !is_last {
@@ -109,11 +128,17 @@ impl Round<'_> {
                 continue;
             }
             scope.apply(&mut state);
-            self.check_metadata(&mut state, scope.topics(), &mut cut.bounds, &mut marks).await;
+            self.check_metadata(&mut state, scope.topics(), &mut cut.bounds, &mut marks)
+                .await;
             copied = Box::pin(self.copy_records(&mut state, &before, &cut.bounds, is_last)).await;
             self.next_checks.extend(copied.next_checks.drain(..));
             for ((topic, partition), detail) in &copied.losses {
-                marks.add(MarkKind::RecordsLost, Some(*topic), Some(*partition), detail);
+                marks.add(
+                    MarkKind::RecordsLost,
+                    Some(*topic),
+                    Some(*partition),
+                    detail,
+                );
             }
             if !copied.wants_new_cut {
                 Box::pin(self.check_offset_logs(&mut state, &after, &mut marks)).await;
@@ -141,7 +166,9 @@ impl Round<'_> {
             group.offsets.read_at = group.offsets.read_at.min(previous.time);
         }
         let registries = state.topics.iter().filter(|it| it.is_registry);
-        let wanted = Wanted { last: registries.map(|it| it.id).collect() };
+        let wanted = Wanted {
+            last: registries.map(|it| it.id).collect(),
+        };
         let (now, mut problems) = (|| self.now(), Vec::new());
         let cut = Box::pin(cut::take(self.admin, state, &wanted, &now, &mut problems)).await;
         self.problems.borrow_mut().append(&mut problems);

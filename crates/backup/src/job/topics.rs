@@ -1,6 +1,9 @@
 //! [`Scope`]: decides which topics a round backs up, while topics are created and deleted.
 
-use std::{collections::{BTreeMap, BTreeSet}, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use ottla_client::{ClusterMetadata, ErrorCode, TopicMetadata};
 use ottla_types::{

@@ -210,7 +210,11 @@ impl<'a> Writer<'a> {
             };
             let wait = match (&self.report, view.rank) {
                 (Some(_), _) if self.job.is_none() => STEP_INTERVAL,
-                (Some(report), _) if report.problem.is_some() && report.failures <= EARLY_RETRIES => view.interval.min(EARLY_RETRY_INTERVAL),
+                (Some(report), _)
+                    if report.problem.is_some() && report.failures <= EARLY_RETRIES =>
+                {
+                    view.interval.min(EARLY_RETRY_INTERVAL)
+                }
                 (Some(_), _) => view.interval,
                 (None, rank) => view.max_age().saturating_mul(rank),
             };

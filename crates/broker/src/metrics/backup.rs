@@ -22,6 +22,6 @@ pub(super) fn collect(scrape: &mut Scrape, node: &Node, now: Now) {
     scrape.set(&backup::OVERDUE, status.is_overdue);
     scrape.set(&backup::FAILURES, status.failures);
     scrape.set(&backup::UNPROTECTED_TOPICS, status.unprotected_topics);
-scrape.set(&backup::MARKS, status.marks);
-scrape.set(&backup::LOSSES, status.losses);
+    scrape.set(&backup::MARKS, status.marks);
+    scrape.set(&backup::LOSSES, status.losses);
 }

@@ -311,8 +311,11 @@ impl BrokerConfig {
         }
         let all_topics = tiering.backs_up_all_topics.then_some(BACKUP_ALL_TOPICS);
         for key in all_topics.into_iter().chain([BACKUP_RETENTION]) {
-            if let Some(value) = self.layers().fixed.get(key) && !tiering.is_backup_enabled {
-                let reason = format!("No backup is written. Set {BACKUP}=true, or remove this setting.");
+            if let Some(value) = self.layers().fixed.get(key)
+                && !tiering.is_backup_enabled
+            {
+                let reason =
+                    format!("No backup is written. Set {BACKUP}=true, or remove this setting.");
                 outcomes.push(refuse(key, value, reason));
             }
         }

@@ -39,8 +39,8 @@ impl BackupReport {
             problem: None,
             failures: 0,
             unprotected_topics: 0,
-marks: 0,
-losses: 0,
+            marks: 0,
+            losses: 0,
         }
     }
 }
@@ -85,8 +85,8 @@ impl Node {
             problem: report.problem,
             failures: report.failures,
             unprotected_topics: report.unprotected_topics,
-marks: report.marks,
-losses: report.losses,
+            marks: report.marks,
+            losses: report.losses,
         })
     }
 }

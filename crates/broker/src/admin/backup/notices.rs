@@ -32,9 +32,15 @@ impl Notices {
                 Escaped(new)
             );
         }
-        let losses = outcome.marks.iter().filter_map(|it| Some(format!("{} (--backup {id}/{})", it.text, it.before_loss?.0)));
+        let losses = outcome
+            .marks
+            .iter()
+            .filter_map(|it| Some(format!("{} (--backup {id}/{})", it.text, it.before_loss?.0)));
         if let Some(new) = added(&mut self.losses, losses) {
-            warn!("The cluster has lost data that ottla restore can take from an earlier backup: {}", Escaped(new));
+            warn!(
+                "The cluster has lost data that ottla restore can take from an earlier backup: {}",
+                Escaped(new)
+            );
         }
         let others = outcome.marks.iter().filter(|it| it.before_loss.is_none());
         if let Some(new) = added(&mut self.other_marks, others.map(|it| it.text.clone())) {
@@ -73,7 +79,9 @@ fn notices(id: &BackupId, outcome: &Outcome) -> Vec<(&'static str, String)> {
         all.push(("the newest backup is marked", text));
     }
     if let count @ 1.. = outcome.unprotected.len() {
-        let text = format!("The backup lacks the records of {count} topic(s), which the broker's log names. {PROTECT}");
+        let text = format!(
+            "The backup lacks the records of {count} topic(s), which the broker's log names. {PROTECT}"
+        );
         all.push(("the backup lacks some topics' records", text));
     }
     if let count @ 1.. = outcome.outdated_chunks {
