@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod admin;
+mod backup_rounds;
 mod client;
 mod cluster;
 mod commands;

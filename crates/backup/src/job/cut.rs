@@ -55,8 +55,6 @@ pub(super) struct Uploads {
     pub(super) spans: Vec<(Arc<RemoteSegment>, Range<i64>)>,
     /// False for a leader that does not list its segments.
     pub(super) is_supported: bool,
-    /// Whether a large tail is still being uploaded.
-    pub(super) is_uploading: bool,
 }
 
 /// Takes a cut of the topics of `state`, and updates its groups. A group that cannot be read stays as it is (B2).
@@ -232,7 +230,6 @@ pub(super) async fn uploads(
                     .map(|it| (it.segment, it.offsets.start.0..it.offsets.end.0)),
             ),
             is_supported: it.is_supported,
-            is_uploading: it.is_uploading,
         });
         let uploads = uploads.context(format_args!("list the remote segments of {name}"));
         Some(((question.topic, name.partition.0), uploads))

@@ -1,0 +1,219 @@
+//! Single rounds of the backup, while the cluster changes or loses data.
+
+mod site;
+
+use std::{cell::Cell, fs};
+
+use ottla_backup::{Job, Outcome};
+use ottla_types::WallMs;
+
+use self::site::{Site, now};
+use crate::tiering::until;
+
+/// A round reads the clock for its time, for the check of that time, and then at the end of its cut.
+const READING_AT_CUT: usize = 3;
+
+#[track_caller]
+fn assert_sound(outcome: &Outcome) {
+    assert!(
+        outcome.marks.is_empty() && outcome.problems.is_empty(),
+        "{outcome:?}"
+    );
+}
+
+fn marks(outcome: &Outcome) -> String {
+    let lines = outcome
+        .marks
+        .iter()
+        .map(|it| format!("{} {}", it.kind, it.text));
+    Vec::from_iter(lines).join("\n")
+}
+
+/// Runs a round in which `change` happens between the cut and the copy.
+fn overtaken_round(site: &Site, job: &mut Job, change: impl Fn()) -> Outcome {
+    let readings = Cell::new(0);
+    site.round(job, &|| {
+        readings.set(readings.get() + 1);
+        if readings.get() == READING_AT_CUT {
+            change();
+        }
+        now()
+    })
+}
+
+#[test]
+fn compaction_after_the_cut_removes_no_key_from_the_backup() {
+    let (site, mut job) = Site::start();
+    site.ok("topics --create --topic prices --config cleanup.policy=compact --config segment.ms=1");
+    site.produce("prices", "a:old b:kept");
+    assert_sound(&overtaken_round(&site, &mut job, || {
+        site.produce("prices", "a:new");
+        until(|| {
+            site.produce("prices", "c:filler");
+            let first = site.values("prices", 1);
+            (first == "kept").then_some(()).ok_or(first)
+        });
+    }));
+    assert_eq!(site.restored(&job, "prices", 2), (0, "kept new".into()));
+}
+
+#[test]
+fn topics_that_are_created_replaced_or_truncated_during_a_round_are_exact() {
+    let (site, mut job) = Site::start();
+    for topic in ["replaced", "deleted"] {
+        site.ok(&format!("topics --create --topic {topic}"));
+        site.produce(topic, "k:old");
+    }
+    assert_sound(&overtaken_round(&site, &mut job, || {
+        site.ok("topics --delete --topic replaced,deleted");
+        for topic in ["replaced", "created"] {
+            site.ok(&format!("topics --create --topic {topic}"));
+            site.produce(topic, "k:new");
+        }
+    }));
+    for topic in ["replaced", "created"] {
+        assert_eq!(site.restored(&job, topic, 1), (0, "new".into()));
+    }
+
+    site.produce("created", "k:expired k:last");
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(
+        &file,
+        r#"{"version":1,"partitions":[{"topic":"created","partition":0,"offset":2}]}"#,
+    )
+    .unwrap();
+    assert_sound(&overtaken_round(&site, &mut job, || {
+        site.ok(&format!(
+            "delete-records --offset-json-file {}",
+            file.path().display()
+        ));
+    }));
+    assert_eq!(site.restored(&job, "created", 1), (0, "last".into()));
+}
+
+#[test]
+fn a_rollback_is_marked_although_offsets_and_epochs_repeat() {
+    let (mut site, mut job) = Site::start();
+    site.ok("topics --create --topic plain");
+    site.copy_disk("data", "snapshot");
+    for topic in ["plain", "tiered"] {
+        site.produce(topic, "k:abandoned");
+    }
+    site.ok("consumer-groups --group g --topic plain --reset-offsets --to-latest --execute");
+    let good = site.round(&mut job, &now);
+    assert_sound(&good);
+
+    site.copy_disk("snapshot", "data");
+    site.produce("plain", "k:current");
+    site.produce("tiered", "k:current k:more");
+    for _ in 0..2 {
+        let outcome = site.round(&mut job, &now);
+        for part in [
+            "records-lost plain-0",
+            "records-lost tiered-0",
+            "__consumer_offsets",
+        ] {
+            assert_eq!(marks(&outcome).matches(part).count(), 1, "{outcome:?}");
+        }
+        assert!(
+            outcome
+                .marks
+                .iter()
+                .all(|it| it.before_loss == good.complete_at),
+            "{outcome:?}"
+        );
+    }
+    assert_eq!(site.restored(&job, "plain", 1).1, "current");
+    assert_eq!(site.restored(&job, "tiered", 2).1, "current more");
+}
+
+#[test]
+fn a_restart_is_no_loss_but_older_metadata_is() {
+    let (mut site, mut job) = Site::start();
+    site.produce("tiered", "k:v");
+    assert_sound(&site.round(&mut job, &now));
+    site.copy_disk("data", "snapshot");
+    site.ok("topics --alter --topic tiered --partitions 2");
+    assert_sound(&site.round(&mut job, &now));
+    site.copy_disk("snapshot", "data");
+    let found = marks(&site.round(&mut job, &now));
+    assert!(
+        found.contains("metadata went back") && found.contains("fell from 2 to 1"),
+        "{found}"
+    );
+}
+
+#[test]
+fn a_topic_stays_complete_while_its_kind_changes() {
+    let (site, mut job) = Site::start();
+    site.ok("topics --create --topic t --config segment.ms=1");
+    let mut written = Vec::new();
+    for (index, settings) in [
+        "cleanup.policy=[compact,delete]",
+        "cleanup.policy=delete",
+        "remote.storage.enable=true",
+        "remote.log.copy.disable=true",
+        "remote.storage.enable=false,remote.log.delete.on.disable=true",
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        site.ok(&format!(
+            "configs --alter --topic t --add-config {settings}"
+        ));
+        site.produce("t", &format!("{index}:{index}"));
+        written.push(index.to_string());
+        if settings == "remote.storage.enable=true" {
+            until(|| {
+                site.objects(".rsm-manifest")
+                    .pop()
+                    .map(drop)
+                    .ok_or_else(String::new)
+            });
+        }
+        assert_sound(&site.round(&mut job, &now));
+        assert_eq!(
+            site.restored(&job, "t", index + 1),
+            (0, written.join(" ")),
+            "{settings}"
+        );
+    }
+}
+
+#[test]
+fn an_idle_topic_is_not_copied_again_but_a_damaged_chunk_is() {
+    let (site, mut job) = Site::start();
+    site.ok("topics --create --topic plain");
+    site.produce("plain", "k:first");
+    assert_sound(&site.round(&mut job, &now));
+    let (chunks, next_month) = (site.objects("/chunks/"), || {
+        WallMs(now().0 + 30 * 86_400_000)
+    });
+    assert_sound(&site.round(&mut job, &next_month));
+    assert_eq!(site.objects("/chunks/"), chunks);
+
+    fs::write(&chunks[0], "x").unwrap();
+    site.produce("plain", "k:second");
+    let outcome = site.round(&mut job, &next_month);
+    assert!(
+        outcome.marks.is_empty() && !outcome.problems.is_empty(),
+        "{outcome:?}"
+    );
+    assert_eq!(site.restored(&job, "plain", 2), (0, "first second".into()));
+
+    job.set_all_topics(false);
+    assert_eq!(site.round(&mut job, &next_month).unprotected, ["plain"]);
+}
+
+#[test]
+fn an_unfinished_restore_is_marked_until_it_ends() {
+    let (site, mut job) = Site::start();
+    site.ok("topics --create --topic half --config ottla.restore.in.progress=true");
+    let found = marks(&site.round(&mut job, &now));
+    assert!(
+        found.starts_with("unfinished-restore half") && found.contains("other topics"),
+        "{found}"
+    );
+    site.ok("configs --alter --topic half --delete-config ottla.restore.in.progress");
+    assert_sound(&site.round(&mut job, &now));
+}

@@ -1,0 +1,170 @@
+//! An embedded broker whose backups the test writes, one round at a time.
+
+use std::{
+    fmt::Write as _,
+    fs,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use ottla_backup::{BackupId, Job, ListedTopic, Outcome};
+use ottla_broker::{Broker, EmbeddedCluster};
+use ottla_client::{Admin, ClientConfig};
+use ottla_objects::{Bucket, StoreSettings};
+use ottla_types::{WallMs, system_topics::CATALOGUE_TOPIC};
+use tempfile::TempDir;
+
+use crate::{
+    harness::{command, finish, run},
+    replicas::block_on,
+    tiering::until,
+};
+
+pub(super) fn now() -> WallMs {
+    WallMs(jiff::Timestamp::now().as_millisecond())
+}
+
+pub(super) fn files(directory: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(directory)
+        .into_iter()
+        .flatten()
+        .map(|it| it.unwrap().path());
+    let mut all =
+        Vec::from_iter(paths.flat_map(|it| if it.is_dir() { files(&it) } else { vec![it] }));
+    all.sort();
+    all
+}
+
+pub(super) struct Site {
+    cluster: EmbeddedCluster,
+    directory: TempDir,
+}
+
+impl Site {
+    /// Starts a broker with the tiered topic `tiered`, and a job that copies all topics.
+    pub(super) fn start() -> (Self, Job) {
+        let directory = TempDir::new().unwrap();
+        fs::create_dir(directory.path().join("bucket")).unwrap();
+        let url = format!("file://{}/bucket", directory.path().display());
+        let builder = Broker::builder()
+            .directory(directory.path().join("data"))
+            .set("ottla.tiering.url", &url)
+            .set("ottla.journal.bytes", 0)
+            .set("rlmm.config.remote.log.metadata.topic.num.partitions", 1)
+            .set("remote.log.manager.task.interval.ms", 30)
+            .set("log.cleaner.backoff.ms", 20)
+            .set("log.cleaner.min.cleanable.ratio", 0)
+            .set("log.index.size.max.bytes", 4096);
+        let site = Self {
+            cluster: builder.start().unwrap(),
+            directory,
+        };
+        site.ok("topics --create --topic tiered --config remote.storage.enable=true");
+        let catalogue = || {
+            site.topics()
+                .into_iter()
+                .find(|it| it.name == CATALOGUE_TOPIC)
+        };
+        until(|| catalogue().map(drop).ok_or_else(String::new));
+        let id = BackupId::new(site.cluster.cluster_id(), catalogue().unwrap().id);
+        let settings = StoreSettings::parse(&[("url".to_owned(), url)].into()).unwrap();
+        let mut job = Job::new(Bucket::open(&settings).unwrap(), id);
+        job.set_all_topics(true);
+        job.cover_cluster("_schemas");
+        (site, job)
+    }
+
+    #[track_caller]
+    pub(super) fn ok(&self, line: &str) -> String {
+        run(
+            self.cluster.bootstrap_servers(),
+            &format!("{line} --bootstrap-server {{B}}"),
+        )
+        .ok()
+    }
+
+    /// Writes the words of `records`, which have the form `key:value`.
+    pub(super) fn produce(&self, topic: &str, records: &str) {
+        let mut line = format!("console-producer --bootstrap-server {{B}} --topic {topic}");
+        for property in ["parse.key=true", "key.separator=:"] {
+            write!(line, " --reader-property {property}").unwrap();
+        }
+        finish(
+            &mut command(self.cluster.bootstrap_servers(), &line),
+            &records.replace(' ', "\n"),
+        )
+        .ok();
+    }
+
+    /// The first `count` values of a topic, as words.
+    pub(super) fn values(&self, topic: &str, count: usize) -> String {
+        let options =
+            format!("--partition 0 --offset earliest --max-messages {count} --timeout-ms 30000");
+        self.ok(&format!("console-consumer --topic {topic} {options}"))
+            .trim()
+            .replace('\n', " ")
+    }
+
+    /// Restores `topic` from the newest backup, and returns the exit code and the first `count` values.
+    pub(super) fn restored(&self, job: &Job, topic: &str, count: usize) -> (i32, String) {
+        let state = self.objects("/states/").pop().unwrap();
+        let (time, bucket) = (
+            state.file_name().unwrap().display(),
+            self.directory.path().display(),
+        );
+        let copy = format!("copy-{topic}-{time}");
+        let line = format!(
+            "restore --bootstrap-server {{B}} --bucket file://{bucket}/bucket --backup={}/{time} --topic {topic} --as {copy} --no-groups --execute",
+            job.id()
+        );
+        let ran = run(self.cluster.bootstrap_servers(), &line);
+        assert!(matches!(ran.code, Some(0 | 3)), "{ran:?}");
+        let values = self.values(&copy, count);
+        self.ok(&format!("topics --delete --topic {copy}"));
+        (ran.code.unwrap(), values)
+    }
+
+    /// The objects whose paths contain `part`.
+    pub(super) fn objects(&self, part: &str) -> Vec<PathBuf> {
+        let all = files(&self.directory.path().join("bucket")).into_iter();
+        all.filter(|it| it.to_str().unwrap().contains(part))
+            .collect()
+    }
+
+    pub(super) fn round(&self, job: &mut Job, clock: &dyn Fn() -> WallMs) -> Outcome {
+        let mut topics = self.topics();
+        topics.retain(|it| !it.name.starts_with("__"));
+        block_on(async {
+            job.round(&self.admin(), &topics, Duration::from_secs(600), clock)
+                .await
+        })
+        .unwrap()
+    }
+
+    /// Stops the broker, replaces the directory `to` with a copy of `from`, and starts it again. Its own is `data`.
+    pub(super) fn copy_disk(&mut self, from: &str, to: &str) {
+        self.cluster.stop_node(1).unwrap();
+        let [from, to] = [from, to].map(|it| self.directory.path().join(it));
+        if to.exists() {
+            fs::remove_dir_all(&to).unwrap();
+        }
+        for file in files(&from) {
+            let copy = to.join(file.strip_prefix(&from).unwrap());
+            fs::create_dir_all(copy.parent().unwrap()).unwrap();
+            fs::copy(file, copy).unwrap();
+        }
+        self.cluster.start_node(1).unwrap();
+    }
+
+    fn admin(&self) -> Admin {
+        Admin::new(ClientConfig::new(self.cluster.bootstrap_servers()).unwrap())
+    }
+
+    fn topics(&self) -> Vec<ListedTopic> {
+        let all = block_on(async { self.admin().list_topics().await })
+            .unwrap()
+            .into_iter();
+        all.map(|it| ListedTopic::new(it.name, it.id, 1, 1))
+            .collect()
+    }
+}
