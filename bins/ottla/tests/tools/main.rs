@@ -2,9 +2,11 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod admin;
+mod backup_rounds;
 mod client;
 mod cluster;
 mod commands;
+mod cut;
 mod data;
 mod drain;
 mod groups;

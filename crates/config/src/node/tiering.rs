@@ -15,6 +15,8 @@ use crate::{
 const ENABLE: &str = "remote.log.storage.system.enable";
 const URL: &str = "ottla.tiering.url";
 const BACKUP: &str = "ottla.backup.enable";
+const BACKUP_ALL_TOPICS: &str = "ottla.backup.all.topics";
+const BACKUP_RETENTION: &str = "ottla.backup.retention.ms";
 const STORE_PREFIX: &str = "remote.log.storage.manager.impl.prefix";
 const METADATA_PREFIX: &str = "remote.log.metadata.manager.impl.prefix";
 
@@ -42,8 +44,8 @@ const TOPIC_KEYS: [(&str, Type, i64); 4] = [
     ("remote.log.metadata.topic.retention.ms", Type::Long, -1),
 ];
 
-/// The upload delay of a cluster with backups, unless one is set.
-const BACKUP_UPLOAD_DELAY: Duration = Duration::from_secs(60);
+/// The time for which the backup alone has the records of a quiet partition, unless an upload delay is set.
+const QUIET_UPLOAD_DELAY: Duration = Duration::from_secs(24 * 3600);
 
 /// The settings of tiered storage on a node.
 #[derive(Debug, Clone, PartialEq)]
@@ -82,6 +84,9 @@ pub struct TieringConfig {
     pub follower_starts_after_uploaded: bool,
     /// `ottla.tiering.max.upload.delay.ms`; `None` without a limit
     pub max_upload_delay: Option<Duration>,
+    /// The wait after which records are uploaded, in a cluster with backups and without `ottla.tiering.max.upload.delay.ms`
+    #[doc(hidden)]
+    pub quiet_upload_delay: Option<Duration>,
     /// `remote.log.metadata.custom.metadata.max.bytes`
     pub custom_metadata_max_bytes: usize,
     /// `rlmm.config.remote.log.metadata.topic.*`
@@ -90,6 +95,10 @@ pub struct TieringConfig {
     pub cache_bytes: u64,
     /// `ottla.backup.enable`
     pub is_backup_enabled: bool,
+    /// `ottla.backup.all.topics`
+    pub backs_up_all_topics: bool,
+    /// `ottla.backup.retention.ms`
+    pub backup_retention: Duration,
 }
 
 /// A limit on the traffic between a broker and the remote store (KIP-956).
@@ -144,10 +153,11 @@ impl TieringConfig {
     pub(super) fn of(values: &Values, given: &ConfigMap) -> Self {
         let millis = |key| Duration::from_millis(unsigned(values, key));
         let is_backup_enabled: bool = values.get(BACKUP);
-        let max_upload_delay = match values.millis(&["ottla.tiering.max.upload.delay.ms"]) {
-            Some(ms) => u64::try_from(ms).ok().map(Duration::from_millis),
-            None => is_backup_enabled.then_some(BACKUP_UPLOAD_DELAY),
-        };
+        let (max_upload_delay, quiet_upload_delay) =
+            match values.millis(&["ottla.tiering.max.upload.delay.ms"]) {
+                Some(ms) => (u64::try_from(ms).ok().map(Duration::from_millis), None),
+                None => (None, is_backup_enabled.then_some(QUIET_UPLOAD_DELAY)),
+            };
         Self {
             is_enabled: values.get(ENABLE),
             task_interval: millis("remote.log.manager.task.interval.ms"),
@@ -165,6 +175,7 @@ impl TieringConfig {
             list_offsets_timeout: millis("remote.list.offsets.request.timeout.ms"),
             follower_starts_after_uploaded: values.get("follower.fetch.last.tiered.offset.enable"),
             max_upload_delay,
+            quiet_upload_delay,
             custom_metadata_max_bytes: count(
                 values,
                 "remote.log.metadata.custom.metadata.max.bytes",
@@ -172,6 +183,8 @@ impl TieringConfig {
             metadata_topic: MetadataTopic::of(values, given),
             cache_bytes: unsigned(values, "ottla.tiering.cache.bytes"),
             is_backup_enabled,
+            backs_up_all_topics: values.get(BACKUP_ALL_TOPICS),
+            backup_retention: millis(BACKUP_RETENTION),
         }
     }
 }
@@ -295,6 +308,16 @@ impl BrokerConfig {
         } else if tiering.is_backup_enabled && !tiering.is_enabled {
             let reason = format!("Backups need tiered storage. Set {URL}.");
             outcomes.push(refuse(BACKUP, "true", reason));
+        }
+        let all_topics = tiering.backs_up_all_topics.then_some(BACKUP_ALL_TOPICS);
+        for key in all_topics.into_iter().chain([BACKUP_RETENTION]) {
+            if let Some(value) = self.layers().fixed.get(key)
+                && !tiering.is_backup_enabled
+            {
+                let reason =
+                    format!("No backup is written. Set {BACKUP}=true, or remove this setting.");
+                outcomes.push(refuse(key, value, reason));
+            }
         }
         // As in Apache Kafka, only a broker with tiered storage looks at the plugins.
         if !tiering.is_enabled || !self.identity.roles.broker {

@@ -44,7 +44,11 @@ fn backups_limit_the_upload_delay_unless_it_is_set() {
     let key = "ottla.tiering.max.upload.delay.ms";
     assert_eq!(delay(""), None);
     assert_eq!(delay(&format!("{key}=5")), Some(Duration::from_millis(5)));
-    assert_eq!(delay(&format!("{BACKUP}=true")), Some(BACKUP_UPLOAD_DELAY));
+    assert_eq!(delay(&format!("{BACKUP}=true")), None);
+    let quiet = |more: &str| tiering(&format!("{ON} {more}")).quiet_upload_delay;
+    assert_eq!(quiet(""), None);
+    assert_eq!(quiet(&format!("{BACKUP}=true")), Some(QUIET_UPLOAD_DELAY));
+    assert_eq!(quiet(&format!("{BACKUP}=true {key}=-1")), None);
     assert_eq!(delay(&format!("{BACKUP}=true {key}=-1")), None);
 }
 
@@ -108,6 +112,8 @@ fn settings_without_effect_get_one_warning() {
 fn contradictions_and_other_plugins_are_refused() {
     for (base, setting) in [
         ("", "ottla.backup.enable=true"),
+        (ON, "ottla.backup.all.topics=true"),
+        (ON, "ottla.backup.retention.ms=3600000"),
         (ON, "remote.log.storage.system.enable=false"),
         (ON, "remote.log.storage.manager.class.name=a.Store"),
         (ON, "remote.log.metadata.manager.class.name=a.Manager"),
