@@ -1,5 +1,6 @@
 //! The backup, and `ottla restore`.
 
+mod points;
 mod site;
 
 use std::{collections::BTreeMap, fs, path::PathBuf};

@@ -119,7 +119,7 @@ impl Erasure {
         now: i64,
     ) -> Result<Self, Error> {
         let (archives, (name, time)) = (filter.archives(bucket).await?, filter.split()?);
-        if name.map_or(filter.topic.is_none(), |it| !it.contains('/')) {
+        if name.is_some_and(|it| !it.contains('/')) || name.is_none() && filter.topic.is_none() {
             let names = joined(archives.iter().map(|it| &it.id));
             return Err(Error(format!(
                 "An erasure needs the full name of a backup: {names}"
