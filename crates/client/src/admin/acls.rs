@@ -14,6 +14,9 @@
 //! # }
 //! ```
 
+#[doc(hidden)]
+pub mod renaming;
+
 use ottla_protocol::messages::{
     CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse,
     DescribeAclsRequest, DescribeAclsResponse, create_acls_request::AclCreation,
