@@ -40,6 +40,7 @@ mod producer_ids;
 mod protection;
 mod reassign;
 mod registration;
+mod restore;
 mod scram;
 mod sessions;
 mod topic_name;

@@ -87,6 +87,7 @@ impl Node {
         if !std::ptr::eq(before, quotas) {
             self.quotas().follow(quotas);
         }
+        self.producer_ids().follow(&image);
         let version = image.features().level("transaction.version");
         self.coordinators()
             .transactions

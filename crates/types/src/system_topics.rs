@@ -37,6 +37,15 @@ pub const HIGHEST_SCHEMA_ID: &str = "ottla.schema.registry.highest.id";
 pub const RESTORE_IN_PROGRESS: &str = "ottla.restore.in.progress";
 /// The setting with the origin of a restored topic.
 pub const RESTORE_SOURCE: &str = "ottla.restore.source";
+/// The cluster-wide setting with the lowest producer id that brokers give out.
+#[doc(hidden)]
+pub const PRODUCER_ID_FLOOR: &str = "ottla.restore.producer.id.floor";
+/// The cluster-wide setting above which registries give out schema ids. They read it as a setting of their topic.
+#[doc(hidden)]
+pub const SCHEMA_ID_FLOOR: &str = "ottla.restore.schema.id.floor";
+/// The prefix of the cluster-wide settings that record the finished steps of restores.
+#[doc(hidden)]
+pub const RESTORE_DONE: &str = "ottla.restore.done.";
 
 /// A topic that coordinators create on first use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -348,7 +357,7 @@ impl OwnSetting {
     pub fn of(key: &str) -> Option<Self> {
         match key {
             OWNER | HIGHEST_SCHEMA_ID => Some(Self::Ownership),
-            RESTORE_IN_PROGRESS | RESTORE_SOURCE => Some(Self::Restore),
+            RESTORE_IN_PROGRESS | RESTORE_SOURCE | SCHEMA_ID_FLOOR => Some(Self::Restore),
             "confluent.key.schema.validation"
             | "confluent.value.schema.validation"
             | "confluent.key.subject.name.strategy"

@@ -6,7 +6,7 @@
 
 use ottla_types::{
     java::sort_like_hash_map,
-    system_topics::{OwnSetting, RELEASED},
+    system_topics::{OwnSetting, RELEASED, SCHEMA_ID_FLOOR},
 };
 
 use super::stored::resolve_group_lenient;
@@ -228,9 +228,11 @@ fn resource(
     let known = keys(scope).iter().copied();
     let is_shown = |key: &Key| {
         let is_note = OwnSetting::of(key.name) == Some(OwnSetting::Ownership);
-        overrides
-            .get(key.name)
-            .is_some_and(|value| !is_note || names.is_some() || value == RELEASED)
+        // A registry may have no right to describe the brokers, so it asks for the value that its topic inherits.
+        key.name == SCHEMA_ID_FLOOR && names.is_some()
+            || overrides
+                .get(key.name)
+                .is_some_and(|value| !is_note || names.is_some() || value == RELEASED)
     };
     let listed = known.filter(|key| !key.hidden || is_shown(key));
     let mut listed: Vec<_> = listed.collect();

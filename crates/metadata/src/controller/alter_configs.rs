@@ -8,12 +8,12 @@ use ottla_config::{AlterOp, Alteration, Scope, apply_alterations, entries_to_val
 use ottla_protocol::metadata::{ClearElrRecord, MetadataRecord, PartitionChangeRecord};
 use ottla_types::{
     BrokerId, ErrorCode,
-    system_topics::{HIGHEST_SCHEMA_ID, OWNER, RELEASED},
+    system_topics::{HIGHEST_SCHEMA_ID, OWNER, RELEASED, RESTORE_DONE, RESTORE_SOURCE},
 };
 
 use super::{
     Command, Controller, Draft, MIN_ISR, create_topics::EXCESSIVE_BATCH,
-    protection::keep_highest_id, topic_name::check_topic_name,
+    protection::keep_highest_id, restore::release_held, topic_name::check_topic_name,
 };
 use crate::{
     ConfigKind, ConfigMap, ConfigResource, Refusal, VersionedRecord,
@@ -224,10 +224,13 @@ impl Controller {
             })
             .collect();
         let current = self.current_config(resource);
-        let next = apply_alterations(scope, &current, &alterations)
+        let mut next = apply_alterations(scope, &current, &alterations)
             .map_err(|error| Refusal::new(error.code(), error.to_string()))?;
-        let altered = alterations.iter().map(|alteration| alteration.key.as_str());
-        self.config_records(resource, &current, next, altered)
+        let mut altered = Vec::from_iter(alterations.iter().map(|it| it.key.as_str()));
+        if release_held(&mut next, &altered) {
+            altered.push(RESTORE_SOURCE);
+        }
+        self.config_records(resource, &current, next, altered.into_iter())
     }
 
     fn replace_config(
@@ -244,12 +247,21 @@ impl Controller {
             .collect();
         // The caller has not seen these values in a description, so it cannot have meant to remove them.
         let unseen = current.iter().filter(|(key, value)| {
-            let is_note = key.starts_with(HIGHEST_SCHEMA_ID) || *key == OWNER && *value != RELEASED;
+            let is_note = key.starts_with(HIGHEST_SCHEMA_ID)
+                || key.starts_with(RESTORE_DONE)
+                || *key == OWNER && *value != RELEASED;
             is_note && !given.contains_key(*key)
         });
         next.extend(unseen.map(|(key, value)| (key.clone(), value.clone())));
         let dropped = current.keys().filter(|key| !given.contains_key(*key));
         let altered = given.keys().chain(dropped).map(String::as_str);
+        // This request repeats the values that it does not mean to change.
+        let changed = Vec::from_iter(
+            altered
+                .clone()
+                .filter(|key| current.get(*key) != next.get(*key)),
+        );
+        release_held(&mut next, &changed);
         self.config_records(resource, &current, next, altered)
     }
 
@@ -302,6 +314,7 @@ impl Controller {
             .collect();
         if *kind == ConfigKind::BROKER {
             records.extend(self.shield_from_defaults(next, &changed));
+            records.extend(self.raise_producer_ids(resource, next)?);
         }
         records.extend(self.clear_eligible_after(*kind, name, &changed));
         Ok(records)

@@ -76,7 +76,10 @@ fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
         return Reply::Close;
     };
     let response = match outcome {
-        Ok(block) => granted(new(call.node.producer_ids().add_and_take(block))),
+        Ok(block) => match call.node.producer_ids().add_and_take(block) {
+            Some(id) => granted(new(id)),
+            None => refused(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS),
+        },
         Err(refusal) => {
             call.node.producer_ids().failed(&refusal);
             // Older clients treat the controller's errors, such as a timeout, as fatal.

@@ -1,14 +1,15 @@
 //! The producer ids that this broker can assign, from blocks that it gets from the controller.
 //!
 //! I1  each id is assigned once: blocks do not overlap, and a block is used from its start
+//! I2  no id below the floor of a restore is assigned, since producers of the lost cluster may still have it
 
 use std::{
     collections::VecDeque,
-    sync::atomic::{AtomicBool, Ordering},
+    sync::atomic::{AtomicBool, AtomicI64, Ordering},
 };
 
-use ottla_metadata::{ProducerIdBlock, Refusal};
-use ottla_types::ProducerId;
+use ottla_metadata::{ConfigKind, Image, ProducerIdBlock, Refusal};
+use ottla_types::{ProducerId, system_topics::PRODUCER_ID_FLOOR};
 use parking_lot::Mutex;
 use tracing::{info, warn};
 
@@ -19,6 +20,8 @@ const FEW: i64 = 100;
 pub(crate) struct ProducerIds {
     /// Unused ids, as ranges `[next, end)`.
     blocks: Mutex<VecDeque<(i64, i64)>>,
+    /// The lowest id that may be assigned. Changed only with the lock of `blocks`.
+    floor: AtomicI64,
     /// Whether a block was requested that has not arrived.
     is_requested: AtomicBool,
     /// Whether the last request for a block has failed.
@@ -31,11 +34,36 @@ impl ProducerIds {
         take_first(&mut self.blocks.lock())
     }
 
-    /// Adds a block and takes the next unused id.
-    pub(crate) fn add_and_take(&self, block: ProducerIdBlock) -> ProducerId {
+    /// Adds a block and takes the next unused id. `None` if the floor has passed the block since its allocation.
+    pub(crate) fn add_and_take(&self, block: ProducerIdBlock) -> Option<ProducerId> {
         let mut blocks = self.blocks.lock();
-        add(&mut blocks, block);
-        take_first(&mut blocks).unwrap_or(ProducerId::NONE)
+        self.add(&mut blocks, block);
+        take_first(&mut blocks)
+    }
+
+    fn add(&self, blocks: &mut VecDeque<(i64, i64)>, block: ProducerIdBlock) {
+        if block.first.0 >= self.floor.load(Ordering::Relaxed) {
+            let end = block.first.0.saturating_add(i64::from(block.len));
+            blocks.push_back((block.first.0, end));
+        }
+    }
+
+    /// Drops the blocks below the floor in `image` (I2).
+    pub(crate) fn follow(&self, image: &Image) {
+        let floor = image
+            .configs()
+            .value(ConfigKind::BROKER, "", PRODUCER_ID_FLOOR);
+        let floor = floor.and_then(|it| it.trim().parse().ok());
+        // A controller that does not know the setting would never allocate a usable block.
+        if let Some(floor) = floor.filter(|it| *it <= image.producer_ids().next().0) {
+            self.set_floor(floor);
+        }
+    }
+
+    fn set_floor(&self, floor: i64) {
+        let mut blocks = self.blocks.lock();
+        self.floor.store(floor, Ordering::Relaxed);
+        blocks.retain(|(next, _)| *next >= floor);
     }
 
     /// Whether the caller has to request a block: few ids are left, and none is requested yet.
@@ -69,7 +97,7 @@ impl ProducerIds {
     pub(crate) fn received(&self, outcome: Result<&ProducerIdBlock, &Refusal>) {
         match outcome {
             Ok(block) => {
-                add(&mut self.blocks.lock(), *block);
+                self.add(&mut self.blocks.lock(), *block);
                 if self.has_failed.swap(false, Ordering::AcqRel) {
                     info!("The controller allocates producer ids again.");
                 }
@@ -78,11 +106,6 @@ impl ProducerIds {
         }
         self.is_requested.store(false, Ordering::Release);
     }
-}
-
-fn add(blocks: &mut VecDeque<(i64, i64)>, block: ProducerIdBlock) {
-    let end = block.first.0.saturating_add(i64::from(block.len));
-    blocks.push_back((block.first.0, end));
 }
 
 fn take_first(blocks: &mut VecDeque<(i64, i64)>) -> Option<ProducerId> {
@@ -109,11 +132,25 @@ mod tests {
             first: ProducerId(first),
             len: 2,
         };
-        assert_eq!(ids.add_and_take(block(0)), ProducerId(0));
-        assert_eq!(ids.add_and_take(block(1000)), ProducerId(1));
+        assert_eq!(ids.add_and_take(block(0)), Some(ProducerId(0)));
+        assert_eq!(ids.add_and_take(block(1000)), Some(ProducerId(1)));
         assert_eq!(ids.take(), Some(ProducerId(1000)));
         assert_eq!(ids.take(), Some(ProducerId(1001)));
         assert_eq!(ids.take(), None);
+    }
+
+    #[test]
+    fn a_floor_drops_held_and_late_blocks() {
+        let ids = ProducerIds::default();
+        let block = |first| ProducerIdBlock {
+            first: ProducerId(first),
+            len: 1000,
+        };
+        ids.received(Ok(&block(0)));
+        ids.set_floor(5000);
+        assert_eq!(ids.add_and_take(block(1000)), None);
+        assert!(ids.must_request());
+        assert_eq!(ids.add_and_take(block(5000)), Some(ProducerId(5000)));
     }
 
     #[test]

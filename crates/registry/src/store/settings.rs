@@ -8,7 +8,7 @@ use ottla_types::{
     Saturate,
     system_topics::{
         HIGHEST_SCHEMA_ID, OWNER, REGISTRY, REGISTRY_COPY, RESTORE_IN_PROGRESS, RESTORE_SOURCE,
-        set_command,
+        SCHEMA_ID_FLOOR, set_command,
     },
 };
 
@@ -34,6 +34,7 @@ impl TopicSettings {
             HIGHEST_SCHEMA_ID,
             RESTORE_IN_PROGRESS,
             RESTORE_SOURCE,
+            SCHEMA_ID_FLOOR,
         ];
         let mut entries = BTreeMap::new();
         for described in connections
@@ -118,7 +119,7 @@ impl TopicSettings {
     pub(super) fn floor(&self, view: &View) -> Option<Record> {
         let unknown = match self.highest_id() {
             _ if self.needs_gap(view) => ID_GAP,
-            _ if !self.has_lost_records(view) => return None,
+            _ if !self.has_lost_records(view) => return self.restore_floor(view),
             Some(_) => 0,
             // Each deleted record may have taken one id.
             None => view.start.saturate(),
@@ -131,6 +132,14 @@ impl TopicSettings {
             view.subjects
                 .floor_record(&floor_name(view), known.saturating_add(unknown)),
         )
+    }
+
+    /// The record that keeps new ids above those of the clusters whose topics were restored into this one.
+    fn restore_floor(&self, view: &View) -> Option<Record> {
+        let floor: i32 = self.value(SCHEMA_ID_FLOOR)?.parse().ok()?;
+        let name = format!("restore/{floor}");
+        (floor > 0 && !view.subjects.has_floor(&name))
+            .then(|| view.subjects.floor_record(&name, floor))
     }
 
     /// The changes that mark the topic as this registry's, and store its highest id. Another registry's topic gets none.

@@ -89,6 +89,8 @@ rows! {
         "Whether the cluster also writes to remote storage what a restore needs besides the segments of tiered topics. Needs tiered storage.";
     String "ottla.log.format" = "text", OneOf(&["text", "json"]), Medium ReadOnly hidden,
         "The format of the server's log: Apache Kafka's text lines, or one JSON object per line.";
+    Int "ottla.restore.schema.id.floor" = "0", AtLeast(0), Low ClusterWide hidden,
+        "Schema registries give out only ids above this one. `ottla restore` raises it for the whole cluster.";
 }
 
 rows! { TOPIC;
@@ -98,6 +100,8 @@ rows! { TOPIC;
         "Marks a topic that is being restored from remote storage. The restore sets and removes it.";
     String "ottla.restore.source" = "", Unchecked, Low ClusterWide hidden,
         "Written by `ottla restore`: the origin of the topic, and the retention that `ottla restore --enable-retention` sets.";
+    Int "ottla.restore.schema.id.floor" = "0", AtLeast(0), Low ClusterWide hidden ["ottla.restore.schema.id.floor"],
+        "Schema registries give out only ids above this one. `ottla restore` raises it for the whole cluster.";
     String "ottla.topic.owner" = "none", OneOf(&["none", "schema-registry", "schema-registry-copy", "mirror"]), Low ClusterWide hidden,
         "The feature whose state the topic holds, which sets this itself. Setting `none` lifts the protection of a system topic.";
     Int "ottla.schema.registry.highest.id" = "0", AtLeast(0), Low ClusterWide hidden,
@@ -105,6 +109,8 @@ rows! { TOPIC;
 }
 
 rows! { DYNAMIC_ONLY;
+    Long "ottla.restore.producer.id.floor" = "0", Between(0, 280_000_000_000_000), Low ClusterWide hidden,
+        "The lowest id for new producers; only for all brokers together. `ottla restore` raises it. Ids never go back.";
     Long "leader.replication.throttled.rate" = "9223372036854775807", AtLeast(0), Medium ClusterWide hidden,
         "Maximum bytes per second that a broker sends to followers of the replicas in `leader.replication.throttled.replicas`.";
     Long "follower.replication.throttled.rate" = "9223372036854775807", AtLeast(0), Medium ClusterWide hidden,
