@@ -64,6 +64,8 @@ pub(super) struct Partition {
     committed: Option<Position>,
     /// The earliest offset at the start, if no position was stored.
     initial: Option<Position>,
+    /// Whether the target is known to have no restored records that a copy from `initial` would repeat.
+    pub(super) may_start: bool,
     /// The batches that are being written, and the position after them.
     fetched: Option<(PartitionBatches, Cursor)>,
     /// The replica that the leader has named for fetches, and until when it is used.
@@ -102,6 +104,7 @@ impl Partition {
             position: None,
             committed: None,
             initial: None,
+            may_start: false,
             fetched: None,
             follower: None,
             served: None,
@@ -234,39 +237,12 @@ impl Partition {
             return;
         };
         let flow = Arc::clone(&self.shared.context.flow);
+        let finding = self.examine(examiner, Some(old)).await;
         let (source, next) = (&self.source, old.cursor.next);
         let target = format!("{} on {}", self.target, flow.target());
-        match examiner.examine(&self.target, old).await {
-            Err(error) => {
-                return self.pause(format!(
-                    "examining {target}, whose topic has a new id: {error}"
-                ));
-            }
-            Ok(Finding::Restoring) => {
-                return self.stop(
-                    next,
-                    &format!("{target} is being restored. Let `ottla restore` finish."),
-                );
-            }
-            // Repeated heartbeats do no harm.
-            Ok(Finding::Different(difference))
-                if self.shared.context.counts_as_lag(&source.topic) =>
-            {
-                let last_copy = old
-                    .last_copy
-                    .map(|(from, to)| format!(" Source offset {from} was copied to offset {to}."));
-                let cause = format!(
-                    "{target} was restored from a backup, and {difference}.{} Find the source offset N of its last \
-                     committed record, write {{\"offset\":N}} with the key {} to {}, and restart the mirror. If the source \
-                     still has all records, you can instead delete the remote topic before the restart.",
-                    last_copy.unwrap_or_default(),
-                    String::from_utf8_lossy(&self.key),
-                    flow.worker.positions.name,
-                );
-                self.health.is_blocked = true;
-                return self.stop(next, &cause);
-            }
-            Ok(Finding::Matching) => {
+        match finding {
+            None => return,
+            Some(Finding::Matching) => {
                 tracing::info!(
                     "[{flow}] {target} was restored from a backup. {source} continues at offset {next}."
                 );
@@ -276,7 +252,7 @@ impl Partition {
                         .add(source, RemoteId(self.new_target), Waiting::of(pair));
                 }
             }
-            Ok(Finding::Recreated | Finding::Different(_)) => {
+            Some(_) => {
                 tracing::warn!(
                     "[{flow}] The topic {} on {} was deleted and created again, or restored without its records. {source} is \
                      copied from its beginning.",
@@ -292,6 +268,53 @@ impl Partition {
         if let Some(position) = &mut self.position {
             position.target_id = self.new_target;
         }
+    }
+
+    /// Whether its first records wait, and no position was stored.
+    pub(super) const fn needs_start_check(&self) -> bool {
+        !self.may_start && self.initial.is_some() && self.has_fetched()
+    }
+
+    /// Compares the target with the `stored` position. `None` if that has paused or stopped the partition.
+    pub(super) async fn examine(
+        &mut self,
+        examiner: &Examiner<'_>,
+        stored: Option<Position>,
+    ) -> Option<Finding> {
+        let flow = Arc::clone(&self.shared.context.flow);
+        let (source, next) = (&self.source, self.position?.cursor.next);
+        let target = format!("{} on {}", self.target, flow.target());
+        match examiner.examine(&self.target, stored).await {
+            Err(error) => {
+                self.pause(format!("examining {target} for restored records: {error}"));
+            }
+            Ok(Finding::Restoring) => {
+                self.stop(
+                    next,
+                    &format!("{target} is being restored. Let `ottla restore` finish."),
+                );
+            }
+            // Repeated heartbeats do no harm.
+            Ok(Finding::Different(difference))
+                if self.shared.context.counts_as_lag(&source.topic) =>
+            {
+                let last_copy = stored
+                    .and_then(|it| it.last_copy)
+                    .map(|(from, to)| format!(" Source offset {from} was copied to offset {to}."));
+                let cause = format!(
+                    "{target} was restored from a backup, and {difference}.{} Find the source offset N of its last \
+                     committed record, write {{\"offset\":N}} with the key {} to {}, and restart the mirror. If the source \
+                     still has all records, you can instead delete the remote topic before the restart.",
+                    last_copy.unwrap_or_default(),
+                    String::from_utf8_lossy(&self.key),
+                    flow.worker.positions.name,
+                );
+                self.health.is_blocked = true;
+                self.stop(next, &cause);
+            }
+            Ok(finding) => return Some(finding),
+        }
+        None
     }
 
     fn restart(&mut self) {

@@ -1,13 +1,14 @@
-//! The examination of a remote partition whose topic has another id than its position names.
+//! The examination of a remote partition whose topic has another id than its position names, or that has no position.
 //!
-//! The topic was either created again, or restored. A restore keeps the offsets, but a backup has the records and the
-//! positions of different moments. So a position is valid only if its last copy is the last committed record.
+//! The topic was either created again, or restored. A restore keeps the offsets, but the records and the positions may come
+//! from different moments, as when only one of their topics is restored. So a position is valid only if its last copy is the
+//! last committed record.
 
-use std::{ops::Range, slice, time::Duration};
+use std::{collections::BTreeSet, ops::Range, slice, time::Duration};
 
 use ottla_client::{
     Admin, AutoOffsetReset, ClientError, ConfigResource, Consumer, ConsumerConfig, ErrorCode,
-    Isolation, OffsetSpec, TopicPartition,
+    Isolation, OffsetSpec, TopicPartition, admin::OffsetQuery,
 };
 use ottla_records::{AnyBatch, BatchHeader};
 use ottla_types::system_topics::{RESTORE_IN_PROGRESS, RESTORE_SOURCE};
@@ -48,10 +49,23 @@ impl<'a> Examiner<'a> {
         }
     }
 
+    /// Those of `remotes` that are known to have never had a record.
+    pub(super) async fn unused(&self, remotes: Vec<TopicPartition>) -> BTreeSet<TopicPartition> {
+        let queries = Vec::from_iter(remotes.into_iter().map(|it| (it, OffsetQuery::Latest)));
+        let ends = self
+            .admin
+            .partition_offsets(&queries, Isolation::ReadUncommitted)
+            .await;
+        ends.into_iter()
+            .filter(|it| matches!(&it.1, Ok(Some(end)) if end.offset == 0))
+            .map(|it| it.0)
+            .collect()
+    }
+
     pub(super) async fn examine(
         &self,
         remote: &TopicPartition,
-        position: Position,
+        position: Option<Position>,
     ) -> Result<Finding, ClientError> {
         let topic = [ConfigResource::topic(&*remote.topic)];
         let keys = [RESTORE_SOURCE, RESTORE_IN_PROGRESS];
@@ -69,10 +83,23 @@ impl<'a> Examiner<'a> {
         let origin = value(RESTORE_SOURCE).filter(|it| !it.is_empty());
         let start = self.offset(remote, OffsetSpec::Earliest).await?;
         let end = self.offset(remote, OffsetSpec::Latest).await?;
-        let first = self.first_batch(remote, start..end).await?;
+        let first = match self.first_batch(remote, start..end).await {
+            // A mirror needs no right to read a topic that shows no sign of a restore.
+            Err(error)
+                if error.code() == Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED)
+                    && position.is_none()
+                    && origin.is_none() =>
+            {
+                None
+            }
+            first => first?,
+        };
         if first.is_none_or(|it| origin.is_none() && it.producer_id().0 < FIRST_RESTORED_PRODUCER) {
             return Ok(Finding::Recreated);
         }
+        let Some(position) = position else {
+            return Ok(Finding::Different("has records, but no stored position"));
+        };
         let own = format!("topic={}", position.target_id);
         if origin.is_some_and(|it| it.split(' ').all(|word| word != own)) {
             return Ok(Finding::Different(
@@ -124,6 +151,7 @@ impl<'a> Examiner<'a> {
                         let batch = batch
                             .map_err(|error| ClientError::Records(error.to_string().into()))?;
                         if let (AnyBatch::V2(batch), true) = batch
+                            && batch.header().records_count() > 0
                             && batch.header().next_offset().0 > offsets.start
                         {
                             return Ok(Some(*batch.header()));

@@ -281,7 +281,25 @@ impl Slot {
                 Box::pin(partition.follow_new_target(examiner)).await;
             }
         }
+        if self.partitions.values().any(Partition::needs_start_check) {
+            Box::pin(self.check_starts(&Examiner::new(&flow.target))).await;
+        }
         Ok(())
+    }
+
+    /// Stops the partitions without a position whose copy would repeat restored records.
+    async fn check_starts(&mut self, examiner: &Examiner<'_>) {
+        let starting = Vec::from_iter(
+            self.partitions
+                .values_mut()
+                .filter(|it| it.needs_start_check()),
+        );
+        let remotes = Vec::from_iter(starting.iter().map(|it| it.target.clone()));
+        let unused = examiner.unused(remotes).await;
+        for partition in starting {
+            partition.may_start = unused.contains(&partition.target)
+                || partition.examine(examiner, None).await.is_some();
+        }
     }
 
     /// Writes the next batches of each partition. Returns false if none had any.

@@ -31,18 +31,25 @@ async fn restored(counts: &[usize]) -> Clusters {
 
 #[tokio::test]
 async fn a_restored_partition_gets_neither_duplicates_nor_gaps() {
-    let clusters = restored(&[3, 0, 2, 4]).await;
+    let clusters = restored(&[3, 0, 2, 4, 3, 0]).await;
+    let producer = Producer::new(client(&clusters.b), ProducerConfig::default());
+    for index in [4, 5] {
+        store(&producer, index, None).await;
+    }
     let running = mirror(&clusters, "");
-    for index in [0, 1] {
+    for index in [0, 1, 5] {
         expect(&clusters, "A.t", index, &numbers(0..5)).await;
     }
-    for (index, end, cause) in [(2, 2, "lacks records before"), (3, 4, "has records after")] {
+    for (index, end, cause) in [
+        (2, 2, "lacks records before"),
+        (3, 4, "has records after"),
+        (4, 3, "no stored position"),
+    ] {
         until_status(&running, cause, |it| format!("{it:?}").contains(cause)).await;
         assert_eq!(end_of(&clusters.b, "A.t", index).await, end);
     }
     stop(running).await;
 
-    let producer = Producer::new(client(&clusters.b), ProducerConfig::default());
     store(&producer, 2, Some(r#"{"offset":1}"#)).await;
     let running = mirror(&clusters, "");
     expect(&clusters, "A.t", 2, &numbers(0..5)).await;
