@@ -1,143 +1,210 @@
-//! Restores ACLs and quotas. It only adds: what the target has stays.
+//! Restores ACLs. It only adds: what the target has stays.
+
+mod scope;
 
 use std::collections::BTreeSet;
 
 use ottla_client::{
     Admin, ClientError, ErrorCode,
-    admin::{
-        acls::{
-            Acl, AclFilter, AclOperation, PatternType, Permission, ResourceType, renaming::Rules,
-        },
-        quotas::{EntityType, QuotaEntity},
+    admin::acls::{
+        Acl, AclFilter, AclOperation, PatternType, Permission, ResourceType, renaming::Rules,
     },
     protocol::messages::{
         CreateAclsRequest, CreateAclsResponse, MetadataRequest, MetadataResponse,
         create_acls_request::AclCreation, metadata_request::MetadataRequestTopic,
     },
 };
+use ottla_types::text::joined;
 use tokio::time::Instant;
 
-use super::{Options, Plan, choice::Backup, target::PROBE};
-use crate::{
-    Context, Error,
-    state::{Part, Quota},
-    utc,
+use self::scope::Scope;
+use super::{
+    Plan,
+    effects::{Inputs, noted},
+    origin::Fact,
+    steps::Step,
+    target::PROBE,
 };
+use crate::{Context, Error};
 
-/// The quotas of a cluster.
-pub(crate) async fn quotas_of(admin: &Admin) -> Result<Vec<Quota>, Error> {
-    let all = admin
-        .describe_quotas(&[])
-        .await
-        .context("read the quotas")?;
-    let quotas = all.into_iter().map(|quotas| {
-        let names = quotas.entity.names.into_iter();
-        Quota {
-            entity: names
-                .map(|(kind, name)| (kind.name().to_owned(), name))
-                .collect(),
-            values: quotas.values.into_iter().collect(),
-        }
-    });
-    Ok(quotas.collect())
+#[derive(Debug, Default)]
+pub(super) struct AclPlan {
+    pub(super) new: Vec<Acl>,
+    /// The ACLs of the backup that the target lacks and does not get, each with a clause that says why.
+    pub(super) left_out: Vec<(Acl, String)>,
+    /// Whether the new ACLs might take away the rights of a user who is no super user.
+    pub(super) needs_super_user: bool,
 }
 
-/// The value of a part. If it is older than its state or was never read, the plan gets a note.
-fn noted<'p, T>(
-    part: Option<&'p Part<Vec<T>>>,
-    (name, time): (&str, i64),
-    notes: &mut Vec<String>,
-) -> &'p [T] {
-    match part {
-        None => notes.push(format!(
-            "The {name} could never be read, and are not restored."
-        )),
-        Some(part) if part.read_at < time => {
-            notes.push(format!("The {name} are older, from {}.", utc(part.read_at)));
-        }
-        Some(_) => {}
-    }
-    part.map_or(&[], |it| &it.value)
-}
-
-/// Adds the ACLs and quotas that the target lacks to `plan`.
-pub(super) async fn plan(
-    plan: &mut Plan,
-    admin: &Admin,
-    backup: Option<&Backup>,
-    options: &Options,
-) -> Result<(), Error> {
-    let newest = backup.map(|it| &it.newest);
-    if let Some(state) = newest.filter(|_| options.topics.is_empty()) {
-        let existing = quotas_of(admin).await?;
-        for quota in noted(
-            state.quotas.as_ref(),
-            ("quotas", state.time),
-            &mut plan.notes,
-        ) {
-            let mut quota = quota.clone();
-            if let Some(existing) = existing.iter().find(|it| it.entity == quota.entity) {
-                quota
-                    .values
-                    .retain(|key, _| !existing.values.contains_key(key));
-            }
-            plan.quotas
-                .extend((!quota.values.is_empty()).then_some(quota));
-        }
-    }
-    if options.skips_acls {
+/// Adds the ACLs that the target is to get to `plan`.
+pub(super) async fn plan(plan: &mut Plan, inputs: &Inputs<'_>) -> Result<(), Error> {
+    if inputs.options.skips_acls {
         return Ok(());
     }
-    if newest.is_some_and(|it| it.acls.is_none()) {
-        let text = "The ACLs could never be read. Create them yourself, and then use --no-acls.";
-        plan.obstacles.push(text.to_owned());
+    let (mut stored, mut earlier) = (&[][..], &[][..]);
+    if let Some(backup) = inputs.backup {
+        let is_deleted = |id| backup.newest.topic(id).is_none();
+        let lacks_base =
+            backup.base.acls.is_none() && plan.topics.iter().any(|it| is_deleted(it.origin.topic));
+        let Some(part) = backup.newest.acls.as_ref().filter(|_| !lacks_base) else {
+            let text = "The ACLs could not be read. Create them yourself, and then use --no-acls.";
+            plan.obstacles.push(text.to_owned());
+            return Ok(());
+        };
+        stored = noted(part, "ACLs", backup.newest.time, &mut plan.notes).as_slice();
+        earlier = backup.base.acls.as_ref().map_or(earlier, |it| &it.value);
+    }
+    if stored.is_empty() && earlier.is_empty() && inputs.options.new_name.is_none() {
         return Ok(());
     }
-    let stored = newest.map(|it| noted(it.acls.as_ref(), ("ACLs", it.time), &mut plan.notes));
-    let stored = stored.unwrap_or_default();
-    let states = backup
-        .into_iter()
-        .flat_map(|it| it.before.iter().chain(&it.earlier).chain([&it.base]));
-    let earlier = Vec::from_iter(
-        states
-            .flat_map(|it| &it.acls)
-            .flat_map(|it| &it.value)
-            .cloned(),
-    );
-    if stored.is_empty() && earlier.is_empty() && options.new_name.is_none() {
-        return Ok(());
-    }
-    let (existing, has_authorizer) = match admin.describe_acls(&AclFilter::default()).await {
+    let (existing, has_authorizer) = match inputs.admin.describe_acls(&AclFilter::default()).await {
         Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => (Vec::new(), false),
         result => (result.context("read the ACLs")?, true),
     };
     let existing = BTreeSet::from_iter(existing);
+    let lacking = Vec::from_iter(stored.iter().filter(|it| !existing.contains(it)));
+    let is_repeated = inputs.whole().is_some() && leave_out_if_done(plan, inputs, &lacking);
     let mut in_force = existing.clone();
-    if options.topics.is_empty() {
-        plan.acls
-            .extend(stored.iter().filter(|it| !existing.contains(it)).cloned());
-        in_force.extend(stored.iter().cloned());
+    if inputs.whole().is_some() && !is_repeated {
+        let scope = Scope::read(plan, inputs).await?;
+        in_force.extend(of_cluster(plan, &scope, &lacking, &existing));
     }
-    for topic in &plan.topics {
-        let is_deleted = newest.is_some_and(|it| it.topic(topic.origin.topic).is_none());
-        let rules = Rules {
-            stored,
-            earlier: if is_deleted { &earlier } else { &[] },
-            existing: &in_force,
-        };
-        let (acls, obstacle) = rules.of_topic(&topic.source_name, &topic.name);
-        plan.acls.extend(acls);
-        plan.obstacles.extend(obstacle);
-    }
-    if !has_authorizer && !plan.acls.is_empty() {
+    let rules = Rules {
+        stored,
+        earlier,
+        existing: &in_force,
+    };
+    let of_topics = of_topics(plan, inputs, &rules, is_repeated);
+    in_force.extend(of_topics);
+    let acls = &mut plan.effects.acls;
+    acls.new = in_force.difference(&existing).cloned().collect();
+    acls.left_out.retain(|it| !in_force.contains(&it.0));
+    acls.needs_super_user = may_lock_out(&acls.new, &existing);
+    if !has_authorizer && !acls.new.is_empty() {
         plan.obstacles.push(
             "The backup has ACLs, but this cluster has no authorizer, so everybody could read the records. Configure one, \
              or use --no-acls."
                 .to_owned(),
         );
     }
-    plan.needs_super_user = may_lock_out(&plan.acls, &existing);
     Ok(())
+}
+
+/// Whether an earlier run has restored the ACLs of the cluster. The plan then lists the `lacking` ones as left out (E3).
+fn leave_out_if_done(plan: &mut Plan, inputs: &Inputs<'_>, lacking: &[&Acl]) -> bool {
+    let is_version_1 = inputs.follows_version_1(plan);
+    let steps = &mut plan.effects.steps;
+    let (step, sentences, cause) = if steps.is_done(Step::SomeAcls) {
+        (
+            Step::SomeAcls,
+            &mut plan.missing,
+            "withheld then or removed since",
+        )
+    } else if steps.is_done(Step::Acls) || is_version_1 {
+        (Step::Acls, &mut plan.notes, "removed since")
+    } else {
+        return false;
+    };
+    steps.due.push(step);
+    if !lacking.is_empty() {
+        let remedy = steps.remedy(step);
+        sentences.push(format!(
+            "An earlier run has restored the ACLs. Those that were {cause} are left out.{remedy}"
+        ));
+    }
+    let reason = "an earlier run has restored the ACLs";
+    plan.effects
+        .acls
+        .left_out
+        .extend(lacking.iter().map(|it| ((*it).clone(), reason.to_owned())));
+    true
+}
+
+/// The `lacking` ACLs, except that one which would open a resource of the target is limited to the restored ones (E2).
+fn of_cluster(
+    plan: &mut Plan,
+    scope: &Scope,
+    lacking: &[&Acl],
+    existing: &BTreeSet<Acl>,
+) -> Vec<Acl> {
+    let (mut new, left_out) = (Vec::new(), &mut plan.effects.acls.left_out);
+    let mut restricted = BTreeSet::new();
+    for acl in lacking.iter().copied() {
+        match scope.changed_by(acl, existing) {
+            Some(resource) if acl.permission == Permission::ALLOW => {
+                left_out.push((
+                    acl.clone(),
+                    format!("it would widen the access to {resource}"),
+                ));
+                new.extend(scope.limit(acl));
+            }
+            resource => {
+                restricted.extend(resource);
+                new.push(acl.clone());
+            }
+        }
+    }
+    if !restricted.is_empty() {
+        plan.notes.push(format!(
+            "The DENY rules also apply to resources that this cluster already has, such as {}.",
+            joined(restricted)
+        ));
+    }
+    if left_out.is_empty() {
+        plan.effects.steps.due.push(Step::Acls);
+    } else {
+        plan.effects.steps.due.push(Step::SomeAcls);
+        plan.missing.push(
+            "ACLs that would open resources which this cluster already has are left out, or limited to the restored topics \
+             and groups. Add those that you want with `ottla acls`."
+                .to_owned(),
+        );
+    }
+    new
+}
+
+/// The literal ACLs that the topics need in addition to `rules.existing`.
+fn of_topics(
+    plan: &mut Plan,
+    inputs: &Inputs<'_>,
+    rules: &Rules<'_>,
+    is_repeated: bool,
+) -> Vec<Acl> {
+    let (mut new, existing) = (Vec::new(), rules.existing);
+    let (current, both) = (
+        Vec::from_iter(existing.iter().cloned()),
+        [rules.stored, rules.earlier].concat(),
+    );
+    for topic in &plan.topics {
+        // A topic is created after its ACLs.
+        if inputs
+            .target
+            .origin_of(&topic.name)
+            .is_some_and(|it| !it.has(Fact::NoAcls))
+        {
+            continue;
+        }
+        let id = topic.origin.topic;
+        let is_deleted = inputs
+            .backup
+            .is_some_and(|it| it.newest.topic(id).is_none());
+        // If the target has had the backup's rights, one that it lacks was revoked.
+        let (stored, earlier) = match (is_repeated || inputs.target.has_id(id), is_deleted) {
+            (true, true) => (&current[..], &both[..]),
+            (true, false) => (&current[..], rules.stored),
+            (false, true) => (rules.stored, rules.earlier),
+            (false, false) => (rules.stored, &[][..]),
+        };
+        let rules = Rules {
+            stored,
+            earlier,
+            existing,
+        };
+        let (acls, obstacle) = rules.of_topic(&topic.source_name, &topic.name);
+        new.extend(acls);
+        plan.obstacles.extend(obstacle);
+    }
+    new
 }
 
 /// Whether `new` might take rights from the user that the user could not grant again. Without an ACL on the cluster, the user
@@ -219,26 +286,4 @@ pub(super) async fn create_acls(admin: &Admin, acls: &[Acl]) -> Result<(), Error
             .try_for_each(|it| it.context("create an ACL"))?;
     }
     Ok(())
-}
-
-pub(super) async fn set_quota(admin: &Admin, quota: &Quota) -> Result<(), Error> {
-    let mut entity = QuotaEntity::default();
-    for (kind, name) in &quota.entity {
-        let kinds = [EntityType::User, EntityType::ClientId, EntityType::Ip];
-        let known = kinds.into_iter().find(|it| it.name() == kind);
-        let known = known
-            .ok_or(kind)
-            .context("set a quota of an unknown type")?;
-        entity = entity.and(known, name.clone());
-    }
-    let changes = Vec::from_iter(
-        quota
-            .values
-            .iter()
-            .map(|(key, it)| (key.as_str(), Some(*it))),
-    );
-    admin
-        .alter_quotas(&entity, &changes)
-        .await
-        .context("set a quota")
 }

@@ -1,50 +1,120 @@
-//! Restores the offsets of groups.
+//! Restores the settings and the offsets of groups.
 
-use std::{collections::BTreeMap, ops::Range};
+mod settings;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::{
     Admin, ClientError, TopicPartition,
-    admin::groups::{CommittedOffset, GroupFilter},
+    admin::groups::{CommittedOffset, GroupFilter, GroupKind},
 };
-use ottla_types::{Saturate, text::Quoted};
+use ottla_types::{
+    Saturate, TopicId,
+    text::{Quoted, joined},
+};
 
-use super::{
-    Options, Plan,
-    choice::{self, Backup},
-    plan::TopicPlan,
+pub(super) use self::settings::set_settings;
+use super::{Options, Plan, choice::Backup, effects::Inputs, plan::TopicPlan};
+use crate::{
+    Context, Error,
+    state::{Group, Topic},
+    utc,
 };
-use crate::{Context, Error, state::State, utc};
+
+/// The groups of the target, by their ids.
+#[derive(Debug, Default)]
+pub(super) struct ExistingGroups(pub(super) BTreeMap<String, ExistingGroup>);
+
+#[derive(Debug, Default)]
+pub(super) struct ExistingGroup {
+    has_members: bool,
+    /// Read only if the backup has offsets or settings for the group.
+    pub(super) offsets: BTreeMap<TopicPartition, i64>,
+}
+
+impl ExistingGroups {
+    pub(super) async fn read(
+        admin: &Admin,
+        backup: Option<&Backup>,
+        options: &Options,
+    ) -> Result<Self, Error> {
+        let (mut groups, is_whole) = (
+            BTreeMap::<_, ExistingGroup>::new(),
+            options.topics.is_empty(),
+        );
+        let Some(state) = backup
+            .map(|it| &it.base)
+            .filter(|_| is_whole || !options.skips_groups)
+        else {
+            return Ok(Self(groups));
+        };
+        let with_offsets = state
+            .groups
+            .iter()
+            .filter(|it| !it.offsets.value.is_empty());
+        let with_settings = state
+            .group_settings
+            .iter()
+            .filter(|_| is_whole)
+            .flat_map(|it| it.value.keys());
+        let stored = BTreeSet::from_iter(with_offsets.map(|it| &it.id).chain(with_settings));
+        let (mut shares, mut others) = (Vec::new(), Vec::new());
+        for group in admin
+            .list_groups(&GroupFilter::default())
+            .await
+            .context("list the groups")?
+        {
+            let ids = if group.kind == GroupKind::Share {
+                &mut shares
+            } else {
+                &mut others
+            };
+            ids.extend(stored.contains(&group.id).then(|| group.id.clone()));
+            groups.entry(group.id).or_default().has_members = !group.state.is_inactive();
+        }
+        let action = |id: &str| format!("read the offsets of the group {}", Quoted(id));
+        for (id, offsets) in admin.group_offsets(&others).await {
+            let offsets = offsets
+                .context(action(&id))?
+                .into_iter()
+                .map(|(of, it)| (of, it.offset));
+            groups.entry(id).or_default().offsets = offsets.filter(|it| it.1 >= 0).collect();
+        }
+        for (id, offsets) in admin.share_group_offsets(&shares).await {
+            let offsets = offsets.context(action(&id))?.into_iter();
+            groups.entry(id).or_default().offsets = offsets
+                .filter_map(|(of, it)| Some((of, it.start_offset?)))
+                .collect();
+        }
+        Ok(Self(groups))
+    }
+}
 
 #[derive(Debug)]
 pub(super) struct GroupPlan {
     pub(super) id: String,
     is_share: bool,
-    /// The offsets as they were. They have no leader epochs, since the target has others.
+    /// The offsets to commit. They have no leader epochs, since the target has others.
     pub(super) offsets: BTreeMap<TopicPartition, CommittedOffset>,
-    /// The number of offsets outside the records that are restored.
+    /// The number of offsets that were moved, since the records at them are not restored.
     pub(super) moved: usize,
 }
 
-/// Adds the groups that have offsets in the topics of `plan`.
-pub(super) async fn plan(
-    plan: &mut Plan,
-    admin: &Admin,
-    backup: &Backup,
-    options: &Options,
-) -> Result<(), Error> {
-    if options.skips_groups || plan.topics.is_empty() {
+/// Adds the settings of groups, and their offsets in the topics of `plan`.
+pub(super) async fn plan(plan: &mut Plan, inputs: &Inputs<'_>) -> Result<(), Error> {
+    let Some(backup) = inputs.backup.filter(|_| !inputs.options.skips_groups) else {
+        return Ok(());
+    };
+    settings::plan(plan, inputs, &backup.base).await?;
+    if plan.topics.is_empty() {
         return Ok(());
     }
-    let state = match options.until {
-        Some(_) => backup.before.as_ref(),
-        None => Some(&backup.base),
-    };
-    let Some(state) = state else {
+    let Some(state) = backup.groups() else {
         let text = "No backup is as old as the point in time, so no group offsets are restored.";
         plan.notes.push(text.to_owned());
         return Ok(());
     };
-    if options.until.is_some() {
+    if inputs.options.until.is_some() {
         plan.notes
             .push(format!("The group offsets are from {}.", utc(state.time)));
     }
@@ -52,117 +122,100 @@ pub(super) async fn plan(
         let text = "The backup could not list all groups, so new ones may be missing.";
         plan.notes.push(text.to_owned());
     }
-    let topics = BTreeMap::from_iter(plan.topics.iter().map(|it| (it.origin.topic, it)));
-    for group in &state.groups {
+    let topics = BTreeMap::from_iter(
+        plan.topics
+            .iter()
+            .map(|it| (it.origin.topic, (it, state.topic(it.origin.topic)))),
+    );
+    for stored in &state.groups {
+        let (mut group, id) = (GroupPlan::new(stored, &topics), Quoted(&stored.id));
+        let existing = inputs.groups.0.get(&stored.id);
+        plan.notes
+            .extend(existing.and_then(|it| group.keep(it, inputs)));
+        if group.offsets.is_empty() {
+            continue;
+        }
+        if stored.offsets.read_at < state.time {
+            let time = utc(stored.offsets.read_at);
+            plan.notes.push(format!(
+                "The offsets of the group {id} are older, from {time}."
+            ));
+        }
+        if existing.is_some_and(|it| it.has_members) {
+            plan.obstacles.push(format!("The group {id} has members, so its offsets cannot be set. Stop them, or use --no-groups."));
+        }
+        plan.effects.groups.push(group);
+    }
+    Ok(())
+}
+
+impl GroupPlan {
+    fn new(group: &Group, topics: &BTreeMap<TopicId, (&TopicPlan, Option<&Topic>)>) -> Self {
         let (mut offsets, mut moved) = (BTreeMap::new(), 0);
         for stored in &group.offsets.value {
             let place: usize = stored.partition.saturate();
-            let topic = topics.get(&stored.topic);
-            let Some((topic, partition)) =
-                topic.and_then(|it| Some((it, it.partitions.get(place)?)))
+            let topic = topics
+                .get(&stored.topic)
+                .filter(|it| !it.0.origin.has_set_offsets(&group.id));
+            let Some(((topic, listed), partition)) =
+                topic.and_then(|it| Some((it, it.0.partitions.get(place)?)))
             else {
                 continue;
             };
-            moved += usize::from(clamp(stored.offset, &partition.offsets) != stored.offset);
-            let mut committed = CommittedOffset::new(stored.offset);
+            let bounds = listed.and_then(|it| it.partitions.get(place)?.bounds.as_ref());
+            let mut offset = stored.offset.min(partition.offsets.end);
+            // An offset that was below the log start in the source too stays there.
+            if bounds.is_none_or(|it| it.value.start <= stored.offset) {
+                offset = offset.max(partition.offsets.start);
+            }
+            moved += usize::from(offset != stored.offset);
+            let mut committed = CommittedOffset::new(offset);
             committed.metadata.clone_from(&stored.metadata);
             offsets.insert(
                 TopicPartition::new(&*topic.name, stored.partition),
                 committed,
             );
         }
-        if offsets.is_empty() {
-            continue;
-        }
-        if group.offsets.read_at < state.time {
-            let (id, time) = (Quoted(&group.id), utc(group.offsets.read_at));
-            plan.notes.push(format!(
-                "The offsets of the group {id} are older, from {time}."
-            ));
-        }
-        plan.groups.push(GroupPlan {
+        Self {
             id: group.id.clone(),
             is_share: group.is_share,
             offsets,
             moved,
-        });
-    }
-    if plan.groups.is_empty() {
-        return Ok(());
-    }
-    plan.notes
-        .extend(lost_output(&plan.topics, backup, state).await?);
-    let existing = admin.list_groups(&GroupFilter::default()).await;
-    for group in existing.context("list the groups")? {
-        if !group.state.is_inactive() && plan.groups.iter().any(|it| it.id == group.id) {
-            plan.obstacles.push(format!(
-                "The group {} has members, so its offsets cannot be set. Stop them, or use --no-groups.",
-                Quoted(&group.id)
-            ));
         }
     }
-    Ok(())
-}
 
-/// Whether the bucket has the records of `topics` up to their log ends in `state`, apart from gaps and unprotected topics.
-fn has_ends(topics: &[TopicPlan], state: &State) -> bool {
-    topics.iter().filter(|it| !it.is_unprotected).all(|topic| {
-        let listed = state.topic(topic.origin.topic).into_iter();
-        let mut pairs = listed.flat_map(|it| &it.partitions).zip(&topic.partitions);
-        pairs.all(|(listed, plan)| {
-            let both = listed.bounds.as_ref().zip(plan.lost_from());
-            both.is_none_or(|(bounds, lost_from)| bounds.value.end <= lost_from)
-        })
-    })
-}
-
-/// A note if the offsets in `state` may be ahead of what their groups have written to the restored topics.
-async fn lost_output(
-    topics: &[TopicPlan],
-    backup: &Backup,
-    state: &State,
-) -> Result<Option<String>, Error> {
-    if has_ends(topics, state) {
-        return Ok(None);
-    }
-    let times = &backup.times[..backup.times.partition_point(|it| *it < state.time)];
-    let safe = choice::last_state(&backup.archive, times, |it| has_ends(topics, it)).await?;
-    let remedy = safe.map_or_else(
-        || {
-            "No backup is early enough to avoid that; reset such groups to an earlier time."
-                .to_owned()
-        },
-        |it| {
+    /// Leaves out the partitions of unfinished topics in which the group has an offset (E3). Returns a note if one differs.
+    fn keep(&mut self, existing: &ExistingGroup, inputs: &Inputs<'_>) -> Option<String> {
+        let mut differences = Vec::new();
+        let offsets = existing.offsets.iter();
+        for (partition, kept) in
+            offsets.filter(|it| inputs.target.topics.contains_key(&*it.0.topic))
+        {
+            let stored = self
+                .offsets
+                .remove(partition)
+                .filter(|it| it.offset != *kept);
+            differences
+                .extend(stored.map(|it| format!("{kept} instead of {} in {partition}", it.offset)));
+        }
+        self.moved = self.moved.min(self.offsets.len());
+        (!differences.is_empty()).then(|| {
             format!(
-                "--until {} ({}) avoids that, and leaves later records out.",
-                it.last_read(),
-                utc(it.last_read())
+                "The group {} keeps the offsets that it has got since the restore began: {}.",
+                Quoted(&self.id),
+                joined(differences)
             )
-        },
-    );
-    Ok(Some(format!(
-        "The group offsets are newer than the last records of some partitions. An application that wrote the missing records \
-         does not read their input again. {remedy}"
-    )))
-}
+        })
+    }
 
-fn clamp(offset: i64, log: &Range<i64>) -> i64 {
-    offset.min(log.end).max(log.start)
-}
-
-impl GroupPlan {
-    /// Commits the offsets for the partitions in `logs`, each within its log. Returns their number.
+    /// Commits the offsets in `topics`. Returns their number.
     pub(super) async fn commit(
         &self,
         admin: &Admin,
-        logs: &BTreeMap<TopicPartition, Range<i64>>,
+        topics: &BTreeSet<&str>,
     ) -> Result<usize, Error> {
         let mut offsets = self.offsets.clone();
-        offsets.retain(|partition, committed| {
-            let log = logs.get(partition);
-            log.inspect(|log| committed.offset = clamp(committed.offset, log))
-                .is_some()
-        });
+        offsets.retain(|partition, _| topics.contains(&*partition.topic));
         if offsets.is_empty() {
             return Ok(0);
         }

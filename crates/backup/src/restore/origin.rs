@@ -1,13 +1,17 @@
 //! [`Origin`]: the value of `ottla.restore.source`, and the other settings of a restored topic.
 
-use std::{collections::BTreeMap, fmt};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 use ottla_types::{
     TopicId, Uuid,
     system_topics::{self, OwnSetting},
 };
+use xxhash_rust::xxh3::xxh3_64;
 
-use crate::state::Settings;
+use crate::{BackupId, state::Settings};
 
 pub(super) const SOURCE: &str = system_topics::RESTORE_SOURCE;
 pub(super) const IN_PROGRESS: &str = system_topics::RESTORE_IN_PROGRESS;
@@ -20,8 +24,39 @@ const DROPPED: [&str; 2] = [
 ];
 /// The local retention of a topic whose settings are unknown, while its retention is off.
 const LOCAL_RETENTION_MS: &str = "3600000";
+/// The settings that turn retention off.
+pub(super) const UNLIMITED: [(&str, &str); 2] = [("retention.ms", "-1"), ("retention.bytes", "-1")];
+const UPLOAD_AT_ONCE: [(&str, &str); 2] = [
+    ("remote.log.copy.disable", "false"),
+    ("remote.copy.lag.ms", "0"),
+];
 
-type Map = BTreeMap<String, String>;
+pub(super) type Map = BTreeMap<String, String>;
+
+/// A fact about a topic's restore that a later run needs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Fact {
+    /// Its plan has named something as missing.
+    Incomplete,
+    NoAcls,
+    NoGroups,
+    /// All groups have their offsets, except [`Origin::failed_groups`].
+    OffsetsSet,
+}
+
+impl Fact {
+    const NAMES: [(Self, &str); 4] = [
+        (Self::Incomplete, "incomplete"),
+        (Self::NoAcls, "no-acls"),
+        (Self::NoGroups, "no-groups"),
+        (Self::OffsetsSet, "offsets-set"),
+    ];
+}
+
+/// The form in which an [`Origin`] has texts of any length and content.
+pub(super) fn hash(text: &str) -> u64 {
+    xxh3_64(text.as_bytes())
+}
 
 /// The source of a restored topic. The text is words of the form `key=value`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -35,15 +70,28 @@ pub(super) struct Origin {
     /// A hash of the objects and offsets of all partitions.
     pub(super) digest: String,
     pub(super) skipped_segments: Vec<Uuid>,
-    /// The settings that take effect when retention is enabled. `None` stands for the cluster's default.
+    /// Whether the text has version 1, which records none of the next three fields.
+    pub(super) is_version_1: bool,
+    pub(super) facts: BTreeSet<Fact>,
+    /// The [`hash`] of each group whose offsets could not be set.
+    pub(super) failed_groups: BTreeSet<u64>,
+    /// The [`hash`] of the key and the value of each `--config` that was applied.
+    pub(super) given: BTreeMap<u64, u64>,
+    /// The settings that take effect when retention is enabled. `None` stands for the cluster's default. The controller
+    /// removes a key from them when somebody alters it.
     pub(super) deferred: BTreeMap<String, Option<String>>,
 }
 
 impl Origin {
-    /// `None` if the text is not that of this version.
+    /// `None` if the text is not that of a known version.
     pub(super) fn parse(text: &str) -> Option<Self> {
-        let mut origin = Self::default();
-        for word in text.strip_prefix("version=1 ")?.split(' ') {
+        let (mut origin, mut words) = (Self::default(), text.split(' '));
+        origin.is_version_1 = match words.next()? {
+            "version=1" => true,
+            "version=2" => false,
+            _ => return None,
+        };
+        for word in words {
             match word.split_once('=')? {
                 ("topic", id) => origin.topic = id.parse().ok()?,
                 ("until", time) => origin.until = Some(time.parse().ok()?),
@@ -51,6 +99,14 @@ impl Origin {
                 ("upload", time) => origin.last_upload = time.parse().ok()?,
                 ("digest", digest) => digest.clone_into(&mut origin.digest),
                 ("skip", id) => origin.skipped_segments.push(id.parse().ok()?),
+                ("fact", name) => origin
+                    .facts
+                    .extend([Fact::NAMES.iter().find(|it| it.1 == name)?.0]),
+                ("failed", group) => origin.failed_groups.extend([group.parse::<u64>().ok()?]),
+                ("given", pair) => {
+                    let (key, value) = pair.split_once(':')?;
+                    origin.given.insert(key.parse().ok()?, value.parse().ok()?);
+                }
                 (key, value) => {
                     let value = (!value.is_empty()).then(|| value.to_owned());
                     origin.deferred.insert(key.to_owned(), value);
@@ -59,12 +115,46 @@ impl Origin {
         }
         Some(origin)
     }
+
+    pub(super) fn has(&self, fact: Fact) -> bool {
+        self.facts.contains(&fact)
+    }
+
+    pub(super) fn is_from(&self, backup: &BackupId) -> bool {
+        let name = self.backup.as_deref().and_then(|it| it.rsplit_once('/'));
+        name.is_some_and(|(id, _)| id == backup.to_string())
+    }
+
+    /// Whether an earlier run has set the offsets of `group`.
+    pub(super) fn has_set_offsets(&self, group: &str) -> bool {
+        self.has(Fact::OffsetsSet) && !self.failed_groups.contains(&hash(group))
+    }
+
+    /// Records the values of `--config`, and returns those that no earlier run has applied.
+    pub(super) fn give(&mut self, settings: &[(String, String)]) -> Map {
+        let mut new = Map::from_iter(settings.iter().cloned());
+        new.retain(|key, value| self.given.insert(hash(key), hash(value)) != Some(hash(value)));
+        new
+    }
+
+    /// Stops deferring the settings that were changed in `own` since the restore. Controllers of earlier releases do not.
+    pub(super) fn release_changed(&mut self, own: &Map) {
+        for (key, held) in UNLIMITED.iter().chain(&UPLOAD_AT_ONCE) {
+            if own.get(*key).is_none_or(|it| it.trim() != *held) {
+                self.deferred.remove(*key);
+            }
+        }
+    }
 }
 
 impl fmt::Display for Origin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (topic, upload, digest) = (self.topic, self.last_upload, &self.digest);
-        write!(f, "version=1 topic={topic} upload={upload} digest={digest}")?;
+        let version = if self.is_version_1 { 1 } else { 2 };
+        write!(
+            f,
+            "version={version} topic={topic} upload={upload} digest={digest}"
+        )?;
         if let Some(until) = self.until {
             write!(f, " until={until}")?;
         }
@@ -73,6 +163,15 @@ impl fmt::Display for Origin {
         }
         for id in &self.skipped_segments {
             write!(f, " skip={id}")?;
+        }
+        for (_, name) in Fact::NAMES.iter().filter(|it| self.has(it.0)) {
+            write!(f, " fact={name}")?;
+        }
+        for group in &self.failed_groups {
+            write!(f, " failed={group}")?;
+        }
+        for (key, value) in &self.given {
+            write!(f, " given={key}:{value}")?;
         }
         for (key, value) in &self.deferred {
             write!(f, " {key}={}", value.as_deref().unwrap_or_default())?;
@@ -88,7 +187,10 @@ pub(super) fn final_settings(original: &Settings, defaults: &Map) -> Map {
     let all = differing.chain(&original.own);
     let mut settings = Map::from_iter(all.map(|(key, value)| (key.clone(), value.clone())));
     // The source was restored itself, and its retention was still off.
-    let earlier = settings.get(SOURCE).and_then(|it| Origin::parse(it));
+    let mut earlier = settings.get(SOURCE).and_then(|it| Origin::parse(it));
+    if let Some(earlier) = &mut earlier {
+        earlier.release_changed(&original.own);
+    }
     for (key, value) in earlier.into_iter().flat_map(|it| it.deferred) {
         match value {
             Some(value) => settings.insert(key, value),
@@ -113,7 +215,7 @@ pub(super) fn hold_retention(
     is_known: bool,
 ) -> BTreeMap<String, Option<String>> {
     let value = |key: &str| Some(settings.get(key).or_else(|| defaults.get(key))?.trim());
-    let mut held = vec![("retention.ms", "-1"), ("retention.bytes", "-1")];
+    let mut held = Vec::from(UNLIMITED);
     if value(TIERED).is_some_and(|it| it.eq_ignore_ascii_case("true")) {
         let local = |key, total| match value(key) {
             Some("-2") | None => value(total).unwrap_or("-1"),
@@ -127,10 +229,7 @@ pub(super) fn hold_retention(
         held.push(("local.retention.ms", local_ms));
         let local_bytes = local("local.retention.bytes", "retention.bytes");
         held.push(("local.retention.bytes", local_bytes));
-        for (key, at_once) in [
-            ("remote.log.copy.disable", "false"),
-            ("remote.copy.lag.ms", "0"),
-        ] {
+        for (key, at_once) in UPLOAD_AT_ONCE {
             if value(key).is_some_and(|it| it != at_once) {
                 held.push((key, at_once));
             }
@@ -165,19 +264,24 @@ mod tests {
             until: Some(5),
             backup: Some("c/i/1".to_owned()),
             skipped_segments: vec![id(2)],
+            facts: Fact::NAMES.map(|it| it.0).into(),
+            failed_groups: [hash("a b")].into(),
+            given: [(1, 2)].into(),
             deferred: hold_retention(&mut held, &defaults, true),
             ..Origin::default()
         };
         assert_eq!(held["retention.ms"], "-1");
         assert_eq!(held["local.retention.ms"], "30");
         assert_eq!(Origin::parse(&origin.to_string()).as_ref(), Some(&origin));
-        assert_eq!(Origin::parse("version=2 topic=x"), None);
+        assert_eq!(Origin::parse("version=3 upload=1"), None);
 
         held.insert(SOURCE.to_owned(), origin.to_string());
-        let restored = Settings {
+        let mut restored = Settings {
             own: held,
             inherited: Map::new(),
         };
         assert_eq!(final_settings(&restored, &defaults), wanted);
+        restored.own.extend(map(&[("retention.ms", "365")]));
+        assert_eq!(final_settings(&restored, &defaults)["retention.ms"], "365");
     }
 }

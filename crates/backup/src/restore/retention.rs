@@ -1,6 +1,6 @@
 //! [`RetentionPlan`]: gives restored topics their retention back.
 
-use std::fmt;
+use std::{collections::BTreeMap, fmt};
 
 use ottla_client::{Admin, AlterConfig};
 use ottla_types::text::{Escaped, joined};
@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 
 use super::{
     Options,
-    origin::{Origin, SOURCE},
+    origin::{Map, Origin, SOURCE, UNLIMITED},
     run::alter,
-    target::Target,
+    target::{Target, own_settings},
 };
 use crate::Error;
 
@@ -18,7 +18,35 @@ use crate::Error;
 #[derive(Debug)]
 pub struct RetentionPlan {
     target: Target,
-    topics: Vec<(String, Origin)>,
+    topics: Vec<(String, Retention)>,
+}
+
+/// The settings of one topic. `None` stands for the brokers' default.
+#[derive(Debug)]
+struct Retention {
+    deferred: BTreeMap<String, Option<String>>,
+    /// The limits that were set after the restore, and stay.
+    kept: BTreeMap<String, Option<String>>,
+}
+
+impl Retention {
+    async fn read(admin: &Admin, topic: &str) -> Result<Self, Error> {
+        let own = own_settings(admin, topic).await?;
+        let mut origin = own
+            .get(SOURCE)
+            .and_then(|it| Origin::parse(it))
+            .unwrap_or_default();
+        origin.release_changed(&own);
+        let kept = UNLIMITED
+            .iter()
+            .filter(|it| !origin.deferred.contains_key(it.0));
+        Ok(Self {
+            kept: kept
+                .map(|it| (it.0.to_owned(), own.get(it.0).cloned()))
+                .collect(),
+            deferred: origin.deferred,
+        })
+    }
 }
 
 impl RetentionPlan {
@@ -34,8 +62,10 @@ impl RetentionPlan {
             )));
         }
         let covered = target.topics.iter().filter(|it| options.covers(it.0));
-        let topics = covered.filter_map(|(name, it)| Some((name.clone(), it.origin.clone()?)));
-        let topics = Vec::from_iter(topics);
+        let mut topics = Vec::new();
+        for (name, _) in covered.filter(|it| it.1.origin.is_some()) {
+            topics.push((name.clone(), Retention::read(admin, name).await?));
+        }
         let mut named = options.topics.iter();
         if let Some(name) = named.find(|name| topics.iter().all(|it| it.0 != **name)) {
             let name = Escaped(name);
@@ -56,7 +86,9 @@ impl RetentionPlan {
     #[must_use]
     pub fn document(&self) -> Value {
         let topics = self.topics.iter();
-        Value::from_iter(topics.map(|(name, it)| json!({"name": name, "configs": it.deferred})))
+        Value::from_iter(
+            topics.map(|(name, it)| json!({"name": name, "configs": it.deferred, "kept": it.kept})),
+        )
     }
 
     /// Changes the settings.
@@ -64,8 +96,11 @@ impl RetentionPlan {
     /// # Errors
     /// At the first topic that cannot be changed.
     pub async fn run(&self, admin: &Admin) -> Result<(), Error> {
-        for (name, origin) in &self.topics {
-            let changes = origin.deferred.iter().map(|(key, value)| match value {
+        for (name, planned) in &self.topics {
+            // A setting may have been changed since the plan.
+            let mut deferred = Retention::read(admin, name).await?.deferred;
+            deferred.retain(|key, value| planned.deferred.get(key) == Some(value));
+            let changes = deferred.iter().map(|(key, value)| match value {
                 Some(value) => AlterConfig::set(key, value),
                 None => AlterConfig::delete(key),
             });
@@ -76,15 +111,27 @@ impl RetentionPlan {
     }
 }
 
+fn describe(key: &str, value: Option<&String>, defaults: &Map) -> String {
+    match (value, defaults.get(key)) {
+        (Some(value), _) => format!("{key}={value}"),
+        (None, Some(default)) => format!("{key}={default} (default)"),
+        (None, None) => {
+            format!("{key} as each broker's default (these differ, or may not be read)")
+        }
+    }
+}
+
 impl fmt::Display for RetentionPlan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (name, origin) in &self.topics {
-            let settings = origin.deferred.iter().map(|(key, value)| {
-                match (value, self.target.defaults.get(key)) {
-                    (Some(value), _) => format!("{key}={value}"),
-                    (None, default) => format!("{key}={} (default)", default.map_or("", |it| it)),
-                }
-            });
+        let show = |(key, value): (&String, &Option<String>)| {
+            describe(key, value.as_ref(), &self.target.defaults)
+        };
+        for (name, retention) in &self.topics {
+            let kept = retention
+                .kept
+                .iter()
+                .map(|it| format!("{} (kept, since it was set after the restore)", show(it)));
+            let settings = retention.deferred.iter().map(show).chain(kept);
             writeln!(f, "{name}: {}", Escaped(joined(settings)))?;
         }
         Ok(())

@@ -1,6 +1,6 @@
 //! Carries a [`Plan`] out.
 
-use std::{collections::BTreeMap, ops::Range, time::Duration};
+use std::{collections::BTreeSet, time::Duration};
 
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
@@ -9,11 +9,14 @@ use ottla_records::{Decompressor, any_batches};
 use ottla_tiering::StoreError;
 
 use super::{
-    Plan, access,
+    Plan,
     batches::{BlockReader, Object, Piece, prepare},
-    origin::IN_PROGRESS,
+    groups::GroupPlan,
+    origin::{Fact, IN_PROGRESS, Origin, SOURCE, hash},
     partition::PartitionPlan,
     plan::TopicPlan,
+    quotas,
+    target::own_settings,
     writer::{self, Writer},
 };
 use crate::{
@@ -22,6 +25,8 @@ use crate::{
 };
 
 const CONCURRENT_PARTITIONS: usize = 8;
+/// The most failed groups that the origin of a topic has room for.
+const MAX_FAILED_GROUPS: usize = 500;
 const READ_ATTEMPTS: u32 = 4;
 
 /// The progress of a run.
@@ -75,30 +80,27 @@ impl Plan {
     /// Restores into the cluster of `admin`. A topic that fails does not stop the others.
     ///
     /// # Errors
-    /// When the plan has obstacles, or the ACLs or a topic cannot be created. No records are written then.
+    /// When the plan has obstacles, or the ids, the ACLs, the groups' settings or a topic cannot be set up.
+    /// No records are written then.
     pub async fn run(&self, admin: &Admin, report: &dyn Fn(Event<'_>)) -> Result<Summary, Error> {
         if self.has_obstacles() {
             return Err(Error(
                 "The plan has obstacles. Nothing was changed.".to_owned(),
             ));
         }
-        if self.needs_super_user {
-            access::require_super_user(admin).await?;
-        }
-        // Brokers apply metadata in order, so none has a topic without its ACLs.
-        access::create_acls(admin, &self.acls).await?;
+        self.effects.prepare(admin).await?;
         for topic in &self.topics {
             create(admin, topic).await?;
         }
         let mut summary = Summary {
-            acls: self.acls.len(),
+            acls: self.effects.acls.new.len(),
             loss: self.loss(),
             ..Summary::default()
         };
-        let mut logs = self.copy_all(admin, report, &mut summary).await;
+        let copied = self.copy_all(admin, report, &mut summary).await;
         let mut failed_groups = Vec::new();
-        for group in &self.groups {
-            match group.commit(admin, &logs).await {
+        for group in &self.effects.groups {
+            match group.commit(admin, &copied).await {
                 Ok(count) => summary.groups += usize::from(count > 0),
                 Err(error) => {
                     summary.failures.push(error);
@@ -106,35 +108,24 @@ impl Plan {
                 }
             }
         }
-        // The next run sets offsets only in unfinished topics.
-        logs.retain(|of, _| failed_groups.iter().all(|it| !it.offsets.contains_key(of)));
-        for topic in &self.topics {
-            let mut names = topic.partition_names();
-            if names.all(|(name, _)| logs.contains_key(&name)) {
-                let change = [AlterConfig::delete(IN_PROGRESS)];
-                match alter(admin, &topic.name, &change).await {
-                    Ok(()) => summary.topics.push(topic.name.clone()),
-                    Err(error) => summary.failures.push(error),
-                }
-            }
-        }
-        // Quotas come last, since they might throttle the restore.
-        for quota in &self.quotas {
-            match access::set_quota(admin, quota).await {
-                Ok(()) => summary.quotas += 1,
+        for topic in self.topics.iter().filter(|it| copied.contains(&*it.name)) {
+            match finish(admin, &topic.name, &failed_groups).await {
+                Ok(is_open) => summary.topics.extend(is_open.then(|| topic.name.clone())),
                 Err(error) => summary.failures.push(error),
             }
         }
+        // Quotas come last, since they might throttle the restore.
+        quotas::set_all(admin, &self.effects, &mut summary).await;
         Ok(summary)
     }
 
-    /// Returns the start and the end of each log that is complete.
+    /// Returns the topics that have all their records.
     async fn copy_all(
         &self,
         admin: &Admin,
         report: &dyn Fn(Event<'_>),
         summary: &mut Summary,
-    ) -> BTreeMap<TopicPartition, Range<i64>> {
+    ) -> BTreeSet<&str> {
         let mut work = Vec::new();
         for topic in &self.topics {
             work.extend(
@@ -152,7 +143,7 @@ impl Plan {
         let client = &writer::client(admin);
         let copies = stream::iter(&work).map(async |(topic, name, partition)| {
             let copy = async {
-                let writer = Writer::open(client, name.clone()).await?;
+                let writer = Writer::open(client, name.clone(), partition.offsets.start).await?;
                 let copy = PartitionCopy {
                     plan: self,
                     topic,
@@ -165,21 +156,21 @@ impl Plan {
             };
             (name, Box::pin(copy).await)
         });
-        let (mut copies, mut logs) = (
-            copies.buffer_unordered(CONCURRENT_PARTITIONS),
-            BTreeMap::new(),
-        );
+        let mut copies = copies.buffer_unordered(CONCURRENT_PARTITIONS);
+        let mut copied = BTreeSet::from_iter(self.topics.iter().map(|it| &*it.name));
         while let Some((name, result)) = copies.next().await {
             match result {
-                Ok((log, aborted)) => {
+                Ok(aborted) => {
                     report(Event::Finished(name));
                     summary.aborted_transactions += aborted;
-                    logs.insert(name.clone(), log);
                 }
-                Err(error) => summary.failures.push(Error(format!("{name}: {error}"))),
+                Err(error) => {
+                    copied.remove(&*name.topic);
+                    summary.failures.push(Error(format!("{name}: {error}")));
+                }
             }
         }
-        logs
+        copied
     }
 }
 
@@ -201,6 +192,34 @@ async fn create(admin: &Admin, topic: &TopicPlan) -> Result<(), Error> {
     created.context(format_args!("create the topic {}", topic.name))
 }
 
+/// Opens a topic that has its records, and returns true. If one of the `failed` groups has offsets in it, it stays closed,
+/// and records the groups that are left for the next run.
+async fn finish(admin: &Admin, topic: &str, failed: &[&GroupPlan]) -> Result<bool, Error> {
+    let failed = failed
+        .iter()
+        .filter(|group| group.offsets.keys().any(|it| *it.topic == *topic));
+    let failed = BTreeSet::from_iter(failed.map(|it| hash(&it.id)));
+    if failed.is_empty() {
+        alter(admin, topic, &[AlterConfig::delete(IN_PROGRESS)]).await?;
+        return Ok(true);
+    }
+    let origin = own_settings(admin, topic)
+        .await?
+        .get(SOURCE)
+        .and_then(|it| Origin::parse(it));
+    if let Some(mut origin) = origin.filter(|_| failed.len() <= MAX_FAILED_GROUPS) {
+        origin.facts.insert(Fact::OffsetsSet);
+        origin.failed_groups = failed;
+        alter(
+            admin,
+            topic,
+            &[AlterConfig::set(SOURCE, origin.to_string())],
+        )
+        .await?;
+    }
+    Ok(false)
+}
+
 pub(super) async fn alter(
     admin: &Admin,
     topic: &str,
@@ -213,8 +232,8 @@ pub(super) async fn alter(
 }
 
 impl PartitionCopy<'_> {
-    /// Returns the start and the end of the log, and the number of transactions that were aborted.
-    async fn run(mut self, partition: &PartitionPlan) -> Result<(Range<i64>, u64), Error> {
+    /// Returns the number of transactions that were aborted.
+    async fn run(mut self, partition: &PartitionPlan) -> Result<u64, Error> {
         let mut previous_end = partition.offsets.start;
         for piece in &partition.pieces {
             let start = piece.offsets.start;
@@ -232,11 +251,12 @@ impl PartitionCopy<'_> {
             let done = self.copy(piece).await?;
             (self.report)(Event::Copied(piece.size().saturating_sub(done)));
         }
+        self.writer.fill_to(partition.offsets.end).await?;
         self.aborted += self.writer.abort_open(i64::MAX).await?;
-        if partition.pieces.is_empty() {
-            self.writer.skip_to(partition.offsets.end).await?;
+        if partition.offsets.is_empty() {
+            self.writer.move_start().await?;
         }
-        Ok((self.writer.bounds().await?, self.aborted))
+        Ok(self.aborted)
     }
 
     /// Returns the number of bytes that it has reported.

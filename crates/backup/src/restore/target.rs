@@ -7,7 +7,7 @@ use ottla_tiering::METADATA_TOPIC;
 use ottla_types::TopicId;
 
 use super::{
-    Options,
+    Options, defaults,
     origin::{IN_PROGRESS, Origin, SOURCE, TIERED},
 };
 use crate::{BackupId, Context, Error};
@@ -19,9 +19,11 @@ pub(super) const PROBE: &str = ottla_types::system_topics::RESTORE_PROBE_TOPIC;
 pub(super) struct Target {
     pub(super) backup_id: Option<BackupId>,
     pub(super) topics: BTreeMap<String, ExistingTopic>,
-    /// The settings of a new topic.
+    /// The settings of a new topic, as far as they are known.
     pub(super) defaults: BTreeMap<String, String>,
     pub(super) has_tiering: bool,
+    /// The name of the registry's topic, if a broker sets one.
+    pub(super) registry_topic: Option<String>,
 }
 
 #[derive(Debug, Default)]
@@ -37,7 +39,9 @@ impl Target {
         let with_flag = probe.clone().config(IN_PROGRESS, "true");
         let validated = admin.validate_topic(&with_flag).await;
         let validated = validated.context("create topics for a restore in this cluster")?;
-        let defaults = validated.map(|it| it.configs).unwrap_or_default();
+        let mut defaults = validated.map(|it| it.configs).unwrap_or_default();
+        let brokers = defaults::of_brokers(admin).await?;
+        defaults::correct(&mut defaults, &brokers);
         let tiered = probe
             .config(TIERED, "true")
             .config("cleanup.policy", "delete");
@@ -73,6 +77,9 @@ impl Target {
             topics,
             defaults,
             has_tiering,
+            registry_topic: brokers
+                .iter()
+                .find_map(|it| it.get("ottla.schema.registry.topic").cloned()),
         })
     }
 
@@ -84,8 +91,15 @@ impl Target {
     pub(super) fn is_result(&self, id: TopicId, options: &Options) -> bool {
         let topic = self.topics.iter().find(|it| it.1.id == id);
         topic.is_some_and(|(name, it)| {
-            it.is_in_progress || it.origin.is_some() && options.covers(name)
+            // An undeleted topic is its own origin.
+            let is_restored = it.origin.as_ref().is_some_and(|it| it.topic != id);
+            it.is_in_progress || is_restored && options.covers(name)
         })
+    }
+
+    /// The origin that an earlier run has given to the topic `name`.
+    pub(super) fn origin_of(&self, name: &str) -> Option<&Origin> {
+        self.topics.get(name)?.origin.as_ref()
     }
 
     /// The topics whose restore has not finished.

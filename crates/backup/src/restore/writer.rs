@@ -3,7 +3,7 @@
 //! Each request names the log end that it expects, and the leader refuses it at any other. So after a failure the writer asks
 //! where the log ends, and sends only the batches from there on.
 
-use std::{collections::VecDeque, ops::Range, sync::Arc, time::Duration};
+use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use ottla_client::{
     Admin, ClientError, ErrorCode, Isolation, TopicPartition,
@@ -82,6 +82,8 @@ pub(super) struct Writer<'a> {
     partition: TopicPartition,
     /// The leader and the topic's id.
     leader: Option<(i32, TopicId)>,
+    /// The start that the log is to have.
+    start: i64,
     /// The end of the target's log.
     log_end: i64,
     /// Batches that follow it, and the offset after them.
@@ -91,11 +93,16 @@ pub(super) struct Writer<'a> {
 }
 
 impl<'a> Writer<'a> {
-    pub(super) async fn open(client: &'a Admin, partition: TopicPartition) -> Result<Self, Error> {
+    pub(super) async fn open(
+        client: &'a Admin,
+        partition: TopicPartition,
+        start: i64,
+    ) -> Result<Self, Error> {
         let mut writer = Self {
             client,
             partition,
             leader: None,
+            start,
             log_end: 0,
             pending: Vec::new(),
             pending_end: 0,
@@ -114,6 +121,16 @@ impl<'a> Writer<'a> {
 
     /// Adds a batch, unless the log has it.
     pub(super) async fn add(&mut self, batch: &[u8]) -> Result<(), Error> {
+        let header = BatchHeader::parse(batch).context("read a batch")?;
+        // An empty log starts at its first batch, but compaction may have removed the one at the source's log start.
+        if self.end() <= self.start && self.start < header.base_offset().0 {
+            self.queue(&filler(self.start + 1).context("build a batch")?)
+                .await?;
+        }
+        self.queue(batch).await
+    }
+
+    async fn queue(&mut self, batch: &[u8]) -> Result<(), Error> {
         let header = BatchHeader::parse(batch).context("read a batch")?;
         // A leader cannot append batches together that do not fit into one segment.
         let is_far = header.last_offset().0.saturating_sub(self.log_end) > i32::MAX.into();
@@ -241,14 +258,20 @@ impl<'a> Writer<'a> {
         Ok(open.len().saturate())
     }
 
-    /// Makes a log without records end at `end`.
-    pub(super) async fn skip_to(&mut self, end: i64) -> Result<(), Error> {
-        if end <= 0 {
+    /// Makes the log reach `end`, also if it has no records there.
+    pub(super) async fn fill_to(&mut self, end: i64) -> Result<(), Error> {
+        if end <= self.end() {
             return Ok(());
         }
-        self.add(&filler(end).context("build a batch")?).await?;
-        self.flush().await?;
-        let before = [(self.partition.clone(), end)];
+        self.add(&filler(end).context("build a batch")?).await
+    }
+
+    /// Moves the start of a log without records past its empty batch.
+    pub(super) async fn move_start(&self) -> Result<(), Error> {
+        if self.start <= 0 {
+            return Ok(());
+        }
+        let before = [(self.partition.clone(), self.start)];
         match self
             .client
             .delete_records(&before)
@@ -297,14 +320,6 @@ impl<'a> Writer<'a> {
             sleep(UPLOAD_PAUSE).await;
         }
         Ok(())
-    }
-
-    /// The start and the end of the log, after the last flush.
-    pub(super) async fn bounds(&self) -> Result<Range<i64>, Error> {
-        let start = self
-            .ask(OffsetQuery::Earliest, Isolation::ReadUncommitted)
-            .await?;
-        Ok(start..self.log_end)
     }
 }
 

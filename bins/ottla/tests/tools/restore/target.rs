@@ -1,0 +1,332 @@
+//! What a restore does to its target: rights, ids, groups, retention, and later runs.
+
+use ottla_client::{
+    Admin, ProduceRecord,
+    protocol::messages::{InitProducerIdRequest, InitProducerIdResponse},
+    relay::produce_once,
+};
+use ottla_records::{BatchBuilder, ProducerEpoch, ProducerId, RecordDraft, WallMs};
+use serde_json::json;
+use tempfile::TempDir;
+
+use super::{
+    keyed, now, set_offset, settings,
+    site::{AUTHORIZER, Site, TIERED, record, send},
+};
+use crate::{replicas::block_on, tiering::until};
+
+const COMPACT: &str = "--config cleanup.policy=compact";
+const ALICE: &str = "--allow-principal User:alice --operation Read --topic orders";
+
+fn secured(bucket: &TempDir) -> Site {
+    Site::start(
+        1,
+        bucket.path(),
+        &format!("{AUTHORIZER}super.users=User:ANONYMOUS\n"),
+    )
+}
+
+fn with_orders(site: Site) -> Site {
+    site.ok(&format!("topics --create --topic orders {TIERED} --config retention.ms=3600000 --config retention.bytes=5000000"));
+    site.produce(["a", "b", "c"].map(|it| record("orders", 0, it)));
+    site
+}
+
+fn offset_of(site: &Site, group: &str, topic: &str) -> Option<i64> {
+    let mut groups = block_on(async {
+        Admin::new(site.client())
+            .group_offsets(&[group.to_owned()])
+            .await
+    });
+    let offsets = groups.remove(group).unwrap().unwrap();
+    offsets
+        .iter()
+        .find(|it| *it.0.topic == *topic)
+        .map(|it| it.1.offset)
+}
+
+/// Registers a schema, and returns its id.
+fn register(site: &Site, subject: &str, kind: &str) -> i32 {
+    let line = format!(
+        "schemas register {subject} - --output json --schema-registry {}",
+        site.registry
+    );
+    let out = site
+        .cluster
+        .run_with_input(&line, &format!("\"{kind}\""))
+        .ok();
+    let answer: serde_json::Value = serde_json::from_str(&out).unwrap();
+    i32::try_from(answer["id"].as_i64().unwrap()).unwrap()
+}
+
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+}
+
+#[test]
+fn a_later_run_undoes_no_change() {
+    let bucket = TempDir::new().unwrap();
+    let old = with_orders(secured(&bucket));
+    old.ok(&format!("acls --add {ALICE}"));
+    old.ok(
+        "configs --alter --user alice --add-config producer_byte_rate=1024,consumer_byte_rate=2048",
+    );
+    old.ok("configs --alter --group workers --add-config share.isolation.level=read_committed");
+    for group in ["moved", "deleted", "clash"] {
+        set_offset(&old, group, "orders:0", 1);
+    }
+    old.await_backup("orders");
+    old.lose();
+
+    // A share group takes no commit, so the first run leaves the topic closed.
+    let new = secured(&bucket);
+    new.ok("topics --create --topic other");
+    new.ok("share-groups --reset-offsets --execute --group clash --topic other --to-latest");
+    let options = "--config max.message.bytes=5000 --execute";
+    let first = new.restore(options);
+    assert_has(
+        &first.out,
+        &[
+            r#"ACL: ALLOW "User:alice" READ on the topic "orders""#,
+            r#"Quota of user "alice": consumer_byte_rate=2048"#,
+            r#"Failed: Cannot set the offsets of the group "clash""#,
+        ],
+    );
+    assert_has(
+        &new.ok("configs --describe --group workers"),
+        &["share.isolation.level=read_committed"],
+    );
+
+    new.ok("share-groups --delete --group clash");
+    new.ok(&format!("acls --remove --force {ALICE}"));
+    new.ok("configs --alter --user alice --add-config producer_byte_rate=9 --delete-config consumer_byte_rate");
+    new.ok("configs --alter --group workers --delete-config share.isolation.level");
+    new.ok("configs --alter --topic orders --add-config max.message.bytes=6000,retention.ms=31536000000,retention.bytes=-1");
+    new.ok("consumer-groups --delete --group deleted");
+    set_offset(&new, "moved", "orders:0", 2);
+    let others = || {
+        [
+            "acls --list",
+            "configs --describe --user alice",
+            "configs --describe --group workers",
+        ]
+        .map(|it| new.ok(it))
+    };
+    let expected = others();
+    let check = || {
+        assert_eq!(others(), expected);
+        assert_eq!(
+            ["moved", "deleted", "clash"].map(|it| offset_of(&new, it, "orders")),
+            [Some(2), None, Some(1)]
+        );
+        assert_has(
+            &settings(&new, "orders").join(" "),
+            &[
+                "max.message.bytes=6000",
+                " retention.ms=31536000000",
+                " retention.bytes=-1",
+            ],
+        );
+    };
+    for state in [
+        "continues an interrupted restore",
+        "Already restored: orders",
+    ] {
+        assert_has(&new.restore(options).ok(), &[state, "ACL left out"]);
+        check();
+    }
+    assert_has(
+        &new.ok("restore --enable-retention --execute"),
+        &["retention.bytes=-1 (kept"],
+    );
+    check();
+    new.lose();
+}
+
+#[test]
+fn a_cluster_in_use_gets_no_wider_rights_and_hears_of_other_schemas() {
+    let bucket = TempDir::new().unwrap();
+    let old = with_orders(secured(&bucket));
+    assert_eq!(
+        [
+            register(&old, "shop.Order", "int"),
+            register(&old, "orders-key", "long")
+        ],
+        [1, 2]
+    );
+    old.produce([record("orders", 0, "\0\0\0\0\x01\x02")]);
+    set_offset(&old, "billing", "orders:0", 1);
+    old.ok("acls --add --allow-principal User:analyst --operation Read --topic * --group *");
+    old.ok("acls --add --allow-principal User:analyst --operation Alter --cluster");
+    old.await_backup("orders");
+    assert!(
+        !old.restore("--topic orders --as copy")
+            .ok()
+            .contains("schema")
+    );
+    old.lose();
+
+    let new = secured(&bucket);
+    let alone = new.restore("--topic orders");
+    assert_has(
+        &alone.out,
+        &["schema ids 1, 2. This cluster's registry lacks them"],
+    );
+    assert_eq!(alone.code, Some(3));
+    new.ok("topics --create --topic salaries");
+    set_offset(&new, "payroll", "salaries:0", 0);
+    assert_eq!(register(&new, "salaries-value", "float"), 1);
+    let (code, answer) = new.restore_json("--exclude _schemas --execute");
+    let granted = answer["plan"]["newAcls"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|it| &it["resourceName"]);
+    assert_eq!(
+        (code, json!(Vec::from_iter(granted))),
+        (3, json!(["orders", "billing"])),
+        "{answer:#}"
+    );
+    assert_eq!(answer["plan"]["omittedAcls"].as_array().unwrap().len(), 3);
+    assert_has(
+        &answer.to_string(),
+        &["schema ids 1. This cluster's registry has other schemas"],
+    );
+    assert_eq!(new.ok("acls --list").matches("analyst").count(), 2);
+    assert_eq!(register(&new, "bonus-value", "double"), 10_003);
+    let again = new.restore("--exclude _schemas --execute");
+    assert_has(&again.out, &["withheld then"]);
+    assert_eq!(again.code, Some(3));
+    new.lose();
+}
+
+fn producer_id(site: &Site) -> i64 {
+    let request = InitProducerIdRequest {
+        transactional_id: None,
+        ..InitProducerIdRequest::default()
+    };
+    until(|| {
+        block_on(async {
+            let admin = Admin::new(site.client());
+            admin.describe_all_partitions().await.unwrap();
+            let reply = admin
+                .cluster()
+                .node(1)
+                .await
+                .unwrap()
+                .call(&request)
+                .await
+                .unwrap();
+            let response = reply.decode(InitProducerIdResponse::decode).unwrap();
+            (response.producer_id >= 0)
+                .then_some(response.producer_id)
+                .ok_or_else(|| format!("{response:?}"))
+        })
+    })
+}
+
+/// Writes one record as an idempotent producer.
+fn append(site: &Site, producer: i64, sequence: i32, value: &str) {
+    let mut batch = BatchBuilder::new().producer(ProducerId(producer), ProducerEpoch(0), sequence);
+    batch.append(&RecordDraft::new(
+        WallMs(now()),
+        None,
+        Some(value.as_bytes()),
+    ));
+    let batch = batch.build().unwrap();
+    block_on(async {
+        let admin = Admin::new(site.client());
+        let id = admin.describe_all_partitions().await.unwrap().topics["orders"].id;
+        let connection = admin.cluster().node(1).await.unwrap();
+        produce_once(
+            &connection,
+            "orders",
+            id,
+            0,
+            &batch,
+            site.client().request_timeout,
+        )
+        .await
+        .unwrap();
+    });
+}
+
+#[test]
+fn no_id_of_a_lost_cluster_is_given_out_again() {
+    let bucket = TempDir::new().unwrap();
+    let mut site = with_orders(Site::start(1, bucket.path(), ""));
+    let mut expected = vec!["a", "b", "c"];
+    for schema_floor in [10_000, 20_000] {
+        let survivor = producer_id(&site);
+        append(&site, survivor, 0, "before");
+        site.await_backup("orders");
+        let (_, answer) = site.restore_json("--topic orders --as unused");
+        let backup = answer["plan"]["backup"]["id"].as_str().unwrap();
+        site.lose();
+
+        site = Site::start(1, bucket.path(), "");
+        // The broker now holds a block with the first survivor's id.
+        assert_eq!(producer_id(&site), 0);
+        let (code, answer) = site.restore_json(&format!("--backup={backup} --execute"));
+        assert_eq!(
+            (code, &answer["plan"]["schemaIdFloor"]),
+            (0, &json!(schema_floor)),
+            "{answer:#}"
+        );
+        site.ok("restore --enable-retention --execute");
+        let newcomer = producer_id(&site);
+        assert!(newcomer > survivor + 1_000_000, "{newcomer} {survivor}");
+        append(&site, newcomer, 0, "new");
+        append(&site, newcomer, 1, "newer");
+        append(&site, survivor, 1, "after");
+        expected.extend(["before", "new", "newer", "after"]);
+        assert_eq!(site.values("orders", 0), expected);
+    }
+    assert_eq!(register(&site, "orders-value", "int"), 20_001);
+    site.lose();
+}
+
+#[test]
+fn a_compacted_log_keeps_its_start_and_an_open_transaction_is_aborted() {
+    let bucket = TempDir::new().unwrap();
+    let site = Site::start(1, bucket.path(), "log.cleaner.backoff.ms=50\n");
+    site.ok(&format!("topics --create --topic prices {COMPACT} --config segment.ms=1000 --config min.cleanable.dirty.ratio=0"));
+    let prices = [("a", 30_000), ("a", 20_000), ("b", 10_000)];
+    site.produce(prices.map(|(key, age)| ProduceRecord {
+        timestamp: Some(now() - age),
+        ..keyed(key, Some("1"))
+    }));
+    let expected = until(|| {
+        let records = site.read("prices", 0);
+        (records.len() == 2)
+            .then_some(records)
+            .ok_or_else(String::new)
+    });
+    set_offset(&site, "billing", "prices:0", 0);
+    block_on(async {
+        let producer = site.transactional("pricer").await;
+        producer.begin_transaction().unwrap();
+        send(&producer, &keyed("c", Some("open"))).await;
+    });
+    // The backup drops its copy from before the compaction, and makes a new one.
+    for policy in ["delete", "compact"] {
+        site.ok(&format!(
+            "configs --alter --topic prices --add-config cleanup.policy={policy}"
+        ));
+        site.await_backup("prices");
+    }
+    let out = site
+        .restore("--topic prices --as copy --config min.compaction.lag.ms=3600000 --execute")
+        .ok();
+    assert_has(&out, &["Wrote 1 abort marker"]);
+    assert_eq!(
+        ["earliest", "latest"].map(|it| site.offsets("copy", it)),
+        [[0], [5]]
+    );
+    assert_eq!(site.read("copy", 0), expected);
+    assert_eq!(offset_of(&site, "billing", "copy"), Some(0));
+    site.lose();
+}

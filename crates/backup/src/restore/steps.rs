@@ -1,0 +1,87 @@
+//! [`Steps`]: the parts of a whole restore that belong to no topic and are done.
+//!
+//! Each is recorded as a cluster-wide broker setting. Without that record, a second run could not tell an ACL that is yet to
+//! be restored from one that was revoked since.
+
+use ottla_client::{Admin, AlterConfig, ConfigResource};
+use ottla_types::{system_topics::RESTORE_DONE, text::shell_word};
+
+use super::origin::{Map, hash};
+use crate::{BackupId, Context, Error};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Step {
+    Acls,
+    /// Like [`Self::Acls`], but some were withheld.
+    SomeAcls,
+    GroupSettings,
+    Quotas,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Steps {
+    /// The hash of the backup's id.
+    backup: u64,
+    /// The settings of all brokers. A hidden value is empty.
+    pub(super) settings: Map,
+    /// The steps that the run records.
+    pub(super) due: Vec<Step>,
+}
+
+pub(super) fn all_brokers() -> ConfigResource {
+    ConfigResource::new(ConfigResource::BROKER, "")
+}
+
+impl Steps {
+    pub(super) async fn read(admin: &Admin, backup: Option<&BackupId>) -> Result<Self, Error> {
+        let described = admin.describe_configs(&[all_brokers()]).await;
+        let entries = described
+            .context("read the settings of the cluster")?
+            .into_iter()
+            .flat_map(|it| it.1);
+        Ok(Self {
+            backup: backup.map_or(0, |it| hash(&it.to_string())),
+            settings: entries
+                .map(|it| (it.name, it.value.unwrap_or_default()))
+                .collect(),
+            due: Vec::new(),
+        })
+    }
+
+    fn key(&self, step: Step) -> String {
+        let name = match step {
+            Step::Acls => "acls",
+            Step::SomeAcls => "some.acls",
+            Step::GroupSettings => "group.settings",
+            Step::Quotas => "quotas",
+        };
+        format!("{RESTORE_DONE}{name}.{:016x}", self.backup)
+    }
+
+    pub(super) fn is_done(&self, step: Step) -> bool {
+        self.settings.contains_key(&self.key(step))
+    }
+
+    /// The sentence that says how to repeat a step, after a space; empty if the step is not recorded.
+    pub(super) fn remedy(&self, step: Step) -> String {
+        if !self.is_done(step) {
+            return String::new();
+        }
+        format!(
+            " To restore them again, first run: ottla configs --alter --broker-defaults --delete-config {}",
+            shell_word(&self.key(step))
+        )
+    }
+
+    /// Records `step` if it is due.
+    pub(super) async fn finish(&self, admin: &Admin, step: Step) -> Result<(), Error> {
+        if !self.due.contains(&step) || self.is_done(step) {
+            return Ok(());
+        }
+        let change = [AlterConfig::set(self.key(step), "true")];
+        admin
+            .alter_configs(&all_brokers(), &change)
+            .await
+            .context("record the progress of the restore")
+    }
+}
