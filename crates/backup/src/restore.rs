@@ -5,12 +5,14 @@
 //! continues when the same plan is made again. Restored topics have no retention until [`RetentionPlan::run`].
 
 mod access;
+mod backup;
 mod batches;
 mod choice;
+mod earlier;
 mod groups;
-mod inventory;
+mod inference;
 mod json;
-mod lineage;
+mod marks;
 mod notes;
 mod origin;
 mod partition;
@@ -18,12 +20,18 @@ mod plan;
 mod retention;
 mod run;
 mod selection;
+mod series;
 mod target;
+#[cfg(test)]
+mod testing;
 mod text;
+mod topic;
 mod transactions;
+mod until;
 mod writer;
 
 use ottla_objects::{Bucket, Segments};
+use ottla_tiering::{StoreCause, StoreError};
 use ottla_types::Uuid;
 
 pub(crate) use self::{access::quotas_of, batches::fuzz};
@@ -35,6 +43,15 @@ pub use self::{
 
 /// The number of requests to the bucket that a plan makes at once.
 const CONCURRENT_READS: usize = 16;
+
+/// Whether the error concerns one object, so that others may still be readable.
+const fn is_of_object(error: &StoreError) -> bool {
+    use StoreCause::{Damaged, KeyPair, Missing, Refused, UnknownVersion};
+    matches!(
+        error.reason(),
+        Missing | Damaged | KeyPair | UnknownVersion | Refused
+    )
+}
 
 /// The bucket to restore from.
 #[derive(Clone, Debug)]

@@ -8,13 +8,13 @@ use ottla_records::{
     ProducerEpoch, ProducerId, TimestampType, any_batches, control::EndTxnMarker, recompute_crc,
     stamp,
 };
-use ottla_tiering::{RemoteSegment, SegmentStore as _, StoreError};
+use ottla_tiering::{RemoteSegment, SegmentStore as _, StoreCause, StoreError};
 use ottla_types::Uuid;
 
-use super::{Source, origin::Origin};
+use super::{Source, is_of_object, origin::Origin};
 use crate::{
     Error,
-    archive::{Archive, corrupt, is_lasting},
+    archive::{Archive, corrupt},
     state::Chunk,
 };
 
@@ -65,10 +65,18 @@ impl Piece {
     }
 
     pub(super) fn unreadable(&self, error: &StoreError) -> Error {
-        let id = self.segment_id().filter(|_| is_lasting(error));
-        let remedy =
-            id.map(|id| format!(" Repair it, or to continue without it, add --skip-segment={id}"));
-        let (name, remedy) = (self.name(), remedy.unwrap_or_default());
+        let repair = match error.reason() {
+            StoreCause::KeyPair => " Add its key pair to the bucket's settings",
+            StoreCause::Refused => " Make the store serve it",
+            StoreCause::UnknownVersion => " Use a later release",
+            _ => " Repair it",
+        };
+        let remedy = match self.segment_id() {
+            _ if !is_of_object(error) => String::new(),
+            Some(id) => format!("{repair}, or to continue without it, add --skip-segment={id}"),
+            None => format!("{repair}."),
+        };
+        let name = self.name();
         Error(format!("Cannot read the {name}: {error}.{remedy}"))
     }
 

@@ -1,529 +1,408 @@
-//! Chooses the backup to restore from, and its states.
+//! Chooses the cluster whose backup is restored, and the restore point that has the wanted topics.
 //!
-//! The newest backup is not a safe choice: the cluster that replaces a lost one writes its own. So a backup is chosen only if
-//! no other could be meant, or if it is the target's own and the wanted topics still exist there.
+//! The newest backup is not a safe choice: the cluster that replaces a lost one writes its own. So a cluster is chosen only if
+//! no other could be meant, or if it is the target and the wanted topics still exist there.
 
-use ottla_types::{
-    TopicId,
-    text::{Escaped, joined},
-};
+use std::{collections::BTreeSet, sync::Arc};
 
+use ottla_types::text::{Escaped, joined};
+
+pub(super) use super::backup::Backup;
 use super::{
-    Options, Source,
-    inventory::Inventory,
-    origin,
-    selection::{self, is_listed},
+    Options, Source, marks,
+    selection::{self, Wanted},
+    series::{Point, Series, Unreadable},
     target::Target,
+    text::backup_option,
 };
 use crate::{
     BackupId, Context, Error,
-    archive::{Archive, is_lasting},
-    state::{State, Topic},
+    archive::{self, Archive, TopicEntry},
+    state::MarkKind,
     utc,
 };
 
-/// The states of one backup that a restore uses.
-#[derive(Debug)]
-pub(super) struct Backup {
-    pub(super) archive: Archive,
-    /// The times of all states up to `newest`.
-    pub(super) times: Vec<i64>,
-    /// The source of ACLs and quotas, so that a point in time revives no revoked right.
-    pub(super) newest: State,
-    /// The first state after the point in time; otherwise the newest.
-    pub(super) base: State,
-    /// The last state that had begun at the point in time, if there is both.
-    pub(super) earlier: Option<State>,
-    /// The last state that was complete at the point in time, if there is both.
-    pub(super) before: Option<State>,
+/// How the restore point is determined.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Pin {
+    Newest,
+    /// `--backup` has this time.
+    Named(i64),
+    /// An interrupted restore began with the restore point of this time.
+    Resumed(i64),
 }
 
-impl Backup {
-    /// The value of `--backup` that selects the same states.
-    pub(super) fn name(&self) -> String {
-        format!("{}/{}", self.archive.id, self.newest.time)
-    }
+/// The topics that the options ask of one cluster's backups.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Request<'a> {
+    pub(super) options: &'a Options,
+    pub(super) target: &'a Target,
+    /// Whether the backups are the target's.
+    pub(super) is_own: bool,
+}
 
-    /// The topics at the point in time, each with the state that describes it. A topic that was deleted after that time
-    /// hides a later one of its name.
-    pub(super) fn topics(&self) -> impl Iterator<Item = &Topic> {
-        let earlier = self.earlier.iter().flat_map(|it| &it.topics);
-        let deleted = Vec::from_iter(earlier.filter(|it| self.base.topic(it.id).is_none()));
-        let is_hidden = |topic: &Topic| deleted.iter().any(|it| it.name == topic.name);
-        let current = Vec::from_iter(self.base.topics.iter().filter(|it| !is_hidden(it)));
-        current.into_iter().chain(deleted)
-    }
-
-    /// The state from which [`Self::topics`] takes a topic.
-    pub(super) fn state_of(&self, id: TopicId) -> &State {
-        let earlier = self.earlier.as_ref();
-        earlier
-            .filter(|_| self.base.topic(id).is_none())
-            .unwrap_or(&self.base)
-    }
-
-    async fn load(archive: Archive, times: &[i64], until: Option<i64>) -> Result<Self, Error> {
-        let read = async |index: usize| {
-            let time = times.get(index).copied().unwrap_or_default();
-            archive.state(time).await.map_err(|error| {
-                let key = archive.id.state_key(time);
-                let earlier = index.checked_sub(1).and_then(|it| times.get(it));
-                // The earlier state needs the key too.
-                let is_damaged =
-                    is_lasting(&error) && !error.to_string().contains(" the key pair ");
-                let remedy = earlier.filter(|_| is_damaged).map(|earlier| {
-                    let (id, time) = (&archive.id, utc(*earlier));
-                    format!(" The state before it, of {time}, is --backup {id}/{earlier}")
-                });
-                let remedy = remedy.unwrap_or_default();
-                Error(format!("Cannot read {key}: {error}.{remedy}"))
-            })
+impl Request<'_> {
+    /// The topics of `point` that can be meant. In the target's own backup, those exclude what a restore has just written.
+    pub(super) fn topics(self, point: &Point) -> Vec<&TopicEntry> {
+        let is_result = |topic: &TopicEntry| {
+            let mut marks = point.marks.iter();
+            marks.any(|it| it.kind == MarkKind::UnfinishedRestore && it.topic == Some(topic.id))
+                || self.target.is_result(topic.id, self.options)
         };
-        let last = times.len().saturating_sub(1);
-        let newest = read(last).await?;
-        let (mut base, mut earlier, mut before) = (newest.clone(), None, None);
-        if let Some(until) = until {
-            let after = times.partition_point(|it| *it <= until);
-            if after < last {
-                base = read(after).await?;
+        let is_wanted = |topic: &&TopicEntry| {
+            let mut wanted = selection::wanted(self.options);
+            (self.options.topics.is_empty() || wanted.any(|it| it.is(&topic.name, topic.id)))
+                && !(self.is_own && is_result(topic))
+        };
+        point.topics.iter().filter(is_wanted).collect()
+    }
+
+    fn has_all(self, point: &Point, wanted: &[Wanted<'_>]) -> bool {
+        let topics = self.topics(point);
+        let is_found = |wanted: &Wanted<'_>| topics.iter().any(|it| wanted.is(&it.name, it.id));
+        wanted.iter().all(is_found)
+    }
+
+    /// Whether the cut of `point` had ended at the point in time.
+    pub(super) fn is_in_time(self, point: &Point) -> bool {
+        self.options.until.is_none_or(|it| point.cut_ended_at <= it)
+    }
+
+    /// Whether all wanted topics exist in the target, and did at the point in time.
+    fn is_live(self, point: &Point) -> bool {
+        let topics = self.topics(point);
+        self.is_own
+            && self.is_in_time(point)
+            && self.has_all(point, &Vec::from_iter(selection::wanted(self.options)))
+            && topics.iter().all(|it| self.target.has_id(it.id))
+    }
+
+    const fn owner(self) -> &'static str {
+        if self.is_own { "this cluster's; " } else { "" }
+    }
+}
+
+/// The backups of one cluster.
+#[derive(Debug)]
+struct Cluster<'a> {
+    series: Series<'a>,
+    request: Request<'a>,
+}
+
+impl Cluster<'_> {
+    /// The last restore point up to the time `limit` that has all `wanted` topics. If the point in time is before all that have
+    /// them, it is the first.
+    async fn with_all(
+        &mut self,
+        wanted: &[Wanted<'_>],
+        limit: i64,
+    ) -> Result<Option<Arc<Point>>, Error> {
+        let request = self.request;
+        let until = request.options.until.unwrap_or(i64::MAX);
+        let test = |it: &Point| request.is_in_time(it) && request.has_all(it, wanted);
+        match self
+            .series
+            .last(limit.min(until), Unreadable::Fail, test)
+            .await?
+        {
+            None => {
+                let test = |it: &Point| it.time <= limit && request.has_all(it, wanted);
+                self.series.first_after(i64::MIN, test).await
             }
-            for index in (0..after).rev() {
-                let state = read(index).await?;
-                earlier.get_or_insert_with(|| state.clone());
-                if state.last_read() <= until {
-                    before = Some(state);
-                    break;
-                }
+            found => Ok(found),
+        }
+    }
+
+    /// The restore point for those of the wanted topics that any has; `None` if there are none.
+    async fn locate(&mut self, limit: i64) -> Result<Option<Arc<Point>>, Error> {
+        let wanted = Vec::from_iter(selection::wanted(self.request.options));
+        if let Some(point) = self.with_all(&wanted, limit).await? {
+            return Ok(Some(point));
+        }
+        let (mut listed, mut lines) = (Vec::new(), Vec::new());
+        for topic in wanted {
+            if let Some(line) = self
+                .last_listing(limit, |it| topic.is(&it.name, it.id))
+                .await?
+            {
+                listed.push(topic);
+                lines.push(line);
             }
         }
-        Ok(Self {
-            archive,
-            times: times.to_vec(),
-            newest,
-            base,
-            earlier,
-            before,
+        if listed.is_empty() {
+            return Ok(None);
+        }
+        let point = self.with_all(&listed, limit).await?;
+        point.map(Some).ok_or_else(|| {
+            let lines = lines.join("\n  ");
+            Error(format!(
+                "No backup has all these topics. Restore them separately:\n  {lines}"
+            ))
         })
     }
-}
 
-/// The newest of the states at `times` that passes `test`. Damaged and pruned states are passed over.
-pub(super) async fn last_state(
-    archive: &Archive,
-    times: &[i64],
-    test: impl Fn(&State) -> bool,
-) -> Result<Option<State>, Error> {
-    for time in times.iter().rev() {
-        let state = match archive.state(*time).await {
-            Err(error) if is_lasting(&error) => continue,
-            result => result.context("read an earlier backup")?,
+    /// The restore point, if this cluster can be meant.
+    async fn candidate(&mut self) -> Result<Option<Arc<Point>>, Error> {
+        let Some(point) = self.locate(i64::MAX).await? else {
+            return Ok(None);
         };
-        if test(&state) {
-            return Ok(Some(state));
+        if !point.topics.is_empty() || marks::is_damaged(self.request, &point) {
+            return Ok(Some(point));
+        }
+        let next = self.series.first_after(point.time, |_| true).await?;
+        Ok(next.filter(|it| !it.topics.is_empty()).map(|_| point))
+    }
+
+    /// A line with the option for the last restore point that has a topic which passes `test`.
+    async fn last_listing(
+        &mut self,
+        limit: i64,
+        test: impl Fn(&TopicEntry) -> bool,
+    ) -> Result<Option<String>, Error> {
+        let request = self.request;
+        let name = |point: &Point| {
+            Some(
+                request
+                    .topics(point)
+                    .iter()
+                    .find(|it| test(it))?
+                    .name
+                    .clone(),
+            )
+        };
+        let point = self
+            .series
+            .last(limit, Unreadable::Skip, |it| name(it).is_some())
+            .await?;
+        Ok(point.and_then(|point| {
+            let (option, owner) = (self.series.option(point.time), request.owner());
+            let (name, time) = (Escaped(name(&point)?), utc(point.time));
+            Some(format!("{option}  ({owner}last had {name} at {time})"))
+        }))
+    }
+
+    /// Its line in the question which cluster is meant.
+    fn offer(&self, point: &Result<Arc<Point>, Error>) -> String {
+        let (option, owner) = (backup_option(&self.series.archive.id), self.request.owner());
+        match point {
+            Ok(point) => {
+                let kinds = marks::relevant(self.request, point)
+                    .into_iter()
+                    .map(|it| it.kind);
+                let kinds = BTreeSet::from_iter(kinds);
+                let marks = String::from_iter(kinds.iter().map(|it| format!(", {}", it.name())));
+                let topics = super::text::length(&point.topics, "topic");
+                format!("{option}  ({owner}{topics} at {}{marks})", utc(point.time))
+            }
+            Err(error) => format!("{option}  ({owner}{error})"),
         }
     }
-    Ok(None)
 }
 
-struct Chooser<'a> {
-    source: &'a Source,
-    inventory: &'a Inventory,
+/// The backups in a bucket.
+#[derive(Debug)]
+pub(super) struct Chooser<'a> {
+    clusters: Vec<Cluster<'a>>,
     target: &'a Target,
     options: &'a Options,
 }
 
-/// The backup for `options`; `None` if no backup has one of the topics.
-pub(super) async fn choose(
-    source: &Source,
-    inventory: &Inventory,
-    target: &Target,
-    options: &Options,
-    notes: &mut Vec<String>,
-) -> Result<Option<Backup>, Error> {
-    if options.backup.as_deref() == Some("none") {
-        return Ok(None);
-    }
-    let chooser = Chooser {
-        source,
-        inventory,
-        target,
-        options,
-    };
-    let backup = match chooser.given()? {
-        Some((id, times)) => Some(Backup::load(chooser.archive(id), times, options.until).await?),
-        None => chooser.find(notes).await?,
-    };
-    chooser.check_found(backup.as_ref()).await?;
-    Ok(backup)
-}
-
-impl Chooser<'_> {
-    fn archive(&self, id: &BackupId) -> Archive {
-        let (bucket, id) = (self.source.bucket.clone(), id.clone());
-        Archive { bucket, id }
-    }
-
-    fn is_own(&self, id: &BackupId) -> bool {
-        self.target.backup_id.as_ref() == Some(id)
-    }
-
-    fn wanted(&self) -> impl Iterator<Item = (&str, Option<&str>)> {
-        self.options.topics.iter().map(|it| selection::split(it))
-    }
-
-    /// The backup that the options or an interrupted restore name.
-    fn given(&self) -> Result<Option<(&BackupId, &[i64])>, Error> {
-        if let Some(name) = &self.options.backup {
-            return named(self.inventory, name).map(Some);
+impl<'a> Chooser<'a> {
+    pub(super) async fn open(
+        source: &Source,
+        target: &'a Target,
+        options: &'a Options,
+    ) -> Result<Self, Error> {
+        let ids = match options.backup.as_deref() {
+            Some("none") => Vec::new(),
+            _ => archive::backups(&source.bucket)
+                .await
+                .context("list the backups")?,
+        };
+        let mut clusters = Vec::new();
+        for id in ids {
+            let (is_own, bucket) = (
+                target.backup_id.as_ref() == Some(&id),
+                source.bucket.clone(),
+            );
+            clusters.push(Cluster {
+                series: Series::open(Archive { bucket, id }, options).await?,
+                request: Request {
+                    options,
+                    target,
+                    is_own,
+                },
+            });
         }
-        // An interrupted restore continues with its states, or if those are pruned, with its backup.
+        Ok(Self {
+            clusters,
+            target,
+            options,
+        })
+    }
+
+    pub(super) const fn is_empty(&self) -> bool {
+        self.clusters.is_empty()
+    }
+
+    /// The time of the target's newest backup.
+    pub(super) fn own_time(&self) -> Option<i64> {
+        let own = self.clusters.iter().find(|it| it.request.is_own)?;
+        own.series.times.last().copied()
+    }
+
+    /// The backup for the options; `None` if no backup has one of the topics.
+    pub(super) async fn choose(
+        &mut self,
+        notes: &mut Vec<String>,
+    ) -> Result<Option<Backup>, Error> {
+        let (index, pin, point) = match self.given()? {
+            Some((index, pin)) => {
+                let cluster = &mut self.clusters[index];
+                let (limit, is_exact) = match pin {
+                    Pin::Named(time) | Pin::Resumed(time) => (time, self.options.until.is_none()),
+                    Pin::Newest => (cluster.series.times.last().copied().unwrap_or(0), false),
+                };
+                let found = if is_exact {
+                    None
+                } else {
+                    cluster.locate(limit).await?
+                };
+                match found {
+                    Some(point) => (index, pin, point),
+                    None => (index, pin, cluster.series.point(limit).await?),
+                }
+            }
+            None => match self.find(notes).await? {
+                Some((index, point)) => (index, Pin::Newest, point),
+                None => return Ok(None),
+            },
+        };
+        let Cluster { series, request } = &mut self.clusters[index];
+        Box::pin(Backup::load(series, *request, point, pin, notes))
+            .await
+            .map(Some)
+    }
+
+    /// Fails if some restore point has a topic that the chosen one lacks. Its segments alone would come without its ACLs.
+    pub(super) async fn check_unlisted(&mut self, topic: Wanted<'_>) -> Result<(), Error> {
+        let mut lines = Vec::new();
+        for cluster in &mut self.clusters {
+            lines.extend(
+                cluster
+                    .last_listing(i64::MAX, |it| topic.is(&it.name, it.id))
+                    .await?,
+            );
+        }
+        if lines.is_empty() {
+            return Ok(());
+        }
+        let (name, lines) = (Escaped(topic.name), lines.join("\n  "));
+        Err(Error(format!(
+            "The topic {name} was deleted, or did not exist at that time. To restore it, use --topic={name} with:\n  {lines}"
+        )))
+    }
+
+    /// The cluster that the options or an interrupted restore name.
+    fn given(&self) -> Result<Option<(usize, Pin)>, Error> {
         let mut interrupted = self
             .target
             .interrupted()
             .filter(|it| self.options.covers(it.0));
-        let name = interrupted.find_map(|(_, origin)| origin.backup.as_deref());
-        Ok(name.and_then(|name| {
-            let without_time = name.rsplit_once('/').map_or(name, |it| it.0);
-            let found = named(self.inventory, name);
-            found.or_else(|_| named(self.inventory, without_time)).ok()
-        }))
+        let resumed = interrupted.find_map(|(_, origin)| origin.backup.as_deref());
+        let resumed = resumed.and_then(|name| match self.named(name) {
+            Ok((index, Pin::Named(time))) => Some((index, Pin::Resumed(time))),
+            // The restore point is pruned. The digest of each topic tells whether the newest one can take its place.
+            _ => self.named(name.rsplit_once('/')?.0).ok(),
+        });
+        let name = self.options.backup.as_deref().filter(|it| *it != "none");
+        Ok(
+            match (name.map(|it| self.named(it)).transpose()?, resumed) {
+                (Some((index, Pin::Newest)), Some((same, _))) if index == same => resumed,
+                (named, _) => named.or(resumed),
+            },
+        )
     }
 
-    /// Whether a topic of the backup `id` can be meant. In the target's own, that excludes what a restore has just written.
-    fn is_wanted(&self, id: &BackupId, topic: &Topic) -> bool {
-        let settings = topic.settings.as_ref();
-        let is_result = || {
-            settings.is_none_or(|it| it.value.is_on(origin::IN_PROGRESS))
-                || self.target.is_result(topic.id, self.options)
-        };
-        let is_named =
-            self.options.topics.is_empty() || self.wanted().any(|it| is_listed(topic, it));
-        is_named && !(self.is_own(id) && is_result())
+    /// The cluster that `CLUSTER_ID[/INCARNATION[/TIME]]` names.
+    fn named(&self, name: &str) -> Result<(usize, Pin), Error> {
+        let mut found = self.clusters.iter().enumerate().filter_map(|(index, it)| {
+            let text = format!("{}/", it.series.archive.id);
+            if text.starts_with(&format!("{name}/")) {
+                return Some((index, Pin::Newest));
+            }
+            let time: i64 = name.strip_prefix(&text)?.parse().ok()?;
+            it.series
+                .times
+                .contains(&time)
+                .then_some((index, Pin::Named(time)))
+        });
+        match (found.next(), found.next()) {
+            (Some(only), None) => Ok(only),
+            _ if self.is_empty() => Err(Error("The bucket has no backup.".to_owned())),
+            _ => Err(Error(format!(
+                "--backup {} does not name one backup. The bucket has {}. `ottla backup list` shows their times.",
+                Escaped(name),
+                joined(self.ids())
+            ))),
+        }
     }
 
-    /// Whether the backup is the target's own, and all wanted topics exist there, and did at the point in time.
-    fn is_of_live_topics(&self, backup: &Backup) -> bool {
-        let is_live = |topic: &Topic| {
-            let earlier = backup.earlier.as_ref().and_then(|it| it.topic(topic.id));
-            self.is_wanted(&backup.archive.id, topic)
-                && self.target.has_id(topic.id)
-                && (self.options.until.is_none() || earlier.is_some())
-        };
-        let is_found = |wanted| {
-            backup
-                .topics()
-                .any(|it| is_listed(it, wanted) && is_live(it))
-        };
-        self.is_own(&backup.archive.id) && self.wanted().all(is_found)
+    fn ids(&self) -> impl Iterator<Item = &BackupId> {
+        self.clusters.iter().map(|it| &it.series.archive.id)
     }
 
-    async fn find(&self, notes: &mut Vec<String>) -> Result<Option<Backup>, Error> {
-        let mut candidates = Vec::new();
-        for (id, times) in &self.inventory.backups {
-            if self.is_own(id) && self.options.topics.is_empty() {
+    async fn find(
+        &mut self,
+        notes: &mut Vec<String>,
+    ) -> Result<Option<(usize, Arc<Point>)>, Error> {
+        let is_everything = self.options.topics.is_empty();
+        let own = self.clusters.iter().position(|it| it.request.is_own);
+        if let Some(own) = own.filter(|_| !is_everything)
+            && let Ok(Some(point)) = self.clusters[own].candidate().await
+            && self.clusters[own].request.is_live(&point)
+        {
+            let others = self
+                .ids()
+                .filter(|it| self.target.backup_id.as_ref() != Some(it));
+            notes.extend(others.map(|id| {
+                let option = backup_option(id);
+                format!(
+                    "The source is this cluster's topic. For that of another cluster, add {option}"
+                )
+            }));
+            return Ok(Some((own, point)));
+        }
+        let (mut candidates, mut lines) = (Vec::new(), Vec::new());
+        for (index, cluster) in self.clusters.iter_mut().enumerate() {
+            if is_everything && cluster.request.is_own {
                 continue;
             }
-            match Backup::load(self.archive(id), times, self.options.until).await {
-                Ok(backup) if !backup.topics().any(|it| self.is_wanted(id, it)) => {
-                    if !self.is_own(id) {
-                        notes.push(format!("The backup {id} has none of the topics."));
-                    }
-                }
-                loaded => candidates.push((id, loaded)),
+            if let Some(point) = cluster.candidate().await.transpose() {
+                lines.push(cluster.offer(&point));
+                candidates.push(point.map(|it| (index, it)));
+            } else if !cluster.request.is_own {
+                let id = &cluster.series.archive.id;
+                notes.push(format!("The backup {id} has none of the topics."));
             }
         }
-        let is_live =
-            |loaded: &Result<_, _>| loaded.as_ref().is_ok_and(|it| self.is_of_live_topics(it));
-        if let Some(own) = candidates.iter().position(|it| is_live(&it.1)) {
-            let own = candidates.remove(own).1;
-            notes.extend(candidates.iter().map(|(id, _)| {
-                format!("The source is this cluster's topic. For that of another cluster, add --backup {id}")
-            }));
-            return own.map(Some);
-        }
-        let mut lines = Vec::from_iter(candidates.iter().map(|(id, loaded)| match loaded {
-            Ok(Backup { newest, .. }) => {
-                let (count, time) = (newest.topics.len(), utc(newest.time));
-                format!(
-                    "--backup {id}  ({}{count} topics, last written {time})",
-                    self.mark(id)
-                )
-            }
-            Err(error) => format!("--backup {id}  ({}{error})", self.mark(id)),
-        }));
         // The target may have had a topic of that name, with newer records, and have deleted it.
-        if let [(other, Ok(backup))] = &candidates[..]
-            && let Some(own) = self.target.backup_id.as_ref().filter(|it| it != other)
-        {
-            let is_rival = |topic: &Topic| {
-                let is_restored =
-                    || self.options.covers(&topic.name) && !self.target.has_id(topic.id);
-                (!self.options.topics.is_empty() || is_restored())
-                    && self.is_wanted(own, topic)
-                    && backup.topics().any(|it| it.name == topic.name)
+        if let (Some(own), [Ok((_, point))], true) = (own, &candidates[..], is_everything) {
+            let names = BTreeSet::from_iter(point.topics.iter().map(|it| &it.name));
+            let is_rival = |it: &TopicEntry| {
+                it.offsets > 0 && names.contains(&it.name) && !self.target.has_id(it.id)
             };
-            lines.extend(self.last_listing(own, is_rival).await?);
+            lines.extend(self.clusters[own].last_listing(i64::MAX, is_rival).await?);
         }
         if lines.len() > 1 {
+            let lines = lines.join("\n  ");
             return Err(Error(format!(
-                "The bucket has backups of several clusters. Choose one:\n  {}",
-                lines.join("\n  ")
+                "The bucket has backups of several clusters. Choose one:\n  {lines}"
             )));
         }
-        candidates.pop().map(|it| it.1).transpose()
-    }
-
-    fn mark(&self, id: &BackupId) -> &'static str {
-        if self.is_own(id) {
-            "this cluster's; "
-        } else {
-            ""
-        }
-    }
-
-    /// The options that select the last state of a backup with a topic that passes `test`.
-    async fn last_listing(
-        &self,
-        id: &BackupId,
-        test: impl Fn(&Topic) -> bool,
-    ) -> Result<Option<String>, Error> {
-        let times = self.inventory.backups.get(id).map_or(&[][..], |it| it);
-        let state = last_state(&self.archive(id), times, |it| it.topics.iter().any(&test)).await?;
-        Ok(state.and_then(|state| {
-            let name = Escaped(&state.topics.iter().find(|it| test(it))?.name);
-            let (until, time, mark) = (state.last_read(), utc(state.time), self.mark(id));
-            Some(format!(
-                "--backup {id} --until {until}  ({mark}last had {name} at {time})"
-            ))
-        }))
-    }
-
-    /// Fails if a wanted topic has no segments and is not in `backup`, but in some other state.
-    async fn check_found(&self, backup: Option<&Backup>) -> Result<(), Error> {
-        for wanted in self.wanted() {
-            let mut listed = backup.into_iter().flat_map(Backup::topics);
-            let mut stored = self.inventory.topics.values();
-            if listed.any(|it| is_listed(it, wanted)) || stored.any(|it| *it.name == *wanted.0) {
-                continue;
-            }
-            let mut lines = Vec::new();
-            for id in self.inventory.backups.keys() {
-                let test = |it: &Topic| is_listed(it, wanted) && self.is_wanted(id, it);
-                lines.extend(self.last_listing(id, test).await?);
-            }
-            if !lines.is_empty() {
-                return Err(Error(format!(
-                    "The topic {} was deleted, or did not exist at that time. To restore it, use:\n  {}",
-                    Escaped(wanted.0),
-                    lines.join("\n  ")
-                )));
-            }
-        }
-        Ok(())
-    }
-}
-
-/// The backup that `CLUSTER_ID[/INCARNATION[/TIME]]` names, and its states up to that time.
-fn named<'i>(inventory: &'i Inventory, name: &str) -> Result<(&'i BackupId, &'i [i64]), Error> {
-    let mut found = inventory.backups.iter().filter_map(|(id, times)| {
-        let text = format!("{id}/");
-        if text.starts_with(&format!("{name}/")) {
-            return Some((id, &times[..]));
-        }
-        let time: i64 = name.strip_prefix(&text)?.parse().ok()?;
-        Some((id, &times[..=times.binary_search(&time).ok()?]))
-    });
-    match (found.next(), found.next()) {
-        (Some(only), None) => Ok(only),
-        _ if inventory.backups.is_empty() => Err(Error("The bucket has no backup.".to_owned())),
-        _ => Err(Error(format!(
-            "--backup {} does not name one backup. The bucket has {}.",
-            Escaped(name),
-            joined(inventory.backups.keys())
-        ))),
+        candidates.pop().transpose()
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::{
-        restore::{origin::Origin, target::ExistingTopic},
-        testing::{self, full_state, id},
-    };
-
-    struct Bucket {
-        _directory: tempfile::TempDir,
-        source: Source,
-    }
-
-    impl Bucket {
-        fn new() -> Self {
-            let directory = tempfile::TempDir::new().unwrap();
-            let (bucket, segments) = testing::store(&directory);
-            Self {
-                _directory: directory,
-                source: Source { bucket, segments },
-            }
-        }
-
-        async fn put(&self, incarnation: u8, state: &State) {
-            let (bucket, id) = (self.source.bucket.clone(), backup(incarnation));
-            Archive { bucket, id }.put_state(state).await.unwrap();
-        }
-
-        /// Chooses for a target whose own backup is number 9.
-        async fn choose(&self, options: &Options) -> Result<Option<Backup>, Error> {
-            self.choose_with(options, None).await
-        }
-
-        /// `prices` is the target's topic of that name.
-        async fn choose_with(
-            &self,
-            options: &Options,
-            prices: Option<ExistingTopic>,
-        ) -> Result<Option<Backup>, Error> {
-            let inventory = Inventory::read(&self.source).await.unwrap();
-            let target = Target {
-                backup_id: Some(backup(9)),
-                topics: prices
-                    .into_iter()
-                    .map(|it| ("prices".to_owned(), it))
-                    .collect(),
-                ..Target::default()
-            };
-            choose(&self.source, &inventory, &target, options, &mut Vec::new()).await
-        }
-    }
-
-    fn backup(incarnation: u8) -> BackupId {
-        BackupId::new("same", id(incarnation))
-    }
-
-    fn at(time: i64) -> State {
-        let mut state = full_state();
-        state.time = time;
-        state.groups[0].offsets.read_at = time + 10;
-        state
-    }
-
-    #[tokio::test]
-    async fn newer_backups_of_the_target_and_of_empty_clusters_are_passed_over() {
-        let (bucket, mut options) = (Bucket::new(), Options::default());
-        bucket.put(1, &at(1000)).await;
-        let topics = Vec::new();
-        bucket.put(2, &State { topics, ..at(2000) }).await;
-        let mut own = at(3000);
-        "fresh".clone_into(&mut own.topics[0].name);
-        bucket.put(9, &own).await;
-        let chosen = bucket.choose(&options).await.unwrap().unwrap();
-        assert_eq!(chosen.archive.id, backup(1));
-
-        bucket.put(3, &at(4000)).await;
-        let question = bucket.choose(&options).await.unwrap_err().0;
-        assert_eq!(question.matches("--backup same/").count(), 2, "{question}");
-        options.backup = Some("same".to_owned());
-        assert!(bucket.choose(&options).await.is_err());
-        options.backup = Some(backup(3).to_string());
-        let chosen = bucket.choose(&options).await.unwrap().unwrap();
-        assert_eq!(chosen.newest.time, 4000);
-    }
-
-    #[tokio::test]
-    async fn an_unreadable_newest_state_stops_the_restore_until_an_earlier_one_is_named() {
-        let (bucket, mut options) = (Bucket::new(), Options::default());
-        bucket.put(1, &at(1000)).await;
-        let key = backup(1).state_key(2000);
-        bucket.source.bucket.put(&key, "x".into()).await.unwrap();
-        let error = bucket.choose(&options).await.unwrap_err().0;
-        let (_, earlier) = error.split_once("--backup ").unwrap();
-        options.backup = Some(earlier.to_owned());
-        let chosen = bucket.choose(&options).await.unwrap().unwrap();
-        assert_eq!(chosen.newest.time, 1000);
-    }
-
-    #[tokio::test]
-    async fn a_point_in_time_takes_no_group_offsets_that_were_read_after_it() {
-        let bucket = Bucket::new();
-        for time in [1000, 2000, 3000, 4000] {
-            bucket.put(1, &at(time)).await;
-        }
-        for (until, before, base) in [
-            (999, None, 1000),
-            (2009, Some(1000), 3000),
-            (2010, Some(2000), 3000),
-            (5000, Some(4000), 4000),
-        ] {
-            let options = Options {
-                until: Some(until),
-                ..Options::default()
-            };
-            let chosen = bucket.choose(&options).await.unwrap().unwrap();
-            let times = (chosen.before.map(|it| it.time), chosen.base.time);
-            assert_eq!((times, chosen.newest.time), ((before, base), 4000));
-        }
-    }
-
-    fn prices(new_name: Option<&str>) -> Options {
-        Options {
-            topics: vec!["prices".to_owned()],
-            new_name: new_name.map(str::to_owned),
-            ..Options::default()
-        }
-    }
-
-    /// A bucket with the backup of a lost cluster, and that of the target, whose `prices` has the id 2.
-    async fn after_a_restore() -> Bucket {
-        let (bucket, mut own) = (Bucket::new(), at(2000));
-        own.topics[0].id = id(2);
-        bucket.put(1, &at(1000)).await;
-        bucket.put(9, &own).await;
-        bucket
-    }
-
-    #[tokio::test]
-    async fn a_restored_topic_is_the_source_of_its_copy_but_not_of_a_second_run() {
-        let bucket = after_a_restore().await;
-        for (new_name, is_in_progress, expected) in [
-            (Some("copy"), false, 9),
-            (Some("copy"), true, 1),
-            (None, false, 1),
-        ] {
-            let restored = ExistingTopic {
-                id: id(2),
-                origin: Some(Origin::default()),
-                is_in_progress,
-            };
-            let chosen = bucket.choose_with(&prices(new_name), Some(restored)).await;
-            assert_eq!(chosen.unwrap().unwrap().archive.id, backup(expected));
-        }
-    }
-
-    #[tokio::test]
-    async fn a_deleted_topic_does_not_come_back_from_a_lost_cluster_unasked() {
-        let (bucket, topics) = (after_a_restore().await, Vec::new());
-        bucket.put(9, &State { topics, ..at(3000) }).await;
-        let own = format!("--backup {} --until 2010  (this cluster's;", backup(9));
-        let mut options = prices(None);
-        for options in [&options, &Options::default()] {
-            let question = bucket.choose(options).await.unwrap_err().0;
-            assert!(
-                question.contains("Choose one") && question.contains(&own),
-                "{question}"
-            );
-        }
-        options.backup = Some(backup(9).to_string());
-        let error = bucket.choose(&options).await.unwrap_err().0;
-        assert!(
-            error.contains("was deleted") && error.contains(&own),
-            "{error}"
-        );
-        // At the first of these times, the state was still being read.
-        for until in [2005, 2010] {
-            options.until = Some(until);
-            let chosen = bucket.choose(&options).await.unwrap().unwrap();
-            assert_eq!(Vec::from_iter(chosen.topics().map(|it| it.id)), [id(2)]);
-            assert_eq!(chosen.state_of(id(2)).time, 2000);
-        }
-    }
-}
+mod tests;

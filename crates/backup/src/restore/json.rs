@@ -17,6 +17,7 @@ fn partition((index, plan): (usize, &PartitionPlan)) -> Value {
         "logEndOffset": plan.offsets.end,
         "bytes": plan.size(),
         "missing": Vec::from_iter(plan.missing.iter().map(range)),
+        "blocked": Vec::from_iter(plan.blocked.values()),
         "damage": plan.damage,
         "unreadableSegments": Vec::from_iter(plan.unreadable.keys().map(ToString::to_string)),
         "notes": plan.notes,
@@ -28,6 +29,7 @@ fn topic(plan: &TopicPlan) -> Value {
         "name": plan.name,
         "sourceName": plan.source_name,
         "sourceId": plan.origin.topic.to_string(),
+        "missing": plan.missing,
         "resumed": plan.is_resumed,
         "replicationFactor": plan.replication_factor,
         "partitions": Vec::from_iter(plan.partitions.iter().enumerate().map(partition)),
@@ -53,6 +55,7 @@ impl Plan {
             "bytes": self.size(),
             "damaged": self.has_damage(),
             "loss": (!self.topics.is_empty()).then(|| self.loss()),
+            "missing": self.missing,
             "notes": self.notes,
             "obstacles": self.obstacles,
         })

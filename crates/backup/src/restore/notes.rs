@@ -5,10 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_types::text::joined;
 
 use super::choice::Backup;
-use crate::{
-    state::{Partition, Topic},
-    utc,
-};
+use crate::{state::Topic, utc};
 
 /// `listed` is the topic's entry in the backup.
 pub(super) fn of_topic(listed: Option<(&Topic, &Backup)>) -> Vec<String> {
@@ -22,9 +19,12 @@ pub(super) fn of_topic(listed: Option<(&Topic, &Backup)>) -> Vec<String> {
     };
     let mut notes = Vec::new();
     if backup.newest.topic(topic.id).is_none() {
-        notes.push("This topic has been deleted, and comes back.".to_owned());
+        notes.push(match backup.is_followed(topic.id) {
+ true => "This topic has been deleted, and comes back.".to_owned(),
+ false => "This topic has been deleted, and comes back as its last backup has it. Later records are unknown.".to_owned(),
+});
     }
-    let time = backup.state_of(topic.id).time;
+    let time = backup.base.time;
     match &topic.settings {
         None => notes.push("Its settings could never be read, and are unknown.".to_owned()),
         Some(settings) => {
@@ -40,7 +40,7 @@ pub(super) fn of_topic(listed: Option<(&Topic, &Backup)>) -> Vec<String> {
                         "It had remote.log.copy.disable=true, so the bucket has none of its records since that was set."
                     }
                     false => {
-                        "It was neither tiered nor compacted, so the backup has none of its records."
+                        "It was neither tiered nor compacted, so the backup has none of its records (see ottla.backup.all.topics)."
                     }
                 };
                 notes.push(text.to_owned());
@@ -62,7 +62,7 @@ pub(super) fn of_topic(listed: Option<(&Topic, &Backup)>) -> Vec<String> {
             _ => {}
         }
     }
-    notes.extend(changes(topic, backup).unwrap_or_default());
+    notes.extend(changes(topic, backup));
     notes
 }
 
@@ -87,36 +87,27 @@ pub(super) fn of_new_name(name: &str, settings: &BTreeMap<String, String>) -> Ve
     notes.collect()
 }
 
-/// The notes about changes between the last state before the point in time and the one that is restored.
-fn changes(topic: &Topic, backup: &Backup) -> Option<Vec<String>> {
-    let state = backup.before.as_ref()?;
-    let (before, time, mut notes) = (state.topic(topic.id)?, utc(state.time), Vec::new());
-    if let Some((old, new)) = before.settings.as_ref().zip(topic.settings.as_ref()) {
-        let (old, new) = (&old.value, &new.value);
-        let keys = old.own.keys().chain(new.own.keys());
-        let keys = BTreeSet::from_iter(keys.filter(|it| old.get(it) != new.get(it)));
-        if !keys.is_empty() {
-            notes.push(format!(
-                "These settings changed after {time}, and get their later values unless --config names them: {}.",
-                joined(keys)
-            ));
-        }
-    }
-    let start = |it: &Partition| it.bounds.as_ref().map(|it| it.value.start);
-    let mut pairs = before.partitions.iter().zip(&topic.partitions);
-    if pairs.any(|(old, new)| old.set.is_some() && (new.set.is_none() || start(old) < start(new))) {
-        notes.push(format!(
-            "The backup of {time} has records that the next one lacks. --backup {}/{} restores the topic and its ACLs as of then.",
-            backup.archive.id, state.time
-        ));
-    }
-    Some(notes)
+/// The note about settings that changed between the restore point and the next backup.
+fn changes(topic: &Topic, backup: &Backup) -> Option<String> {
+    let next = backup.next.as_ref()?.topic(topic.id)?;
+    let (old, new) = (
+        &topic.settings.as_ref()?.value,
+        &next.settings.as_ref()?.value,
+    );
+    let keys = old.own.keys().chain(new.own.keys());
+    let keys = BTreeSet::from_iter(keys.filter(|it| old.get(it) != new.get(it)));
+    (!keys.is_empty()).then(|| {
+        format!(
+            "These settings changed before the next backup, and get their earlier values: {}.",
+            joined(keys)
+        )
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{self, full_state, map};
+    use crate::testing::map;
 
     #[test]
     fn a_new_name_gets_a_note_if_validation_depends_on_it() {
@@ -132,27 +123,6 @@ mod tests {
         );
         for settings in [map(&[on, by_record]), map(&[(on.0, "false")])] {
             assert!(of_new_name("new", &settings).is_empty());
-        }
-    }
-
-    #[test]
-    fn a_change_of_the_policy_after_the_point_in_time_names_the_backup_with_the_records() {
-        let mut base = full_state();
-        let topic = &mut base.topics[0];
-        topic.settings.as_mut().unwrap().value.own = map(&[("cleanup.policy", "delete")]);
-        (topic.is_copied, topic.partitions[0].set) = (false, None);
-        let backup = Backup {
-            archive: testing::archive("c", 1).1,
-            times: Vec::new(),
-            newest: base.clone(),
-            base,
-            earlier: Some(full_state()),
-            before: Some(full_state()),
-        };
-        let notes = of_topic(Some((&backup.base.topics[0], &backup))).concat();
-        let option = format!("--backup {}/1000", backup.archive.id);
-        for text in ["neither tiered", ": cleanup.policy.", &option] {
-            assert!(notes.contains(text), "{notes}");
         }
     }
 }

@@ -1,36 +1,28 @@
 //! [`Plan`]: everything that a restore will do, and everything that it cannot bring back.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
-use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_client::{Admin, NewTopic, admin::acls::Acl};
 use ottla_types::{Saturate, TopicId};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::{
     Options, Source, access,
-    choice::{self, Backup},
+    choice::{Backup, Chooser},
     groups::{self, GroupPlan},
-    inventory::Inventory,
-    notes,
+    inference, notes,
     origin::{self, IN_PROGRESS, Origin, SOURCE, TIERED},
-    partition::{Facts, PartitionPlan},
+    partition::PartitionPlan,
     selection::{self, Selected},
     target::{self, ExistingTopic, Target},
+    topic::SourceTopic,
     transactions::Unfinished,
 };
 use crate::{
     Error,
-    state::{Quota, Settings, Topic},
+    state::{Quota, Settings, Version},
     utc,
 };
-
-/// The most partitions of one topic. An object's name can claim any number.
-const MAX_PARTITIONS: i32 = 100_000;
-const CONCURRENT_PARTITIONS: usize = 4;
 
 /// The plan of a restore. `Display` shows it to the user.
 #[derive(Debug)]
@@ -40,6 +32,8 @@ pub struct Plan {
     pub(super) backup: Option<(String, i64)>,
     /// Whether the target has written it.
     pub(super) is_own_backup: bool,
+    /// Whether a later backup tells what happened after it.
+    pub(super) is_followed: bool,
     pub(super) until: Option<i64>,
     pub(super) topics: Vec<TopicPlan>,
     /// The topics that an earlier run has finished.
@@ -52,6 +46,8 @@ pub struct Plan {
     pub(super) quotas: Vec<Quota>,
     pub(super) groups: Vec<GroupPlan>,
     pub(super) notes: Vec<String>,
+    /// Sentences about what is missing, apart from the losses of single topics.
+    pub(super) missing: Vec<String>,
     pub(super) obstacles: Vec<String>,
 }
 
@@ -62,10 +58,8 @@ pub(super) struct TopicPlan {
     pub(super) source_name: String,
     pub(super) origin: Origin,
     pub(super) is_resumed: bool,
-    /// Whether the source was not set up to put its records in the bucket.
-    pub(super) is_unprotected: bool,
-    /// The time of its last state, if it was deleted between the point in time and the next state.
-    pub(super) unknown_after: Option<i64>,
+    /// The marks of the backup that concern this topic alone.
+    pub(super) missing: Vec<String>,
     pub(super) replication_factor: Option<i16>,
     /// The settings during the restore.
     pub(super) settings: BTreeMap<String, String>,
@@ -90,7 +84,8 @@ impl TopicPlan {
 struct Planner<'a> {
     source: &'a Source,
     options: &'a Options,
-    inventory: &'a Inventory,
+    /// The topics that have segments.
+    stored: &'a [(String, TopicId)],
     target: &'a Target,
     backup: Option<&'a Backup>,
 }
@@ -101,21 +96,28 @@ impl Plan {
     /// # Errors
     /// When either cannot be read, or the options do not select one source.
     pub async fn make(source: Source, admin: &Admin, options: &Options) -> Result<Self, Error> {
-        if options.new_name.is_some() && options.topics.len() != 1 {
-            return Err(Error("--as needs exactly one --topic.".to_owned()));
-        }
-        let (inventory, mut notes) = (Inventory::read(&source).await?, Vec::new());
+        selection::check(options)?;
+        let (stored, mut notes) = (inference::list_topics(&source, options).await?, Vec::new());
         let target = Target::read(admin).await?;
-        let backup = choice::choose(&source, &inventory, &target, options, &mut notes).await?;
+        let mut chooser = Chooser::open(&source, &target, options).await?;
+        let backup = Box::pin(chooser.choose(&mut notes)).await?;
         let backup = backup.as_ref();
-        let selected = selection::select(&inventory, backup, &target, options, &mut notes)?;
+        let selected = selection::select(
+            (&mut chooser, backup),
+            &stored,
+            &target,
+            options,
+            &mut notes,
+        )
+        .await?;
         if selected.is_empty() && backup.is_none() {
-            return Err(nothing_to_restore(&inventory, &target));
+            return Err(nothing_to_restore(&chooser, &stored, &target));
         }
+        drop(chooser);
         let planner = Planner {
             source: &source,
             options,
-            inventory: &inventory,
+            stored: &stored,
             target: &target,
             backup,
         };
@@ -124,6 +126,7 @@ impl Plan {
             backup: backup.map(|it| (it.archive.id.to_string(), it.base.time)),
             is_own_backup: backup
                 .is_some_and(|it| target.backup_id.as_ref() == Some(&it.archive.id)),
+            is_followed: backup.is_some_and(|it| it.following.is_some()),
             until: options.until,
             topics: Vec::new(),
             finished: Vec::new(),
@@ -133,6 +136,7 @@ impl Plan {
             quotas: Vec::new(),
             groups: Vec::new(),
             notes,
+            missing: backup.map(|it| it.missing_of(None)).unwrap_or_default(),
             obstacles: Vec::new(),
         };
         for topic in &selected {
@@ -141,10 +145,16 @@ impl Plan {
         for partition in plan.topics.iter().flat_map(|it| &it.partitions) {
             plan.unfinished.merge(&partition.unfinished);
         }
-        plan.check_skipped(&inventory, options);
+        plan.check_skipped(options);
         access::plan(&mut plan, admin, backup, options).await?;
         if let Some(backup) = backup {
             groups::plan(&mut plan, admin, backup, options).await?;
+        }
+        if let Some(backup) =
+            backup.filter(|it| it.base.version == Version::V1 && plan.effects.has_groups())
+        {
+            plan.notes
+                .push(inference::lost_output(&plan.topics, backup).await?);
         }
         Ok(plan)
     }
@@ -155,16 +165,23 @@ impl Plan {
         !self.obstacles.is_empty()
     }
 
-    /// Whether the bucket has unusable objects, or lacks records that it should have. Records after the last one of a
-    /// partition do not count, nor those of a topic that was neither uploaded nor compacted.
+    /// Whether some object needs a key pair or a permission. A run leaves its topic closed, and finishes the others.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_blocked(&self) -> bool {
+        let mut partitions = self.topics.iter().flat_map(|it| &it.partitions);
+        partitions.any(|it| !it.blocked.is_empty())
+    }
+
+    /// Whether anything is known to be missing: the bucket has unusable objects or lacks records, or the backup is marked.
     #[must_use]
     pub fn has_damage(&self) -> bool {
-        self.topics.iter().any(|topic| {
-            topic.partitions.iter().any(|it| {
-                let is_expected = topic.is_unprotected && it.pieces.is_empty();
-                !it.damage.is_empty() || !it.unreadable.is_empty() || it.has_gap() && !is_expected
-            })
-        })
+        !self.missing.is_empty() || self.topics.iter().any(|it| self.is_incomplete(it))
+    }
+
+    pub(super) fn is_incomplete(&self, topic: &TopicPlan) -> bool {
+        !(self.missing.is_empty() && topic.missing.is_empty())
+            || topic.partitions.iter().any(PartitionPlan::is_incomplete)
     }
 
     /// The bytes that the run copies. For parts of objects, that is an estimate.
@@ -184,9 +201,19 @@ impl Plan {
     ) -> Result<(), Error> {
         let name = planner.options.new_name.as_ref().unwrap_or(&selected.name);
         let existing = planner.target.topics.get(name);
-        let obstacle = existing.and_then(|it| conflict(name, it, selected.id, self.until));
-        if obstacle.is_some() {
-            self.obstacles.extend(obstacle);
+        let named = planner
+            .backup
+            .filter(|it| it.is_named && self.until.is_none())
+            .map(Backup::name);
+        if let Some(obstacle) =
+            existing.and_then(|it| conflict(name, it, selected.id, self.until, named.as_deref()))
+        {
+            self.obstacles.push(obstacle);
+            // Whoever replaces a topic from its own backup must see what that has before deleting the topic.
+            if self.is_own_backup {
+                self.topics
+                    .push(planner.topic(admin, selected, name, None).await?);
+            }
             return Ok(());
         }
         if existing.is_some_and(|it| !it.is_in_progress) {
@@ -196,6 +223,7 @@ impl Plan {
         let earlier = existing.and_then(|it| it.origin.as_ref());
         let topic = planner.topic(admin, selected, name, earlier).await?;
         match earlier {
+            None if topic.partitions.is_empty() => return Ok(()),
             Some(earlier) if earlier.digest != topic.origin.digest => self.obstacles.push(format!(
                 "The restore of {name} began with other objects than the bucket has now, and cannot continue. Restore it \
                  under another name with --as. The unfinished topic may have records that the bucket no longer has."
@@ -213,30 +241,31 @@ impl Plan {
         Ok(())
     }
 
-    fn check_skipped(&mut self, inventory: &Inventory, options: &Options) {
-        let uploads = inventory
-            .topics
-            .values()
-            .flat_map(|it| it.partitions.values());
-        let ids = uploads.flat_map(BTreeMap::keys).map(|it| it.1);
-        let found = BTreeSet::from_iter(ids.filter(|it| options.skipped_segments.contains(it)));
-        let unknown = options
-            .skipped_segments
-            .iter()
-            .filter(|it| !found.contains(it));
-        self.obstacles
-            .extend(unknown.map(|id| format!("The bucket has no segment {id} to skip.")));
+    fn check_skipped(&mut self, options: &Options) {
+        let partitions = self.topics.iter().flat_map(|it| &it.partitions);
+        let found = BTreeSet::from_iter(partitions.flat_map(|it| &it.skipped));
+        // The segment may belong to a topic that was not planned.
+        if self.finished.is_empty() && self.obstacles.is_empty() {
+            let unknown = options
+                .skipped_segments
+                .iter()
+                .filter(|it| !found.contains(it));
+            self.obstacles
+                .extend(unknown.map(|id| format!("The restore has no segment {id} to skip.")));
+        }
     }
 }
 
-fn nothing_to_restore(inventory: &Inventory, target: &Target) -> Error {
-    let own = target.backup_id.as_ref();
-    let time = own.and_then(|it| inventory.backups.get(it)?.last());
-    let has_own_segments = inventory.topics.keys().any(|it| target.has_id(*it));
-    let contents = match time {
-        Some(time) => format!("backup, of {}", utc(*time)),
+fn nothing_to_restore(
+    chooser: &Chooser<'_>,
+    stored: &[(String, TopicId)],
+    target: &Target,
+) -> Error {
+    let has_own_segments = stored.iter().any(|it| target.has_id(it.1));
+    let contents = match chooser.own_time() {
+        Some(time) => format!("backup, of {}", utc(time)),
         None if has_own_segments => "segments".to_owned(),
-        None if inventory.topics.is_empty() && inventory.backups.is_empty() => {
+        None if stored.is_empty() && chooser.is_empty() => {
             return Error(
                 "The bucket has no segments and no backup. Check the URL and its prefix."
                     .to_owned(),
@@ -251,18 +280,23 @@ fn nothing_to_restore(inventory: &Inventory, target: &Target) -> Error {
 }
 
 /// The obstacle, unless `existing` is the same restore of `source`. No text advises a deletion, which could destroy the only
-/// copy of some records.
+/// copy of some records. `named` is the restore point if the user has named one.
 fn conflict(
     name: &str,
     existing: &ExistingTopic,
     source: TopicId,
     until: Option<i64>,
+    named: Option<&str>,
 ) -> Option<String> {
     let reason = match existing.origin.as_ref().filter(|it| it.topic == source) {
-        _ if existing.id == source => {
-            "is the source. Do not delete it, since that deletes its segments too".to_owned()
-        }
+        _ if existing.id == source => "is the source, and a restore replaces no topic".to_owned(),
         None => "exists".to_owned(),
+        Some(Origin {
+            backup: Some(other),
+            ..
+        }) if !existing.is_in_progress && named.is_some_and(|it| it != other) => {
+            format!("was restored from the backup {other}")
+        }
         Some(earlier) if earlier.until == until => return None,
         Some(Origin {
             until: Some(time), ..
@@ -292,7 +326,15 @@ impl Planner<'_> {
             skipped_segments: Vec::from_iter(skipped),
             ..Origin::default()
         };
-        let partitions = self.partitions(selected, &origin, earlier).await?;
+        let backup = self.backup.filter(|_| selected.listed.is_some());
+        let source = SourceTopic {
+            source: self.source,
+            selected,
+            backup,
+            origin: &origin,
+            earlier,
+        };
+        let partitions = source.partitions(self.options.partitions).await?;
         origin.last_upload = partitions.iter().map(|it| it.last_upload).fold(0, i64::max);
         let identities = Vec::from_iter(partitions.iter().map(|it| it.identity.as_str()));
         origin.digest = format!("{:032x}", xxh3_128(identities.join("\n").as_bytes()));
@@ -333,14 +375,10 @@ impl Planner<'_> {
         let segment_bytes = segment_bytes.and_then(|it| it.trim().parse().ok());
         let is_tiered = settings.get(TIERED).is_some_and(is_on);
         let original_factor = selected.listed.map(|it| it.replication_factor);
-        let listed = selected.listed;
-        let state = self
-            .backup
-            .filter(|it| listed.is_some() && it.base.topic(selected.id).is_none());
         Ok(TopicPlan {
-            is_unprotected: listed.is_some_and(Topic::is_unprotected)
-                && self.before(selected).is_none_or(Topic::is_unprotected),
-            unknown_after: state.map(|it| it.state_of(selected.id).time),
+            missing: backup
+                .map(|it| it.missing_of(Some(selected.id)))
+                .unwrap_or_default(),
             name: name.to_owned(),
             source_name: selected.name.clone(),
             origin,
@@ -357,56 +395,12 @@ impl Planner<'_> {
         match selected.listed.and_then(|it| it.settings.as_ref()) {
             Some(original) => origin::final_settings(&original.value, &self.target.defaults),
             // Only such a topic has segments in the bucket.
-            None if self.inventory.topics.contains_key(&selected.id) => {
+            None if self.stored.iter().any(|it| it.1 == selected.id) => {
                 let settings = [(TIERED, "true"), ("cleanup.policy", "delete")];
                 settings.map(|it| (it.0.to_owned(), it.1.to_owned())).into()
             }
             None => BTreeMap::new(),
         }
-    }
-
-    /// The topic in the last state before the point in time.
-    fn before(&self, selected: &Selected<'_>) -> Option<&Topic> {
-        self.backup?.before.as_ref()?.topic(selected.id)
-    }
-
-    async fn partitions(
-        &self,
-        selected: &Selected<'_>,
-        origin: &Origin,
-        earlier: Option<&Origin>,
-    ) -> Result<Vec<PartitionPlan>, Error> {
-        let stored = self.inventory.topics.get(&selected.id);
-        let stored = stored.map(|it| &it.partitions);
-        let last = stored.and_then(|it| it.keys().next_back());
-        let listed = selected.listed.map(|it| it.partitions.len().saturate());
-        let count = listed.or(self.options.partitions);
-        let count = count.max(last.map(|it| it.saturating_add(1))).unwrap_or(1);
-        if count > MAX_PARTITIONS {
-            return Err(Error(format!(
-                "The topic {} would have {count} partitions. The limit is {MAX_PARTITIONS}.",
-                selected.name
-            )));
-        }
-        let archive = self.backup.map(|it| Arc::new(it.archive.clone()));
-        let before = self.before(selected);
-        let plans = stream::iter(0..count).map(async |index| {
-            let place: usize = index.saturate();
-            let listed = selected.listed.and_then(|it| it.partitions.get(place));
-            let before = before.and_then(|it| it.partitions.get(place)?.bounds.as_ref());
-            let facts = Facts {
-                uploads: stored.and_then(|it| it.get(&index)),
-                set: archive.clone().zip(listed.and_then(|it| it.set.as_ref())),
-                bounds: listed.and_then(|it| Some(it.bounds.as_ref()?.value)),
-                until: origin.until,
-                before: before.map(|it| it.value.start..it.value.end),
-                last_upload: earlier.map(|it| it.last_upload),
-                skipped_segments: &origin.skipped_segments,
-            };
-            let plan = PartitionPlan::make(self.source, &facts).await;
-            plan.map_err(|error| Error(format!("{}-{index}: {error}", selected.name)))
-        });
-        plans.buffered(CONCURRENT_PARTITIONS).try_collect().await
     }
 }
 
@@ -421,22 +415,28 @@ mod tests {
             id: id(2),
             origin: Some(Origin {
                 topic: id(1),
+                backup: Some("c/i/1".to_owned()),
                 ..Origin::default()
             }),
             is_in_progress: false,
         };
-        assert_eq!(conflict("t", &restored, id(1), None), None);
+        assert_eq!(conflict("t", &restored, id(1), None, Some("c/i/1")), None);
         for (source, until, reason) in [
-            (2, None, "is the source. Do not delete"),
+            (2, None, "is the source"),
             (3, None, "exists"),
             (1, Some(5), "without --until"),
+            (1, None, "from the backup c/i/1"),
         ] {
-            let text = conflict("t", &restored, id(source), until).unwrap();
+            let text = conflict(
+                "t",
+                &restored,
+                id(source),
+                until,
+                until.is_none().then_some("c/i/2"),
+            )
+            .unwrap();
             assert!(text.contains(reason) && text.contains("--as"), "{text}");
-            assert!(
-                source == 2 || !text.to_lowercase().contains("delete"),
-                "{text}"
-            );
+            assert!(!text.to_lowercase().contains("delete"), "{text}");
         }
     }
 }

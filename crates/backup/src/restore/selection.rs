@@ -1,11 +1,17 @@
 //! Decides which topics of the bucket a restore takes.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use ottla_types::{
     TopicId,
     text::{Escaped, joined},
 };
 
-use super::{Options, choice::Backup, inventory::Inventory, target::Target};
+use super::{
+    Options,
+    choice::{Backup, Chooser},
+    target::Target,
+};
 use crate::{Error, state::Topic};
 
 /// A topic of the source.
@@ -15,6 +21,21 @@ pub(super) struct Selected<'b> {
     pub(super) id: TopicId,
     /// Its entry in the backup, if it has one.
     pub(super) listed: Option<&'b Topic>,
+    /// Whether it was created after the restore point, so that the entry is from the next one.
+    pub(super) is_new: bool,
+}
+
+/// A value of `--topic`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Wanted<'a> {
+    pub(super) name: &'a str,
+    id: Option<&'a str>,
+}
+
+impl Wanted<'_> {
+    pub(super) fn is(self, name: &str, id: TopicId) -> bool {
+        self.name == name && self.id.is_none_or(|it| it == id.to_string())
+    }
 }
 
 /// The name and the id in `NAME[:ID]`.
@@ -24,133 +45,125 @@ pub(super) fn split(wanted: &str) -> (&str, Option<&str>) {
         .map_or((wanted, None), |(name, id)| (name, Some(id)))
 }
 
-pub(super) fn is_listed(topic: &Topic, (name, id): (&str, Option<&str>)) -> bool {
-    topic.name == name && id.is_none_or(|id| id == topic.id.to_string())
+/// The topics that the options name.
+pub(super) fn wanted(options: &Options) -> impl Iterator<Item = Wanted<'_>> {
+    let all = options.topics.iter().map(|it| split(it));
+    let all = all.filter(|(name, _)| options.excluded.iter().all(|it| it != name));
+    all.map(|(name, id)| Wanted { name, id })
 }
 
-/// The topics to restore. Topics of the bucket that are passed over get a note.
-pub(super) fn select<'b>(
-    inventory: &Inventory,
-    backup: Option<&'b Backup>,
+/// Whether the options select a topic of the source with this name.
+pub(super) fn has_name(options: &Options, name: &str) -> bool {
+    match options.topics.is_empty() {
+        true => options.excluded.iter().all(|it| it != name),
+        false => wanted(options).any(|it| it.name == name),
+    }
+}
+
+/// Fails if the options cannot select any topics.
+pub(super) fn check(options: &Options) -> Result<(), Error> {
+    if options.new_name.is_some() && options.topics.len() != 1 {
+        return Err(Error("--as needs exactly one --topic.".to_owned()));
+    }
+    let mut ids = BTreeMap::new();
+    match wanted(options).find(|it| ids.insert(it.name, it.id).is_some_and(|id| id != it.id)) {
+        Some(topic) => Err(Error(format!(
+            "The topic {} is named twice.",
+            Escaped(topic.name)
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// The topics to restore, in the order of their names. Those of the `stored` topics that are passed over get a note.
+pub(super) async fn select<'b>(
+    (chooser, backup): (&mut Chooser<'_>, Option<&'b Backup>),
+    stored: &[(String, TopicId)],
     target: &Target,
     options: &Options,
     notes: &mut Vec<String>,
 ) -> Result<Vec<Selected<'b>>, Error> {
-    let listed = Vec::from_iter(backup.into_iter().flat_map(Backup::topics));
-    let mut wanted = Vec::from_iter(options.topics.iter().map(|it| split(it)));
-    let is_everything = wanted.is_empty();
-    // The objects that the target itself uploads are no source, unless a topic is copied under a new name.
-    let is_targets =
-        |id: &TopicId| is_everything && target.has_id(*id) || target.is_result(*id, options);
-    let stored = Vec::from_iter(inventory.topics.iter().filter(|it| !is_targets(it.0)));
-    match backup {
-        Some(_) if is_everything => wanted.extend(listed.iter().map(|it| (&*it.name, None))),
-        None if is_everything => wanted.extend(stored.iter().map(|it| (&*it.1.name, None))),
-        _ => {}
-    }
-    let is_excluded = |name: &str| options.excluded.iter().any(|it| it == name);
-    wanted.retain(|it| !is_excluded(it.0));
-    wanted.sort_unstable();
-    wanted.dedup();
-    if let Some(pair) = wanted.windows(2).find(|it| it[0].0 == it[1].0) {
-        let name = Escaped(pair[0].0);
-        return Err(Error(format!("The topic {name} is named twice.")));
-    }
-    let mut selected = Vec::new();
-    for (name, id) in wanted {
-        let listed = listed.iter().copied().find(|it| is_listed(it, (name, id)));
-        let ids = stored
-            .iter()
-            .filter(|it| *it.1.name == *name)
-            .map(|it| *it.0);
-        let ids = Vec::from_iter(ids.filter(|it| id.is_none_or(|id| id == it.to_string())));
-        let id = match (listed, &ids[..]) {
-            (Some(topic), _) => topic.id,
-            (None, [only]) => *only,
-            (None, []) => {
-                let name = Escaped(name);
-                return Err(Error(format!("The bucket has no topic {name}.")));
-            }
-            (None, _) => {
-                let choices = ids.iter().map(|id| format!("--topic {name}:{id}"));
-                return Err(Error(format!(
-                    "The bucket has several topics of one name. Choose one of {}, or use --exclude.",
-                    Escaped(joined(choices))
-                )));
-            }
-        };
-        let name = name.to_owned();
-        selected.push(Selected { name, id, listed });
-    }
-    for (id, topic) in stored {
-        let name = &*topic.name;
-        let is_relevant = is_everything || selected.iter().any(|it| it.name == name);
-        if is_relevant && !is_excluded(name) && selected.iter().all(|it| it.id != *id) {
-            let owner = match target.has_id(*id) {
-                true => "They belong to this cluster's topic",
-                false => {
-                    "That topic was deleted, is newer than the backup, or belongs to another cluster"
-                }
-            };
-            notes.push(format!(
-                "The bucket also has segments of {name} with the id {id}, which are not restored. {owner}. \
-                 --topic {name}:{id} restores it."
-            ));
+    let mut selected = BTreeMap::new();
+    let base = backup.into_iter().flat_map(|it| &it.base.topics);
+    let next = backup
+        .into_iter()
+        .flat_map(|it| &it.next)
+        .flat_map(|it| &it.topics);
+    for (topic, is_new) in base.map(|it| (it, false)).chain(next.map(|it| (it, true))) {
+        let (name, id, listed) = (topic.name.clone(), topic.id, Some(topic));
+        if selected.contains_key(&*name) {
+            continue;
+        }
+        // Neither the restore point nor the newest backup has the ACLs of such a topic.
+        if is_new && backup.is_some_and(|it| it.newest.topic(id).is_none()) {
+            notes.push(format!("The topic {name} was created after this backup, and deleted later. --topic {name}:{id} restores it."));
+        } else {
+            selected.insert(
+                &*topic.name,
+                Selected {
+                    name,
+                    id,
+                    listed,
+                    is_new,
+                },
+            );
         }
     }
-    Ok(selected)
+    let is_everything = options.topics.is_empty();
+    // The objects that the target itself uploads are no source, unless a topic is copied under a new name.
+    let is_targets = |id| is_everything && target.has_id(id) || target.is_result(id, options);
+    let stored = Vec::from_iter(stored.iter().filter(|it| !is_targets(it.1)));
+    let all = stored.iter().filter(|_| is_everything && backup.is_none());
+    for topic in wanted(options).chain(all.map(|(name, _)| Wanted { name, id: None })) {
+        if !selected.contains_key(topic.name) {
+            let found = unlisted(topic, &stored);
+            let id = found.as_ref().ok().map(|it| it.id.to_string());
+            chooser
+                .check_unlisted(Wanted {
+                    id: id.as_deref().or(topic.id),
+                    ..topic
+                })
+                .await?;
+            selected.insert(topic.name, found?);
+        }
+    }
+    let mut known = BTreeSet::from_iter(selected.values().map(|it| it.id));
+    known.extend(
+        backup
+            .into_iter()
+            .flat_map(|it| &it.newest.topics)
+            .map(|it| it.id),
+    );
+    let others = stored.iter().filter(|it| !known.contains(&it.1));
+    notes.extend(others.map(|(name, id)| {
+        format!(
+            "The bucket also has segments of a topic {name} that was deleted, is newer than the backup, or belongs to another \
+             cluster. --topic {name}:{id} restores it."
+        )
+    }));
+    Ok(selected.into_values().collect())
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::{
-        restore::inventory::StoredTopic,
-        testing::{self, full_state, id},
-    };
-
-    fn inventory(topics: &[(&str, u8)]) -> Inventory {
-        let mut inventory = Inventory::default();
-        for (name, number) in topics {
-            let (name, partitions) = ((*name).into(), Default::default());
-            let topic = StoredTopic { name, partitions };
-            inventory.topics.insert(id(*number), topic);
-        }
-        inventory
-    }
-
-    #[test]
-    fn a_topic_that_the_backup_does_not_list_is_announced_and_not_restored() {
-        let backup = Backup {
-            archive: testing::archive("c", 1).1,
-            newest: full_state(),
-            base: full_state(),
-            times: Vec::new(),
-            earlier: None,
-            before: None,
-        };
-        let inventory = inventory(&[("prices", 2), ("deleted", 3)]);
-        let (target, options, mut notes) = (Target::default(), Options::default(), Vec::new());
-        let selected = select(&inventory, Some(&backup), &target, &options, &mut notes).unwrap();
-        assert_eq!(Vec::from_iter(selected.iter().map(|it| it.id)), [id(1)]);
-        assert!(notes[0].contains(&format!("--topic prices:{}", id(2))));
-        assert!(notes[1].contains(&format!("--topic deleted:{}", id(3))));
-    }
-
-    #[test]
-    fn without_a_backup_two_topics_of_one_name_need_a_choice() {
-        let inventory = inventory(&[("orders", 1), ("orders", 2)]);
-        let select = |topics: &[String]| {
-            let options = Options {
-                topics: topics.to_vec(),
-                ..Options::default()
-            };
-            let target = Target::default();
-            select(&inventory, None, &target, &options, &mut Vec::new()).map(|it| it[0].id)
-        };
-        assert!(select(&[]).is_err());
-        assert!(select(&["orders".to_owned()]).is_err());
-        assert!(select(&["other".to_owned()]).is_err());
-        assert_eq!(select(&[format!("orders:{}", id(2))]), Ok(id(2)));
+fn unlisted<'b>(topic: Wanted<'_>, stored: &[&(String, TopicId)]) -> Result<Selected<'b>, Error> {
+    let found = Vec::from_iter(stored.iter().filter(|it| topic.is(&it.0, it.1)));
+    match found[..] {
+        [(name, id)] => Ok(Selected {
+            name: name.clone(),
+            id: *id,
+            listed: None,
+            is_new: false,
+        }),
+        [] => Err(Error(format!(
+            "The bucket has no topic {}.",
+            Escaped(topic.name)
+        ))),
+        _ => Err(Error(format!(
+            "The bucket has several topics of one name. Choose one of {}, or use --exclude.",
+            Escaped(joined(
+                found
+                    .iter()
+                    .map(|(name, id)| format!("--topic {name}:{id}"))
+            ))
+        ))),
     }
 }

@@ -7,6 +7,9 @@ use ottla_types::text::{Escaped, Quoted, joined};
 use super::{Plan, Summary, plan::TopicPlan};
 use crate::utc;
 
+/// The most blocked objects of a partition that the text lists. One missing key pair blocks all.
+const SHOWN_OBJECTS: usize = 3;
+
 /// `offsets 3-7`, with the last offset included.
 pub(super) fn offsets(range: &Range<i64>) -> String {
     match range.end.saturating_sub(1) {
@@ -15,14 +18,19 @@ pub(super) fn offsets(range: &Range<i64>) -> String {
     }
 }
 
-fn count(number: impl Into<i128>, noun: &str) -> String {
+/// The option that selects a backup. A cluster id may begin with a hyphen, which the option accepts.
+pub(super) fn backup_option(name: impl fmt::Display) -> String {
+    format!("--backup {name}")
+}
+
+pub(super) fn count(number: impl Into<i128>, noun: &str) -> String {
     match number.into() {
         1 => format!("1 {noun}"),
         number => format!("{number} {noun}s"),
     }
 }
 
-fn length<T>(items: &[T], noun: &str) -> String {
+pub(super) fn length<T>(items: &[T], noun: &str) -> String {
     count(items.len() as u64, noun)
 }
 
@@ -61,22 +69,27 @@ impl Plan {
                 "An unknown number of records may be missing in {partitions}."
             ));
         }
-        for topic in &self.topics {
-            sentences.extend(topic.unknown_after.map(|time| {
-                let (name, time) = (Escaped(&topic.source_name), utc(time));
-                format!("Records of {name} after {time} are unknown, since no later backup has the topic.")
-            }));
-        }
-        if sentences.is_empty() && !self.has_damage() {
-            sentences.push("The bucket shows no gap.".to_owned());
+        if self.is_blocked() {
+            sentences
+                .push("Some objects cannot be read yet, and their topics stay closed.".to_owned());
+        } else if sentences.is_empty() {
+            sentences.push(match self.has_damage() {
+                true => "The restore is incomplete: see MISSING in the plan.".to_owned(),
+                false => "The bucket shows no gap.".to_owned(),
+            });
         }
         sentences.extend(match &self.backup {
-            Some((_, time)) if self.until.is_some_and(|until| until < *time) => None,
-            Some((_, time)) => Some(format!(
-                "Changes after {} are unknown: records that were not uploaded are lost, and deletions are undone.",
-                utc(*time)
-            )),
-            None => Some("Without a backup, it is unknown how many records were never uploaded.".to_owned()),
+            Some((_, time))
+                if self
+                    .until
+                    .is_some_and(|until| self.is_followed || until < *time) =>
+            {
+                None
+            }
+            Some((_, time)) => Some(format!("The backup knows no changes after {}.", utc(*time))),
+            None => Some(
+                "Without a backup, it is unknown how many records were never uploaded.".to_owned(),
+            ),
         });
         sentences.join(" ")
     }
@@ -86,9 +99,9 @@ impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.backup {
             Some((id, time)) if self.is_own_backup => {
-                writeln!(f, "Backup: {id} (this cluster's), of {}", utc(*time))?
+                writeln!(f, "Backup: {id}/{time} (this cluster's), of {}", utc(*time))?
             }
-            Some((id, time)) => writeln!(f, "Backup: {id}, of {}", utc(*time))?,
+            Some((id, time)) => writeln!(f, "Backup: {id}/{time}, of {}", utc(*time))?,
             None => writeln!(f, "Backup: none; only uploaded segments are restored")?,
         }
         if let Some(until) = self.until {
@@ -119,6 +132,9 @@ impl fmt::Display for Plan {
         for note in &self.notes {
             writeln!(f, "Note: {}", Escaped(note))?;
         }
+        for missing in &self.missing {
+            writeln!(f, "MISSING: {}", Escaped(missing))?;
+        }
         writeln!(
             f,
             "To restore: {} ({}), {}, {}, and the offsets of {}.",
@@ -132,14 +148,14 @@ impl fmt::Display for Plan {
             writeln!(f, "{}", self.loss())?;
             writeln!(
                 f,
-                "Transactions that are open at the end of a partition are aborted, even if they were committed later."
+                "Transactions that are open at the end of a partition are aborted; their markers follow the offsets above."
             )?;
         }
         let mut partitions = self.topics.iter().flat_map(|it| &it.partitions);
-        if partitions.any(|it| it.has_gap() && !it.pieces.is_empty()) {
+        if partitions.any(|it| !it.missing.is_empty() && !it.pieces.is_empty()) {
             writeln!(
                 f,
-                "A transaction across a gap is split: its records before the gap are aborted, and those after it stay committed."
+                "Missing offsets may split transactions, and the applications that wrote them do not read their input again."
             )?;
         }
         for obstacle in &self.obstacles {
@@ -169,6 +185,9 @@ impl fmt::Display for TopicPlan {
         for note in &self.notes {
             writeln!(f, "  Note: {}", Escaped(note))?;
         }
+        for missing in &self.missing {
+            writeln!(f, "  MISSING: {}", Escaped(missing))?;
+        }
         for (index, partition) in self.partitions.iter().enumerate() {
             let range = &partition.offsets;
             match range.is_empty() {
@@ -196,6 +215,13 @@ impl fmt::Display for TopicPlan {
                     "    DAMAGED: {}. The topic stays closed until you repair the segment, or add --skip-segment={id}",
                     Escaped(reason)
                 )?;
+            }
+            for reason in partition.blocked.values().take(SHOWN_OBJECTS) {
+                writeln!(f, "    BLOCKED: {}", Escaped(reason))?;
+            }
+            if partition.blocked.len() > SHOWN_OBJECTS {
+                let more = partition.blocked.len() - SHOWN_OBJECTS;
+                writeln!(f, "    BLOCKED: {more} more, which --output json lists")?;
             }
             for note in &partition.notes {
                 writeln!(f, "    Note: {}", Escaped(note))?;

@@ -28,7 +28,7 @@ use crate::{
 pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
 
 const FAILED: i32 = 1;
-/// The bucket has damaged objects or gaps. All else is restored, or can be.
+/// Something is known to be missing. All else is restored, or can be.
 const DAMAGED: i32 = 3;
 
 /// One invocation.
@@ -106,6 +106,10 @@ impl Command<'_> {
             }
             Some(summary) if !summary.failures.is_empty() => return Ok(FAILED),
             Some(_) => {}
+            None if plan.is_blocked() => {
+                io.err.line("Nothing was changed. Some objects cannot be read; --execute would leave their topics closed.");
+                return Ok(FAILED);
+            }
             None => self.say("Nothing was changed. Add --execute to restore.\n"),
         }
         Ok(if plan.has_damage() { DAMAGED } else { 0 })

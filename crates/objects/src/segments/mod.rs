@@ -73,6 +73,16 @@ impl Segments {
         blocking(parse).await.map_err(failed)
     }
 
+    /// Checks with two requests that the records of a segment can be read: its manifest, its key pair and the end of its file.
+    ///
+    /// # Errors
+    /// When one of these is missing, damaged or refused.
+    #[doc(hidden)]
+    pub async fn probe(&self, segment: &RemoteSegment) -> Result<(), StoreError> {
+        let stored = StoredSegment::open(self.bucket.clone(), self.reads.decoders.clone(), segment);
+        Arc::new(stored.await?).check_end().await
+    }
+
     /// The counters of the cache.
     #[must_use]
     pub fn statistics(&self) -> CacheStatistics {

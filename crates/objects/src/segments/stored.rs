@@ -142,6 +142,11 @@ impl StoredSegment {
             }
         }
         Arc::clone(&self).read_indexes().await?;
+        self.check_end().await
+    }
+
+    /// Decodes the end of the file.
+    pub(super) async fn check_end(self: Arc<Self>) -> StoreResult<()> {
         let (size, block_size) = (self.chunks.file_size, self.block_size(4096));
         let last_block = size.saturating_sub(1) / block_size * block_size..size;
         self.read_block(last_block).await.map(drop)

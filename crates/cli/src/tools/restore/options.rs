@@ -21,7 +21,7 @@ use crate::{
     name = "restore",
     bin_name = "ottla restore",
     mut_arg("bucket", |it| it.required_unless_present("enable_retention")),
-    after_help = "Exit codes: 0 success, 1 obstacles or failures, 2 wrong arguments, 3 success, but the bucket has damaged objects or gaps."
+    after_help = "Exit codes: 0 nothing is known to be missing, 1 obstacles or failures, 2 wrong arguments, 3 success, but the plan names something as missing."
 )]
 #[expect(clippy::struct_excessive_bools, reason = "options of a command line")]
 pub(super) struct Arguments {
@@ -44,8 +44,8 @@ pub(super) struct Arguments {
     /// Restore up to this time: 2026-03-01T14:30Z, an age such as 2h, or milliseconds since the epoch
     #[arg(long, value_name = "TIME", value_parser = time)]
     until: Option<i64>,
-    /// The backup, if the bucket has several: its name as the plan shows it, or none for the segments alone
-    #[arg(long, value_name = "BACKUP")]
+    /// The backup: NAME/TIME as `ottla backup list` shows it, NAME for a cluster's newest, or none for the segments alone
+    #[arg(long, value_name = "BACKUP", allow_hyphen_values = true)]
     backup: Option<String>,
     /// The least number of partitions of a topic that no backup lists
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(i32).range(1..))]
@@ -56,7 +56,7 @@ pub(super) struct Arguments {
     /// A topic setting, in place of the original one; may be repeated
     #[arg(long, value_name = "KEY=VALUE", value_parser = setting)]
     config: Vec<(String, String)>,
-    /// Leave out the damaged segment with this id; may be repeated
+    /// Leave out the unreadable segment with this id; may be repeated
     #[arg(long, value_name = "ID", allow_hyphen_values = true, value_parser = segment_id)]
     skip_segment: Vec<Uuid>,
     /// Restore no ACLs

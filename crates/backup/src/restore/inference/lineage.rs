@@ -4,12 +4,12 @@
 //! has the history that the cluster went on with. An offset and an epoch name one record and all records before it, so a
 //! segment is valid up to the last offset at which it agrees with that history.
 
-use std::{cmp::Reverse, ops::Range, sync::Arc};
+use std::{cmp::Reverse, collections::BTreeMap, ops::Range, sync::Arc};
 
 use ottla_tiering::{RemoteSegment, SegmentStore, read_leader_epochs};
-use ottla_types::{LeaderEpoch, Offset};
+use ottla_types::{LeaderEpoch, Offset, Uuid, WallMs};
 
-use crate::{Context, Error, archive::is_lasting};
+use crate::{Context, Error, restore::is_of_object};
 
 /// Leader epochs in ascending order, each with its first offset.
 pub(super) type Epochs = Vec<(LeaderEpoch, Offset)>;
@@ -23,19 +23,21 @@ pub(super) struct Lineage {
     pub(super) end: i64,
 }
 
+/// Orders segments by the progress of the log.
+pub(super) fn rank(it: &RemoteSegment) -> (Option<LeaderEpoch>, Offset, WallMs) {
+    (
+        it.epochs.last().map(|it| it.0),
+        it.end_offset,
+        it.started_at,
+    )
+}
+
 impl Lineage {
     /// Takes the epoch file of the last segment. Of last segments whose file is unreadable, the manifests count.
     pub(super) async fn read(
         store: &impl SegmentStore,
         mut segments: Vec<&Arc<RemoteSegment>>,
     ) -> Result<Self, Error> {
-        let rank = |it: &RemoteSegment| {
-            (
-                it.epochs.last().map(|it| it.0),
-                it.end_offset,
-                it.started_at,
-            )
-        };
         segments.sort_by_key(|it| Reverse(rank(it)));
         let mut lineage = Self {
             end: segments.first().map_or(0, |it| it.next_offset().0),
@@ -50,26 +52,42 @@ impl Lineage {
                     lineage.epochs = epochs;
                     break;
                 }
-                Err(error) if !is_lasting(&error) => {
+                Err(error) if !is_of_object(&error) => {
                     return Err(error).context("read the indexes of a segment");
                 }
                 _ => unread.push(segment),
             }
         }
-        for segment in unread.into_iter().rev() {
-            for (epoch, start) in &segment.epochs {
-                let epochs = &mut lineage.epochs;
-                epochs.retain(|it| it.0 <= *epoch && (it.0 == *epoch || it.1 < *start));
-                if epochs.last().is_none_or(|it| it.0 < *epoch) {
-                    epochs.push((*epoch, *start));
-                }
-            }
-        }
+        unread
+            .into_iter()
+            .rev()
+            .for_each(|it| lineage.add_epochs(it));
         Ok(lineage)
     }
 
+    /// Adds later segments of the same history. Their epoch files are not read, since they may begin after a deletion.
+    pub(super) fn continue_with(&mut self, mut segments: Vec<&Arc<RemoteSegment>>) {
+        segments.sort_by_key(|it| rank(it));
+        for segment in segments {
+            if segment.next_offset().0 > self.end {
+                self.add_epochs(segment);
+                self.end = segment.next_offset().0;
+            }
+        }
+    }
+
+    fn add_epochs(&mut self, segment: &RemoteSegment) {
+        for (epoch, start) in &segment.epochs {
+            let epochs = &mut self.epochs;
+            epochs.retain(|it| it.0 <= *epoch && (it.0 == *epoch || it.1 < *start));
+            if epochs.last().is_none_or(|it| it.0 < *epoch) {
+                epochs.push((*epoch, *start));
+            }
+        }
+    }
+
     /// The offset up to which the segment belongs to this history; `None` if no part does.
-    fn valid_end(&self, segment: &RemoteSegment) -> Option<i64> {
+    pub(super) fn valid_end(&self, segment: &RemoteSegment) -> Option<i64> {
         let ends = segment.epochs.iter().skip(1).map(|it| it.1);
         let ranges = segment
             .epochs
@@ -83,14 +101,17 @@ impl Lineage {
         shared.max()
     }
 
-    /// The fewest segments that cover as much of `offsets` as possible, each with the range that it contributes.
+    /// The fewest segments that cover as much of `offsets` as possible, each with the range that it contributes. A
+    /// segment in `limits` is valid only up to that offset.
     pub(super) fn cover(
         &self,
         segments: &[Arc<RemoteSegment>],
+        limits: &BTreeMap<Uuid, i64>,
         offsets: Range<i64>,
     ) -> Vec<(Arc<RemoteSegment>, Range<i64>)> {
         let valid = segments.iter().filter_map(|segment| {
             let end = self.valid_end(segment)?.min(offsets.end);
+            let end = limits.get(&segment.id).map_or(end, |it| end.min(*it));
             Some((segment.start_offset.0, end, segment))
         });
         let mut valid = Vec::from_iter(valid);

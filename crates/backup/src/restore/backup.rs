@@ -1,0 +1,274 @@
+//! [`Backup`]: the restore point that a plan uses, loaded for the wanted topics.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use ottla_types::{TopicId, text::Escaped};
+
+use super::{
+    choice::{Pin, Request},
+    earlier, marks,
+    series::{Point, Series},
+};
+use crate::{
+    Context, Error,
+    archive::Archive,
+    state::{State, Topic, Version},
+    utc,
+};
+
+/// The longest time between two backups of a working job.
+const MAX_INTERVAL_MS: i64 = 300_000;
+const DEFAULT_INTERVAL_MS: i64 = 30_000;
+
+#[derive(Debug)]
+pub(super) struct Backup {
+    pub(super) archive: Archive,
+    /// The restore point.
+    pub(super) base: State,
+    /// The source of ACLs and quotas, so that a point in time revives no revoked right. Its topics have only names and ids.
+    pub(super) newest: State,
+    /// The first state after the point in time, if records may be added from it.
+    pub(super) next: Option<State>,
+    /// The outline of the first restore point after `base` and after the point in time.
+    pub(super) following: Option<Arc<Point>>,
+    /// Whether `base` is later than the point in time, since no earlier state has the topics.
+    pub(super) is_late: bool,
+    /// Whether `--backup` has a time.
+    pub(super) is_named: bool,
+    /// A working job would have written another backup by this time.
+    pub(super) overdue_at: i64,
+    /// Sentences about what the restore point lacks, each with its topic unless it concerns all.
+    missing: Vec<(Option<TopicId>, String)>,
+}
+
+impl Backup {
+    /// The value of `--backup` that selects the same restore point.
+    pub(super) fn name(&self) -> String {
+        format!("{}/{}", self.archive.id, self.base.time)
+    }
+
+    /// The state that has the group offsets; `None` if they were all read after the point in time.
+    pub(super) fn groups(&self) -> Option<&State> {
+        (!self.is_late).then_some(&self.base)
+    }
+
+    /// What the restore point lacks of one topic, or with `None` of the cluster.
+    pub(super) fn missing_of(&self, topic: Option<TopicId>) -> Vec<String> {
+        let own = self.missing.iter().filter(|it| it.0 == topic);
+        own.map(|it| it.1.clone()).collect()
+    }
+
+    /// Whether a later backup knows what became of the topic.
+    pub(super) fn is_followed(&self, id: TopicId) -> bool {
+        self.following.as_ref().is_some_and(|it| it.has(id))
+    }
+
+    /// `found` is the restore point that the options select, whatever its marks are.
+    pub(super) async fn load(
+        series: &mut Series<'_>,
+        request: Request<'_>,
+        mut found: Arc<Point>,
+        pin: Pin,
+        notes: &mut Vec<String>,
+    ) -> Result<Self, Error> {
+        if found.version == Version::V1 {
+            series.infer_marks(found.time).await?;
+            found = series.point(found.time).await?;
+        }
+        let point = match pin {
+            Pin::Newest => marks::settle(series, request, &found).await?,
+            Pin::Named(_) | Pin::Resumed(_) => Arc::clone(&found),
+        };
+        let last = match pin {
+            Pin::Named(time) => time,
+            _ => series.times.last().copied().unwrap_or(point.time),
+        };
+        let base = load_base(series, request, &point, notes).await?;
+        let is_after = |it: &Point| request.options.until.is_none() || !request.is_in_time(it);
+        let following = match point.time < last {
+            true => series.first_after(point.time, is_after).await?,
+            false => None,
+        };
+        let interval = series
+            .time_before(point.time)
+            .map_or(DEFAULT_INTERVAL_MS, |it| point.time - it);
+        let marks = marks::describe(request, &point).into_iter();
+        let mut backup = Self {
+            archive: series.archive.clone(),
+            newest: load_newest(series, &base, last).await?,
+            base,
+            next: None,
+            following: following.filter(|it| it.time <= last),
+            is_late: !request.is_in_time(&point),
+            is_named: matches!(pin, Pin::Named(_)),
+            overdue_at: point
+                .cut_ended_at
+                .saturating_add(4 * interval.min(MAX_INTERVAL_MS)),
+            missing: marks
+                .map(|(id, text)| (id, format!("The backup is marked {text}.")))
+                .collect(),
+        };
+        if point.time != found.time {
+            backup.report_step_back(series, request, [&point, &found], notes);
+        }
+        if backup.is_late {
+            notes.push(
+                "No backup of the topics is as old as the point in time, so the first later one is cut by timestamps. Unknown: \
+                 the settings at that time, records that were deleted since, and whether records with earlier timestamps were \
+                 written later. A transaction at the cut may be split."
+                    .to_owned(),
+            );
+        } else if request.options.until.is_some() {
+            backup.next = backup.load_next(series, request, &point, notes).await?;
+        }
+        if !backup.is_named {
+            notes.extend(earlier::notes(series, request, &point, &backup.base).await?);
+        }
+        Ok(backup)
+    }
+
+    fn report_step_back(
+        &mut self,
+        series: &Series<'_>,
+        request: Request<'_>,
+        [used, newer]: [&Point; 2],
+        notes: &mut Vec<String>,
+    ) {
+        let [before, after] = [used, newer].map(|point| {
+            let topics = request.topics(point).into_iter();
+            Vec::from_iter(topics.map(|it| (it.id, it.partitions, it.offsets)))
+        });
+        let (time, option) = (utc(newer.time), series.option(newer.time));
+        if before == after {
+            notes.push(format!(
+                "The later backup of {time} is passed over, since it may be inconsistent: {option}"
+            ));
+        } else {
+            let text = format!(
+                "The changes up to the later backup of {time}, which may split transactions. To take that one, add {option}"
+            );
+            self.missing.push((None, text));
+        }
+    }
+
+    /// The state from which records up to the point in time are added.
+    async fn load_next(
+        &self,
+        series: &Series<'_>,
+        request: Request<'_>,
+        point: &Point,
+        notes: &mut Vec<String>,
+    ) -> Result<Option<State>, Error> {
+        let Some(next) = &self.following else {
+            return Ok(None);
+        };
+        let keeps_registry = request.is_own && !self.base.topics.iter().any(|it| it.is_registry);
+        let reason = if next.version != point.version {
+            "it has another format".to_owned()
+        } else if next.registries != point.registries && !keeps_registry {
+            "they may need schemas that were registered in between".to_owned()
+        } else {
+            let erased = series
+                .archive
+                .erased(next.time)
+                .await
+                .context("list the backups")?;
+            let ids = request.topics(next).into_iter().map(|it| it.id);
+            match series
+                .state(next.time, &ids.filter(|it| !erased.contains(it)).collect())
+                .await
+            {
+                Ok(state) => return Ok(Some(state)),
+                Err(error) => {
+                    let (time, option) = (utc(next.time), series.option(point.time));
+                    return Err(Error(format!(
+                        "Cannot read the backup of {time}, which has the last records before the point in time: {error}. To \
+                         restore without them, add {option}"
+                    )));
+                }
+            }
+        };
+        let (time, option) = (utc(next.time), series.option(next.time));
+        notes.push(format!("No records are added from the next backup, of {time}, since {reason}. Without --until, it is {option}"));
+        Ok(None)
+    }
+}
+
+async fn load_base(
+    series: &Series<'_>,
+    request: Request<'_>,
+    point: &Point,
+    notes: &mut Vec<String>,
+) -> Result<State, Error> {
+    let (archive, options) = (&series.archive, request.options);
+    let erased = archive
+        .erased(point.time)
+        .await
+        .context("list the backups")?;
+    let mut ids = BTreeSet::new();
+    for topic in request.topics(point) {
+        let text = || {
+            format!(
+                "The topic {} was erased from the backups.",
+                Escaped(&topic.name)
+            )
+        };
+        match erased.contains(&topic.id) {
+            false => ids.extend([topic.id]),
+            true if options.topics.is_empty() => notes.push(text()),
+            true => return Err(Error(text())),
+        }
+    }
+    let failure = |error| series.failure(point.time, &error);
+    let root = archive.root(point.time).await.map_err(failure)?;
+    let loaded = archive
+        .load_readable(&root, |it| ids.contains(&it.id))
+        .await;
+    let (state, unreadable) = loaded.map_err(failure)?;
+    // A topic that is opened without its group offsets never gets them. Missing ACLs become an obstacle of the plan.
+    let lacks_groups = state.groups_listed_at.is_none() && !options.skips_groups;
+    notes.extend(
+        unreadable
+            .iter()
+            .map(|it| format!("Cannot read {}: {}.", it.what, it.error)),
+    );
+    let Some(part) = unreadable
+        .into_iter()
+        .find(|it| it.topic.is_some() || lacks_groups)
+    else {
+        return Ok(state);
+    };
+    let topic = point.topics.iter().find(|it| Some(it.id) == part.topic);
+    let option = topic.map_or_else(
+        || "--no-groups".to_owned(),
+        |it| format!("--exclude={}", Escaped(&it.name)),
+    );
+    Err(Error(format!(
+        "The backup lacks {}; {option} restores the rest. {}",
+        part.what,
+        failure(part.error)
+    )))
+}
+
+async fn load_newest(series: &mut Series<'_>, base: &State, time: i64) -> Result<State, Error> {
+    let point = series.point(time).await?;
+    let (acls, quotas) = if time == base.time {
+        (base.acls.clone(), base.quotas.clone())
+    } else {
+        let state = series.state(time, &BTreeSet::new()).await;
+        let state = state.map_err(|error| series.failure(time, &error))?;
+        (state.acls, state.quotas)
+    };
+    let topics = point.topics.iter().map(|it| Topic {
+        name: it.name.clone(),
+        id: it.id,
+        ..Topic::default()
+    });
+    Ok(State {
+        time,
+        acls,
+        quotas,
+        topics: topics.collect(),
+        ..State::default()
+    })
+}

@@ -1,0 +1,132 @@
+//! Decides what the marks of a restore point mean for a restore.
+//!
+//! M1  a point whose cluster had lost records or was half restored is restored only if the user names it
+//! M2  a point that may split a transaction is restored only if the user names it, or if no earlier one is consistent
+//! M3  every mark of a restored point that concerns the restored topics is reported as missing
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use ottla_types::{TopicId, text::Escaped};
+
+use super::{
+    choice::Request,
+    series::{Point, Series, Unreadable},
+};
+use crate::{
+    Error,
+    state::{Mark, MarkKind},
+    utc,
+};
+
+/// A consistent point replaces an inconsistent one without a question if it is at most this much older. That covers the last
+/// backups of a cluster whose brokers fail one after the other.
+const STEP_BACK_MS: i64 = 300_000;
+/// The most marks that an error lists.
+const SHOWN_MARKS: usize = 5;
+
+/// The marks that concern the wanted topics.
+pub(super) fn relevant<'p>(request: Request<'_>, point: &'p Point) -> Vec<&'p Mark> {
+    let ids = BTreeSet::from_iter(request.topics(point).iter().map(|it| it.id));
+    let is_everything = request.options.topics.is_empty();
+    let is_relevant = |mark: &&Mark| match mark.topic {
+        Some(id) => ids.contains(&id),
+        None => is_everything || mark.kind != MarkKind::UnfinishedRestore,
+    };
+    point.marks.iter().filter(is_relevant).collect()
+}
+
+pub(super) fn is_damaged(request: Request<'_>, point: &Point) -> bool {
+    let mut kinds = relevant(request, point).into_iter().map(|it| it.kind);
+    kinds.any(|it| matches!(it, MarkKind::RecordsLost | MarkKind::UnfinishedRestore))
+}
+
+/// Whether the point is neither damaged nor inconsistent. It may be incomplete, which an earlier one seldom remedies.
+fn is_sound(request: Request<'_>, point: &Point) -> bool {
+    let marks = relevant(request, point);
+    marks.iter().all(|it| it.kind == MarkKind::Incomplete)
+}
+
+/// A clause for each kind of mark of each topic.
+pub(super) fn describe(request: Request<'_>, point: &Point) -> Vec<(Option<TopicId>, String)> {
+    let mut groups = BTreeMap::new();
+    for mark in relevant(request, point) {
+        groups.entry((mark.kind, mark.topic)).or_insert((mark, 0)).1 += 1;
+    }
+    let names = BTreeMap::from_iter(point.topics.iter().map(|it| (it.id, &it.name)));
+    let clauses = groups.into_values().map(|(mark, count)| {
+        let place = match (mark.topic.and_then(|it| names.get(&it)), mark.partition) {
+            (Some(name), Some(index)) => format!(" in {name}-{index}"),
+            (Some(name), None) => format!(" in {name}"),
+            (None, _) => String::new(),
+        };
+        let more = match count - 1 {
+            0 => String::new(),
+            more => format!(" (and {more} more)"),
+        };
+        let (kind, detail) = (mark.kind.name(), mark.detail.trim_end_matches('.'));
+        (mark.topic, format!("{kind}{place}: {detail}{more}"))
+    });
+    clauses.collect()
+}
+
+/// The restore point to use if the user has named none, and `point` is the newest with the wanted topics.
+pub(super) async fn settle(
+    series: &mut Series<'_>,
+    request: Request<'_>,
+    point: &Arc<Point>,
+) -> Result<Arc<Point>, Error> {
+    if is_sound(request, point) {
+        return Ok(Arc::clone(point));
+    }
+    let topics = request.topics(point);
+    let has_topics = |other: &Point| match request.options.topics.is_empty() {
+        true => topics.is_empty() || topics.iter().any(|it| other.has(it.id)),
+        false => topics.iter().all(|it| other.has(it.id)),
+    };
+    let test = |it: &Point| has_topics(it) && is_sound(request, it);
+    let sound = series.last(point.time, Unreadable::Skip, test).await?;
+    let test = |it: &Point| has_topics(it) && !is_damaged(request, it);
+    let undamaged = series.last(point.time, Unreadable::Skip, test).await?;
+    if !is_damaged(request, point) {
+        match &sound {
+            None => return Ok(Arc::clone(point)),
+            Some(it) if point.time - it.time <= STEP_BACK_MS => return Ok(Arc::clone(it)),
+            Some(_) => {}
+        }
+    }
+    let mut choices = BTreeMap::new();
+    choices.extend(undamaged.map(|it| {
+        (
+            it.time,
+            "the last before the damage; it may split transactions",
+        )
+    }));
+    choices.extend(sound.map(|it| (it.time, "the last sound one")));
+    choices.insert(point.time, "this one, as it is");
+    let mut lines = vec![format!("The backup of {} is marked:", utc(point.time))];
+    let marks = describe(request, point);
+    lines.extend(
+        marks
+            .iter()
+            .take(SHOWN_MARKS)
+            .map(|it| format!("  {}", Escaped(&it.1))),
+    );
+    if marks.len() > SHOWN_MARKS {
+        lines.push(format!("  and {} more", marks.len() - SHOWN_MARKS));
+    }
+    if choices.len() == 1 {
+        lines.push("This cluster has no sound backup of the topics. `ottla backup list` shows those of others.".to_owned());
+    }
+    lines.push("Nothing was changed. Run the same command with:".to_owned());
+    for (time, text) in choices {
+        lines.push(format!(
+            "  {}  ({}, {text})",
+            series.option(time),
+            utc(time)
+        ));
+    }
+    Err(Error(lines.join("\n")))
+}

@@ -1,0 +1,148 @@
+//! Plans the partitions of one topic, from the manifest if that names their objects and from a listing otherwise.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use ottla_types::Saturate;
+
+use super::{
+    Source,
+    choice::Backup,
+    inference::{self, Uploads},
+    origin::Origin,
+    partition::{Facts, PartitionPlan},
+    selection::Selected,
+};
+use crate::{
+    Error,
+    state::{Topic, Version},
+    utc,
+};
+
+/// The most partitions of one topic. An object's name can claim any number.
+const MAX_PARTITIONS: i32 = 100_000;
+const CONCURRENT_PARTITIONS: usize = 4;
+
+/// A topic of the source, and all that decides which of its records are restored.
+pub(super) struct SourceTopic<'a> {
+    pub(super) source: &'a Source,
+    pub(super) selected: &'a Selected<'a>,
+    /// The backup, if it lists the topic.
+    pub(super) backup: Option<&'a Backup>,
+    pub(super) origin: &'a Origin,
+    /// The origin of the interrupted restore that this one continues.
+    pub(super) earlier: Option<&'a Origin>,
+}
+
+impl SourceTopic<'_> {
+    /// `least` is the value of `--partitions`.
+    pub(super) async fn partitions(&self, least: Option<i32>) -> Result<Vec<PartitionPlan>, Error> {
+        let name = &self.selected.name;
+        let stored = match self.is_inferred() {
+            true => inference::list_partitions(self.source, self.selected).await?,
+            false => BTreeSet::new(),
+        };
+        let [listed, next] = self
+            .entries()
+            .map(|it| it.map(|it| it.partitions.len().saturate()));
+        let is_open_ended =
+            next.is_none() && self.backup.is_none_or(|it| !it.is_named && !it.is_late);
+        let uploaded = stored
+            .last()
+            .filter(|_| is_open_ended)
+            .map(|it| it.saturating_add(1));
+        let count = listed.max(next).or(least).max(uploaded).unwrap_or(1);
+        if count > MAX_PARTITIONS {
+            return Err(Error(format!(
+                "The topic {name} would have {count} partitions. The limit is {MAX_PARTITIONS}."
+            )));
+        }
+        let plans = stream::iter(0..count).map(async |index| {
+            let plan = Box::pin(self.partition(index, stored.contains(&index))).await;
+            plan.map_err(|error| Error(format!("{name}-{index}: {error}")))
+        });
+        let mut plans: Vec<_> = plans.buffered(CONCURRENT_PARTITIONS).try_collect().await?;
+        // Only a record proves that the partitions which the next backup adds existed at the point in time.
+        let certain: usize = listed.unwrap_or(0).saturate();
+        if next.is_some() && plans.iter().skip(certain).all(|it| it.pieces.is_empty()) {
+            plans.truncate(certain);
+        }
+        Ok(plans)
+    }
+
+    fn is_inferred(&self) -> bool {
+        self.backup.is_none_or(|it| it.base.version == Version::V1)
+    }
+
+    /// The topic in the restore point, and in the next backup.
+    fn entries(&self) -> [Option<&Topic>; 2] {
+        let next = self
+            .backup
+            .and_then(|it| it.next.as_ref()?.topic(self.selected.id));
+        [self.selected.listed.filter(|_| !self.selected.is_new), next]
+    }
+
+    async fn partition(&self, index: i32, has_uploads: bool) -> Result<PartitionPlan, Error> {
+        let place: usize = index.saturate();
+        let [listed, next] = self.entries().map(|it| it?.partitions.get(place));
+        let settings = self.selected.listed.and_then(|it| it.settings.as_ref());
+        let mut facts = Facts {
+            archive: self.backup.map(|it| Arc::new(it.archive.clone())),
+            listed,
+            time: self.backup.map_or(0, |it| it.base.time),
+            next,
+            until: self.origin.until,
+            is_late: self.backup.is_some_and(|it| it.is_late),
+            is_named: self.backup.is_some_and(|it| it.is_named),
+            is_compacted: settings.is_none_or(|it| it.value.is_compacted()),
+            last_upload: self.earlier.map(|it| it.last_upload),
+            skipped_segments: &self.origin.skipped_segments,
+        };
+        if !self.is_inferred() {
+            let mut plan = PartitionPlan::make(self.source, &facts).await?;
+            if settings.is_some_and(|it| it.value.is_tiered()) {
+                self.report_later_uploads(&mut plan, index, &facts).await?;
+            }
+            return Ok(plan);
+        }
+        if listed.is_none() && next.is_some() {
+            (facts.listed, facts.next, facts.is_late) = (next, None, true);
+        }
+        let uploads = match has_uploads {
+            true => inference::list_uploads(self.source, self.selected, index).await?,
+            false => Uploads::new(),
+        };
+        inference::plan(self.source, &uploads, &facts).await
+    }
+
+    /// Names the records that reached the bucket after the topic's last backup. They are missing if a backup was overdue.
+    async fn report_later_uploads(
+        &self,
+        plan: &mut PartitionPlan,
+        index: i32,
+        facts: &Facts<'_>,
+    ) -> Result<(), Error> {
+        let Selected { name, id, .. } = self.selected;
+        let backup = self
+            .backup
+            .filter(|it| !(it.is_named || it.is_late || it.is_followed(*id)));
+        let Some((backup, listed)) = backup.zip(facts.listed) else {
+            return Ok(());
+        };
+        let last =
+            inference::last_upload_after(self.source, (self.selected, index), listed, facts.time);
+        if let Some(segment) = last.await? {
+            let (offset, time) = (segment.end_offset.0, segment.started_at.0);
+            let text = format!(
+                "Records up to at least offset {offset} were uploaded after this backup, by {}. The segments alone are \
+                 --topic {name}:{id} --backup none",
+                utc(time)
+            );
+            match facts.until.unwrap_or(time).min(time) > backup.overdue_at {
+                true => plan.damage.push(text),
+                false => plan.notes.push(text),
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,284 @@
+//! Finds the end of a partition for `--until`.
+//!
+//! [`extend`] adds records to a consistent restore point. It adds no transaction marker, so the committed transactions stay
+//! those of that point, and agree with its group offsets. [`cut`] has no such point, and judges by timestamps alone.
+
+use std::ops::Range;
+
+use ottla_records::Decompressor;
+use ottla_tiering::StoreError;
+
+use super::{
+    Source,
+    batches::{BlockReader, Object, Piece, visit_times},
+    is_of_object,
+    partition::{Facts, PartitionPlan},
+    text::offsets,
+    transactions::Tracker,
+};
+use crate::{Error, archive::corrupt};
+
+/// After the cut, this many bytes are searched for earlier records, and before it for transactions.
+const SEARCH_BYTES: usize = 64 << 20;
+/// The default `delivery.timeout.ms`. A record that reached the log this long after its timestamp carries the time of an
+/// event, which does not tell when it was written.
+const DELIVERY_MS: i64 = 120_000;
+
+/// The offset before which the uploads prove that the records were written by `until`.
+fn uploaded_by(pieces: &[Piece], until: i64) -> Option<i64> {
+    let uploaded = pieces.iter().filter(|piece| {
+        matches!(&piece.object, Object::Segment(it) if (1..=until).contains(&it.started_at.0))
+    });
+    uploaded.map(|it| it.offsets.end).max()
+}
+
+/// The reason why no more records are added to a restore point.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stop {
+    Later,
+    Marker,
+    EventTime,
+    Hole,
+}
+
+/// Adds the records that follow `known` in the next backup, up to the timestamp `until`. Returns the new end.
+pub(super) async fn extend(
+    plan: &mut PartitionPlan,
+    source: &Source,
+    facts: &Facts<'_>,
+    until: i64,
+    known: &Range<i64>,
+) -> Result<i64, Error> {
+    let reach = plan.pieces.last().map_or(known.start, |it| it.offsets.end);
+    let next = facts.next.zip(facts.next_bounds());
+    let Some((next, bounds)) = next.filter(|_| reach == known.end && !plan.has_unknown_loss) else {
+        return Ok(known.end);
+    };
+    if facts
+        .listed
+        .is_some_and(|it| it.history_since != next.history_since)
+    {
+        let text = "The cluster lost records before the next backup, so none are added from that.";
+        plan.notes.push(text.to_owned());
+        return Ok(known.end);
+    }
+    let pieces = facts.pieces(next, &(known.end..bounds.end));
+    let mut walk = Walk {
+        times: facts.time.saturating_sub(DELIVERY_MS)..until.saturating_add(1),
+        written: uploaded_by(&pieces, until).unwrap_or(0),
+        end: known.end,
+        stop: None,
+    };
+    for mut piece in pieces {
+        if facts.is_skipped(&piece) {
+            plan.skipped.extend(piece.segment_id());
+            plan.damage.push(format!(
+                "The skipped {} may have records from before the point in time.",
+                piece.name()
+            ));
+            break;
+        }
+        match walk.read(source, &piece).await {
+            Err(error) if piece.segment_id().is_none() && is_of_object(&error) => {
+                let (error, time) = (piece.unreadable(&error), facts.time);
+                let name =
+                    String::from_iter(facts.archive.iter().map(|it| format!("{}/{time}", it.id)));
+                return Err(Error(format!(
+                    "{error} To stop at the backup before it, add {}",
+                    super::text::backup_option(name)
+                )));
+            }
+            result => result.map_err(|error| piece.unreadable(&error))?,
+        }
+        piece.offsets.end = walk.end;
+        plan.pieces
+            .extend((!piece.offsets.is_empty()).then_some(piece));
+        if walk.stop.is_some() {
+            break;
+        }
+    }
+    if walk.end > known.end {
+        let added = offsets(&(known.end..walk.end));
+        plan.notes
+            .push(format!("Added from the next backup by timestamp: {added}."));
+    }
+    let reason = match walk.stop {
+        _ if walk.end >= bounds.end => return Ok(walk.end),
+        Some(Stop::Later) => return Ok(walk.end),
+        Some(Stop::Marker) => "it ends a transaction that is not in this backup",
+        Some(Stop::EventTime) => "its timestamp does not tell when it was written",
+        Some(Stop::Hole) | None => "the next backup does not have it",
+    };
+    plan.notes.push(format!(
+        "Offset {} and later ones are left out: {reason}.",
+        walk.end
+    ));
+    Ok(walk.end)
+}
+
+/// Follows the records after a restore point while they can be added to it.
+#[derive(Debug)]
+struct Walk {
+    /// The timestamps of the records that were written between the restore point and the point in time.
+    times: Range<i64>,
+    /// The records before this offset were written in time, whatever their timestamps are.
+    written: i64,
+    end: i64,
+    stop: Option<Stop>,
+}
+
+impl Walk {
+    async fn read(&mut self, source: &Source, piece: &Piece) -> Result<(), StoreError> {
+        let (mut reader, mut decompressor) = (BlockReader::new(source, piece), Decompressor::new());
+        while self.stop.is_none()
+            && let Some(block) = reader.next().await?
+        {
+            let visit = |offset, timestamp, is_marker| {
+                if self.stop.is_none() && piece.offsets.contains(&offset) {
+                    self.stop = self.judge(offset, timestamp, is_marker);
+                    self.end += i64::from(self.stop.is_none());
+                }
+            };
+            visit_times(&block, &mut decompressor, visit).map_err(corrupt)?;
+        }
+        Ok(())
+    }
+
+    const fn judge(&self, offset: i64, timestamp: i64, is_marker: bool) -> Option<Stop> {
+        let is_proved = offset < self.written;
+        if offset != self.end {
+            // The removed record may have been a marker, a tombstone, or a key's value at the point in time.
+            Some(Stop::Hole)
+        } else if !is_proved && timestamp >= self.times.end {
+            Some(Stop::Later)
+        } else if is_marker {
+            Some(Stop::Marker)
+        } else if !is_proved && timestamp < self.times.start {
+            Some(Stop::EventTime)
+        } else {
+            None
+        }
+    }
+}
+
+/// Ends the pieces before the first record or marker whose timestamp is after `until`, and returns its offset.
+/// Records that were provably written by then do not end them, whatever their timestamps are.
+pub(super) async fn cut(
+    plan: &mut PartitionPlan,
+    source: &Source,
+    until: i64,
+    end_before: Option<i64>,
+) -> Result<Option<i64>, Error> {
+    let written = uploaded_by(&plan.pieces, until).max(end_before);
+    let mut search = Search {
+        until,
+        written: written.unwrap_or(0),
+        ..Search::default()
+    };
+    // The pieces from this one on were read without a break.
+    let mut first_read = 0;
+    for (index, piece) in plan.pieces.iter().enumerate() {
+        let is_early = matches!(&piece.object, Object::Segment(it) if it.max_timestamp.0 <= until);
+        if search.cut.is_none() && (is_early || piece.offsets.end <= search.written) {
+            (first_read, search.transactions) = (index + 1, Tracker::default());
+            continue;
+        }
+        match search.read(source, piece).await {
+            // Damage after the cut does no harm.
+            Err(error) if search.cut.is_some() && is_of_object(&error) => {
+                search.bytes = SEARCH_BYTES
+            }
+            result => result.map_err(|error| piece.unreadable(&error))?,
+        }
+        if search.bytes >= SEARCH_BYTES {
+            break;
+        }
+    }
+    let Some(cut) = search.cut else {
+        return Ok(None);
+    };
+    if !search.look_back(source, &plan.pieces[..first_read]).await? {
+        let text = "The records of a transaction that ends after the cut were not found. It is aborted here, but may stay \
+                        committed in other partitions.";
+        plan.notes.push(text.to_owned());
+    }
+    plan.unfinished = search.transactions.unfinished;
+    plan.truncate(cut);
+    let mut note = format!("The log is cut at offset {cut}, the first with a later timestamp.");
+    let is_partial = search.bytes >= SEARCH_BYTES;
+    match (search.earlier, is_partial) {
+        (0, false) => {}
+        (0, true) => note += " The records after it were not all searched for earlier timestamps.",
+        (count, _) => {
+            let bound = if is_partial { "At least " } else { "" };
+            note += &format!(
+                " {bound}{count} records after it have earlier timestamps, and are left out too."
+            );
+        }
+    }
+    plan.notes.push(note);
+    Ok(Some(cut))
+}
+
+/// The search for the cut of `--until`.
+#[derive(Debug, Default)]
+struct Search {
+    until: i64,
+    /// The records before this offset were written by `until`.
+    written: i64,
+    cut: Option<i64>,
+    /// The number of records after the cut that are not later than `until`.
+    earlier: u64,
+    /// The bytes that were read after the cut.
+    bytes: usize,
+    transactions: Tracker,
+}
+
+impl Search {
+    async fn read(&mut self, source: &Source, piece: &Piece) -> Result<(), StoreError> {
+        let (mut reader, mut decompressor) = (BlockReader::new(source, piece), Decompressor::new());
+        while self.bytes < SEARCH_BYTES
+            && let Some(block) = reader.next().await?
+        {
+            let visit = |offset, timestamp, is_marker: bool| {
+                if !piece.offsets.contains(&offset) || offset < self.written {
+                    return;
+                }
+                match self.cut {
+                    None => self.cut = (timestamp > self.until).then_some(offset),
+                    Some(_) => self.earlier += u64::from(timestamp <= self.until && !is_marker),
+                }
+            };
+            visit_times(&block, &mut decompressor, visit).map_err(corrupt)?;
+            self.transactions.read(&block, &piece.offsets, self.cut);
+            self.bytes += self.cut.map_or(0, |_| block.len());
+        }
+        Ok(())
+    }
+
+    /// Searches the `earlier` pieces for the records of markers after the cut. Returns false if it gives up.
+    async fn look_back(&mut self, source: &Source, earlier: &[Piece]) -> Result<bool, Error> {
+        let mut bytes = 0;
+        for piece in earlier.iter().rev() {
+            if !self.transactions.needs_earlier() {
+                break;
+            }
+            if bytes >= SEARCH_BYTES {
+                return Ok(false);
+            }
+            let (mut reader, mut tracker) = (BlockReader::new(source, piece), Tracker::default());
+            loop {
+                let block = match reader.next().await {
+                    Ok(Some(block)) => block,
+                    Ok(None) => break,
+                    Err(error) if is_of_object(&error) => return Ok(false),
+                    Err(error) => return Err(piece.unreadable(&error)),
+                };
+                tracker.read(&block, &piece.offsets, None);
+                bytes += block.len();
+            }
+            self.transactions.prepend(&tracker);
+        }
+        Ok(true)
+    }
+}
