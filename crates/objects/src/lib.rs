@@ -8,8 +8,12 @@
 mod backend;
 mod bucket;
 mod error;
+#[doc(hidden)]
+pub mod holds;
 mod keys;
 mod layout;
+mod listing;
+mod patience;
 mod segments;
 mod settings;
 #[cfg(test)]
@@ -19,6 +23,8 @@ mod threads;
 pub use bucket::{Bucket, ObjectInfo};
 pub use error::SettingsError;
 pub use layout::name::{ObjectKind, ObjectName};
+#[doc(hidden)]
+pub use listing::Listing;
 pub use segments::{CacheStatistics, Segments};
 pub use settings::StoreSettings;
 #[doc(hidden)]
