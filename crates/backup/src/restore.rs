@@ -8,8 +8,11 @@ mod access;
 mod backup;
 mod batches;
 mod choice;
+mod defaults;
 mod earlier;
+mod effects;
 mod groups;
+mod ids;
 mod inference;
 mod json;
 mod marks;
@@ -17,10 +20,13 @@ mod notes;
 mod origin;
 mod partition;
 mod plan;
+mod quotas;
 mod retention;
 mod run;
+mod schemas;
 mod selection;
 mod series;
+mod steps;
 mod target;
 #[cfg(test)]
 mod testing;
@@ -34,7 +40,7 @@ use ottla_objects::{Bucket, Segments};
 use ottla_tiering::{StoreCause, StoreError};
 use ottla_types::Uuid;
 
-pub(crate) use self::{access::quotas_of, batches::fuzz};
+pub(crate) use self::{batches::fuzz, quotas::quotas_of};
 pub use self::{
     plan::Plan,
     retention::RetentionPlan,

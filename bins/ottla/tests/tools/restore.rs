@@ -1,6 +1,7 @@
 //! The backup, and `ottla restore`.
 
 mod site;
+mod target;
 
 use std::{collections::BTreeMap, fs, path::PathBuf};
 

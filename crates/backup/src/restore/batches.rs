@@ -261,6 +261,8 @@ pub(super) fn abort_marker(
 }
 
 pub(crate) fn fuzz(bytes: &[u8]) {
+    let mut lines = bytes.splitn(2, |it| *it == b'\n');
+    super::schemas::Registry::default().apply(lines.next(), lines.next());
     if let Some(origin) = str::from_utf8(bytes).ok().and_then(Origin::parse) {
         assert_eq!(Origin::parse(&origin.to_string()), Some(origin));
     }

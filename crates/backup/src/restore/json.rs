@@ -41,24 +41,20 @@ impl Plan {
     /// The plan as JSON.
     #[must_use]
     pub fn document(&self) -> Value {
-        let groups = self.groups.iter();
-        let groups =
-            groups.map(|it| json!({"id": it.id, "offsets": it.offsets.len(), "moved": it.moved}));
-        json!({
+        let mut document = json!({
             "backup": self.backup.as_ref().map(|(id, time)| json!({"id": id, "timestamp": time})),
             "until": self.until,
             "topics": Vec::from_iter(self.topics.iter().map(topic)),
             "alreadyRestored": self.finished,
-            "groups": Vec::from_iter(groups),
-            "acls": self.acls.len(),
-            "quotas": self.quotas.len(),
             "bytes": self.size(),
             "damaged": self.has_damage(),
             "loss": (!self.topics.is_empty()).then(|| self.loss()),
             "missing": self.missing,
             "notes": self.notes,
             "obstacles": self.obstacles,
-        })
+        });
+        self.effects.add_to(&mut document);
+        document
     }
 }
 

@@ -2,16 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_client::{Admin, NewTopic, admin::acls::Acl};
+use ottla_client::{Admin, NewTopic};
 use ottla_types::{Saturate, TopicId};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::{
-    Options, Source, access,
+    Options, Source,
     choice::{Backup, Chooser},
-    groups::{self, GroupPlan},
+    effects::{self, Effects},
     inference, notes,
-    origin::{self, IN_PROGRESS, Origin, SOURCE, TIERED},
+    origin::{self, IN_PROGRESS, Origin, TIERED},
     partition::PartitionPlan,
     selection::{self, Selected},
     target::{self, ExistingTopic, Target},
@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     Error,
-    state::{Quota, Settings, Version},
+    state::{Settings, Version},
     utc,
 };
 
@@ -38,13 +38,9 @@ pub struct Plan {
     pub(super) topics: Vec<TopicPlan>,
     /// The topics that an earlier run has finished.
     pub(super) finished: Vec<String>,
-    pub(super) acls: Vec<Acl>,
-    /// Whether the ACLs might take away the rights of a user who is no super user.
-    pub(super) needs_super_user: bool,
     /// The transactions that the point in time cuts in some partition.
     pub(super) unfinished: Unfinished,
-    pub(super) quotas: Vec<Quota>,
-    pub(super) groups: Vec<GroupPlan>,
+    pub(super) effects: Effects,
     pub(super) notes: Vec<String>,
     /// Sentences about what is missing, apart from the losses of single topics.
     pub(super) missing: Vec<String>,
@@ -130,11 +126,8 @@ impl Plan {
             until: options.until,
             topics: Vec::new(),
             finished: Vec::new(),
-            acls: Vec::new(),
-            needs_super_user: false,
             unfinished: Unfinished::default(),
-            quotas: Vec::new(),
-            groups: Vec::new(),
+            effects: Effects::default(),
             notes,
             missing: backup.map(|it| it.missing_of(None)).unwrap_or_default(),
             obstacles: Vec::new(),
@@ -146,12 +139,9 @@ impl Plan {
             plan.unfinished.merge(&partition.unfinished);
         }
         plan.check_skipped(options);
-        access::plan(&mut plan, admin, backup, options).await?;
-        if let Some(backup) = backup {
-            groups::plan(&mut plan, admin, backup, options).await?;
-        }
+        Box::pin(effects::plan(&mut plan, admin, &target, backup, options)).await?;
         if let Some(backup) =
-            backup.filter(|it| it.base.version == Version::V1 && plan.effects.has_groups())
+            backup.filter(|it| it.base.version == Version::V1 && !plan.effects.groups.is_empty())
         {
             plan.notes
                 .push(inference::lost_output(&plan.topics, backup).await?);
@@ -324,6 +314,7 @@ impl Planner<'_> {
             until: self.options.until,
             backup: self.backup.map(Backup::name),
             skipped_segments: Vec::from_iter(skipped),
+            given: earlier.map(|it| it.given.clone()).unwrap_or_default(),
             ..Origin::default()
         };
         let backup = self.backup.filter(|_| selected.listed.is_some());
@@ -340,7 +331,10 @@ impl Planner<'_> {
         origin.digest = format!("{:032x}", xxh3_128(identities.join("\n").as_bytes()));
 
         let defaults = &self.target.defaults;
+        let given = origin.give(&self.options.settings);
+        let unchanged = earlier.filter(|_| given.is_empty());
         let mut settings = match earlier {
+            Some(_) if unchanged.is_some() => target::own_settings(admin, name).await?,
             // The topic has the --config of the earlier runs.
             Some(_) => {
                 let (own, inherited) = (target::own_settings(admin, name).await?, BTreeMap::new());
@@ -348,7 +342,7 @@ impl Planner<'_> {
             }
             None => self.original_settings(selected),
         };
-        settings.extend(self.options.settings.iter().cloned());
+        settings.extend(given);
         let mut notes = notes::of_topic(selected.listed.zip(self.backup));
         let namesake = self.target.topics.get(&selected.name);
         if name != selected.name && namesake.is_some_and(|it| it.id != selected.id) {
@@ -366,8 +360,10 @@ impl Planner<'_> {
             );
         }
         let is_known = selected.listed.is_some_and(|it| it.settings.is_some());
-        origin.deferred = origin::hold_retention(&mut settings, defaults, is_known);
-        settings.insert(SOURCE.to_owned(), origin.to_string());
+        origin.deferred = match unchanged {
+            Some(earlier) => earlier.deferred.clone(),
+            None => origin::hold_retention(&mut settings, defaults, is_known),
+        };
         settings.insert(IN_PROGRESS.to_owned(), "true".to_owned());
         let segment_bytes = settings
             .get("segment.bytes")

@@ -2,7 +2,7 @@
 
 use std::{fmt, ops::Range};
 
-use ottla_types::text::{Escaped, Quoted, joined};
+use ottla_types::text::{Escaped, joined};
 
 use super::{Plan, Summary, plan::TopicPlan};
 use crate::utc;
@@ -114,21 +114,7 @@ impl fmt::Display for Plan {
         if !self.finished.is_empty() {
             writeln!(f, "Already restored: {}", Escaped(joined(&self.finished)))?;
         }
-        for group in &self.groups {
-            write!(
-                f,
-                "Group {}: {}",
-                Quoted(&group.id),
-                count(group.offsets.len() as u64, "offset")
-            )?;
-            match group.moved {
-                0 => writeln!(f)?,
-                moved => writeln!(
-                    f,
-                    ", {moved} outside the restored records and moved to the nearest end"
-                )?,
-            }
-        }
+        write!(f, "{}", self.effects)?;
         for note in &self.notes {
             writeln!(f, "Note: {}", Escaped(note))?;
         }
@@ -137,12 +123,10 @@ impl fmt::Display for Plan {
         }
         writeln!(
             f,
-            "To restore: {} ({}), {}, {}, and the offsets of {}.",
+            "To restore: {} ({}), {}.",
             length(&self.topics, "topic"),
             size(self.size()),
-            length(&self.acls, "ACL"),
-            length(&self.quotas, "quota"),
-            length(&self.groups, "group"),
+            self.effects.counts(),
         )?;
         if !self.topics.is_empty() {
             writeln!(f, "{}", self.loss())?;
