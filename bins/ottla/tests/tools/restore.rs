@@ -2,6 +2,7 @@
 
 mod points;
 mod site;
+mod target;
 
 use std::{collections::BTreeMap, fs, path::PathBuf};
 
