@@ -66,15 +66,6 @@ impl BackupId {
         }
     }
 
-    /// The backup and the time of the state with this key.
-    pub(crate) fn of_state_key(key: &str) -> Option<(Self, i64)> {
-        let (cluster, rest) = key.strip_prefix(BACKUPS)?.split_once('/')?;
-        let (incarnation, time) = rest.split_once("/states/")?;
-        let id = Self::new(cluster, incarnation.parse().ok()?);
-        let time = time.parse().ok()?;
-        (id.state_key(time) == key).then_some((id, time))
-    }
-
     pub(crate) fn key(&self, rest: impl fmt::Display) -> String {
         format!("{BACKUPS}{self}/{rest}")
     }

@@ -1,6 +1,6 @@
 //! The backup, and `ottla restore`.
 
-mod points;
+mod backup_tool;
 mod site;
 mod target;
 

@@ -122,11 +122,11 @@ impl Pruner {
             new,
             ..
         } = draft.context(ACTION)?;
-        // The other marks pass without a loss, so they pin a backup only while a kept state has them.
+        // The other marks may come and go in every round, so they pin a backup only while a kept state has them.
         let losses = state
             .marks
             .iter()
-            .filter(|it| matches!(it.kind, MarkKind::RecordsLost | MarkKind::Incomplete));
+            .filter(|it| it.kind == MarkKind::RecordsLost);
         let mut pinned = BTreeSet::from_iter(losses.filter_map(|it| it.last_good));
         if let Some(base) = base {
             let step = state

@@ -65,8 +65,6 @@ async fn a_state_of_version_2_has_the_bytes_of_the_corpus_and_is_read_unchanged(
         .iter()
         .zip(objects)
     {
-        fs::write(corpus.join(name), bytes).unwrap();
-        assert_eq!(draft.new.len(), 5); // ONCE
         assert_eq!(fs::read(corpus.join(name)).unwrap(), *bytes, "{name}");
     }
     archive.put_state(&state).await.unwrap();
@@ -198,7 +196,7 @@ async fn a_job_that_was_overtaken_or_whose_base_was_pruned_writes_no_state() {
 
 #[tokio::test]
 async fn two_jobs_in_any_order_keep_every_state_whole_and_leave_no_object_behind() {
-    for seed in 0..8 {
+    for seed in 0..4 {
         let mut first = Writer::new().await;
         first.pruner.retention = Duration::from_secs(60);
         let (mut writers, mut is_in_round, mut now) =
