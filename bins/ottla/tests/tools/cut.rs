@@ -3,6 +3,8 @@
 use std::{
     cell::{Cell, RefCell},
     collections::{BTreeMap, BTreeSet},
+    fs,
+    path::{Path, PathBuf},
     time::Duration,
 };
 
@@ -221,6 +223,45 @@ fn proved_cuts_have_whole_transactions_also_with_two_writers_and_a_lost_broker()
     });
 }
 
+fn write(cluster: &Cluster, topic: &str, count: usize, size: usize) {
+    block_on(async {
+        let producer = Producer::new(client(cluster), ProducerConfig::default());
+        for _ in 0..count {
+            send(&producer, topic, 0, &vec![0; size]).await;
+        }
+    });
+}
+
+/// Waits until the leader of partition 0 lists these ranges of offsets.
+fn expect_spans(
+    cluster: &Cluster,
+    topic: &str,
+    (start, copied, end): (i64, i64, i64),
+    expected: &[(i64, i64)],
+) {
+    let name = TopicPartition::new(topic, 0);
+    let question = UploadQuestion {
+        topic: block_on(request(&cluster.admin(), topic)).topics[topic].0,
+        partition: name.partition,
+        offsets: Offset(start)..Offset(end),
+        copied_end: Offset(copied),
+    };
+    until(|| {
+        let questions = BTreeMap::from([(name.clone(), question.clone())]);
+        let answers = block_on(cluster.admin().uploads(questions, Duration::from_secs(30)));
+        let uploads = answers.unwrap().remove(&name).unwrap().unwrap();
+        let spans = Vec::from_iter(
+            uploads
+                .spans
+                .iter()
+                .map(|it| (it.offsets.start.0, it.offsets.end.0)),
+        );
+        (spans == expected)
+            .then_some(())
+            .ok_or_else(|| format!("{topic}: {spans:?}"))
+    });
+}
+
 #[test]
 fn a_leader_uploads_only_large_tails_on_request_and_lists_its_segments_in_pages() {
     let cluster = Cluster::up_with(
@@ -236,38 +277,10 @@ fn a_leader_uploads_only_large_tails_on_request_and_lists_its_segments_in_pages(
         )
         .ok();
     }
-    let request = block_on(async {
-        let producer = Producer::new(client(&cluster), ProducerConfig::default());
-        for (topic, count, size) in [("quiet", 3, 10), ("busy", 3, 500_000), ("long", 260, 4500)] {
-            for _ in 0..count {
-                send(&producer, topic, 0, &vec![0; size]).await;
-            }
-        }
-        request(&cluster.admin(), "long").await
-    });
-    let expect = |topic: &str, (start, copied, end), expected: &[(i64, i64)]| {
-        let name = TopicPartition::new(topic, 0);
-        let question = UploadQuestion {
-            topic: request.topics[topic].0,
-            partition: name.partition,
-            offsets: Offset(start)..Offset(end),
-            copied_end: Offset(copied),
-        };
-        until(|| {
-            let questions = BTreeMap::from([(name.clone(), question.clone())]);
-            let answers = block_on(cluster.admin().uploads(questions, Duration::from_secs(30)));
-            let uploads = answers.unwrap().remove(&name).unwrap().unwrap();
-            let spans = Vec::from_iter(
-                uploads
-                    .spans
-                    .iter()
-                    .map(|it| (it.offsets.start.0, it.offsets.end.0)),
-            );
-            (spans == expected)
-                .then_some(())
-                .ok_or_else(|| format!("{topic}: {spans:?}"))
-        });
-    };
+    write(&cluster, "quiet", 3, 10);
+    write(&cluster, "busy", 3, 500_000);
+    write(&cluster, "long", 260, 4500);
+    let expect = |topic, offsets, spans: &[_]| expect_spans(&cluster, topic, offsets, spans);
     expect("quiet", (0, 0, 3), &[]);
     expect("busy", (0, 2, 3), &[]);
     expect("busy", (0, 0, 3), &[(0, 3)]);
@@ -277,4 +290,46 @@ fn a_leader_uploads_only_large_tails_on_request_and_lists_its_segments_in_pages(
         (0, 0, 260),
         &Vec::from_iter((0..260).map(|it| (it, it + 1))),
     );
+}
+
+/// The files of a cluster, without those of the bucket and of the catalogue.
+fn files_to_roll_back(path: &Path) -> Vec<PathBuf> {
+    let name = path.file_name().unwrap().to_string_lossy();
+    if name == "bucket" || name.starts_with("__remote_log_metadata") {
+        return Vec::new();
+    }
+    match fs::read_dir(path) {
+        Ok(entries) => entries
+            .flat_map(|it| files_to_roll_back(&it.unwrap().path()))
+            .collect(),
+        Err(_) => vec![path.to_owned()],
+    }
+}
+
+#[test]
+fn a_segment_of_an_abandoned_history_with_the_same_epochs_is_not_listed() {
+    let cluster = Cluster::up("--nodes 1 --tiered");
+    tool(
+        &cluster,
+        "topics --create --topic t --partitions 1 --config remote.storage.enable=true",
+    )
+    .ok();
+    write(&cluster, "t", 3, 500_000);
+    expect_spans(&cluster, "t", (0, 0, 3), &[(0, 3)]);
+    cluster.control("down");
+    let files = || files_to_roll_back(cluster.directory()).into_iter();
+    let snapshot = Vec::from_iter(files().map(|it| (fs::read(&it).unwrap(), it)));
+    cluster.control("up");
+    write(&cluster, "t", 3, 500_000);
+    expect_spans(&cluster, "t", (0, 0, 6), &[(0, 3), (3, 6)]);
+    cluster.control("down");
+    files().for_each(|it| fs::remove_file(it).unwrap());
+    for (bytes, path) in snapshot {
+        fs::write(path, bytes).unwrap();
+    }
+    cluster.control("up");
+    for end in [5, 7] {
+        write(&cluster, "t", 2, 10);
+        expect_spans(&cluster, "t", (0, 0, end), &[(0, 3)]);
+    }
 }

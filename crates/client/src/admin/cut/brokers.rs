@@ -90,7 +90,7 @@ impl<'a> Brokers<'a> {
         let views = self.ask(Step::Probe, sources, |to, ()| describe(to)).await;
         let views: Vec<_> = views.into_values().collect::<Result<_, _>>()?;
         let metadata = views.into_iter().reduce(merge);
-        let metadata = metadata.ok_or(failure.unwrap_or(ClientError::Disconnected))?;
+        let metadata = metadata.ok_or_else(|| failure.unwrap_or(ClientError::Disconnected))?;
         Ok(std::mem::replace(&mut self.metadata, Arc::new(metadata)))
     }
 

@@ -92,7 +92,9 @@ async fn read_pages(
             let uploads = found.entry(partition.clone()).or_default();
             match answer {
                 Ok(Answer::Page(page)) => {
-                    let next = page.next.or(page.spans.last().map(|it| it.offsets.end));
+                    let next = page
+                        .next
+                        .or_else(|| page.spans.last().map(|it| it.offsets.end));
                     question.offsets.start = next.unwrap_or(question.offsets.start);
                     (uploads.is_supported, uploads.is_uploading) = (true, page.is_uploading);
                     uploads.spans.extend(page.spans);

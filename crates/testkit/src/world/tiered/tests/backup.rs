@@ -6,7 +6,7 @@ use ottla_protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use ottla_tiering::cut::{self, Field, UPLOADS_TAG, UploadPage, UploadQuestion};
 use ottla_types::{ErrorCode, Offset, PartitionIndex};
 
-use super::{A_WHILE, FAILS, OK, Operation, Script, T};
+use super::{A_WHILE, Cluster, FAILS, OK, Operation, SETTINGS, Script, T};
 
 /// The offsets of the spans that a broker lists.
 fn listed(script: &mut Script, id: i32) -> Result<Vec<(i64, i64)>, ErrorCode> {
@@ -66,4 +66,18 @@ fn a_quiet_partition_stays_local_without_an_alarm_until_local_retention_applies(
     script.configure(Some(T), &[("local.retention.ms", "1000")]);
     script.wait_for_local_start(T, 1);
     assert_eq!(listed(&mut script, 1), Ok(vec![(0, 1)]));
+}
+
+#[test]
+fn a_quiet_partition_is_uploaded_after_a_day() {
+    let settings = [&SETTINGS[..], &[("ottla.backup.enable", "true")]].concat();
+    let mut script = Script(Cluster::combined(1, &settings));
+    script.create(T, &[1], &[]);
+    for (hours, segments) in [(23, 0), (1, 1), (1, 1)] {
+        script.write(T, 1);
+        script.run_for(A_WHILE);
+        script.pause(1, Duration::from_hours(hours));
+        script.run_for(Duration::from_hours(hours) + 10 * A_WHILE);
+        assert_eq!(script.stored(), segments);
+    }
 }
