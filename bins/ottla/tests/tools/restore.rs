@@ -1,5 +1,7 @@
 //! The backup, and `ottla restore`.
 
+mod points;
+mod s3;
 mod site;
 
 use std::{collections::BTreeMap, fs, path::PathBuf};
@@ -142,7 +144,7 @@ fn a_cluster_that_has_lost_all_disks_is_restored_and_its_consumers_continue() {
     assert_eq!(old.values("payments", 1), ["committed", "last"]);
     old.await_uploads("plain");
     old.await_uploads("payments");
-    // An open transaction keeps these records out of the bucket, and a group has read them.
+    // An open transaction keeps these records from being uploaded, and a group has read them.
     block_on(async {
         let producer = old.transactional("payer").await;
         producer.begin_transaction().unwrap();
@@ -174,21 +176,21 @@ fn a_cluster_that_has_lost_all_disks_is_restored_and_its_consumers_continue() {
             "{sample}"
         );
     }
-    let plan = new.restore("").ok();
+    // The backup does not cover the records of `scratch`.
+    let plan = new.restore("");
     assert!(
-        plan.contains("MISSING: offsets 6-7") && plan.contains("--execute"),
-        "{plan}"
+        plan.code == Some(3)
+            && plan.out.contains("MISSING: offsets 0-1")
+            && plan.out.contains("--execute"),
+        "{plan:?}"
     );
-    assert!(
-        plan.contains("does not read their input again. --until"),
-        "{plan}"
-    );
+    new.restore("--exclude scratch").ok();
     assert_eq!(new.ok("topics --list"), "__remote_log_metadata\nfresh\n");
     let (code, answer) = new.restore_json("--execute");
     let restored = json!(["_schemas", "payments", "plain", "prices", "scratch"]);
     assert_eq!(
         (code, &answer["result"]["topics"]),
-        (0, &restored),
+        (3, &restored),
         "{answer:#}"
     );
     let missing = |topic, partition| planned(&answer, topic, partition)["missing"].clone();
@@ -205,7 +207,7 @@ fn a_cluster_that_has_lost_all_disks_is_restored_and_its_consumers_continue() {
         .lines()
         .map(|it| Vec::from_iter(it.split_whitespace()));
     assert!(
-        rows.any(|it| it.starts_with(&["audit", "payments", "1", "6", "6"])),
+        rows.any(|it| it.starts_with(&["audit", "payments", "1", "8", "9"])),
         "{group}"
     );
 
@@ -219,7 +221,7 @@ fn a_cluster_that_has_lost_all_disks_is_restored_and_its_consumers_continue() {
         producer.close().await;
     });
     assert_eq!(new.values("payments", 0), ["committed", "last", "new"]);
-    let again = new.restore("--execute").ok();
+    let again = new.restore("--execute").out;
     assert!(
         again.contains("Already restored: _schemas, payments"),
         "{again}"
@@ -407,7 +409,15 @@ fn damage_is_named_and_stops_only_its_partition_and_a_restore_continues() {
     }
     old.await_uploads("large");
     let expected = old.read("large", 0);
-    damage(&old, &["/chunks/"]);
+    old.await_backup("large");
+    let (_, plan) = old.restore_json("--topic prices --as unused");
+    damage(
+        &old,
+        &[
+            "/chunks/",
+            plan["plan"]["topics"][0]["sourceId"].as_str().unwrap(),
+        ],
+    );
     let (segment, intact) = damage(&old, &["/00000000000000000003-", ".log"]);
     old.lose();
 
@@ -471,11 +481,11 @@ fn damage_is_named_and_stops_only_its_partition_and_a_restore_continues() {
     assert_eq!((code, offsets), (3, vec![0, 1, 2, 4]), "{skipped:#}");
 
     fs::write(segment, intact).unwrap();
-    // The retention of the first run stays.
+    // The retention of the first run stays, and so does its loss in `prices`.
     let (code, resumed) = new.restore_json("--no-acls --execute");
     assert_eq!(
         (code, &resumed["plan"]["topics"][0]["resumed"]),
-        (0, &json!(true)),
+        (3, &json!(true)),
         "{resumed:#}"
     );
     new.await_uploads("large");
