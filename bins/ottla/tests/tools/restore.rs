@@ -411,13 +411,9 @@ fn damage_is_named_and_stops_only_its_partition_and_a_restore_continues() {
     let expected = old.read("large", 0);
     old.await_backup("large");
     let (_, plan) = old.restore_json("--topic prices --as unused");
-    damage(
-        &old,
-        &[
-            "/chunks/",
-            plan["plan"]["topics"][0]["sourceId"].as_str().unwrap(),
-        ],
-    );
+    let id = plan["plan"]["topics"][0]["sourceId"].as_str().unwrap();
+    // The chunk of partition 0 that starts at offset 1.
+    damage(&old, &[id, "-0-1-"]);
     let (segment, intact) = damage(&old, &["/00000000000000000003-", ".log"]);
     old.lose();
 

@@ -64,7 +64,20 @@ pub(in crate::restore) async fn list_topics(
             is_wanted.then(|| (name.to_owned(), id))
         }));
     }
-    Ok(Vec::from_iter(topics))
+    // In a directory, a folder may outlast its objects.
+    let checks = stream::iter(topics).map(|(name, id)| async move {
+        let first = source
+            .bucket
+            .list_after(&format!("{name}-{id}/"), "", 1)
+            .await;
+        first.map(|it| (!it.is_empty()).then_some((name, id)))
+    });
+    let topics: Vec<_> = checks
+        .buffered(CONCURRENT_READS)
+        .try_collect()
+        .await
+        .context("list the bucket")?;
+    Ok(topics.into_iter().flatten().collect())
 }
 
 /// The partitions of a topic that have segments.

@@ -1,6 +1,6 @@
 //! `ottla restore` from the bucket of a release.
 
-use std::fs;
+use std::{fs, process::Command};
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -17,8 +17,15 @@ fn a_backup_of_5b66f9c_is_restored_into_an_empty_cluster() {
     let (server, registry) = start(target);
 
     let bucket = bucket_url(source.path());
-    let restore = format!("restore --bucket {bucket} --execute --output json");
-    let report: Value = serde_json::from_str(&tool(&server, &restore)).unwrap();
+    let mut restore = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    restore.args(["restore", "--execute", "--output=json", "--bucket", &bucket]);
+    let output = restore
+        .args(["--bootstrap-server", server.address()])
+        .output()
+        .unwrap();
+    // The backup lacks the records of the topics that were neither tiered nor compacted.
+    assert_eq!(output.status.code(), Some(3), "{output:?}");
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     let topics = [
         "_schemas", "dlq.jobs", "encoded", "history", "jobs", "prices", "spread",
     ];
