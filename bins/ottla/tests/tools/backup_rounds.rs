@@ -186,11 +186,9 @@ fn an_idle_topic_is_not_copied_again_but_a_damaged_chunk_is() {
     site.ok("topics --create --topic plain");
     site.produce("plain", "k:first");
     assert_sound(&site.round(&mut job, &now));
-    let (chunks, next_month) = (site.objects("/chunks/"), || {
-        WallMs(now().0 + 30 * 86_400_000)
-    });
+    let (chunks, next_month) = (site.chunks(), || WallMs(now().0 + 30 * 86_400_000));
     assert_sound(&site.round(&mut job, &next_month));
-    assert_eq!(site.objects("/chunks/"), chunks);
+    assert_eq!(site.chunks(), chunks);
 
     fs::write(&chunks[0], "x").unwrap();
     site.produce("plain", "k:second");

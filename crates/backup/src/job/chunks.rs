@@ -13,7 +13,7 @@ use super::{
     partition::Failure,
 };
 use crate::{
-    archive::is_lasting,
+    archive::is_unreadable,
     state::{Anchor, Bounds, Chunk, ChunkSet, NamedSegment},
 };
 
@@ -287,7 +287,7 @@ impl Log<'_> {
         let (mut offsets, mut bytes) = (increment.offsets.clone(), Vec::new());
         for (position, chunk) in chunks.iter().enumerate().take(run.end).skip(run.start) {
             let stored = match archive.chunk(chunk).await {
-                Err(error) if is_lasting(&error) => {
+                Err(error) if is_unreadable(&error) => {
                     let text = format!(
                         "A chunk of {} is unreadable, and is copied again: {error}",
                         self.name

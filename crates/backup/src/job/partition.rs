@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     Context,
-    archive::is_lasting,
+    archive::is_unreadable,
     state::{Anchor, ChunkSet, NamedSegment, Partition, State, Topic},
 };
 
@@ -293,7 +293,7 @@ impl Task<'_> {
             match last {
                 None => {}
                 Some(chunk) => match self.log.round.archive.chunk(chunk).await {
-                    Err(error) if is_lasting(&error) => partition.set = None,
+                    Err(error) if is_unreadable(&error) => partition.set = None,
                     stored => {
                         let stored = stored?;
                         let last = any_batches(&stored).map_while(Result::ok).last();

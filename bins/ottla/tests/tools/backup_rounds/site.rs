@@ -131,6 +131,11 @@ impl Site {
             .collect()
     }
 
+    pub(super) fn chunks(&self) -> Vec<PathBuf> {
+        let of_topics = self.objects("/topics/").into_iter();
+        of_topics.filter(|it| it.extension().is_none()).collect()
+    }
+
     pub(super) fn round(&self, job: &mut Job, clock: &dyn Fn() -> WallMs) -> Outcome {
         let mut topics = self.topics();
         topics.retain(|it| !it.name.starts_with("__"));
