@@ -139,6 +139,7 @@ impl Plan {
             plan.unfinished.merge(&partition.unfinished);
         }
         plan.check_skipped(options);
+        plan.check_one_cut(&target, backup);
         Box::pin(effects::plan(&mut plan, admin, &target, backup, options)).await?;
         if let Some(backup) =
             backup.filter(|it| it.base.version == Version::V1 && !plan.effects.groups.is_empty())
@@ -229,6 +230,18 @@ impl Plan {
         }
         self.topics.push(topic);
         Ok(())
+    }
+
+    /// Reports finished topics that come from another restore point than the others will.
+    fn check_one_cut(&mut self, target: &Target, backup: Option<&Backup>) {
+        let Some(point) = backup.filter(|_| !self.topics.is_empty()).map(Backup::name) else {
+            return;
+        };
+        self.notes.extend(self.finished.iter().filter_map(|name| {
+            let other = target.origin_of(name)?.backup.as_ref().filter(|it| **it != point)?;
+            let option = super::text::backup_option(other);
+            Some(format!("The topic {name} was restored from another backup, so transactions across the topics may be split. That one is {option}"))
+        }));
     }
 
     fn check_skipped(&mut self, options: &Options) {

@@ -19,10 +19,7 @@ use super::{
     target::own_settings,
     writer::{self, Writer},
 };
-use crate::{
-    Context, Error,
-    archive::{corrupt, is_lasting},
-};
+use crate::{Context, Error, archive::corrupt};
 
 const CONCURRENT_PARTITIONS: usize = 8;
 /// The most failed groups that the origin of a topic has room for.
@@ -300,7 +297,7 @@ async fn next_block(
     report(Event::ReadStarted);
     let mut result = reader.next().await;
     for attempt in 1..READ_ATTEMPTS {
-        if result.as_ref().is_err_and(|it| !is_lasting(it)) {
+        if result.as_ref().is_err_and(|it| !super::is_of_object(it)) {
             tokio::time::sleep(Duration::from_secs(attempt.into())).await;
             result = reader.next().await;
         }
