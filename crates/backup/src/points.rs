@@ -107,7 +107,7 @@ impl fmt::Display for PointMark {
         match self.last_good {
             Some(time) => write!(
                 f,
-                " The last restore point before that was {time} ({}).",
+                " Last restore point before it: {time}, of {}.",
                 utc(time)
             ),
             None => Ok(()),
@@ -240,11 +240,35 @@ impl RestorePoint {
     }
 }
 
+/// Fails if the value of `--backup` names a backup or a restore point that was erased.
+pub(crate) async fn check_not_erased(bucket: &Bucket, name: Option<&str>) -> Result<(), Error> {
+    let name = name.unwrap_or_default();
+    let mut words = name.splitn(3, '/');
+    let (Some(cluster), Some(Ok(incarnation))) = (words.next(), words.next().map(str::parse))
+    else {
+        return Ok(());
+    };
+    let archive = Archive {
+        bucket: bucket.clone(),
+        id: BackupId::new(cluster, incarnation),
+    };
+    let index = archive.index().await.context("list the backups")?;
+    let is_erased = match words.next() {
+        Some(time) => time.parse().is_ok_and(|it| index.is_erased(it)),
+        None => index.states.is_empty() && index.is_erased(0),
+    };
+    match is_erased {
+        true => Err(Error(format!("The backup {} was erased.", Escaped(name)))),
+        false => Ok(()),
+    }
+}
+
 /// The kept restore points, by backup and then in ascending order of time. Reads one object for each.
 ///
 /// # Errors
 /// When the store fails, or lacks the filter's backup. An unreadable restore point gets the mark [`UNREADABLE`].
 pub async fn list(bucket: &Bucket, filter: &Filter) -> Result<Vec<RestorePoint>, Error> {
+    check_not_erased(bucket, filter.backup.as_deref()).await?;
     let mut points = Vec::new();
     for archive in filter.archives(bucket).await? {
         let own = list_of(&archive, filter, filter.split()?.1).await;
@@ -284,12 +308,6 @@ async fn list_of(
     only: Option<i64>,
 ) -> Result<Vec<RestorePoint>, StoreError> {
     let index = archive.index().await?;
-    if only.is_some_and(|it| index.is_erased(it)) {
-        return Err(StoreError::because(
-            StoreCause::Missing,
-            "this one was erased",
-        ));
-    }
     let (erased, lapsed_at) = (index.erased_topics(), archive.holds().lapsed_at().await?);
     let is_wanted =
         |time: i64| only.is_none_or(|it| it == time) && filter.before.is_none_or(|it| time < it);

@@ -1,6 +1,7 @@
 //! The backup, and `ottla restore`.
 
 mod backup_tool;
+mod locked;
 mod points;
 mod s3;
 mod site;

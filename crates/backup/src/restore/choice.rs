@@ -213,6 +213,7 @@ impl<'a> Chooser<'a> {
         target: &'a Target,
         options: &'a Options,
     ) -> Result<Self, Error> {
+        crate::points::check_not_erased(&source.bucket, options.backup.as_deref()).await?;
         let ids = match options.backup.as_deref() {
             Some("none") => Vec::new(),
             _ => archive::backups(&source.bucket)

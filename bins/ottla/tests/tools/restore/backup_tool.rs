@@ -53,6 +53,7 @@ fn a_deleted_topic_is_listed_verified_and_kept_until_it_is_erased() {
         0,
         "1 segment and 0 chunks",
     );
+    site.await_backup("salaries");
     expect(
         &site,
         "backup erase --topic salaries --execute",
@@ -107,6 +108,15 @@ fn a_deleted_topic_is_listed_verified_and_kept_until_it_is_erased() {
     assert!(files(bucket.path()).values().all(|it| secret(it).is_none()));
     expect(&site, &verify, 1, "erased");
     expect(&site, &format!("restore {choice}"), 1, "erased");
+
+    let backup = choice.rsplit(' ').next().unwrap();
+    expect(
+        &site,
+        &format!("backup erase {backup} --execute"),
+        0,
+        "Erased.",
+    );
+    expect(&site, &format!("restore {backup}"), 1, "was erased.");
 
     expect_page(&site, "salaries: erased", "Could not load");
     site.ok("acls --add --allow-principal User:alice --operation Read --topic salaries");

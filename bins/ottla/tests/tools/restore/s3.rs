@@ -92,7 +92,7 @@ fn serve(mut stream: &TcpStream, bucket: &Path, refused: Option<&str>) -> io::Re
     Ok(request)
 }
 
-fn listing(bucket: &Path, query: &BTreeMap<&str, &str>) -> String {
+pub(super) fn listing(bucket: &Path, query: &BTreeMap<&str, &str>) -> String {
     let [prefix, after] = ["prefix", "start-after"].map(|it| *query.get(it).unwrap_or(&""));
     let entries = files(bucket).into_iter().filter_map(|(path, bytes)| {
         let key = path.strip_prefix(bucket).ok()?.to_str().filter(|it| *it > after)?;
