@@ -5,6 +5,7 @@ use std::{
     sync::Arc,
 };
 
+use futures_util::future::try_join;
 use ottla_client::{ClusterMetadata, ErrorCode, TopicMetadata};
 use ottla_types::{
     Saturate, TopicId,
@@ -124,7 +125,8 @@ impl Round<'_> {
         let names = names.chain(scope.topics.iter().map(|it| &*it.name));
         let names = BTreeSet::from_iter(names.chain(super::losses::OFFSET_TOPICS));
         let names = Vec::from_iter(names.into_iter().map(Arc::from));
-        let metadata = self.fetcher.metadata(&names).await;
-        metadata.context("find the leaders of the topics")
+        // Each fetcher learns the addresses of the brokers from its own request.
+        let both = try_join(self.fetcher.metadata(&names), self.prefetcher.metadata(&[]));
+        Ok(both.await.context("find the leaders of the topics")?.0)
     }
 }
