@@ -11,7 +11,7 @@ use ottla_console::{
     backups::{Listed, Remark, RestorePoint, RestorePoints},
 };
 use ottla_node::Node;
-use ottla_objects::{Bucket, StoreSettings};
+use ottla_objects::{Bucket, StoreSettings, identity::Identity};
 use ottla_tiering::METADATA_TOPIC;
 use tokio::sync::Mutex;
 
@@ -20,15 +20,16 @@ use super::Shared;
 #[derive(Debug)]
 struct Source {
     node: Weak<Node>,
+    identity: Arc<Identity>,
     /// Opened at the first visit. The lock lets one listing run at a time.
     bucket: Mutex<Option<Bucket>>,
 }
 
 pub(super) fn attach(console: Console, shared: &Shared) -> Console {
-    let has_bucket = shared.config.identity.roles.broker && shared.config.tiering().is_enabled;
-    match shared.node().filter(|_| has_bucket) {
-        Some(node) => console.restore_points(Source {
+    match shared.node().zip(shared.parts.bucket_identity.clone()) {
+        Some((node, identity)) => console.restore_points(Source {
             node: Arc::downgrade(&node),
+            identity,
             bucket: Mutex::default(),
         }),
         None => console,
@@ -49,7 +50,8 @@ impl RestorePoints for Source {
                 empty => {
                     let settings = StoreSettings::parse(&node.config().remote_store_properties());
                     let bucket = settings.and_then(|it| Bucket::open(&it));
-                    empty.insert(bucket.map_err(|it| it.to_string())?.read_only())
+                    let bucket = bucket.map_err(|it| it.to_string())?.read_only();
+                    empty.insert(bucket.guarded(Arc::clone(&self.identity)))
                 }
             };
             drop(node);

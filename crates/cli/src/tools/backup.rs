@@ -19,7 +19,11 @@ use crate::{
     io::Io,
     java::exception::Exception,
     print::{output::Format, report},
-    shared::{bucket::BucketOptions, connect::Connection, runtime},
+    shared::{
+        bucket::{BucketOptions, OpenBucket},
+        connect::Connection,
+        runtime,
+    },
 };
 
 pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
@@ -112,7 +116,7 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
     })
 }
 
-fn failure(error: ottla_backup::Error) -> Exception {
+fn failure(error: impl std::error::Error) -> Exception {
     Exception::kafka(error.to_string())
 }
 
@@ -122,6 +126,13 @@ fn counted(count: usize, noun: &str) -> String {
 }
 
 impl Options {
+    /// Fails for a location that no cluster has used, so that a wrong prefix does not look like an empty backup.
+    async fn open(&self, is_writable: bool, io: &Io) -> Result<OpenBucket, Exception> {
+        let store = self.bucket.open_as(is_writable, &io.err)?;
+        store.bucket.check_used().await.map_err(failure)?;
+        Ok(store)
+    }
+
     fn filter(&self) -> Filter {
         let mut filter = Filter::default();
         (filter.backup, filter.topic) = (self.backup.clone(), self.topic.clone());

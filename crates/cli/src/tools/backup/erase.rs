@@ -13,7 +13,7 @@ use crate::{
 };
 
 pub(super) async fn run(options: &Options, execute: bool, io: &Io) -> Result<i32, Exception> {
-    let store = options.bucket.open_as(execute, &io.err)?;
+    let store = options.open(execute, io).await?;
     let (cluster, now) = (
         options.cluster(io).await?,
         Timestamp::now().as_millisecond(),

@@ -19,7 +19,7 @@ use crate::{
 const SHOWN_MARKS: usize = 10;
 
 pub(super) async fn run(options: &Options, io: &Io) -> Result<i32, Exception> {
-    let store = options.bucket.open(&io.err)?;
+    let store = options.open(false, io).await?;
     let own = options.own_backup(io).await;
     let points = points::list(&store.bucket, &options.filter())
         .await

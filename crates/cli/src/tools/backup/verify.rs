@@ -14,7 +14,7 @@ use crate::{
 };
 
 pub(super) async fn run(options: &Options, io: &Io) -> Result<i32, Exception> {
-    let store = options.bucket.open(&io.err)?;
+    let store = options.open(false, io).await?;
     let own = options.own_backup(io).await;
     let found = Verification::start(&store.bucket, &options.filter(), own.as_ref()).await;
     let mut found = found.map_err(failure)?;
