@@ -8,6 +8,7 @@
 //! S3  the tasks of the calls hold the node only between two awaits, so a stop need not wait for the store
 
 mod cluster;
+mod deletions;
 
 use std::{fmt, sync::Arc, thread, time::Duration};
 
@@ -15,12 +16,12 @@ use crossbeam_channel::{Receiver, Sender, unbounded};
 use ottla_config::BrokerConfig;
 use ottla_node::RemoteStore;
 use ottla_objects::{Bucket, Segments, StoreSettings, identity::Identity};
-use ottla_tiering::{StoreCall, StoreReply};
+use ottla_tiering::{StoreCall, StoreReply, StoreRequest};
 use ottla_types::text::Escaped;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tracing::{info, warn};
 
-use self::cluster::NodeView;
+use self::{cluster::NodeView, deletions::Deletions};
 use crate::{
     clock::Clock,
     error::StartError,
@@ -155,6 +156,7 @@ impl StoreRuntime {
             replies,
             metrics: dispatch.metrics.clone(),
             clock: dispatch.clock,
+            deletions: Deletions::start(&self.tiering, dispatch),
         }));
         Ok(())
     }
@@ -213,6 +215,7 @@ struct Calls {
     replies: Sender<StoreReply>,
     metrics: NodeMetrics,
     clock: Clock,
+    deletions: Deletions,
 }
 
 impl RemoteStore for Calls {
@@ -221,7 +224,10 @@ impl RemoteStore for Calls {
         self.tiering.spawn(async move {
             let (metrics, began) = (calls.metrics.store(), calls.clock.mono());
             metrics.call_began(&call.request);
-            let reply = call.run(calls.tiering.segments()).await;
+            let reply = match &call.request {
+                StoreRequest::Delete(segment) => call.done(calls.deletions.delete(segment).await),
+                _ => call.run(calls.tiering.segments()).await,
+            };
             metrics.call_ended(&call.request, began, calls.clock.mono());
             // An upload holds the file of its segment, which the node may delete after the reply.
             drop(call);

@@ -9,6 +9,7 @@
 //!
 //! Locks, outermost first: `catalogue`, `reads`, `calls`.
 
+mod backup;
 mod bucket;
 mod calls;
 mod catalogue;

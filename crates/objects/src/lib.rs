@@ -9,6 +9,8 @@ mod backend;
 mod bucket;
 mod error;
 #[doc(hidden)]
+pub mod holds;
+#[doc(hidden)]
 pub mod identity;
 mod keys;
 mod layout;

@@ -352,6 +352,7 @@ fn on_event(
     match event {
         Event::MetadataChanged => {}
         Event::TopicRemoved(id) => janitor.removed.extend([id]),
+        Event::UploadWanted(id, end) => replicas.tell(id, |it| it.want_upload(end)),
         Event::BucketId(id) => bucket_id::record(turn, id),
         Event::Maintained(id, segments) => replicas.tell(id, |it| it.maintained(segments)),
         Event::Sealed(id, sealed) => replicas.tell(id, |it| it.upload.sealed(turn, sealed)),

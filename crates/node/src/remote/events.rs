@@ -2,7 +2,7 @@
 
 use ottla_storage::{SealedSegment, SegmentSummary};
 use ottla_tiering::StoreReply;
-use ottla_types::TopicId;
+use ottla_types::{Offset, TopicId};
 
 use super::PartitionId;
 
@@ -12,6 +12,8 @@ pub(crate) enum Event {
     MetadataChanged,
     /// A tiered topic was deleted by a controller that keeps no deleted topics.
     TopicRemoved(TopicId),
+    /// The backup asks for the upload of the records before this offset.
+    UploadWanted(PartitionId, Offset),
     /// The value that `ottla.tiering.bucket.id` is to get.
     BucketId(String),
     /// The reply to an upload, a check or a deletion.
