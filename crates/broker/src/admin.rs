@@ -99,8 +99,11 @@ impl Parts {
 
     /// Lets the backup recognize the cluster's bucket.
     #[cfg(feature = "backup")]
-    pub(crate) fn with_store(mut self, store: Option<&crate::tiering::StoreRuntime>) -> Self {
-        self.bucket_identity = store.map(|it| Arc::clone(&it.identity));
+    pub(crate) fn with_bucket_identity(
+        mut self,
+        identity: Option<Arc<ottla_objects::identity::Identity>>,
+    ) -> Self {
+        self.bucket_identity = identity;
         self
     }
 }

@@ -158,7 +158,7 @@ impl Broker {
         let store = StoreRuntime::start(config, owns_process, &failed)?;
         let parts = admin::Parts::new(&sasl, &tls, &metrics, clock, &failed);
         #[cfg(feature = "backup")]
-        let parts = parts.with_store(store.as_ref());
+        let parts = parts.with_bucket_identity(store.as_ref().map(|it| Arc::clone(&it.identity)));
         let admin = AdminListener::start(config, defaults, parts)?;
         let (now, seed) = (clock.now().wall, entropy::number()?);
         let opened = open_storage(&fs, config, options.cluster_id.as_deref(), now, seed)?;
